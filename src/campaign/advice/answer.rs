@@ -10,7 +10,7 @@ pub use super::bounds::{Bound, BoundFit, Fit};
 use super::bounds::{Reading, are_guaranteed_zeros, subject};
 use super::cases;
 use super::cases::candidates;
-use super::evidence::{Evidence, Sample};
+use super::evidence::Evidence;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
 use super::trial::Trial;
@@ -134,7 +134,8 @@ pub(in crate::campaign) fn answer(
     let ranking = Ranking::new(contenders, evidence, rank_by);
     let mut settings = Vec::new();
     for (setting, (contender, samples)) in contenders.iter().zip(&evidence.settings).enumerate() {
-        let (analyses, seeds) = (trial.analyze(samples, Some(&evidence.latencies[setting])), samples.len());
+        let analyses = trial.analyze(samples, Some(&evidence.latencies[setting]));
+        let seeds = samples.len();
         let verdict = trial.verdict(&analyses, seeds);
         let (text, first_reason) = trial.reasons(verdict, &analyses, samples);
         let bounds = analyses.into_iter().map(|analysis| analysis.verdict).collect();
@@ -155,19 +156,29 @@ pub(in crate::campaign) fn answer(
         a.fit.cmp(&b.fit).then(ranking.compare(a.setting, b.setting)).then(a.setting.cmp(&b.setting))
     });
     let loads: BTreeSet<&str> = contenders.iter().map(|contender| contender.load.as_str()).collect();
-    let withheld =
-        rank_by.and_then(RankBy::query).filter(|_| lacks_samples(&settings, contenders, &first_cases, &ranking));
-    let mut served = BTreeSet::new();
-    let best = settings.iter().filter(|judged| {
-        withheld.is_none() && judged.fit == Fit::Meets && served.insert(&contenders[judged.setting].load)
-    });
+    let withheld = if lacks_samples(&settings, contenders, &first_cases, &ranking) {
+        rank_by.and_then(RankBy::query)
+    } else {
+        None
+    };
     let only_load_varies = loads.len() > 1 && loads.len() == first_cases.len();
+    // For each load, the best setting is the first that meets the bounds.
+    let mut best = Vec::new();
+    if withheld.is_none() && !only_load_varies {
+        let mut served_loads = BTreeSet::new();
+        for judged in settings.iter().filter(|judged| judged.fit == Fit::Meets) {
+            if served_loads.insert(&contenders[judged.setting].load) {
+                best.push(judged.setting);
+            }
+        }
+    }
+
     let level = "95 % confidence; a failed operation counts as slow";
-    let unranked = rank_by.and_then(RankBy::query).filter(|_| ranking.by.is_none());
+    let unranked = if ranking.by.is_none() { rank_by.and_then(RankBy::query) } else { None };
     let unranked = unranked.map(|query| format!("settings are not ranked by {}: no data", subject(query)));
     let mut answer = Answer {
         statement: String::new(),
-        best: best.map(|judged| judged.setting).filter(|_| !only_load_varies).collect(),
+        best,
         order: if withheld.is_some() { String::new() } else { ranking.order() },
         bounds: trial.requirements.iter().map(|requirement| requirement.bound.clone()).collect(),
         settings,
@@ -193,13 +204,10 @@ pub(in crate::campaign) fn answer(
             (loads.len() > 1, contenders.len() / first_cases.len().max(1)),
         ),
     };
-    answer.statement.extend(withheld.map(|query| {
-        format!(
-            "; no winner: too few samples for {}, which needs {}",
-            subject(query),
-            count(query.metric.samples_needed())
-        )
-    }));
+    if let Some(query) = withheld {
+        let needed = count(query.metric.samples_needed());
+        answer.statement += &format!("; no winner: too few samples for {}, which needs {needed}", subject(query));
+    }
     answer.warnings.extend(fewest_measured_runs(&answer, trial, evidence).and_then(few_seeds));
     answer
 }
@@ -207,16 +215,18 @@ pub(in crate::campaign) fn answer(
 /// Among the settings that meet the bounds: the fewest runs in which a bound had anything to measure, which may be fewer
 /// than the seeds.
 fn fewest_measured_runs(answer: &Answer, trial: &Trial<'_>, evidence: &Evidence) -> Option<usize> {
-    let meeting = answer.with(Fit::Meets).map(|judged| &evidence.settings[judged.setting]);
-    let measured =
-        |samples: &[Sample], bound: usize| samples.iter().filter(|run| run.readings[bound] != Reading::Absent).count();
-    let sampled = || (0..answer.bounds.len()).filter(|bound| !trial.requirements[*bound].is_about_nines());
-    let applies = |samples: &[Sample], bound: usize| {
-        samples.iter().all(|run| !matches!(run.readings[bound], Reading::Exempt | Reading::GuaranteedZero))
-    };
-    let run_counts =
-        |samples| sampled().filter(move |bound| applies(samples, *bound)).map(move |bound| measured(samples, bound));
-    meeting.flat_map(|samples| run_counts(samples)).min()
+    let mut run_counts = Vec::new();
+    for judged in answer.with(Fit::Meets) {
+        for bound in (0..answer.bounds.len()).filter(|bound| !trial.requirements[*bound].is_about_nines()) {
+            let readings = evidence.settings[judged.setting].iter().map(|run| run.readings[bound]);
+            let needs_no_runs =
+                readings.clone().any(|reading| matches!(reading, Reading::Exempt | Reading::GuaranteedZero));
+            if !needs_no_runs {
+                run_counts.push(readings.filter(|reading| *reading != Reading::Absent).count());
+            }
+        }
+    }
+    run_counts.into_iter().min()
 }
 
 /// Whether a setting that may meet the bounds has a rival, and too few samples to be ranked against it.
@@ -228,9 +238,10 @@ fn lacks_samples(
 ) -> bool {
     let open = settings.iter().filter(|judged| judged.fit != Fit::Fails && first_cases.contains(&judged.setting));
     let open = Vec::from_iter(open.map(|judged| judged.setting));
-    let has_rival =
-        |one: usize| open.iter().any(|other| *other != one && contenders[*other].load == contenders[one].load);
-    open.iter().any(|one| ranking.lacks_samples(*one) && has_rival(*one))
+    let has_rival = |setting: usize| {
+        open.iter().any(|other| *other != setting && contenders[*other].load == contenders[setting].load)
+    };
+    open.iter().any(|setting| ranking.lacks_samples(*setting) && has_rival(*setting))
 }
 
 /// Whether a setting is recommended, and all passing settings meet every bound by a guarantee of their configuration.
@@ -249,7 +260,8 @@ fn failing_groups(answer: &Answer, trial: &Trial<'_>, contenders: &[Contender], 
     let warning = |setting: usize| {
         let groups = trial.failing_groups(&evidence.settings[setting], &evidence.latencies[setting]);
         (!groups.is_empty()).then(|| {
-            let (name, groups) = (&contenders[setting].name, groups.join("; "));
+            let name = &contenders[setting].name;
+            let groups = groups.join("; ");
             format!("with {name}, {groups}. To bound one group alone, write an expectation with `client`")
         })
     };
@@ -277,7 +289,9 @@ fn statement(
         let names = list(answer.with(Fit::Meets).map(|judged| judged.name.as_str()), 4);
         return format!("The first setting that meets {bounds}, for each load that has one: {names}");
     }
-    if let Some(best) = answer.choice().filter(|_| has_order || trial.is_choice()) {
+    if let Some(best) = answer.choice()
+        && (has_order || trial.is_choice())
+    {
         return choice_statement(answer, best, ranking, &bounds, trial.is_choice());
     }
     let all = counted(answer.settings.len(), "setting");
@@ -288,7 +302,7 @@ fn statement(
         let may_meet = judged.bounds.iter().all(|bound| bound.fit == Fit::Meets || bound.note.is_empty());
         cases == 1 && may_meet && bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
     };
-    let so_far = answer.with(Fit::Undecided).find(is_within).filter(|_| has_order);
+    let so_far = if has_order { answer.with(Fit::Undecided).find(is_within) } else { None };
     let so_far = so_far.map_or(String::new(), |judged| format!("; best so far: {}", judged.name));
     match (meeting, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),
@@ -344,15 +358,17 @@ fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) {
         let others = settings.iter().filter(|setting| fits[**setting].fit == Fit::Fails).count().saturating_sub(1);
         let others = if others > 0 { format!(" and {others} more") } else { String::new() };
         let case = contenders[worst].case.as_ref().map_or("", |case| &case.label);
-        let in_case = |text: String| match text.is_empty() || fits[worst].is_unconfirmed() {
-            true => text,
-            false => format!("{case}{others}: {text}"),
+        let in_case = |text: String| {
+            if text.is_empty() || fits[worst].is_unconfirmed() { text } else { format!("{case}{others}: {text}") }
         };
-        let (text, first_reason) = (in_case(text), first_reason.map(in_case));
+        let text = in_case(text);
+        let first_reason = first_reason.map(in_case);
         for setting in settings {
             fits[setting].first_reason.clone_from(&first_reason);
             fits[setting].unconfirmed = unconfirmed;
-            (fits[setting].name, fits[setting].fit, fits[setting].text) = (first_case.name.clone(), fit, text.clone());
+            fits[setting].name = first_case.name.clone();
+            fits[setting].fit = fit;
+            fits[setting].text = text.clone();
         }
     }
 }

@@ -41,22 +41,14 @@ impl Role {
     pub fn of(axis: &Axis) -> Role {
         let paths =
             || axis.path.as_deref().into_iter().chain(axis.points.iter().flatten().flat_map(|at| at.set.names()));
-        let is_replication = |path: &str| {
-            let parts: Vec<&str> = path.split('.').collect();
-            matches!(
-                parts[..],
-                [.., "replication"] | [.., "replication", "n" | "r" | "w"] | ["clients", _, "n" | "r" | "w"]
-            )
-        };
-        let is_load = |path: &str| {
-            let parts: Vec<&str> = path.split('.').collect();
-            matches!(parts[..], ["clients", _, "arrival" | "count" | "operations" | "fan_out", ..])
-        };
-        match () {
-            () if axis.cases => Role::Other,
-            () if paths().any(is_replication) => Role::Replication,
-            () if paths().any(is_load) => Role::Load,
-            () => Role::Other,
+        if axis.cases {
+            Role::Other
+        } else if paths().any(is_replication) {
+            Role::Replication
+        } else if paths().any(is_load) {
+            Role::Load
+        } else {
+            Role::Other
         }
     }
 }
@@ -159,14 +151,16 @@ impl Contender {
     /// A setting passes validation but cannot be turned into a run configuration.
     pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, InputError> {
         let axes = &loaded.base.sweep.axes;
-        let (mut roles, load) = (AxisRole::all(axes), load_axis(axes));
+        let mut roles = AxisRole::all(axes);
+        let load = load_axis(axes);
         // If all clients override the value that an axis sets, their N, R and W are equal at all its points, so name
         // the settings by the axis instead.
         for (at, path) in QUORUM_PATHS.into_iter().enumerate() {
             if let Some(axis) = axes.iter().position(|axis| axis.path.as_deref() == Some(path))
                 && loaded.settings.iter().any(|setting| own_quorums(&setting.spec)[at].1)
             {
-                (roles[axis].name, roles[axis].sets_only_quorums) = (path.into(), false);
+                roles[axis].name = path.into();
+                roles[axis].sets_only_quorums = false;
             }
         }
         let is_choice = axes.iter().any(|axis| axis.name.0 == CANDIDATES);
@@ -188,7 +182,7 @@ impl Contender {
 
     /// Describes the first guarantee in which this setting is weaker than `other`, if any.
     pub fn shortfall(&self, other: &Contender) -> Option<&'static str> {
-        self.promises.iter().zip(&other.promises).find_map(|(own, other)| own.shortfall(*other))
+        self.promises.iter().zip(&other.promises).find_map(|(promise, other)| promise.shortfall(*other))
     }
 
     /// The largest N of any client group, and the sum of R + W over all groups.
@@ -205,7 +199,9 @@ fn recommended(spec: &Spec, config: &RunConfig) -> [String; 3] {
     let [r, w] = replication.labels();
     let mut quorum = [replication.n.to_string(), r, w];
     let unused = quorum.iter_mut().zip(own_quorums(spec)).filter(|(_, (_, is_unused))| *is_unused);
-    unused.for_each(|(label, _)| *label = "own".into());
+    for (label, _) in unused {
+        *label = "own".into();
+    }
     quorum
 }
 
@@ -216,4 +212,14 @@ fn sets_only_quorums(axis: &Axis) -> bool {
         Some(path) => QUORUM_PATHS.contains(&path.as_str()),
         None => axis.name.0 == CANDIDATES && set.all(|path| QUORUM_PATHS.contains(&path)),
     }
+}
+
+fn is_replication(path: &str) -> bool {
+    let parts: Vec<&str> = path.split('.').collect();
+    matches!(parts[..], [.., "replication"] | [.., "replication", "n" | "r" | "w"] | ["clients", _, "n" | "r" | "w"])
+}
+
+fn is_load(path: &str) -> bool {
+    let parts: Vec<&str> = path.split('.').collect();
+    matches!(parts[..], ["clients", _, "arrival" | "count" | "operations" | "fan_out", ..])
 }

@@ -6,7 +6,8 @@ use super::axes::Contender;
 
 /// Groups the setting numbers by candidate, in order. Without cases, each setting is its own candidate.
 pub(crate) fn candidates(contenders: &[Contender]) -> Vec<Vec<usize>> {
-    let (mut candidates, mut indices) = (Vec::<Vec<usize>>::new(), BTreeMap::new());
+    let mut candidates = Vec::<Vec<usize>>::new();
+    let mut indices = BTreeMap::new();
     for (setting, contender) in contenders.iter().enumerate() {
         let index = contender
             .case

@@ -79,12 +79,12 @@ impl Contest {
         self.criteria.iter().map(|criterion| criterion.means[setting]).filter(|mean| !mean.is_nan()).sum()
     }
 
-    /// The criteria in which `one` is significantly better than `other`. Empty unless all latencies of `one` are shown
-    /// not to be worse.
-    pub fn leads(&self, one: usize, other: usize) -> Vec<Lead> {
+    /// The criteria in which `leader` is significantly better than `other`. Empty unless all latencies of `leader`
+    /// are shown not to be worse.
+    pub fn leads(&self, leader: usize, other: usize) -> Vec<Lead> {
         let margin = ln(MARGIN);
         // The means rule out most pairs of a large sweep without a look at their seeds.
-        let gap = |criterion: &Criterion| criterion.means[other] - criterion.means[one];
+        let gap = |criterion: &Criterion| criterion.means[other] - criterion.means[leader];
         if self.criteria.iter().any(|criterion| criterion.is_latency && gap(criterion) < -margin)
             || self.criteria.iter().all(|criterion| gap(criterion) <= margin)
         {
@@ -92,7 +92,8 @@ impl Contest {
         }
         let mut leads = Vec::new();
         for (at, criterion) in self.criteria.iter().enumerate() {
-            let ratios = criterion.logs[other].iter().zip(&criterion.logs[one]).map(|(other, own)| other - own);
+            let ratios =
+                criterion.logs[other].iter().zip(&criterion.logs[leader]).map(|(other, of_leader)| other - of_leader);
             let ratios: Vec<f64> = ratios.filter(|ratio| !ratio.is_nan()).collect();
             let paired = (ratios.len() >= SEEDS_MIN).then(|| (mean_and_error(&ratios), self.thresholds(ratios.len())));
             let is_not_worse = paired.is_some_and(|((mean, error), [t, _])| mean - t * error >= -margin);
@@ -117,21 +118,31 @@ impl Contest {
 /// For each setting, the indices of the settings that dominate it by `criteria` alone; lower values are better. A
 /// criterion that contains a zero is treated as a harm, and any other as a latency.
 pub fn dominators(criteria: &[Numbers], settings: usize) -> Vec<Vec<usize>> {
-    let values = |numbers: &Numbers| numbers.iter().flatten().flatten().copied().collect::<Vec<f64>>();
     let (harms, latencies): (Vec<&Numbers>, Vec<&Numbers>) =
         criteria.iter().partition(|all| values(all).contains(&0.0));
-    let harm = |shares: &&Numbers| {
-        let least = values(shares).into_iter().filter(|share| *share > 0.0).fold(1.0, f64::min);
-        Criterion::harm(shares, &vec![(1.0 / least) as u64; shares.iter().map(Vec::len).max().unwrap_or(0)])
+    let contest = Contest::new(
+        latencies.into_iter().map(Criterion::latency).chain(harms.iter().copied().map(harm_criterion)).collect(),
+        settings,
+    );
+    let dominates = |leader: usize, other: usize| {
+        harms.iter().all(|shares| total(shares, leader) <= MARGIN * total(shares, other))
+            && !contest.leads(leader, other).is_empty()
     };
-    let contest =
-        Contest::new(latencies.into_iter().map(Criterion::latency).chain(harms.iter().map(harm)).collect(), settings);
-    let total = |shares: &Numbers, setting: usize| shares[setting].iter().flatten().sum::<f64>();
-    let dominates = |one: usize, other: usize| {
-        harms.iter().all(|shares| total(shares, one) <= MARGIN * total(shares, other))
-            && !contest.leads(one, other).is_empty()
-    };
-    (0..settings).map(|other| (0..settings).filter(|one| dominates(*one, other)).collect()).collect()
+    (0..settings).map(|other| (0..settings).filter(|leader| dominates(*leader, other)).collect()).collect()
+}
+
+/// The smallest share stands for one event, since the numbers of operations are not known.
+fn harm_criterion(shares: &Numbers) -> Criterion {
+    let least = values(shares).into_iter().filter(|share| *share > 0.0).fold(1.0, f64::min);
+    Criterion::harm(shares, &vec![(1.0 / least) as u64; shares.iter().map(Vec::len).max().unwrap_or(0)])
+}
+
+fn values(numbers: &Numbers) -> Vec<f64> {
+    numbers.iter().flatten().flatten().copied().collect::<Vec<f64>>()
+}
+
+fn total(shares: &Numbers, setting: usize) -> f64 {
+    shares[setting].iter().flatten().sum::<f64>()
 }
 
 #[cfg(test)]

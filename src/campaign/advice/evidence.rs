@@ -15,7 +15,6 @@ use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
 use crate::campaign::statistics::estimate::Events;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
-use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::measure::wording::{count, counted};
@@ -69,9 +68,10 @@ impl Sample {
     fn from_run(run: &RunSummary, row: &Row) -> Sample {
         // Skip the window before the first fault if there is no fault. With only a membership change, settings differ
         // in the latency during the change.
-        let is_compared = |window| window == ALL || row.number(&Metric::FaultsHits).is_some();
-        let latency = |window, op: OpClass, stat| {
-            row.number_during(Some(window), &op.latency(stat)).filter(|_| is_compared(window)).unwrap_or(f64::NAN)
+        let has_faults = row.number(&Metric::FaultsHits).is_some();
+        let latency = |window, op: OpClass, stat| match row.number_during(Some(window), &op.latency(stat)) {
+            Some(ms) if has_faults || window == ALL => ms,
+            _ => f64::NAN,
         };
         Sample {
             seed: run.seed,
@@ -90,7 +90,7 @@ impl Sample {
     }
 
     pub(super) fn pooling(&self, bound: usize, part: Option<usize>) -> Option<&RunPart> {
-        self.pooling.iter().find(|(of, _)| *of == (bound, part)).map(|(_, own)| own)
+        self.pooling.iter().find(|(of, _)| *of == (bound, part)).map(|(_, found)| found)
     }
 
     /// The counts of one harm; `None` if the run did not measure it or had no operation that it could affect.
@@ -144,8 +144,8 @@ impl Questions<'_> {
 impl Evidence {
     /// Creates empty evidence. `settings` is the number of settings.
     pub fn new(settings: usize) -> Evidence {
-        let (latencies, ranks) =
-            (vec![Vec::new(); settings], vec![Cell::gap(Gap::NoData, Statistic::Median); settings]);
+        let latencies = vec![Vec::new(); settings];
+        let ranks = vec![Cell::gap(Gap::NoData, Statistic::Median); settings];
         Evidence { settings: vec![Vec::new(); settings], latencies, ranks }
     }
 
@@ -153,8 +153,8 @@ impl Evidence {
     pub(crate) fn catch_up(&mut self, aggregate: &Aggregate, questions: Questions<'_>) -> io::Result<Vec<usize>> {
         let rank = questions.rank_by.and_then(RankBy::query);
         let mut queries = questions.requirements.iter().filter_map(Requirement::query).chain(rank);
-        let (needs_latencies, none) =
-            (queries.any(|query| query.metric.pooled_from().is_some()), Distributions::default());
+        let needs_latencies = queries.any(|query| query.metric.pooled_from().is_some());
+        let none = Distributions::default();
         let needs_whole_row = rank.is_some() || questions.requirements.iter().any(Requirement::needs_whole_row);
         let mut changed = Vec::new();
         for setting in 0..self.settings.len() {
@@ -205,16 +205,23 @@ impl Evidence {
         let Some(samples) = self.settings.get_mut(run.setting as usize) else { return };
         let Questions { requirements, rank_by } = questions;
         let read = |requirement: &Requirement| requirement.read(run, row, latencies);
-        // A percentile of latency is pooled from the distributions of the setting.
-        let rank = |by: &Query| {
-            let own = RunPart::of_row(by, run.seed, row, latencies);
-            Box::new(RunPart { samples: own.samples.filter(|_| Percentile::from_query(by).is_none()), ..own })
-        };
+        let mut rank = None;
+        if let Some(query) = rank_by.and_then(RankBy::query)
+            && run.failed.is_none()
+        {
+            let mut part = RunPart::of_row(query, run.seed, row, latencies);
+            // A percentile of latency is pooled from the distributions of the setting.
+            if Percentile::from_query(query).is_some() {
+                part.samples = None;
+            }
+            rank = Some(Box::new(part));
+        }
+
         let mut sample = Sample {
             readings: requirements.iter().map(read).collect(),
             parts: requirements.iter().map(|whole| whole.parts.iter().map(|(_, part)| read(part)).collect()).collect(),
             strain: CapacityUse::from_run(run, row),
-            rank: rank_by.and_then(RankBy::query).filter(|_| run.failed.is_none()).map(rank),
+            rank,
             ..Sample::from_run(run, row)
         };
         for (bound, whole) in requirements.iter().enumerate() {
@@ -222,7 +229,7 @@ impl Evidence {
             for (at, requirement, reading) in [(None, whole, sample.readings[bound])].into_iter().chain(parts) {
                 sample
                     .pooling
-                    .extend(requirement.part_of(reading, run.seed, row, latencies).map(|own| ((bound, at), own)));
+                    .extend(requirement.part_of(reading, run.seed, row, latencies).map(|part| ((bound, at), part)));
             }
         }
         samples.insert(samples.partition_point(|other| other.seed < run.seed), sample);
@@ -230,7 +237,8 @@ impl Evidence {
 
     fn rank(&mut self, setting: usize, all: Option<&Distributions>, questions: Questions<'_>) {
         let Some(query) = questions.rank_by.and_then(RankBy::query) else { return };
-        let pooled = Percentile::from_query(query).zip(all).and_then(|(one, all)| Latency::cell_of(&one, all));
+        let pooled =
+            Percentile::from_query(query).zip(all).and_then(|(percentile, all)| Latency::cell_of(&percentile, all));
         let runs = Vec::from_iter(self.settings[setting].iter().filter_map(|sample| sample.rank.as_deref().cloned()));
         self.ranks[setting] =
             pooled.unwrap_or_else(|| reduce(&query.metric, &runs, Rule { skips_intervals: true, ..Rule::default() }));
@@ -240,9 +248,9 @@ impl Evidence {
 /// The pooled percentile of all clients in a window, if it was estimated and has enough operations.
 pub(crate) fn pooled_in<'a>(latencies: &'a [Latency], window: &str, metric: &Metric) -> Option<&'a Latency> {
     latencies.iter().find(|latency| {
-        let Percentile { population, metric: own, .. } = &latency.percentile;
+        let Percentile { population, metric: measured, .. } = &latency.percentile;
         let is_there = population.window.as_deref().unwrap_or(ALL) == window && population.client.is_none();
-        own == metric && is_there && latency.has_samples()
+        measured == metric && is_there && latency.has_samples()
     })
 }
 
@@ -261,20 +269,18 @@ pub struct Latencies {
 impl Latencies {
     /// Chooses the window and the percentiles that all runs of these settings have.
     pub fn common_to(settings: &[impl AsRef<[Sample]>]) -> Latencies {
-        let samples = || settings.iter().flat_map(AsRef::as_ref).filter(|sample| !sample.failed);
-        let has_any = |op: OpClass| samples().any(|sample| sample.latency(ALL, &op.latency(Stat::P50)).is_some());
+        let samples = Vec::from_iter(settings.iter().flat_map(AsRef::as_ref).filter(|sample| !sample.failed));
+        let has_any = |op: OpClass| samples.iter().any(|sample| sample.latency(ALL, &op.latency(Stat::P50)).is_some());
         let writes = if has_any(MetricOp::Put.into()) { MetricOp::Put } else { MetricOp::Update };
         let ops: Vec<OpClass> =
             [OpClass::MultiGet, MetricOp::Get.into(), writes.into()].into_iter().filter(|op| has_any(*op)).collect();
-        let best = |window: &str, op: OpClass| {
-            let has_all = |stat: &Stat| samples().all(|run| run.latency(window, &op.latency(*stat)).is_some());
-            STATS.into_iter().find(has_all)
-        };
-        let known = |window: &str| ops.iter().filter(|op| best(window, **op).is_some()).count();
+        let known =
+            |window: &str| ops.iter().filter(|op| highest_common_percentile(&samples, window, **op).is_some()).count();
         let window = if known(BEFORE) >= known(ALL).max(1) { BEFORE } else { ALL };
         let mut found = Latencies { window, metrics: Vec::new(), notes: Vec::new() };
         for op in ops.iter().copied() {
-            let (stat, word) = (best(window, op), op.word());
+            let stat = highest_common_percentile(&samples, window, op);
+            let word = op.word();
             found.metrics.extend(stat.map(|stat| op.latency(stat)));
             found.notes.extend(match stat {
                 Some(Stat::P999) => None,
@@ -306,9 +312,10 @@ pub(super) fn percentile(stat: Stat) -> &'static str {
 pub(crate) fn warnings(evidence: &Evidence) -> Vec<String> {
     let runs = || evidence.settings.iter().flatten();
     let faults: Vec<&str> = runs().filter_map(|run| run.unrecovered.as_deref()).collect();
-    let some = match faults.len() == runs().count() {
-        true => String::new(),
-        false => format!("in {} of {} ", count(faults.len() as u64), counted(runs().count(), "run")),
+    let some = if faults.len() == runs().count() {
+        String::new()
+    } else {
+        format!("in {} of {} ", count(faults.len() as u64), counted(runs().count(), "run"))
     };
     faults.first().map(|fault| some + &recovery::notice(fault)).into_iter().collect()
 }
@@ -329,4 +336,8 @@ pub fn harms(evidence: &Evidence) -> Vec<Harm> {
         .flat_map(|(setting, samples)| HarmKind::ALL.map(|kind| Harm::of(setting, kind, samples)))
         .flatten()
         .collect()
+}
+
+fn highest_common_percentile(samples: &[&Sample], window: &str, op: OpClass) -> Option<Stat> {
+    STATS.into_iter().find(|stat| samples.iter().all(|run| run.latency(window, &op.latency(*stat)).is_some()))
 }

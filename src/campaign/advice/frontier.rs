@@ -102,7 +102,8 @@ impl Frontier {
     /// Computes the frontier, where a setting cannot dominate another that ranks better according to `by`.
     pub(crate) fn ranked(contenders: &[Contender], evidence: &Evidence, by: Option<&RankBy>) -> Option<Frontier> {
         let ranking = by.map(|_| Ranking::new(contenders, evidence, by));
-        let (groups, latencies) = (groups(contenders), Latencies::common_to(&evidence.settings));
+        let groups = groups(contenders);
+        let latencies = Latencies::common_to(&evidence.settings);
         let measures = Measure::all(&latencies, evidence);
         // The best setting in one case is no advice for the others.
         let has_cases = contenders.iter().any(|contender| contender.case.is_some());
@@ -110,10 +111,12 @@ impl Frontier {
             return None;
         }
         let seeds = evidence.settings.iter().map(Vec::len).max().unwrap_or(0);
-        let obstacle = match () {
-            () if latencies.metrics.is_empty() => Some("the runs have too few operations to compare latency".into()),
-            () if seeds < SEEDS_MIN => Some(format!("it takes {SEEDS_MIN} seeds to compare settings, not {seeds}")),
-            () => None,
+        let obstacle = if latencies.metrics.is_empty() {
+            Some("the runs have too few operations to compare latency".into())
+        } else if seeds < SEEDS_MIN {
+            Some(format!("it takes {SEEDS_MIN} seeds to compare settings, not {seeds}"))
+        } else {
+            None
         };
         let of = measures.iter().map(Measure::column).collect();
         let mut found =
@@ -220,20 +223,30 @@ impl Member<'_> {
     /// The reason why this setting cannot dominate `other`, however fast its typical run is.
     fn shortfall(&self, other: &Member<'_>) -> Option<&'static str> {
         const WORSE: [&str; 3] = ["lost more writes", "had more stale reads", "had more failed operations"];
-        let is_worse = |kind: &usize| {
-            let (own, others) = (self.harms[*kind], other.harms[*kind]);
+        if let Some(shortfall) = self.contender.shortfall(other.contender) {
+            return Some(shortfall);
+        }
+        for ((harm, others), complaint) in self.harms.iter().zip(&other.harms).zip(WORSE) {
             // What was not measured is not known to be harmless.
-            own.fraction() > MARGIN * others.fraction() || own.operations == 0 && others.operations > 0
-        };
-        let less_available = (self.unavailability > MARGIN * other.unavailability).then_some(WORSE[2]);
-        let more_harm = || (0..WORSE.len()).find(is_worse).map(|kind| WORSE[kind]).or(less_available);
+            let is_unmeasured = harm.operations == 0 && others.operations > 0;
+            if is_unmeasured || harm.fraction() > MARGIN * others.fraction() {
+                return Some(complaint);
+            }
+        }
+
         // Ratios of typical runs would hide a few ruined ones.
-        let is_slower =
-            |pair: (&Option<f64>, &Option<f64>)| matches!(pair, (Some(own), Some(other)) if *own > MARGIN * other);
-        let slower = self.pooled.iter().zip(&other.pooled).any(is_slower).then_some("is slower over all runs together");
-        let more_damage = (self.other_damage > MARGIN * other.other_damage).then_some("lost or resurrected more data");
-        let costlier = (self.rank_key > other.rank_key).then_some("costs more by what settings are ranked by");
-        self.contender.shortfall(other.contender).or_else(more_harm).or(more_damage).or(slower).or(costlier)
+        let mut pooled = self.pooled.iter().zip(&other.pooled).filter_map(|(latency, others)| latency.zip(*others));
+        if self.unavailability > MARGIN * other.unavailability {
+            Some(WORSE[2])
+        } else if self.other_damage > MARGIN * other.other_damage {
+            Some("lost or resurrected more data")
+        } else if pooled.any(|(latency, others)| latency > MARGIN * others) {
+            Some("is slower over all runs together")
+        } else if self.rank_key > other.rank_key {
+            Some("costs more by what settings are ranked by")
+        } else {
+            None
+        }
     }
 }
 
@@ -252,54 +265,32 @@ impl<'a> Group<'a> {
         measures: &'a [Measure],
         ranking: Option<&Ranking<'_>>,
     ) -> Group<'a> {
-        let runs = || settings.iter().map(|setting| &evidence.settings[*setting]);
-        let seeds: BTreeSet<u64> = runs().flatten().map(|sample| sample.seed).collect();
-        let by_seed = |samples: &'_ [Sample], number: &dyn Fn(&Sample) -> Option<f64>| -> Vec<Option<f64>> {
-            let index = |seed: &u64| samples.binary_search_by_key(seed, |sample| sample.seed).ok();
-            seeds.iter().map(|seed| number(&samples[index(seed)?])).collect()
-        };
-        let criterion = |measure: &Measure| {
-            let numbers: Numbers = runs().map(|samples| by_seed(samples, &|sample| measure.value_in(sample))).collect();
-            let kind = match measure {
-                Measure::Latency(..) => return Criterion::latency(&numbers),
-                Measure::Harm(kind) => *kind,
-                Measure::Unavailability => HarmKind::FailedOperations,
-            };
-            let mut operations = vec![0; seeds.len()];
-            for own in runs().map(|samples| by_seed(samples, &|run| Some(run.harm(kind)?.operations as f64))) {
-                operations.iter_mut().zip(own).for_each(|(most, own)| *most = (own.unwrap_or(0.0) as u64).max(*most));
-            }
-            Criterion::harm(&numbers, &operations)
-        };
-        let member = |(setting, samples): (&usize, &Vec<Sample>)| {
-            let total = |kind| Events::sum(&samples.iter().filter_map(|sample| sample.harm(kind)).collect::<Vec<_>>());
-            let shares: Vec<f64> = samples.iter().filter_map(|sample| sample.unavailability).collect();
-            let unavailability = shares.iter().sum::<f64>() / shares.len().max(1) as f64;
-            let (contender, harms) = (&contenders[*setting], HarmKind::ALL.map(total));
-            let runs_with_loss =
-                samples.iter().filter(|run| run.harms[HarmKind::LostWrites as usize].count > 0).count();
-            let pooled = |measure: &Measure| match measure {
+        let runs = Vec::from_iter(settings.iter().map(|setting| &evidence.settings[*setting][..]));
+        let contest = Contest::new(measures.iter().map(|measure| criterion(measure, &runs)).collect(), settings.len());
+
+        let mut members = Vec::new();
+        for (&setting, samples) in settings.iter().zip(runs) {
+            let harms =
+                HarmKind::ALL.map(|kind| Events::sum(&Vec::from_iter(samples.iter().filter_map(|run| run.harm(kind)))));
+            let shares: Vec<f64> = samples.iter().filter_map(|run| run.unavailability).collect();
+            let pooled = measures.iter().map(|measure| match measure {
                 Measure::Latency(window, metric) => {
-                    Some(pooled_in(evidence.latencies.get(*setting)?, window, metric)?.value)
+                    Some(pooled_in(evidence.latencies.get(setting)?, window, metric)?.value)
                 }
                 _ => None,
-            };
-            let pooled = measures.iter().map(pooled).collect();
-            let other_damage = samples.iter().map(|run| run.other_damage as f64 / samples.len() as f64).sum();
-            let rank_key = ranking.map_or(0.0, |ranking| ranking.key(*setting));
-            Member {
-                number: *setting as u32,
-                rank_key,
-                contender,
+            });
+            members.push(Member {
+                number: setting as u32,
+                rank_key: ranking.map_or(0.0, |ranking| ranking.key(setting)),
+                contender: &contenders[setting],
                 harms,
-                runs_with_loss,
-                other_damage,
-                unavailability,
-                pooled,
-            }
-        };
-        let contest = Contest::new(measures.iter().map(criterion).collect(), settings.len());
-        Group { members: settings.iter().zip(runs()).map(member).collect(), measures, contest }
+                runs_with_loss: samples.iter().filter(|run| run.harms[HarmKind::LostWrites as usize].count > 0).count(),
+                other_damage: samples.iter().map(|run| run.other_damage as f64 / samples.len() as f64).sum(),
+                unavailability: shares.iter().sum::<f64>() / shares.len().max(1) as f64,
+                pooled: pooled.collect(),
+            });
+        }
+        Group { members, measures, contest }
     }
 
     /// Adds the group's settings to `frontier`. Returns whether unavailability is a reason why any setting is
@@ -345,37 +336,41 @@ impl<'a> Group<'a> {
     }
 
     fn trade_off(&self, rival: usize, index: usize) -> Option<TradeOff> {
-        let (faster, own) = (&self.members[rival], &self.members[index]);
-        let shortfall = faster.shortfall(own)?;
+        let faster = &self.members[rival];
+        let member = &self.members[index];
+        let shortfall = faster.shortfall(member)?;
         let is_of_latency = |lead: &Lead| matches!(self.measures[lead.criterion], Measure::Latency(..));
-        self.contest.leads(rival, index).iter().any(is_of_latency).then(|| TradeOff {
-            setting: own.number,
+        if !self.contest.leads(rival, index).iter().any(is_of_latency) {
+            return None;
+        }
+        Some(TradeOff {
+            setting: member.number,
             by: faster.number,
-            text: format!("{} is faster than {}, but {shortfall}", faster.contender.name, own.contender.name),
+            text: format!("{} is faster than {}, but {shortfall}", faster.contender.name, member.contender.name),
         })
     }
 
     /// Latencies are given as ratios, so that the sentence agrees with any table of them.
     fn reason(&self, winner: usize, loser: usize) -> String {
-        let (better, worse) = (&self.members[winner], &self.members[loser]);
+        let better = &self.members[winner];
+        let worse = &self.members[loser];
         let reason = |lead: Lead| match &self.measures[lead.criterion] {
             Measure::Latency(_, metric) => {
                 let (op, stat) = &OpClass::of_latency(metric).expect("settings are compared by percentiles");
-                let (name, ratio) = (
-                    format!("in a typical run its {} {} with failures", op.word(), percentile(*stat)),
-                    exp(lead.log_ratio),
-                );
-                match ratio < 2.0 {
-                    true => format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0)),
-                    false => format!("{name} is {} times as high", significant(ratio, 2)),
+                let name = format!("in a typical run its {} {} with failures", op.word(), percentile(*stat));
+                let ratio = exp(lead.log_ratio);
+                if ratio < 2.0 {
+                    format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0))
+                } else {
+                    format!("{name} is {} times as high", significant(ratio, 2))
                 }
             }
             Measure::Harm(kind) => {
-                let [own, others] = [worse, better].map(|member| count(member.harms[*kind as usize].count));
+                let [of_worse, others] = [worse, better].map(|member| count(member.harms[*kind as usize].count));
                 // Lost writes come in rare bursts, so runs without any do not prove that a setting is safe.
                 let is_unsure = *kind == HarmKind::LostWrites && better.runs_with_loss < RUNS_WITH_EVENTS_MIN;
                 let caveat = if is_unsure { " (these seeds may have missed a rare large loss)" } else { "" };
-                format!("{own} {} against {others}{caveat}", kind.words())
+                format!("{of_worse} {} against {others}{caveat}", kind.words())
             }
             Measure::Unavailability => {
                 format!("{UNAVAILABILITY} {} against {}", share(worse.unavailability), share(better.unavailability))
@@ -384,4 +379,29 @@ impl<'a> Group<'a> {
         let reasons: Vec<String> = self.contest.leads(winner, loser).into_iter().map(reason).collect();
         format!("{} is dominated by {}: {}", worse.contender.name, better.contender.name, reasons.join(", "))
     }
+}
+
+/// A measure in the runs of each setting, paired by seed.
+fn criterion(measure: &Measure, settings: &[&[Sample]]) -> Criterion {
+    let seeds: BTreeSet<u64> = settings.iter().copied().flatten().map(|sample| sample.seed).collect();
+    let mut numbers = Numbers::new();
+    for runs in settings {
+        numbers.push(seeds.iter().map(|seed| measure.value_in(run_with_seed(runs, *seed)?)).collect());
+    }
+
+    let kind = match measure {
+        Measure::Latency(..) => return Criterion::latency(&numbers),
+        Measure::Harm(kind) => *kind,
+        Measure::Unavailability => HarmKind::FailedOperations,
+    };
+    let mut most_operations = Vec::new();
+    for seed in seeds {
+        let harms = settings.iter().filter_map(|runs| run_with_seed(runs, seed)?.harm(kind));
+        most_operations.push(harms.map(|harm| harm.operations).max().unwrap_or(0));
+    }
+    Criterion::harm(&numbers, &most_operations)
+}
+
+fn run_with_seed(runs: &[Sample], seed: u64) -> Option<&Sample> {
+    Some(&runs[runs.binary_search_by_key(&seed, |run| run.seed).ok()?])
 }

@@ -48,7 +48,9 @@ pub struct Estimator<'a> {
 impl<'a> Estimator<'a> {
     /// Starts estimating the percentiles for which the merged histograms in `all` have operations.
     pub fn new(percentiles: Vec<Percentile>, all: &'a Distributions) -> Estimator<'a> {
-        let part = |one: Percentile| PooledQuantile::new(&one.metric, all.times(&one)?).map(|pooled| (one, pooled));
+        let part = |percentile: Percentile| {
+            PooledQuantile::new(&percentile.metric, all.times(&percentile)?).map(|pooled| (percentile, pooled))
+        };
         Estimator { parts: percentiles.into_iter().filter_map(part).collect() }
     }
 
@@ -64,8 +66,8 @@ impl<'a> Estimator<'a> {
     /// Computes the estimates and intervals. `tail` is the one-sided error probability of a verdict.
     pub fn finish(self, tail: f64) -> Vec<Latency> {
         let latency = |(percentile, pooled): (Percentile, PooledQuantile<'_>)| {
-            let (cell, failed) =
-                (pooled.cell(TAIL), Events { count: pooled.times.failed, operations: pooled.times.operations() });
+            let cell = pooled.cell(TAIL);
+            let failed = Events { count: pooled.times.failed, operations: pooled.times.operations() };
             Latency {
                 value: cell.value.unwrap_or(f64::INFINITY),
                 failed,

@@ -49,7 +49,8 @@ pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<Load
     }
     let mut lines: Vec<Vec<Step<'_>>> = lines.into_values().collect();
     sort::by_key(&mut lines, |steps| steps.iter().map(|step| step.setting).min());
-    let (has_several, mut limits) = (lines.len() > 1, Vec::new());
+    let has_several = lines.len() > 1;
+    let mut limits = Vec::new();
     for mut steps in lines {
         sort::by(&mut steps, |a, b| a.point.load.total_cmp(&b.point.load));
         let mut curve_limits: Vec<LoadLimit> =
@@ -58,7 +59,9 @@ pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<Load
         sort::by_key(&mut curve_limits, |limit| (position(limit.beyond).unwrap_or(usize::MAX), position(limit.within)));
         if has_several {
             curve_limits.truncate(1);
-            curve_limits.iter_mut().for_each(|limit| limit.text = format!("{}: {}", steps[0].point.line, limit.text));
+            for limit in &mut curve_limits {
+                limit.text = format!("{}: {}", steps[0].point.line, limit.text);
+            }
         }
         limits.extend(curve_limits);
     }
@@ -69,20 +72,10 @@ pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<Load
 fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
     // With too few seeds for any verdict, the values alone tell where to look.
     let is_guess = steps.iter().all(|step| step.fits[at].fit == Fit::Undecided);
-    let fit = |step: &Step<'_>| match step.fits[at]
-        .value
-        .or(step.fits[at].failed.map(|_| f64::INFINITY))
-        .zip(bound.limit)
-        .filter(|_| is_guess)
-    {
-        Some((value, limit)) if value != limit && (value > limit) == bound.is_upper => Fit::Fails,
-        Some(_) => Fit::Meets,
-        None => step.fits[at].fit,
-    };
+    let fit = |step: &Step<'_>| if is_guess { guess(&step.fits[at], bound) } else { step.fits[at].fit };
     let beyond = steps.iter().position(|step| fit(step) == Fit::Fails);
     let (below, above) = steps.split_at(beyond.unwrap_or(steps.len()));
     let within = below.iter().rposition(|step| fit(step) == Fit::Meets);
-    let label = |at: usize| steps[at].point.label.as_str();
     let labels = |steps: &[Step<'_>], wanted: Fit| {
         list(steps.iter().filter(|step| fit(step) == wanted).map(|step| step.point.label.as_str()), 4)
     };
@@ -91,13 +84,15 @@ fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
         _ if above.iter().any(|step| fit(step) == Fit::Meets) => {
             format!("is met only at {}", labels(steps, Fit::Meets))
         }
-        (Some(within), Some(beyond)) => format!("breaks between {} and {}", label(within), label(beyond)),
-        (Some(within), None) if within + 1 == steps.len() => {
-            format!("is met up to the highest load, {}", label(within))
+        (Some(within), Some(beyond)) => {
+            format!("breaks between {} and {}", steps[within].point.label, steps[beyond].point.label)
         }
-        (Some(within), None) => format!("is met up to {}", label(within)),
-        (None, Some(0)) => format!("is violated even at the lowest load, {}", label(0)),
-        (None, Some(beyond)) => format!("is violated from {}", label(beyond)),
+        (Some(within), None) if within + 1 == steps.len() => {
+            format!("is met up to the highest load, {}", steps[within].point.label)
+        }
+        (Some(within), None) => format!("is met up to {}", steps[within].point.label),
+        (None, Some(0)) => format!("is violated even at the lowest load, {}", steps[0].point.label),
+        (None, Some(beyond)) => format!("is violated from {}", steps[beyond].point.label),
     };
     let doubt = match labels(&below[within.map_or(0, |within| within + 1)..], Fit::Undecided) {
         _ if is_guess => " in the runs so far".into(),
@@ -106,6 +101,16 @@ fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
     };
     let [within, beyond] = [within, beyond].map(|at| Some(steps[at?].setting));
     Some(LoadLimit { bound: at, within, beyond, text: format!("{} {verdict}{doubt}", bound.text) })
+}
+
+/// The verdict that the value alone suggests.
+fn guess(measured: &BoundFit, bound: &Bound) -> Fit {
+    let value = measured.value.or(measured.failed.map(|_| f64::INFINITY));
+    match value.zip(bound.limit) {
+        Some((value, limit)) if value != limit && (value > limit) == bound.is_upper => Fit::Fails,
+        Some(_) => Fit::Meets,
+        None => Fit::Undecided,
+    }
 }
 
 #[cfg(test)]

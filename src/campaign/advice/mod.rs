@@ -68,8 +68,9 @@ impl Advice {
         sampling: Sampling,
         trial: &Trial<'_>,
     ) -> Advice {
-        let (Questions { requirements, rank_by, .. }, settings) = (questions, &evidence.settings);
-        let has_bounds = requirements.iter().any(|one| one.query().is_some());
+        let Questions { requirements, rank_by, .. } = questions;
+        let settings = &evidence.settings;
+        let has_bounds = requirements.iter().any(|requirement| requirement.query().is_some());
         let is_curve = contenders.iter().any(|contender| contender.load_point.is_some());
         let has_several =
             cases::candidates(&contenders).len() > 1 && (is_curve || settings.iter().any(|samples| samples.len() > 1));

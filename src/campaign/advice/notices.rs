@@ -79,22 +79,24 @@ fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, shares: &
         let worst = |shares: &Vec<f64>| cases.iter().filter_map(|case| shares.get(*case).copied()).fold(0.0, f64::max);
         let strain =
             shares.iter().map(worst).zip(RESOURCES.map(|(_, what)| what)).find(|(share, _)| *share >= STRAINED);
-        cases.iter().for_each(|case| strains[*case] = strain);
+        for case in &cases {
+            strains[*case] = strain;
+        }
     }
     let warning = |best: &SettingFit| {
         let (share, what) = strains[best.setting]?;
-        let mut others = answer
-            .settings
-            .iter()
-            .filter(|one| one.fit != Fit::Fails && contenders[one.setting].load == contenders[best.setting].load);
-        let relief = match others.find(|one| strains[one.setting].is_none()) {
-            Some(one) => format!("the first under {} is {}", whole_percent(STRAINED), one.name),
+        let mut others = answer.settings.iter().filter(|setting| {
+            setting.fit != Fit::Fails && contenders[setting.setting].load == contenders[best.setting].load
+        });
+        let relief = match others.find(|judged| strains[judged.setting].is_none()) {
+            Some(judged) => format!("the first under {} is {}", whole_percent(STRAINED), judged.name),
             None => format!("no setting that may meet the bounds is under {}", whole_percent(STRAINED)),
         };
         Some(format!("with {} the busiest {what} is {} busy; {relief}", best.name, whole_percent(share)))
     };
-    let warnings =
-        Vec::from_iter(answer.settings.iter().filter(|one| answer.best.contains(&one.setting)).filter_map(warning));
+    let warnings = Vec::from_iter(
+        answer.settings.iter().filter(|setting| answer.best.contains(&setting.setting)).filter_map(warning),
+    );
     answer.warnings.splice(..0, warnings);
 }
 

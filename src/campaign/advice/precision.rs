@@ -62,10 +62,12 @@ record! {
 impl LatencyEstimate {
     /// The larger distance from the estimate to an end of its interval, relative to the estimate.
     pub fn reach(&self) -> f64 {
-        match () {
-            () if self.high.is_infinite() => f64::INFINITY,
-            () if self.high == self.low => 0.0,
-            () => (self.high - self.value).max(self.value - self.low) / self.value,
+        if self.high.is_infinite() {
+            f64::INFINITY
+        } else if self.high == self.low {
+            0.0
+        } else {
+            (self.high - self.value).max(self.value - self.low) / self.value
         }
     }
 
@@ -93,20 +95,12 @@ impl SettingPrecision {
         target: f64,
     ) -> SettingPrecision {
         let window = Latencies::common_to(&[samples]).window;
-        let headline = |op: OpClass| {
-            let percentiles = || STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &op.latency(stat)));
-            let per_analysis =
-                |latency: &Latency| (latency.failed.operations * FIRST_ANALYSIS as u64) as f64 / samples.len() as f64;
-            percentiles()
-                .find(|latency| per_analysis(latency) * (1.0 - latency.percentile.q) >= BEYOND_MIN)
-                .or_else(|| percentiles().next_back())
-        };
         let bounded =
             bounds.iter().filter_map(Requirement::percentile).filter(|latency| latency.population.client.is_none());
         let bounded = bounded.filter_map(|percentile| pooled.iter().find(|latency| latency.percentile == *percentile));
         let mut latencies: Vec<LatencyEstimate> = Vec::new();
         let classes = [OpClass::MultiGet, MetricOp::Get.into(), MetricOp::Put.into()];
-        for latency in classes.into_iter().filter_map(headline).chain(bounded) {
+        for latency in classes.into_iter().filter_map(|op| headline(pooled, window, op, samples.len())).chain(bounded) {
             let estimate = LatencyEstimate::from_latency(latency).filter(|estimate| !latencies.contains(estimate));
             latencies.extend(estimate);
         }
@@ -123,4 +117,17 @@ impl SettingPrecision {
     pub fn needs_seeds(&self) -> bool {
         !self.reached && !self.latencies.is_empty() && self.latencies.iter().all(|latency| latency.low.is_finite())
     }
+}
+
+/// The highest percentile that has enough operations beyond it at the first analysis, or else the lowest.
+fn headline<'a>(pooled: &'a [Latency], window: &str, op: OpClass, seeds: usize) -> Option<&'a Latency> {
+    let mut chosen = None;
+    for latency in STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &op.latency(stat))) {
+        chosen = Some(latency);
+        let operations = (latency.failed.operations * FIRST_ANALYSIS as u64) as f64 / seeds as f64;
+        if operations * (1.0 - latency.percentile.q) >= BEYOND_MIN {
+            break;
+        }
+    }
+    chosen
 }

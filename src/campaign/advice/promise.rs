@@ -31,7 +31,7 @@ impl Overlap {
         };
         let meet = |reader: u32, writer: u32| quotas_meet(&quotas(false, reader), &quotas(true, writer), copies);
         let with_copies = per_region.iter().zip(0..).filter(|(copies, _)| **copies > 0).map(|(_, region)| region);
-        let regions: Vec<u32> = with_copies.chain(per_region.is_empty().then_some(0)).collect();
+        let regions: Vec<u32> = if per_region.is_empty() { vec![0] } else { with_copies.collect() };
         if regions.iter().all(|reader| regions.iter().all(|writer| meet(*reader, *writer))) {
             Overlap::Always
         } else if regions.iter().all(|region| meet(*region, *region)) {
@@ -76,13 +76,15 @@ impl Promise {
         let [copies, read_answers, write_acks] = [profile.n, profile.r, profile.copies_at_ack()].map(u32::from);
         let overlap =
             if profile.quorum == Quorum::Strict { Overlap::from_quorums(profile, per_region) } else { Overlap::None };
-        let (overlaps, overlaps_within_region) = (overlap == Overlap::Always, overlap != Overlap::None);
+        let overlaps = overlap == Overlap::Always;
+        let overlaps_within_region = overlap != Overlap::None;
         Promise { copies, read_answers, write_acks, overlaps, overlaps_within_region }
     }
 
     /// One for each group of clients, which may have an R and a W of its own.
     pub fn of_clients(config: &RunConfig) -> Vec<Promise> {
-        let (profiles, per_region) = (&config.node.profiles, &config.node.per_region);
+        let profiles = &config.node.profiles;
+        let per_region = &config.node.per_region;
         let of_pair = |read: &QuorumSettingsId, write: &QuorumSettingsId| {
             let QuorumSettings { w, write_level, .. } = profiles[usize::from(write.0)];
             Promise::in_regions(&QuorumSettings { w, write_level, ..profiles[usize::from(read.0)] }, per_region)
@@ -130,9 +132,9 @@ impl Promise {
 ///
 /// N is 2, 3, 5 or the scenario's; one copy would win every scenario without a lost disk. R and W are 1, 2, a majority
 /// or N, and wait for no more answers than an overlap needs, unless both are majorities.
-pub fn candidates(own: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
-    let mut all = std::collections::BTreeSet::from([own]);
-    for n in [2, 3, 5, own[0]].into_iter().filter(|n| *n <= nodes) {
+pub fn candidates(written: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
+    let mut all = std::collections::BTreeSet::from([written]);
+    for n in [2, 3, 5, written[0]].into_iter().filter(|n| *n <= nodes) {
         let majority = n / 2 + 1;
         let counts = [1, n.min(2), majority, n];
         let pairs = counts.into_iter().flat_map(|r| counts.map(|w| [n, r, w]));
@@ -144,7 +146,7 @@ pub fn candidates(own: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
 /// The name of the consistency level that waits for `count` of `n` replicas, if there is one.
 pub fn level_of(count: u32, n: u32) -> Option<&'static str> {
     let named = [(1, "one"), (n / 2 + 1, "quorum"), (n, "all"), (2, "two")];
-    named.into_iter().find(|(own, _)| *own == count).map(|(_, name)| name)
+    named.into_iter().find(|(needed, _)| *needed == count).map(|(_, name)| name)
 }
 
 /// The pairs of read and write levels that `choose` tries when replication is set per region.

@@ -51,7 +51,8 @@ impl RankBy {
             Some(unit) => unit.number(&label),
             None => labels.iter().position(|known| *known == label).map(|value| value as f64),
         };
-        let values = loaded.settings.iter().map(|one| value(one.values[at].value.label()).unwrap_or(f64::INFINITY));
+        let values =
+            loaded.settings.iter().map(|setting| value(setting.values[at].value.label()).unwrap_or(f64::INFINITY));
         RankBy::Axis { name: written_name(&axis.name).into(), is_numeric: unit.is_some(), values: values.collect() }
     }
 
@@ -131,7 +132,9 @@ impl<'a> Ranking<'a> {
                 cost: cases.iter().map(|case| contenders[*case].cost()).max().unwrap_or_default(),
                 lacks_samples: cases.iter().any(|case| is(Gap::TooFewSamples, *case)),
             };
-            cases.iter().for_each(|case| keys[*case] = key);
+            for case in &cases {
+                keys[*case] = key;
+            }
         }
         Ranking { by, keys }
     }

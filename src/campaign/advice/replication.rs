@@ -50,7 +50,8 @@ impl Replication {
 
     pub(crate) fn of_profile(profile: &QuorumSettings, per_region: &[u32], nodes: usize) -> Replication {
         let QuorumSettings { n, r, w, quorum, read_level, write_level, .. } = *profile;
-        let (levels, overlap) = ([read_level, write_level], Overlap::from_quorums(profile, per_region));
+        let levels = [read_level, write_level];
+        let overlap = Overlap::from_quorums(profile, per_region);
         Replication { n, r, w, quorum, nodes, levels, overlap }
     }
 
@@ -63,7 +64,9 @@ impl Replication {
 /// N as operators give it: `3 per region`, where several regions have equally many copies.
 pub(crate) fn copies_label(n: u8, per_region: &[u32]) -> String {
     match per_region {
-        [each, _, ..] if per_region.iter().all(|own| own == each) && per_region.iter().sum::<u32>() == u32::from(n) => {
+        [each, _, ..]
+            if per_region.iter().all(|copies| copies == each) && per_region.iter().sum::<u32>() == u32::from(n) =>
+        {
             format!("{each} per region")
         }
         _ => n.to_string(),
@@ -98,18 +101,21 @@ struct UsedLevel {
 
 impl ClientLevels {
     pub fn from_spec(spec: &Spec) -> ClientLevels {
-        let (cluster, replicas) = (&spec.cluster.replication, Replicas::of(spec, &NameTable::of(spec)));
+        let cluster = &spec.cluster.replication;
+        let replicas = Replicas::of(spec, &NameTable::of(spec));
         let sides = [0, 1].map(|side| {
-            let used = |own: QuorumOverride| {
-                let (count, level) = [own.r, own.w][side];
+            let used = |quorums: QuorumOverride| {
+                let (count, level) = [quorums.r, quorums.w][side];
                 let is_inherited = count.is_none() && level.is_none();
                 let written = if is_inherited { [cluster.read_level, cluster.write_level][side] } else { level };
-                UsedLevel { answers: replicas.answers(own)[side], written, is_inherited }
+                UsedLevel { answers: replicas.answers(quorums)[side], written, is_inherited }
             };
             let groups = spec.clients.iter().filter(|group| reads_and_writes(group)[side]);
             let mut all = Vec::new();
             for level in groups.flat_map(QuorumOverride::all_of_group).map(used) {
-                all.extend((!all.contains(&level)).then_some(level));
+                if !all.contains(&level) {
+                    all.push(level);
+                }
             }
             if all.is_empty() { vec![used(QuorumOverride::default())] } else { all }
         });
@@ -121,16 +127,17 @@ impl ClientLevels {
 
     /// Where groups differ, R and W are those that wait for the fewest answers.
     pub fn replication(&self, nodes: usize) -> Replication {
-        let weakest = |side: &Vec<UsedLevel>| *side.iter().min_by_key(|one| one.answers.count).expect("it has one");
+        let weakest = |side: &Vec<UsedLevel>| *side.iter().min_by_key(|level| level.answers.count).expect("it has one");
         let levels = self.sides.each_ref().map(weakest);
-        let ([r, w], levels) = (levels.map(|one| one.answers.count as u8), levels.map(|one| one.written));
+        let [r, w] = levels.map(|level| level.answers.count as u8);
+        let levels = levels.map(|level| level.written);
         Replication { n: self.n, r, w, quorum: self.quorum, nodes, levels, overlap: self.overlap() }
     }
 
     /// N, R and W: `2`, `quorum`, or `1&quorum` where groups differ.
     pub fn labels(&self) -> [String; 3] {
         let [r, w] = self.sides.each_ref().map(|side| {
-            let all: Vec<String> = side.iter().map(|one| levels::label(one.answers.count, one.written)).collect();
+            let all: Vec<String> = side.iter().map(|level| levels::label(level.answers.count, level.written)).collect();
             if all.iter().all(|label| *label == all[0]) { all[0].clone() } else { all.join(LEVEL_SEPARATOR) }
         });
         [copies_label(self.n, &self.per_region), r, w]

@@ -54,18 +54,16 @@ pub(super) fn unsettled(samples: &[Sample], is_last: bool) -> Option<String> {
     if samples.len() < SEEDS_MIN {
         return None;
     }
-    let saturated = utilizations(samples).find_map(|(resource, busy)| {
-        (busy >= SATURATED).then(|| {
-            format!(
-                "the busiest {resource} is in use {} of the time, so longer runs would be slower",
-                whole_percent(busy)
-            )
-        })
-    });
-    saturated.or_else(|| {
-        let growth: Vec<f64> = samples.iter().filter_map(|run| run.strain.growth).filter(|_| is_last).collect();
-        let (least, _) = (growth.len() >= SEEDS_MIN).then(|| mean(&growth, FALSE_GROWTH))?.interval?;
-        (least > 0.0 && mean_and_error(&growth).0 >= GROWTH_MIN)
-            .then(|| "queues still grow when the load ends, so longer runs would be slower: raise `duration`".into())
-    })
+    if let Some((resource, busy)) = utilizations(samples).find(|(_, busy)| *busy >= SATURATED) {
+        let busy = whole_percent(busy);
+        return Some(format!("the busiest {resource} is in use {busy} of the time, so longer runs would be slower"));
+    }
+
+    let growth: Vec<f64> = samples.iter().filter_map(|run| run.strain.growth).collect();
+    if !is_last || growth.len() < SEEDS_MIN {
+        return None;
+    }
+    let (least, _) = mean(&growth, FALSE_GROWTH).interval?;
+    let is_growing = least > 0.0 && mean_and_error(&growth).0 >= GROWTH_MIN;
+    is_growing.then(|| "queues still grow when the load ends, so longer runs would be slower: raise `duration`".into())
 }

@@ -58,7 +58,11 @@ impl<'a> Trial<'a> {
         let can_change = fit == Fit::Undecided && !analyses.iter().any(|analysis| analysis.is_stuck);
         SettingVerdict {
             fit,
-            next_analysis: self.analyses.iter().copied().find(|analysis| *analysis > seeds).filter(|_| can_change),
+            next_analysis: if can_change {
+                self.analyses.iter().copied().find(|analysis| *analysis > seeds)
+            } else {
+                None
+            },
         }
     }
 
@@ -74,11 +78,15 @@ impl<'a> Trial<'a> {
             // Longer runs could only confirm a value that is beyond the limit already.
             let is_within = whole.verdict.value.is_some_and(|value| requirement.allows_reading(value));
             let is_of_clients = requirement.query().is_some_and(|query| query.metric.narrowing() == Narrowing::Client);
-            if let Some(note) = unsettled
-                .as_ref()
-                .filter(|_| is_of_clients && is_within && !are_guaranteed_zeros(&readings) && !whole.is_stuck)
+            if let Some(note) = unsettled.as_ref()
+                && is_of_clients
+                && is_within
+                && !are_guaranteed_zeros(&readings)
+                && !whole.is_stuck
             {
-                (whole.verdict.fit, whole.verdict.note, whole.is_stuck) = (Fit::Undecided, note.clone(), true);
+                whole.verdict.fit = Fit::Undecided;
+                whole.verdict.note = note.clone();
+                whole.is_stuck = true;
             }
             latencies.inspect(|latencies| requirement.convert_to_latency(&mut whole, latencies));
             let badness = |analysis: &InterimAnalysis| {
@@ -86,7 +94,9 @@ impl<'a> Trial<'a> {
                 (analysis.verdict.fit, analysis.is_stuck, analysis.verdict.failed, value)
             };
             let regions = self.analyze_parts(samples, latencies, bound, true);
-            regions.into_iter().fold(whole, |worst, own| if badness(&own) > badness(&worst) { own } else { worst })
+            regions
+                .into_iter()
+                .fold(whole, |worst, region| if badness(&region) > badness(&worst) { region } else { worst })
         };
         self.requirements.iter().enumerate().map(analysis).collect()
     }
@@ -135,20 +145,28 @@ impl<'a> Trial<'a> {
         samples: &[Sample],
     ) -> (String, Option<String>) {
         let seeds = samples.len();
-        let own = analyses.iter().zip(self.requirements).filter(|(analysis, _)| analysis.verdict.fit == verdict.fit);
+        let relevant =
+            analyses.iter().zip(self.requirements).filter(|(analysis, _)| analysis.verdict.fit == verdict.fit);
         // An interval of a few seeds says little of a setting that was not pursued.
         let is_unconfirmed = verdict.next_analysis.is_some();
         let phrases =
-            own.filter_map(|(analysis, requirement)| self.phrase(requirement, analysis, seeds, is_unconfirmed));
+            relevant.filter_map(|(analysis, requirement)| self.phrase(requirement, analysis, seeds, is_unconfirmed));
         let mut phrases: Vec<String> = phrases.collect();
         let is_undecided = verdict.fit == Fit::Undecided;
-        phrases.extend((phrases.is_empty() && is_undecided).then(|| "within the bounds so far".into()));
+        if phrases.is_empty() && is_undecided {
+            phrases.push("within the bounds so far".into());
+        }
         if let Some(first) = phrases.first_mut() {
             let is_explained = analyses.iter().any(|analysis| analysis.is_stuck);
-            first.extend(
-                strained(samples).filter(|_| is_undecided && !is_explained).map(|busy| format!(", and {busy}")),
-            );
-            first.insert_str(0, if is_unconfirmed { "not confirmed: " } else { "" });
+            if is_undecided
+                && !is_explained
+                && let Some(busy) = strained(samples)
+            {
+                *first += &format!(", and {busy}");
+            }
+            if is_unconfirmed {
+                first.insert_str(0, "not confirmed: ");
+            }
         }
         (phrases.join("; "), (phrases.len() > 1).then(|| phrases.swap_remove(0)))
     }
@@ -170,12 +188,14 @@ impl<'a> Trial<'a> {
         if analysis.is_stuck && (*fit != Fit::Fails || value.or(*failed).is_none()) {
             return Some(format!("{name}: {note}"));
         }
-        let measured = requirement.query().zip(requirement.bound.limit).filter(|_| !requirement.forbids_any());
+        let measured = if !requirement.forbids_any() { requirement.query().zip(requirement.bound.limit) } else { None };
         let Some((query, bound)) = measured else {
             return (*violated_runs > 0).then(|| format!("{}{clients}: {violated}", requirement.bound.text));
         };
-        let (unit, cause) = (query.metric.unit(), query.metric.cause_of_lower_bound());
-        let (shown, limit) = (|value: f64| beside(value, bound, unit), limit(bound, unit));
+        let unit = query.metric.unit();
+        let cause = query.metric.cause_of_lower_bound();
+        let shown = |value: f64| beside(value, bound, unit);
+        let limit = limit(bound, unit);
         if requirement.judges_each_run() {
             let worst = match if requirement.bound.is_upper { *high } else { *low } {
                 Some(worst) if worst.is_finite() => format!(", at worst {}", shown(worst)),
@@ -184,7 +204,8 @@ impl<'a> Trial<'a> {
             return (*violated_runs > 0).then(|| format!("{}{clients}: {violated}{worst}", requirement.bound.text));
         }
         let side = if requirement.bound.is_upper { "above" } else { "below" };
-        if let Some((failed, percentile)) = failed.zip(requirement.percentile()).filter(|_| requirement.bound.is_upper)
+        if let Some((failed, percentile)) = failed.zip(requirement.percentile())
+            && requirement.bound.is_upper
         {
             let doubt = if *fit == Fit::Fails { "" } else { " so far" };
             return Some(format!("{name}: {}", bound_rule::failures(percentile, failed, doubt)));
@@ -199,8 +220,8 @@ impl<'a> Trial<'a> {
             }
             _ => {}
         }
-        let (value, is_open) =
-            (value.unwrap_or(f64::INFINITY), analysis.is_open && seeds >= SEEDS_MIN && !is_unconfirmed);
+        let value = value.unwrap_or(f64::INFINITY);
+        let is_open = analysis.is_open && seeds >= SEEDS_MIN && !is_unconfirmed;
         // The interval of a percentile may reach the limit although all runs are far below it.
         let has_seen_none =
             *high == Some(bound) || high.is_none() && analysis.scatter.is_some_and(|(_, most)| most < CLOSE * bound);
@@ -226,7 +247,8 @@ impl<'a> Trial<'a> {
                 let ends = interval(value, (low.unwrap_or(0.0), high.unwrap_or(f64::INFINITY)), &shown);
                 Some(format!("{name} {} {ends} may be on either side of {limit}", shown(value)))
             }
-            _ => (!requirement.allows(value)).then(|| format!("{name} {} is {side} {limit} so far", shown(value))),
+            _ if requirement.allows(value) => None,
+            _ => Some(format!("{name} {} is {side} {limit} so far", shown(value))),
         }
     }
 
@@ -234,9 +256,10 @@ impl<'a> Trial<'a> {
     fn short_name(&self, requirement: &Requirement) -> String {
         let Some(query) = requirement.query() else { return requirement.bound.text.clone() };
         let mut others = self.requirements.iter().filter_map(Requirement::query);
-        match others.any(|other| other.metric == query.metric && other != query) {
-            true => subject(query),
-            false => query.metric.to_string(),
+        if others.any(|other| other.metric == query.metric && other != query) {
+            subject(query)
+        } else {
+            query.metric.to_string()
         }
     }
 }

@@ -31,11 +31,13 @@ impl Distributions {
             self.latency.entry(*key).or_default().add(cells);
         }
         for (population, pool) in &other.pools {
-            let own = self.pools.entry(population.clone()).or_default();
-            own.ok.add(&pool.ok);
-            own.failed += pool.failed;
+            let merged = self.pools.entry(population.clone()).or_default();
+            merged.ok.add(&pool.ok);
+            merged.failed += pool.failed;
         }
-        self.unfinished.iter_mut().zip(other.unfinished).for_each(|(own, other)| *own += other);
+        for (sum, other) in self.unfinished.iter_mut().zip(other.unfinished) {
+            *sum += other;
+        }
         self.unfinished_multi_gets += other.unfinished_multi_gets;
         self.freshness.add_run(&other.freshness, seed);
     }
@@ -48,12 +50,14 @@ impl Distributions {
     /// The operations that a percentile is about; `None` if there are none, or if they were not stored.
     pub(crate) fn times(&self, percentile: &Percentile) -> Option<Times<'_>> {
         static NONE: Buckets = Buckets { cells: Vec::new(), count: 0, min: 0, max: 0 };
-        let (population, kind) = (&percentile.population, percentile.population.class().index());
+        let population = &percentile.population;
+        let kind = percentile.population.class().index();
         let unfinished = if population.is_multi_get { self.unfinished_multi_gets } else { self.unfinished[kind] };
         let of = |outcome: usize| self.latency.get(&(kind, outcome)).unwrap_or(&NONE);
-        let times = match population.is_whole() {
-            true => Times { ok: of(0), failed: of(1).count + unfinished },
-            false => self.pools.get(population).map(|pool| Times { ok: &pool.ok, failed: pool.failed })?,
+        let times = if population.is_whole() {
+            Times { ok: of(0), failed: of(1).count + unfinished }
+        } else {
+            self.pools.get(population).map(|pool| Times { ok: &pool.ok, failed: pool.failed })?
         };
         Some(percentile.among(times)).filter(|times| times.operations() > 0)
     }

@@ -26,13 +26,15 @@ record! {
 pub(super) fn counts(config: &RunConfig, measured: &Measured) -> Vec<GroupCounts> {
     let is_drill = config.after_recovery.is_some() && config.has_faults();
     let window = is_drill.then(|| "during".to_string());
-    let groups = config.groups.iter().filter(|_| config.groups.len() > 1);
-    let counts = groups.filter_map(|group| {
-        let (name, window) = (group.name.clone(), window.clone());
+    let groups = if config.groups.len() > 1 { &config.groups[..] } else { &[] };
+    let counts = groups.iter().filter_map(|group| {
+        let name = group.name.clone();
+        let window = window.clone();
         let scope = scope(config, &Narrow { window: window.clone(), client: Some(name.clone()), ..Narrow::default() })?;
         let tally = measured.tally(scope.window, scope.client);
         let [operations, ok] = tally.started_and_ok(MetricOp::Ops as usize);
-        let (reads, stale) = (tally.missed.count(), tally.stale);
+        let reads = tally.missed.count();
+        let stale = tally.stale;
         Some(GroupCounts { name, window, operations, failed: operations - ok, reads, stale })
     });
     counts.collect()

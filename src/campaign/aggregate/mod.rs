@@ -133,7 +133,8 @@ impl Aggregate {
     }
 
     fn take(&mut self, kept: RunSummary, row: &Row, distributions: &Distributions, location: Place) -> bool {
-        let (setting, seed) = (kept.setting, kept.seed);
+        let setting = kept.setting;
+        let seed = kept.seed;
         if self.has(setting, seed) {
             return false;
         }
@@ -308,7 +309,9 @@ impl Aggregate {
             _ = self.whole_runs.set(self.read(self.columns.len(), &|row| numbers(&row.columns, &self.columns))?);
         }
         let all = self.whole_runs.get().expect("they were just read");
-        of.iter().for_each(|one| take(one, all.get(self.columns.binary_search(one).ok(), self.setting_count())));
+        for metric in of {
+            take(metric, all.get(self.columns.binary_search(metric).ok(), self.setting_count()));
+        }
         Ok(())
     }
 
@@ -335,7 +338,9 @@ impl Aggregate {
     ) -> io::Result<()> {
         for some in of.chunks((MAX_NUMBERS_IN_MEMORY / self.count().max(1)).max(32)) {
             let columns = self.read(some.len(), &|row| pick(row, some))?;
-            some.iter().enumerate().for_each(|(index, key)| take(key, columns.get(Some(index), self.setting_count())));
+            for (index, key) in some.iter().enumerate() {
+                take(key, columns.get(Some(index), self.setting_count()));
+            }
         }
         Ok(())
     }
@@ -364,7 +369,9 @@ impl Aggregate {
 
     /// Replaces the summary of each run by another one of the same run.
     pub(crate) fn revise(&mut self, revised: &dyn Fn(&RunSummary) -> RunSummary) {
-        self.runs.values_mut().for_each(|(kept, _)| *kept = Arc::new(revised(kept)));
+        for (kept, _) in self.runs.values_mut() {
+            *kept = Arc::new(revised(kept));
+        }
     }
 }
 
@@ -372,7 +379,8 @@ impl Aggregate {
 fn completed(run: &RunSummary, latencies: &Distributions) -> RunSummary {
     let complete = |(fact, value): (&Fact, &FactValue)| match (fact, value) {
         (Fact::ForBound(query), FactValue::NotStored) => {
-            let ranked = Percentile::from_query(query).and_then(|one| with_failures_last(&one, latencies.times(&one)?));
+            let ranked = Percentile::from_query(query)
+                .and_then(|percentile| with_failures_last(&percentile, latencies.times(&percentile)?));
             ranked.or_else(|| run.value(query)).map_or(*value, FactValue::ForBound)
         }
         _ => *value,

@@ -23,14 +23,17 @@ pub(crate) fn has_regions(config: &RunConfig) -> bool {
 
 /// The groups and regions whose numbers are stored.
 pub(crate) fn stored_clients(config: &RunConfig) -> Vec<(String, GroupId)> {
-    let groups = config.groups.iter().zip(0..).filter(|_| config.groups.len() > 1);
-    let regions = config.region_names.iter().enumerate().filter(|_| config.region_totals && has_regions(config));
-    let regions = regions.map(|(at, name)| (format!("{REGION}{name}"), clients_in(config, at)));
+    let groups = if config.groups.len() > 1 { &config.groups[..] } else { &[] };
+    let groups = groups.iter().zip(0..);
+    let regions = if config.region_totals && has_regions(config) { &config.region_names[..] } else { &[] };
+    let regions = regions.iter().enumerate().map(|(at, name)| (format!("{REGION}{name}"), clients_in(config, at)));
     groups.map(|(group, id)| (group.name.clone(), GroupId(id))).chain(regions).collect()
 }
 
 fn add(row: &mut Row, part: Part, [values, weights]: [Values; 2]) {
-    row.weights.extend((!weights.is_empty()).then(|| (part.clone(), weights)));
+    if !weights.is_empty() {
+        row.weights.push((part.clone(), weights));
+    }
     row.parts.push((part, values));
 }
 

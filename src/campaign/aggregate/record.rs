@@ -73,13 +73,15 @@ impl Row {
 
     /// Stores the weight and the samples of a number, and returns its value.
     fn add_what_pools(&mut self, query: &Query, scope: &Scope, measured: &Measured) -> MetricValue {
-        let own = measured.weighted(&query.metric, scope);
-        self.single_weights.extend((own.weight > 0.0).then(|| (query.clone(), MetricValue::Number(own.weight))));
+        let weighted = measured.weighted(&query.metric, scope);
+        if weighted.weight > 0.0 {
+            self.single_weights.push((query.clone(), MetricValue::Number(weighted.weight)));
+        }
         if let Some(of) = query.metric.pooled_from().filter(|of| self.samples_of(*of, &query.narrow).is_none()) {
             let name = Query { metric: of.p99(), narrow: query.narrow.clone() };
             self.samples.extend(measured.samples_of(of, scope).map(|samples| (name, pack_samples(&samples))));
         }
-        own.value
+        weighted.value
     }
 
     fn add_expected(&mut self, config: &RunConfig, result: &RunResult, measured: &Measured) {
@@ -137,7 +139,7 @@ impl Row {
         let parts = self.parts.iter_mut().map(|(part, values)| (part.window.as_ref(), part.clients.as_ref(), values));
         for (window, clients, values) in [(None, None, &mut self.columns)].into_iter().chain(windows).chain(parts) {
             let is_it = (window, clients) == (window_of(narrow), narrow.client.as_ref());
-            values.retain(|(own, _)| own != metric || !is_it || narrow.nodes.is_some() || narrow.step.is_some());
+            values.retain(|(stored, _)| stored != metric || !is_it || narrow.nodes.is_some() || narrow.step.is_some());
         }
         self.asked.insert(0, (query, value));
     }
@@ -212,16 +214,16 @@ fn listed<'a>(
     let part =
         (narrow.nodes.is_none() && narrow.step.is_none()).then_some((window_of(narrow), narrow.client.as_ref()))?;
     let mut lists = lists.filter(|(window, clients, _)| (*window, *clients) == part);
-    lists.find_map(|(.., values)| Some(values[values.binary_search_by(|it| it.0.cmp(metric)).ok()?].1))
+    lists.find_map(|(.., values)| Some(values[values.binary_search_by(|entry| entry.0.cmp(metric)).ok()?].1))
 }
 
 /// Looks up the entry for a number, in whichever order its name lists nodes.
 fn named<'a, T: 'a>(all: impl IntoIterator<Item = &'a (Query, T)>, metric: &Metric, narrow: &Narrow) -> Option<&'a T> {
-    let is_it = |own: &Narrow| {
-        (window_of(own), &own.client, &own.step) == (window_of(narrow), &narrow.client, &narrow.step)
-            && own.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
+    let is_it = |stored: &Narrow| {
+        (window_of(stored), &stored.client, &stored.step) == (window_of(narrow), &narrow.client, &narrow.step)
+            && stored.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
     };
-    all.into_iter().find(|(own, _)| own.metric == *metric && is_it(&own.narrow)).map(|(_, entry)| entry)
+    all.into_iter().find(|(query, _)| query.metric == *metric && is_it(&query.narrow)).map(|(_, entry)| entry)
 }
 
 /// A run that has just finished.
@@ -303,12 +305,17 @@ fn pools(
     measured: &Measured,
     groups: &[GroupCounts],
 ) -> BTreeMap<Population, Pool> {
+    if !measured.has_full_load() {
+        return BTreeMap::new();
+    }
     let bounded =
         result.facts.keys().filter_map(|fact| if let Fact::ForBound(query) = fact { Some(query) } else { None });
-    let asked = result.answers.keys().chain(bounded).filter_map(Percentile::from_query).map(|one| one.population);
+    let asked =
+        result.answers.keys().chain(bounded).filter_map(Percentile::from_query).map(|percentile| percentile.population);
     let mut slices = vec![("before", None), ("during", None), ("after", None)];
     let has_regions = config.region_names.len() > 1 && (config.by_region || config.region_totals);
-    let regions = config.region_names.iter().filter(|_| has_regions).map(|region| format!("{REGION}{region}"));
+    let regions = if has_regions { &config.region_names[..] } else { &[] };
+    let regions = regions.iter().map(|region| format!("{REGION}{region}"));
     for clients in regions.chain(groups.iter().map(|group| group.name.clone())) {
         slices.extend(["all", "before", "during", "after"].map(|window| (window, Some(clients.clone()))));
     }
@@ -325,41 +332,45 @@ fn pools(
     slices.retain(|(name, _)| {
         config.windows.iter().position(|window| window.name == *name).is_some_and(|at| measured.was_open(at as u32))
     });
-    let headline = slices.into_iter().flat_map(|(window, client)| {
-        let of = |op: OpClass| Population { client: client.clone(), ..Population::for_all_clients(op, Some(window)) };
-        [MetricOp::Get, MetricOp::Put, MetricOp::Update, MetricOp::Delete]
-            .map(OpClass::from)
-            .into_iter()
-            .chain([OpClass::MultiGet])
-            .map(of)
-            .collect::<Vec<_>>()
-    });
-    let pool = |population: Population| {
-        let scope = scope(config, &population.narrow())?;
+
+    let mut populations = BTreeSet::from_iter(asked);
+    let single_key = [MetricOp::Get, MetricOp::Put, MetricOp::Update, MetricOp::Delete].map(OpClass::from);
+    for (window, client) in slices {
+        for op in single_key.into_iter().chain([OpClass::MultiGet]) {
+            populations.insert(Population { client: client.clone(), ..Population::for_all_clients(op, Some(window)) });
+        }
+    }
+
+    let mut pools = BTreeMap::new();
+    for population in populations.into_iter().filter(|population| !population.is_whole()) {
+        let Some(scope) = scope(config, &population.narrow()) else { continue };
         let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &population);
-        (pool.ok.count + pool.failed > 0 && measured.has_full_load()).then_some((population, pool))
-    };
-    let all: BTreeSet<Population> = asked.chain(headline).filter(|population| !population.is_whole()).collect();
-    all.into_iter().filter_map(pool).collect()
+        if pool.ok.count + pool.failed > 0 {
+            pools.insert(population, pool);
+        }
+    }
+    pools
 }
 
 /// Share of operations that failed in the worst window of a fault, else while there were faults, else in all.
 fn unavailability(config: &RunConfig, measured: &Measured) -> Option<f64> {
-    let failed = |number: usize| {
-        let scope = Scope { window: number as u32, ..Scope::default() };
-        measured.value(&Metric::Success(MetricOp::Ops), &scope).number().map(|success| 1.0 - success)
-    };
-    let worst = |wanted: &dyn Fn(WindowSpan) -> bool| {
-        let windows = config.windows.iter().enumerate().filter(|(_, window)| wanted(window.span));
-        windows.filter_map(|(number, _)| failed(number)).max_by(f64::total_cmp)
-    };
-    let is_of_a_fault = |span: WindowSpan| match span {
-        WindowSpan::Step(step) => matches!(config.steps[step as usize].action, Action::Fault(_)),
-        _ => false,
-    };
-    worst(&is_of_a_fault)
-        .or_else(|| worst(&|span| span == WindowSpan::During && config.has_faults()))
-        .or_else(|| failed(0))
+    let mut in_faults = Vec::new();
+    let mut during = None;
+    for (number, window) in config.windows.iter().enumerate() {
+        match window.span {
+            WindowSpan::Step(step) if matches!(config.steps[step as usize].action, Action::Fault(_)) => {
+                in_faults.extend(failed_share(measured, number))
+            }
+            WindowSpan::During if config.has_faults() => during = failed_share(measured, number),
+            _ => {}
+        }
+    }
+    in_faults.into_iter().max_by(f64::total_cmp).or(during).or_else(|| failed_share(measured, 0))
+}
+
+fn failed_share(measured: &Measured, number: usize) -> Option<f64> {
+    let scope = Scope { window: number as u32, ..Scope::default() };
+    measured.value(&Metric::Success(MetricOp::Ops), &scope).number().map(|success| 1.0 - success)
 }
 
 /// The headline metrics, which are reported for windows and for differences between settings.

@@ -67,14 +67,14 @@ impl Slice {
         let has_value = stored_value(&self.stored, row, samples.as_ref()).is_some();
         // Where runs store the P99 unasked, one without it has no samples.
         let is_there = has_value || self.is_beside_stored_p99 && row.value(&metric.row(), narrow).is_none();
-        (self.is_in_some_runs, self.is_missing_in_some_runs) =
-            (self.is_in_some_runs || has_value, self.is_missing_in_some_runs || !is_there);
-        let own = &mut self.settings[setting];
-        own.runs.push(RunPart::with_samples(&self.stored, seed, row, samples));
-        own.sample = row.sample();
+        self.is_in_some_runs |= has_value;
+        self.is_missing_in_some_runs |= !is_there;
+        let of_setting = &mut self.settings[setting];
+        of_setting.runs.push(RunPart::with_samples(&self.stored, seed, row, samples));
+        of_setting.sample = row.sample();
         if metric.is_additive() && narrow.window.is_none() {
             let settle = Narrow { window: Some("settle".into()), ..narrow.clone() };
-            own.in_settle += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
+            of_setting.in_settle += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
         }
     }
 
@@ -85,28 +85,29 @@ impl Slice {
 
     /// The number of each setting. If some setting lacks the parts to pool, all have medians, and so stay comparable.
     pub fn cells(&self, rule: Rule) -> Vec<Cell> {
-        let of =
-            |own: &SliceOfSetting| own.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &own.runs, rule));
+        let of = |setting: &SliceOfSetting| {
+            setting.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &setting.runs, rule))
+        };
         let all = Vec::from_iter(self.settings.iter().map(of));
         let has_medians = all
             .iter()
-            .any(|one| one.statistic == Statistic::Median && !matches!(one.value, Err(Gap::NoData | Gap::NoEvent)));
-        let has_others = all.iter().any(|one| one.statistic != Statistic::Median);
-        let has_seeds = self.settings.iter().any(|own| own.runs.len() > 1);
+            .any(|cell| cell.statistic == Statistic::Median && !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)));
+        let has_others = all.iter().any(|cell| cell.statistic != Statistic::Median);
+        let has_seeds = self.settings.iter().any(|setting| setting.runs.len() > 1);
         if has_medians && has_others && has_seeds { self.cells(Rule { medians: true, ..rule }) } else { all }
     }
 
     /// Whether a setting's cell withholds a value although some of its runs have one.
     pub fn withholds(&self, cells: &[Cell]) -> bool {
-        self.settings.iter().zip(cells).any(|(own, cell)| {
+        self.settings.iter().zip(cells).any(|(setting, cell)| {
             matches!(cell.value, Err(Gap::Failures | Gap::TooFewSamples))
-                && own.runs.iter().any(|run| run.value.number().is_some())
+                && setting.runs.iter().any(|run| run.value.number().is_some())
         })
     }
 
     /// Whether the results have only the medians of some setting, and not the values of its runs.
     pub fn has_only_medians(&self) -> bool {
-        self.settings.iter().any(|own| own.stored_median.is_some())
+        self.settings.iter().any(|setting| setting.stored_median.is_some())
     }
 
     /// The number of one setting over that of another. With `of_failures` it is the complement of a success rate.
@@ -120,21 +121,22 @@ impl Slice {
 
     /// The stale reads of `stale.fraction`, or the failures behind a success rate.
     pub fn harm(&self, setting: usize) -> Option<Harm> {
-        let (own, is_stale) = (self.settings.get(setting)?, self.query.metric == Metric::StaleFraction);
-        let runs = own.runs.iter().filter_map(|run| {
+        let of_setting = self.settings.get(setting)?;
+        let is_stale = self.query.metric == Metric::StaleFraction;
+        let runs = of_setting.runs.iter().filter_map(|run| {
             let share = run.value.number()?;
-            Some(events(if is_stale { share } else { 1.0 - share }, run.weight? * own.sample as f64))
+            Some(events(if is_stale { share } else { 1.0 - share }, run.weight? * of_setting.sample as f64))
         });
         let kind = if is_stale { HarmKind::StaleReads } else { HarmKind::FailedOperations };
-        Harm::of_runs(setting, kind, &Vec::from_iter(runs), own.sample)
+        Harm::of_runs(setting, kind, &Vec::from_iter(runs), of_setting.sample)
     }
 
     /// The largest mean count that a setting omits because it falls into `settle`, among the settings where that
     /// exceeds a quarter of the reported count.
     pub fn in_settle(&self) -> Option<f64> {
-        let total = |own: &SliceOfSetting| own.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
-        let large = self.settings.iter().filter(|own| own.in_settle > 0.25 * total(own));
-        large.map(|own| own.in_settle / own.runs.len().max(1) as f64).reduce(f64::max)
+        let total = |setting: &SliceOfSetting| setting.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
+        let large = self.settings.iter().filter(|setting| setting.in_settle > 0.25 * total(setting));
+        large.map(|setting| setting.in_settle / setting.runs.len().max(1) as f64).reduce(f64::max)
     }
 }
 
@@ -147,7 +149,8 @@ impl RunPart {
     }
 
     fn with_samples(query: &Query, seed: u64, row: &Row, samples: Option<Samples>) -> RunPart {
-        let (Query { metric, narrow }, value) = (query, stored_value(query, row, samples.as_ref()));
+        let Query { metric, narrow } = query;
+        let value = stored_value(query, row, samples.as_ref());
         let number = |metric: Metric| row.value(&metric, narrow)?.number();
         let failures = metric.distribution().and_then(Distribution::operations).and_then(|class| match &samples {
             Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
@@ -155,7 +158,11 @@ impl RunPart {
         });
         let mut run = RunPart {
             weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
-            absence: row.absence(query).filter(|_| value.and_then(MetricValue::number).is_none_or(|it| it == 0.0)),
+            absence: if value.and_then(MetricValue::number).is_none_or(|number| number == 0.0) {
+                row.absence(query)
+            } else {
+                None
+            },
             unfinished: unfinished::find(&row.unfinished_times, query),
             failures,
             samples,
@@ -176,7 +183,9 @@ impl RunPart {
 /// The value that a run has stored, or that its samples give.
 fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Samples>) -> Option<MetricValue> {
     row.value(metric, narrow).or_else(|| {
-        let (samples, of, q) = (samples?, metric.distribution()?, metric.quantile()?);
+        let samples = samples?;
+        let of = metric.distribution()?;
+        let q = metric.quantile()?;
         Some(match samples {
             Samples::Freshness(freshness) => freshness.time_until_visible(q, metric.samples_needed()),
             _ if samples.count(of) < metric.samples_needed() => MetricValue::TooFewSamples,
@@ -187,7 +196,8 @@ fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Sa
 
 /// `is_of_a_fault` says that the query's window lies within the window `during`.
 fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: &Distributions) -> Option<Samples> {
-    let (distribution, narrow) = (query.metric.pooled_from()?, &query.narrow);
+    let distribution = query.metric.pooled_from()?;
+    let narrow = &query.narrow;
     if let Some(packed) = row.samples_of(distribution, narrow) {
         return unpack_samples(packed);
     }
@@ -195,13 +205,17 @@ fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: &Distributi
         // Packing rounds, and a run must count the same before and after it is stored.
         return unpack_samples(&pack_samples(&Samples::Freshness(Box::new(latencies.freshness.clone()))));
     }
-    let own = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
-    let times = latencies.times(&own).or_else(|| {
+    let percentile = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
+    let times = latencies.times(&percentile).or_else(|| {
         // Runs store the latencies of `during` unasked, and a fault's window often has the same operations.
         let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
-        (is_of_a_fault && count(narrow.window.as_deref()?)? == count("during")?).then_some(())?;
-        latencies
-            .times(&Percentile { population: Population { window: Some("during".into()), ..own.population }, ..own })
+        if !is_of_a_fault || count(narrow.window.as_deref()?)? != count("during")? {
+            return None;
+        }
+        latencies.times(&Percentile {
+            population: Population { window: Some("during".into()), ..percentile.population },
+            ..percentile
+        })
     })?;
     Some(Samples::Histogram(times.ok.clone(), times.failed))
 }

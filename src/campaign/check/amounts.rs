@@ -91,11 +91,13 @@ impl Run<'_> {
     pub fn causes(&self, kind: CheckHarmKind, events: u64) -> Causes {
         let count = |metric| self.number(metric) as u64;
         let mut known = match kind {
-            LostWrites => Vec::from_iter(LossCause::EACH.map(|it| (Cause::Loss(it), count(it.metric())))),
+            LostWrites => Vec::from_iter(LossCause::EACH.map(|cause| (Cause::Loss(cause), count(cause.metric())))),
             UnreachableWrites => vec![(Cause::HoldersDown, events)],
             ShadowedWrites => vec![(Cause::Shadowed, events)],
             LostItems => vec![(Cause::LossyMerge, events)],
-            ReturningDeletes if self.spec.clients.iter().all(|it| it.data != Data::Set(MergeRule::SetNewest)) => {
+            ReturningDeletes
+                if self.spec.clients.iter().all(|client| client.data != Data::Set(MergeRule::SetNewest)) =>
+            {
                 let by_union = self.measured.judged().map_or(0, |judged| judged.resurrected_by_union);
                 vec![(Cause::SiblingUnion, by_union * self.measured.sample())]
             }

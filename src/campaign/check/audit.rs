@@ -30,5 +30,6 @@ pub(super) fn is_needed_by(expectation: &Expectation) -> bool {
 
 /// Whether an audited run has a violation that the same run shows without the audit too.
 pub(super) fn fails_without_it(run: &SeedResult) -> bool {
-    !run.has_failed && run.broken.iter().any(|one| !Property::from_name(&one.what).is_some_and(tests_the_simulator))
+    !run.has_failed
+        && run.broken.iter().any(|violation| !Property::from_name(&violation.what).is_some_and(tests_the_simulator))
 }

@@ -97,19 +97,19 @@ fn set_if(is_needed: bool, path: &str, value: &str) -> Overrides {
 fn levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
     let replicas = Replicas::of(spec, &NameTable::of(spec));
     let mut changes = Overrides::new();
-    let mut add = |own: QuorumOverride, path: &str, is_used: [bool; 2]| {
-        let sides = [("r", own.r), ("w", own.w)].into_iter().zip(replicas.answers(own)).zip(is_used);
+    let mut add = |quorums: QuorumOverride, path: &str, is_used: [bool; 2]| {
+        let sides = [("r", quorums.r), ("w", quorums.w)].into_iter().zip(replicas.answers(quorums)).zip(is_used);
         for (((side, (count, level)), answers), is_used) in sides {
             let path = if count.is_some() || level.is_some() { path } else { "cluster.replication" };
             let change = (format!("{path}.{side}"), "quorum".to_string());
-            if is_used && differs(answers.count, replicas.copies(own.n).n) && !changes.contains(&change) {
+            if is_used && differs(answers.count, replicas.copies(quorums.n).n) && !changes.contains(&change) {
                 changes.push(change);
             }
         }
     };
     for group in &spec.clients {
-        for own in QuorumOverride::all_of_group(group) {
-            add(own, &format!("clients.{}", group.name), [true, group.writes()]);
+        for quorums in QuorumOverride::all_of_group(group) {
+            add(quorums, &format!("clients.{}", group.name), [true, group.writes()]);
         }
     }
     if spec.script.iter().any(|step| step.action.operation().is_some()) {
@@ -186,7 +186,7 @@ fn no_queues(spec: &Spec) -> Overrides {
     let storage = &spec.cluster.storage;
     let takes_time = [&storage.read, &storage.write].iter().any(|time| time.encode() != Span::ZERO.encode());
     let workers = set_if(takes_time && storage.workers.0.is_some(), "cluster.storage.workers", "unlimited");
-    let has_write_workers = storage.write_workers.as_ref().is_some_and(|own| own.0.is_some());
+    let has_write_workers = storage.write_workers.as_ref().is_some_and(|workers| workers.0.is_some());
     let write_workers = set_if(takes_time && has_write_workers, "cluster.storage.write_workers", "unlimited");
     let throughput = set_if(storage.throughput.0.is_some(), "cluster.storage.throughput", "unlimited");
     let admission = set_if(

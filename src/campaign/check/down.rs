@@ -69,10 +69,9 @@ impl Downtime {
 
     pub fn add(&mut self, other: &Downtime) {
         self.most = self.most.max(other.most);
-        other
-            .domains
-            .iter()
-            .for_each(|(domain, was_down)| *self.domains.entry(domain.clone()).or_default() |= was_down);
+        for (domain, was_down) in &other.domains {
+            *self.domains.entry(domain.clone()).or_default() |= was_down;
+        }
     }
 }
 
@@ -80,8 +79,8 @@ impl Downtime {
 /// nodes that `failures` adds belong only to the cluster.
 fn domains_of(name_table: &NameTable, node: NodeId) -> impl Iterator<Item = Domain> {
     let info = name_table.nodes.get(node.index());
-    let rack = info.filter(|_| name_table.racks.len() > name_table.regions.len());
-    let region = info.filter(|_| name_table.regions.len() > 1);
+    let rack = if name_table.racks.len() > name_table.regions.len() { info } else { None };
+    let region = if name_table.regions.len() > 1 { info } else { None };
     let rack = rack.map(|node| Domain::Rack(node.region.clone(), node.rack.clone()));
     [rack, region.map(|node| Domain::Region(node.region.clone())), Some(Domain::Cluster)].into_iter().flatten()
 }
@@ -105,12 +104,15 @@ fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
     let restarts: Vec<(SimTime, &Vec<NodeId>)> = restarts.collect();
     for result in &end.faults {
         let Some(fault @ (Fault::Crash { .. } | Fault::Pause { .. })) = fault_of(config, result) else { continue };
-        for &node in fault.nodes().iter().filter(|_| result.to != Some(result.from)) {
-            // A crash of several nodes lasts until the last of them has restarted.
-            let own = restarts.iter().filter(|(at, nodes)| *at > result.from && nodes.contains(&node));
-            let own = own.map(|(at, _)| *at).filter(|_| matches!(fault, Fault::Crash { .. }));
-            changes.push((result.from, Change::Stops, node));
-            changes.extend(own.chain(result.to).min().map(|to| (to, Change::Returns, node)));
+        if result.to != Some(result.from) {
+            for &node in fault.nodes() {
+                // A crash of several nodes lasts until the last of them has restarted.
+                let later = restarts.iter().filter(|(at, nodes)| *at > result.from && nodes.contains(&node));
+                let restarted =
+                    if matches!(fault, Fault::Crash { .. }) { later.map(|(at, _)| *at).min() } else { None };
+                changes.push((result.from, Change::Stops, node));
+                changes.extend(restarted.into_iter().chain(result.to).min().map(|to| (to, Change::Returns, node)));
+            }
         }
     }
     sort::ascending(&mut changes);

@@ -64,7 +64,7 @@ struct Experiments<'a> {
 }
 
 /// A harm under test.
-struct Case<'a> {
+struct HarmUnderTest<'a> {
     harm: &'a mut CheckHarm,
     setting: &'a Setting,
     /// The runs to repeat, the most harmed first.
@@ -78,7 +78,7 @@ impl Check<'_> {
     /// The harms of a trial; `None` if its changes make the scenario invalid, or the run fails.
     pub(crate) fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<Amounts> {
         let changes = if let Variation::Set(set) = &trial.variation { &set[..] } else { &[] };
-        let own;
+        let changed;
         let (loaded, setting, spec) = if changes.is_empty() && !self.swarm.decodes_each_seed() {
             let loaded = &self.campaign.loaded;
             let setting = loaded.settings.iter().find(|setting| labels(&setting.values) == trial.setting)?;
@@ -86,10 +86,10 @@ impl Check<'_> {
         } else {
             // The axes are applied first, since they would overrule the changes of the experiment.
             let (_, draft) =
-                self.swarm.draft(trial.seed).ok()?.combinations().find(|(own, _)| *own == trial.setting)?;
-            own = draft.with_overrides(changes).ok()?.understand().ok()?;
-            let setting = own.settings.first()?;
-            (&own, setting, Cow::Borrowed(&setting.spec))
+                self.swarm.draft(trial.seed).ok()?.combinations().find(|(labels, _)| *labels == trial.setting)?;
+            changed = draft.with_overrides(changes).ok()?.understand().ok()?;
+            let setting = changed.settings.first()?;
+            (&changed, setting, Cow::Borrowed(&setting.spec))
         };
         let mut config = run_config(&spec, trial.seed, &loaded.files).ok()?.config;
         config.precomputed = Arc::clone(&self.campaign.precomputed);
@@ -115,22 +115,25 @@ impl Check<'_> {
         for case in &mut cases {
             let _ = experiments.without_faults(case);
         }
-        // A record of timestamps does not say whether a skew has put them out of order.
-        let has_skew = |case: &Case<'_>| case.runs.iter().any(|run| run.faults.contains(&FaultKind::Skew));
-        let is_open = |case: &Case<'_>| !case.harm.has_recorded_cause || has_skew(case);
-        for case in cases.iter_mut().filter(|case| case.needs_faults() && is_open(case)) {
-            case.fault = experiments.responsible_fault(case).ok().flatten();
+        for case in cases.iter_mut().filter(|case| case.needs_faults()) {
+            // A record of timestamps does not say whether a skew has put them out of order.
+            let has_skew = case.runs.iter().any(|run| run.faults.contains(&FaultKind::Skew));
+            if !case.harm.has_recorded_cause || has_skew {
+                case.fault = experiments.responsible_fault(case).ok().flatten();
+            }
         }
+
         let is_reached = |mark| seeds.marks.get(&mark).is_some_and(|(runs, _)| *runs > 0);
         let weaknesses =
-            |case: &Case<'_>| candidates::in_configuration(case.harm.kind, &case.setting.spec, &is_reached);
-        let timeouts = |case: &Case<'_>| {
-            let applies = case.harm.kind == CheckHarmKind::FailedOperations && !case.needs_faults();
-            Vec::from_iter(applies.then(|| candidates::short_timeouts(&case.setting.spec)))
-        };
+            |case: &HarmUnderTest<'_>| candidates::in_configuration(case.harm.kind, &case.setting.spec, &is_reached);
         experiments.search(&mut cases, &|experiments, case| experiments.best(case, weaknesses(case)));
         experiments.search(&mut cases, &|experiments, case| experiments.smallest_combination(case, weaknesses(case)));
-        experiments.search(&mut cases, &|experiments, case| experiments.best(case, timeouts(case)));
+        experiments.search(&mut cases, &|experiments, case| {
+            let fails_without_faults = case.harm.kind == CheckHarmKind::FailedOperations && !case.needs_faults();
+            let changes =
+                if fails_without_faults { vec![candidates::short_timeouts(&case.setting.spec)] } else { Vec::new() };
+            experiments.best(case, changes)
+        });
         for case in cases.iter_mut().filter(|case| case.is_open) {
             case.close(Err("no change that was tried removes it"));
         }
@@ -138,9 +141,9 @@ impl Check<'_> {
     }
 
     /// The harms without a recorded cause come first.
-    fn cases<'a>(&'a self, seeds: &'a Seeds, harms: &'a mut [CheckHarm]) -> Vec<Case<'a>> {
-        let mut cases: Vec<Case<'a>> = Vec::new();
-        let mut worst: Vec<&mut CheckHarm> = (harms.chunk_by_mut(|one, other| one.kind == other.kind))
+    fn cases<'a>(&'a self, seeds: &'a Seeds, harms: &'a mut [CheckHarm]) -> Vec<HarmUnderTest<'a>> {
+        let mut cases: Vec<HarmUnderTest<'a>> = Vec::new();
+        let mut worst: Vec<&mut CheckHarm> = (harms.chunk_by_mut(|left, right| left.kind == right.kind))
             .filter_map(|of_kind| of_kind.iter_mut().rev().max_by_key(|harm| harm.severity()))
             .collect();
         sort::by_key(&mut worst, |harm| harm.has_recorded_cause);
@@ -148,10 +151,11 @@ impl Check<'_> {
             let mut settings = self.campaign.loaded.settings.iter();
             let Some(setting) = settings.find(|setting| describe(&setting.values) == harm.setting) else { continue };
             let Some(survey) = &seeds.survey else { continue };
-            let is_taken = |run: &HarmedRun| cases.iter().flat_map(|case| &case.runs).any(|own| own.seed == run.seed);
+            let is_taken =
+                |run: &HarmedRun| cases.iter().flat_map(|case| &case.runs).any(|known| known.seed == run.seed);
             let runs = worst_runs(survey.harmed_runs(setting.number), harm.kind, &is_taken);
             if !runs.is_empty() {
-                cases.push(Case { harm, setting, runs, is_open: true, fault: None });
+                cases.push(HarmUnderTest { harm, setting, runs, is_open: true, fault: None });
             }
         }
         cases
@@ -195,7 +199,7 @@ fn disable_faults(config: &mut RunConfig, only: Option<FaultKind>) {
     }
 }
 
-impl Case<'_> {
+impl HarmUnderTest<'_> {
     fn before(&self) -> Amount {
         self.runs.iter().map(|run| run.amounts.of_kind(self.harm.kind)).sum()
     }
@@ -246,7 +250,7 @@ impl Experiments<'_> {
     }
 
     /// Runs seeds again without faults, until a fault-free run has the harm or three fault-free runs do not.
-    fn without_faults(&mut self, case: &mut Case<'_>) -> Result<(), OverBudget> {
+    fn without_faults(&mut self, case: &mut HarmUnderTest<'_>) -> Result<(), OverBudget> {
         // The worst seed is tried even if the check already had three fault-free runs.
         for (at, run) in case.runs.iter().filter(|run| run.has_faults).enumerate() {
             let known = &case.harm.without_faults;
@@ -261,12 +265,13 @@ impl Experiments<'_> {
     }
 
     /// Names the kind of fault without which the least harm is left, if that is at most half.
-    fn responsible_fault(&mut self, case: &Case<'_>) -> Result<Option<String>, OverBudget> {
+    fn responsible_fault(&mut self, case: &HarmUnderTest<'_>) -> Result<Option<String>, OverBudget> {
         let kinds = BTreeSet::from_iter(case.runs.iter().flat_map(|run| run.faults.iter().copied()));
         if kinds.is_empty() || !self.recurs(case, 0)? {
             return Ok(None);
         }
-        let (mut best, mut most_left) = (None, case.before().events / 2);
+        let mut best = None;
+        let mut most_left = case.before().events / 2;
         'kinds: for &kind in &kinds {
             let events = |run: &&HarmedRun| run.amounts.of_kind(case.harm.kind).events;
             let mut left: u64 = case.runs.iter().filter(|run| !run.faults.contains(&kind)).map(events).sum();
@@ -292,7 +297,11 @@ impl Experiments<'_> {
     }
 
     /// Takes one step of the search for each harm whose cause is still open.
-    fn search(&mut self, cases: &mut [Case<'_>], step: &dyn Fn(&mut Self, &Case<'_>) -> SearchResult) {
+    fn search(
+        &mut self,
+        cases: &mut [HarmUnderTest<'_>],
+        step: &dyn Fn(&mut Self, &HarmUnderTest<'_>) -> SearchResult,
+    ) {
         for case in cases.iter_mut().filter(|case| case.is_open) {
             match self.recurs(case, 0).and_then(|recurs| recurs.then(|| step(self, case)).transpose()) {
                 Err(OverBudget) => case.close(Err("the experiments used up their runs")),
@@ -300,7 +309,8 @@ impl Experiments<'_> {
                 Ok(Some(None)) => {}
                 Ok(Some(Some((candidate, after)))) => {
                     case.close(Ok(&candidate.words));
-                    let (runs, before) = (case.runs.len() as u64, case.before().events);
+                    let runs = case.runs.len() as u64;
+                    let before = case.before().events;
                     case.harm.fix = Some(Fix { set: candidate.set, runs, before, after });
                 }
             }
@@ -308,26 +318,32 @@ impl Experiments<'_> {
     }
 
     /// Whether both the original runs and the control runs have enough harm for `left` events to be a clear decrease.
-    fn recurs(&mut self, case: &Case<'_>, left: u64) -> Result<bool, OverBudget> {
+    fn recurs(&mut self, case: &HarmUnderTest<'_>, left: u64) -> Result<bool, OverBudget> {
         let mut events = 0;
-        for run in case.runs.iter().filter(|_| case.has_fallen(case.before().events, left)) {
-            let amount = self.measure(case.harm.kind, &[case.trial(run, Variation::Control)])?[0];
-            events += amount.map_or(0, |amount| amount.events);
-            if case.has_fallen(events, left) {
-                return Ok(true);
+        if case.has_fallen(case.before().events, left) {
+            for run in &case.runs {
+                let amount = self.measure(case.harm.kind, &[case.trial(run, Variation::Control)])?[0];
+                events += amount.map_or(0, |amount| amount.events);
+                if case.has_fallen(events, left) {
+                    return Ok(true);
+                }
             }
         }
         Ok(false)
     }
 
     /// Finds the candidate whose removal leaves the least harm. A candidate is dropped as soon as it leaves too much.
-    fn best(&mut self, case: &Case<'_>, candidates: Vec<Candidate>) -> SearchResult {
+    fn best(&mut self, case: &HarmUnderTest<'_>, candidates: Vec<Candidate>) -> SearchResult {
         let before = case.before();
-        let mut left: Vec<(Candidate, Amount)> = candidates.into_iter().map(|one| (one, Amount::default())).collect();
+        let mut left: Vec<(Candidate, Amount)> =
+            candidates.into_iter().map(|candidate| (candidate, Amount::default())).collect();
         for run in &case.runs {
-            let trials = Vec::from_iter(left.iter().map(|(one, _)| case.trial(run, Variation::Set(one.set.clone()))));
+            let trials = Vec::from_iter(
+                left.iter().map(|(candidate, _)| case.trial(run, Variation::Set(candidate.set.clone()))),
+            );
             let amounts = self.measure(case.harm.kind, &trials)?;
-            let sums = left.into_iter().zip(amounts).filter_map(|((one, sum), more)| Some((one, sum + more?)));
+            let sums =
+                left.into_iter().zip(amounts).filter_map(|((candidate, sum), more)| Some((candidate, sum + more?)));
             left = sums.filter(|(_, sum)| case.has_fallen(before.events, sum.events)).collect();
         }
         // Reject a change that makes most operations fail: a failed read is never stale, but that is no fix.
@@ -337,14 +353,15 @@ impl Experiments<'_> {
     }
 
     /// Removes all candidates together and, if that helps, restores each candidate whose removal is not needed.
-    fn smallest_combination(&mut self, case: &Case<'_>, mut needed: Vec<Candidate>) -> SearchResult {
+    fn smallest_combination(&mut self, case: &HarmUnderTest<'_>, mut needed: Vec<Candidate>) -> SearchResult {
         let all = (needed.len() > 1).then(|| Candidate::joined(&needed));
         let Some(mut found) = self.best(case, all.into_iter().collect())? else { return Ok(None) };
         for at in (0..needed.len()).rev() {
             let mut others = needed.clone();
             others.remove(at);
             if let Some(fewer) = self.best(case, vec![Candidate::joined(&others)])? {
-                (found, needed) = (fewer, others);
+                found = fewer;
+                needed = others;
             }
             // No candidate was enough alone.
             if needed.len() == 2 {

@@ -112,13 +112,14 @@ impl TriedFaults {
     }
 
     pub fn add(&mut self, other: &TriedFaults) {
-        other.runs.iter().for_each(|(kind, runs)| *self.runs.entry(*kind).or_default() += runs);
+        for (kind, runs) in &other.runs {
+            *self.runs.entry(*kind).or_default() += runs;
+        }
         self.occurred.extend(&other.occurred);
         self.downs.add(&other.downs);
-        other
-            .by_active_period
-            .iter()
-            .for_each(|(period, kinds)| self.by_active_period.entry(period.clone()).or_default().extend(kinds));
+        for (period, kinds) in &other.by_active_period {
+            self.by_active_period.entry(period.clone()).or_default().extend(kinds);
+        }
         self.detection = self.detection.max(other.detection);
         self.has_noticed_cut |= other.has_noticed_cut;
         self.load_ms += other.load_ms;
@@ -202,9 +203,11 @@ fn could_harm(
 
 /// The total time before `until` in which any fault was active. `faults` must be sorted by start time.
 fn time_under_faults<'a>(faults: impl Iterator<Item = &'a FaultResult>, until: SimTime) -> Span {
-    let (mut total, mut counted_to) = (Span::ZERO, SimTime::ZERO);
+    let mut total = Span::ZERO;
+    let mut counted_to = SimTime::ZERO;
     for fault in faults {
-        let (from, to) = (fault.from.max(counted_to), fault.to.unwrap_or(until).min(until));
+        let from = fault.from.max(counted_to);
+        let to = fault.to.unwrap_or(until).min(until);
         if to > from {
             total = total + to.since(from);
             counted_to = to;

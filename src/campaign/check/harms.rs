@@ -120,7 +120,8 @@ impl Harms {
     /// Counts the harms of one run.
     pub fn from_run(setting: String, run: &Run<'_>, faults: &TriedFaults) -> Harms {
         let mut harms = Harms { setting, runs: 1, ..Harms::default() };
-        let (seed, has_faults) = (run.result.seed, run.config.steps.iter().any(|step| is_fault(&step.action)));
+        let seed = run.result.seed;
+        let has_faults = run.config.steps.iter().any(|step| is_fault(&step.action));
         let mut amounts = Amounts::default();
         for kind in CheckHarmKind::ALL {
             let Some(amount) = run.amount(kind) else {
@@ -135,13 +136,15 @@ impl Harms {
                 tally.without_faults.add(1, amount);
             }
             if amount.events > 0 {
-                (tally.runs_with, tally.first_seed) = (1, Some(seed));
+                tally.runs_with = 1;
+                tally.first_seed = Some(seed);
             }
             amounts.0[kind as usize] = amount;
             harms.tallies.insert(kind, tally);
         }
         if amounts.0.iter().any(|amount| amount.events > 0) {
-            let (sample, faults) = (run.measured.sample(), faults.runs.keys().copied().collect());
+            let sample = run.measured.sample();
+            let faults = faults.runs.keys().copied().collect();
             harms.harmed.push(HarmedRun { seed, amounts, sample, has_faults, faults });
         }
         harms
@@ -171,7 +174,8 @@ impl Harms {
     /// The harms that occurred, with their recorded causes only. `command` gives the shell command that repeats a seed.
     pub fn seen(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
         let seen = self.tallies.iter().filter_map(|(&kind, tally)| {
-            let (seed, cause) = (tally.first_seed?, tally.recorded_cause());
+            let seed = tally.first_seed?;
+            let cause = tally.recorded_cause();
             Some(CheckHarm {
                 kind,
                 setting: self.setting.clone(),
@@ -194,7 +198,8 @@ impl Harms {
 
 impl Tally {
     fn recorded_cause(&self) -> Option<String> {
-        let ((cause, events), all) = (self.causes.commonest()?, self.amount.events);
+        let (cause, events) = self.causes.commonest()?;
+        let all = self.amount.events;
         let words = cause.words()?;
         Some(match events as f64 / all as f64 {
             1.0.. => words.into(),

@@ -84,7 +84,7 @@ impl Questions {
         // Properties that are not asserted are measured as well.
         let [with_audit, without_audit] = [true, false].map(|is_audited| {
             let properties =
-                Property::ALL.iter().copied().filter(|one| is_audited || !audit::tests_the_simulator(*one));
+                Property::ALL.iter().copied().filter(|property| is_audited || !audit::tests_the_simulator(*property));
             Arc::new(Checks {
                 properties: properties.collect(),
                 marks: true,
@@ -108,10 +108,11 @@ impl<'a> Check<'a> {
     pub(crate) fn from_swarm(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
         let campaign = Campaign::without_nines(loaded, Some(seeds))?;
         // The notices of the built-in profile are about the random setting of the first seed.
-        let of_scenario = campaign.loaded.typed_notices().into_iter().filter(|_| !swarm.is_built_in());
+        let of_scenario = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.typed_notices() };
         // The report has these among what was not judged.
         let is_left_out = |notice: &Notice| matches!(notice.kind, NoticeKind::Skipped | NoticeKind::OfOtherSettings);
-        let mut notices = Vec::from_iter(of_scenario.filter(|it| !is_left_out(it)).map(|notice| notice.text));
+        let mut notices =
+            Vec::from_iter(of_scenario.into_iter().filter(|notice| !is_left_out(notice)).map(|notice| notice.text));
         notices.extend(swarm.unnamed_classes());
         if swarm.has_added_chaos() {
             notices.push(ADDED_FAULTS.into());
@@ -179,19 +180,19 @@ impl<'a> Check<'a> {
 
     /// The number of expectations that the user has written and the check judges.
     pub(crate) fn own_expectation_count(&self) -> usize {
-        let judged = self.campaign.expectations.iter().filter(|one| !super::nines::is_about_nines(one));
+        let judged = self.campaign.expectations.iter().filter(|expectation| !super::nines::is_about_nines(expectation));
         judged.count() - usize::from(self.swarm.has_added_properties())
     }
 
     fn judge(&self, seed: u64, simulate: &Simulator<'_>, is_audited: bool) -> Result<Vec<SeedResult>, InputError> {
         let of_seed = |reason: String| InputError::new(reason).field(format!("seed {seed}"));
-        let own;
+        let redrawn;
         let (campaign, questions) = if self.swarm.decodes_each_seed() {
             let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
             let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;
             campaign.precomputed = Arc::clone(&self.campaign.precomputed);
-            own = (Questions::of(&campaign), campaign);
-            (&own.1, &own.0)
+            redrawn = (Questions::of(&campaign), campaign);
+            (&redrawn.1, &redrawn.0)
         } else {
             (&self.campaign, &self.questions)
         };
@@ -211,9 +212,10 @@ impl<'a> Check<'a> {
 
     /// The configuration of a seed's run in the setting that these words describe.
     pub(crate) fn config(&self, seed: u64, setting: &str) -> Option<RunConfig> {
-        let own = self.swarm.decodes_each_seed().then(|| self.swarm.loaded(seed)).transpose().ok()?;
-        let settings = &own.as_ref().unwrap_or(&self.campaign.loaded).settings;
-        let setting = settings.iter().find(|own| crate::scenario::sweep::describe(&own.values) == setting)?;
+        let of_seed = self.swarm.decodes_each_seed().then(|| self.swarm.loaded(seed)).transpose().ok()?;
+        let settings = &of_seed.as_ref().unwrap_or(&self.campaign.loaded).settings;
+        let setting =
+            settings.iter().find(|candidate| crate::scenario::sweep::describe(&candidate.values) == setting)?;
         Some(self.campaign.config_of(&self.swarm.redrawn(&setting.spec, seed), seed).ok()?.0)
     }
 
@@ -230,10 +232,10 @@ impl<'a> Check<'a> {
     /// Judges the expectations over all seeds. Every coverage point must have been reached if the whole built-in
     /// profile ran with enough seeds.
     pub fn finish(&self, seeds: &Seeds) -> Outcome {
-        let own = self.campaign.expectations.len() - usize::from(self.swarm.has_added_properties());
+        let written = self.campaign.expectations.len() - usize::from(self.swarm.has_added_properties());
         // The built-in profile draws another scenario for each seed.
-        let own = if self.swarm.is_built_in() { 0 } else { own };
-        seeds.finish(&self.campaign, own, self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE)
+        let written = if self.swarm.is_built_in() { 0 } else { written };
+        seeds.finish(&self.campaign, written, self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE)
     }
 }
 

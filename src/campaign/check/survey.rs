@@ -39,7 +39,8 @@ impl Survey {
     /// Surveys a run and then drops its measurements to save memory. `None` if the run kept no measurements.
     /// `guaranteed` is by property.
     pub fn take(setting: &Setting, guaranteed: &[bool], config: &RunConfig, run: &mut RunResult) -> Option<Survey> {
-        let (spec, measured) = (&setting.spec, run.measured.as_ref()?);
+        let spec = &setting.spec;
+        let measured = run.measured.as_ref()?;
         let faults = TriedFaults::from_run(spec, config, &run.end, measured);
         let harms = Harms::from_run(describe(&setting.values), &Run { spec, config, result: run, measured }, &faults);
         let mut survey = Survey { harms: BTreeMap::from([(setting.number, harms)]), faults, ..Survey::default() };
@@ -63,7 +64,9 @@ impl Survey {
 
     /// Adds later runs.
     pub fn add(&mut self, other: &Survey) {
-        other.harms.iter().for_each(|(setting, harms)| self.harms.entry(*setting).or_default().add(harms));
+        for (setting, harms) in &other.harms {
+            self.harms.entry(*setting).or_default().add(harms);
+        }
         self.faults.add(&other.faults);
         self.relevant |= other.relevant;
         self.guaranteed |= other.guaranteed;

@@ -163,7 +163,9 @@ impl Seeds {
     pub(crate) fn violations(&self) -> Vec<(&str, Vec<(&Failure, &Violation)>)> {
         let mut by_what: BTreeMap<&str, Vec<_>> = BTreeMap::new();
         for failure in &self.failures {
-            failure.broken.iter().for_each(|one| by_what.entry(&one.what).or_default().push((failure, one)));
+            for violation in &failure.broken {
+                by_what.entry(&violation.what).or_default().push((failure, violation));
+            }
         }
         let mut violations = Vec::from_iter(by_what);
         crate::kernel::sort::by_key(&mut violations, |(_, runs)| std::cmp::Reverse(runs.len()));
@@ -196,18 +198,7 @@ impl Seeds {
         let over_seeds: Vec<Expectation> = expectations.iter().filter(|item| is_over_seeds(item)).cloned().collect();
         let mut judgements = evaluate(&over_seeds, self);
         crate::campaign::verdicts::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
-        let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
-        let rule = |expectations: &[Expectation], mut judgements: Vec<Judgement>| {
-            let tested = Tested { expectations, of_setting: &of_setting };
-            tested.qualify(&campaign.loaded, &mut judgements);
-            Vec::from_iter(judgements.into_iter().map(|one| Ruling {
-                decision: tested.decision(&one),
-                text: one.text,
-                setting: one.setting,
-                because: one.because,
-            }))
-        };
-        let mut rulings = rule(&over_seeds, judgements);
+        let mut rulings = self.rulings(campaign, &over_seeds, judgements);
         // Violations were already reported run by run, so only report here that no run put a property to the test.
         let named = Vec::from_iter(
             expectations.iter().filter(|item| !is_over_seeds(item) && untested::names_a_property(item)).cloned(),
@@ -219,7 +210,7 @@ impl Seeds {
             judgement.text = untested::property_in(expectation, judgement.setting).map_or("", Property::name).into();
         }
         let is_reported = |ruling: &Ruling| ruling.decision != Decision::Violated && !ruling.because.is_empty();
-        rulings.extend(rule(&named, of_named).into_iter().filter(is_reported));
+        rulings.extend(self.rulings(campaign, &named, of_named).into_iter().filter(is_reported));
         rulings.extend(self.bounds_without_a_run());
         let missing: Vec<CoveragePoint> =
             self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(mark, _)| *mark).collect();
@@ -236,6 +227,23 @@ impl Seeds {
         let checklist = self.checklist(campaign, &expectations[..own_expectations]);
         let status = checklist.status(status);
         Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed, checklist }
+    }
+
+    fn rulings(
+        &self,
+        campaign: &Campaign,
+        expectations: &[Expectation],
+        mut judgements: Vec<Judgement>,
+    ) -> Vec<Ruling> {
+        let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
+        let tested = Tested { expectations, of_setting: &of_setting };
+        tested.qualify(&campaign.loaded, &mut judgements);
+        Vec::from_iter(judgements.into_iter().map(|judgement| Ruling {
+            decision: tested.decision(&judgement),
+            text: judgement.text,
+            setting: judgement.setting,
+            because: judgement.because,
+        }))
     }
 
     fn bounds_without_a_run(&self) -> Vec<Ruling> {
@@ -256,9 +264,12 @@ impl Seeds {
     fn checklist(&self, campaign: &Campaign, expectations: &[Expectation]) -> Checklist {
         // Which entries get a verdict does not depend on the runs.
         let of_runs = handling_of(&evaluate(expectations, &Unviolated(self)));
-        let handling = |number: usize, setting| match is_about_nines(&expectations[number]) {
-            true => Handling::Beyond("no seed decides nines; `sweep` judges it"),
-            false => of_runs(number, setting),
+        let handling = |number: usize, setting| {
+            if is_about_nines(&expectations[number]) {
+                Handling::Beyond("no seed decides nines; `sweep` judges it")
+            } else {
+                of_runs(number, setting)
+            }
         };
         Checklist::new(
             &campaign.loaded,

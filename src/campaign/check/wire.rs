@@ -238,7 +238,9 @@ impl<T: Wire + Ord> Wire for BTreeSet<T> {
 impl<K: Wire + Ord, V: Wire> Wire for BTreeMap<K, V> {
     fn write_to(&self, out: &mut Vec<u8>) {
         write_all(self.keys(), out);
-        self.values().for_each(|value| value.write_to(out));
+        for value in self.values() {
+            value.write_to(out);
+        }
     }
 
     fn read_from(input: &mut Reader<'_>) -> Option<Self> {
@@ -252,5 +254,7 @@ impl<K: Wire + Ord, V: Wire> Wire for BTreeMap<K, V> {
 
 fn write_all<'a, T: Wire + 'a>(items: impl ExactSizeIterator<Item = &'a T>, out: &mut Vec<u8>) {
     items.len().write_to(out);
-    items.for_each(|item| item.write_to(out));
+    for item in items {
+        item.write_to(out);
+    }
 }

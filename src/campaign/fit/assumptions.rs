@@ -19,16 +19,11 @@ pub(super) fn all(problem: &Problem<'_>, found: &SearchResult) -> impl Iterator<
 
 /// Warns of assumed delays that affect the measurements but are not fitted.
 fn delays(problem: &Problem<'_>) -> Option<Warning> {
-    let kinds = || (0..problem.measured.len()).map(|series| problem.kind(series));
-    let is_used = |delay: &Delay| match delay {
-        Delay::Read if problem.spec.cluster.storage.reads_before_writes => true,
-        Delay::Read => kinds().any(|kind| matches!(kind, OpKind::Get | OpKind::Update)),
-        Delay::Write => kinds().any(|kind| kind != OpKind::Get),
-        Delay::WithinRegion => problem.spec.network.client.is_none() || has_neighbours(problem.spec),
-        _ => true,
-    };
     let is_held = |delay: &Delay| problem.free.iter().all(|(free, _)| free != delay);
-    let held = Delay::of_scenario(problem.spec).filter(is_used).filter(is_held).map(|delay| delay.to_string());
+    let held = Delay::of_scenario(problem.spec)
+        .filter(|delay| is_used(problem, delay))
+        .filter(is_held)
+        .map(|delay| delay.to_string());
     let assumed: Vec<String> = held.filter(|path| problem.spec.origin_of(path) == Some(ValueOrigin::Assumed)).collect();
     let text = format!(
         "the ranges do not cover these assumed delays, so the truth may lie far outside them: {}. Add them to --free, \
@@ -36,6 +31,18 @@ fn delays(problem: &Problem<'_>) -> Option<Warning> {
         assumed.join(", ")
     );
     (!assumed.is_empty()).then(|| warning(WarningKind::Assumed, text))
+}
+
+/// Whether the measured operations wait for a delay.
+fn is_used(problem: &Problem<'_>, delay: &Delay) -> bool {
+    let mut kinds = (0..problem.measured.len()).map(|series| problem.kind(series));
+    match delay {
+        Delay::Read if problem.spec.cluster.storage.reads_before_writes => true,
+        Delay::Read => kinds.any(|kind| matches!(kind, OpKind::Get | OpKind::Update)),
+        Delay::Write => kinds.any(|kind| kind != OpKind::Get),
+        Delay::WithinRegion => problem.spec.network.client.is_none() || has_neighbours(problem.spec),
+        _ => true,
+    }
 }
 
 /// Whether a region has several nodes.
@@ -46,15 +53,9 @@ fn has_neighbours(spec: &Spec) -> bool {
 
 /// Warns of an assumed cluster size, N, R, W or load, unless the measurements' labels give the real value.
 fn conditions(problem: &Problem<'_>) -> Option<Warning> {
-    let needs_level = |is_read: bool| {
-        problem.measured.iter().enumerate().any(|(number, series)| {
-            let kind = problem.kind(number);
-            (kind == OpKind::Get) == is_read && series.setup.level_of(kind).is_none()
-        })
-    };
     let is_used = |path: &&str| match *path {
-        "cluster.replication.r" => needs_level(true),
-        "cluster.replication.w" => needs_level(false),
+        "cluster.replication.r" => lacks_level(problem, true),
+        "cluster.replication.w" => lacks_level(problem, false),
         _ if path.ends_with(".rate") => problem.measured.iter().any(|series| series.setup.rate.is_none()),
         _ => ["cluster.nodes", "cluster.replication.n"].contains(path),
     };
@@ -67,14 +68,22 @@ fn conditions(problem: &Problem<'_>) -> Option<Warning> {
     (!assumed.is_empty()).then(|| warning(WarningKind::Assumed, text))
 }
 
+/// Whether a measurement of reads, or of writes, does not name its level.
+fn lacks_level(problem: &Problem<'_>, is_read: bool) -> bool {
+    problem.measured.iter().enumerate().any(|(number, series)| {
+        let kind = problem.kind(number);
+        (kind == OpKind::Get) == is_read && series.setup.level_of(kind).is_none()
+    })
+}
+
 /// Warns if regions differ widely in latency. A node or a load generator sees the requests of only one region. To match
 /// those with the requests of all regions, a fit would wrongly shrink the delays between regions.
 fn regions(problem: &Problem<'_>, found: &SearchResult) -> Option<Warning> {
     const RATIO_MIN: f64 = 1.5;
     problem.series_indices.iter().enumerate().find_map(|(series, &(condition, selection_index))| {
         let all = || found.start[condition].by_region(selection_index);
-        let (fast, fast_ms) = all().min_by(|one, other| one.1.total_cmp(&other.1))?;
-        let (slow, slow_ms) = all().max_by(|one, other| one.1.total_cmp(&other.1))?;
+        let (fast, fast_ms) = all().min_by(|left, right| left.1.total_cmp(&right.1))?;
+        let (slow, slow_ms) = all().max_by(|left, right| left.1.total_cmp(&right.1))?;
         (slow_ms > RATIO_MIN * fast_ms).then(|| {
             let names = NameTable::of(problem.spec).regions;
             let text = format!(

@@ -37,14 +37,17 @@ impl Problem<'_> {
             let values: Vec<_> = fits.iter().map(|fit| fit[number].clone()).collect();
             let dists = values.iter().map(|value| typical(value, self.files)).collect::<Result<Vec<_>, _>>()?;
             let medians: Vec<f64> = dists.iter().map(|dist| dist.quantile(0.5) / 1e6).collect();
-            let (p50_ms, p99_ms) = (medians[0], dists[0].quantile(0.99) / 1e6);
+            let p50_ms = medians[0];
+            let p99_ms = dists[0].quantile(0.99) / 1e6;
             let p50_range_ms = (fits.len() > 1).then(|| range(&medians));
             let uncertainty = p50_range_ms.map_or(f64::INFINITY, |range| spread_factor(p50_ms, range));
-            let (path, matters) = (delay.to_string(), found.depends_on(self.parameter_ranges()[number].clone()));
+            let path = delay.to_string();
+            let matters = found.depends_on(self.parameter_ranges()[number].clone());
             delays.push(FittedDelay { path, p50_ms, p99_ms, uncertainty, p50_range_ms, matters, values });
         }
         let series = (0..self.measured.len()).map(|series| self.series(series, &latencies)).collect();
-        let (advice, notes) = (forecast::advice(&forecasts, self.last_fraction()), self.notes(found.evaluations));
+        let advice = forecast::advice(&forecasts, self.last_fraction());
+        let notes = self.notes(found.evaluations);
         let mut fitted = Fitted { delays, series, forecasts, advice, warnings: Vec::new(), notes };
         fitted.warnings = warnings::all(self, &found, &fitted, &latencies, &saturated);
         Ok(fitted)
@@ -62,7 +65,8 @@ impl Problem<'_> {
         {
             let simulated = latencies[condition].count(selection_index);
             if simulated < COUNT_MIN {
-                let (name, source) = (self.name(number), &series.source);
+                let name = self.name(number);
+                let source = &series.source;
                 let reason = format!("the scenario makes too few requests to compare with the {name} of {source}");
                 return Err(InputError::new(reason).hint("check `mix`, `arrival` and `warmup`, or raise --samples"));
             }
@@ -88,9 +92,11 @@ impl Problem<'_> {
 
     pub(super) fn name(&self, series: usize) -> String {
         let plain = |series: usize| {
-            let (own, kind) = (&self.measured[series], self.kind(series));
-            let setup: Vec<&str> = own.setup.level_of(kind).into_iter().chain(own.setup.rate.as_deref()).collect();
-            let client = own.client.as_ref().map_or(String::new(), |client| format!(" of {client}"));
+            let measurement = &self.measured[series];
+            let kind = self.kind(series);
+            let setup: Vec<&str> =
+                measurement.setup.level_of(kind).into_iter().chain(measurement.setup.rate.as_deref()).collect();
+            let client = measurement.client.as_ref().map_or(String::new(), |client| format!(" of {client}"));
             format!("{}{client}{}{}", word(kind), if setup.is_empty() { "" } else { " at " }, setup.join(" and "))
         };
         let name = plain(series);
@@ -101,7 +107,8 @@ impl Problem<'_> {
     }
 
     fn series(&self, series: usize, latencies: &[Latencies]) -> ComparedSeries {
-        let (measured, (condition, selection_index)) = (&self.measured[series], self.series_indices[series]);
+        let measured = &self.measured[series];
+        let (condition, selection_index) = self.series_indices[series];
         let simulated = |fraction: f64| latencies[condition].quantile_ms(selection_index, fraction);
         let compared = |&(fraction, value): &(f64, Span)| ComparedQuantile {
             fraction,

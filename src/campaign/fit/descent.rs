@@ -50,7 +50,9 @@ impl Descent {
         let mut downhill = difference(&self.goal.parameters, &from.parameters);
         let mut rows = Matrix::new();
         for (row, error) in self.derivatives.iter().zip(errors) {
-            downhill.iter_mut().zip(row).for_each(|(sum, entry)| *sum -= entry * error / huber_scale(error));
+            for (sum, entry) in downhill.iter_mut().zip(row) {
+                *sum -= entry * error / huber_scale(error);
+            }
             rows.push(row.iter().map(|entry| entry / sqrt(huber_scale(error))).collect());
         }
         // Double the damping until the step is short enough. A damping of 1 corresponds to the prior alone.
@@ -58,7 +60,7 @@ impl Descent {
             (0..40).map(|doublings| NormalEquations::new(&rows, (1_u64 << doublings) as f64).solve(&downhill));
         let step = steps.find(|step| max_abs(step) <= self.radius)?;
         (dot(&step, &downhill) > GAIN_MIN)
-            .then(|| from.parameters.iter().zip(step).map(|(own, step)| own + step).collect())
+            .then(|| from.parameters.iter().zip(step).map(|(parameter, step)| parameter + step).collect())
     }
 
     /// Updates the derivatives and the step size with the errors that a proposal gave.
@@ -66,19 +68,24 @@ impl Descent {
         /// A shorter step shows mostly noise.
         const SQUARED_STEP_MIN: f64 = 0.01;
         let from = self.uphill.as_ref().unwrap_or(&self.best);
-        let (cost, least) = (self.cost(&next), self.cost(&self.best));
+        let cost = self.cost(&next);
+        let least = self.cost(&self.best);
         let is_down = cost < self.cost(from);
         // A step into overload says nothing about the slopes here.
         let is_overloaded = cost > 300.0 + 10.0 * least;
         let step = difference(&next.parameters, &from.parameters);
-        for (row, change) in
-            self.derivatives.iter_mut().zip(difference(&next.errors, &from.errors)).filter(|_| !is_overloaded)
-        {
-            let surprise = (change - dot(row, &step)) / (dot(&step, &step) + SQUARED_STEP_MIN);
-            row.iter_mut().zip(&step).for_each(|(entry, step)| *entry += surprise * step);
+        if !is_overloaded {
+            for (row, change) in self.derivatives.iter_mut().zip(difference(&next.errors, &from.errors)) {
+                let surprise = (change - dot(row, &step)) / (dot(&step, &step) + SQUARED_STEP_MIN);
+                for (entry, step) in row.iter_mut().zip(&step) {
+                    *entry += surprise * step;
+                }
+            }
         }
         if cost < least {
-            (self.best, self.uphill, self.radius) = (next, None, RADIUS_MAX.min(1.5 * self.radius));
+            self.best = next;
+            self.uphill = None;
+            self.radius = RADIUS_MAX.min(1.5 * self.radius);
         } else if is_down {
             self.uphill = Some(next);
         } else {
@@ -96,8 +103,8 @@ fn huber_scale(error: f64) -> f64 {
     sqrt(1.0 + error * error / (LINEAR_FROM * LINEAR_FROM))
 }
 
-pub(super) fn difference(one: &[f64], other: &[f64]) -> Vec<f64> {
-    one.iter().zip(other).map(|(one, other)| one - other).collect()
+pub(super) fn difference(left: &[f64], right: &[f64]) -> Vec<f64> {
+    left.iter().zip(right).map(|(left, right)| left - right).collect()
 }
 
 pub(super) fn max_abs(values: &[f64]) -> f64 {
@@ -119,7 +126,9 @@ mod tests {
         let goal = Estimate { parameters: vec![1.0, -1.0], errors: vec![0.0] };
         let mut descent = Descent::new(estimate(vec![0.0, 0.0]), vec![vec![25.0, 25.0]], goal);
         for _ in 0..8 {
-            descent.proposal().into_iter().for_each(|parameters| descent.learn(estimate(parameters)));
+            if let Some(parameters) = descent.proposal() {
+                descent.learn(estimate(parameters));
+            }
         }
         let Estimate { parameters, errors } = &descent.best;
         assert!(errors[0].abs() < 1.0 && max_abs(&difference(parameters, &[0.511, -1.099])) < 0.3, "{parameters:?}");

@@ -31,28 +31,39 @@ pub(super) fn forecasts(
     driver: &dyn Driver,
 ) -> Result<Forecasts, FitError> {
     let mut forecasts = Forecasts::default();
-    for (level, spec) in levels.iter().filter(|_| found.fits.len() > 1) {
-        let selections = unmeasured(problem, spec);
-        let batch = |parameters: &Vec<f64>| {
-            let spec = problem.with_delays(spec, &problem.results(parameters));
-            Batch { spec, files: problem.files, selections: &selections, number: 1, size: problem.samples / 2 }
-        };
-        let batches: Vec<Batch<'_>> = found.fits.iter().filter(|_| !selections.is_empty()).map(batch).collect();
-        let results = match driver.simulate(&batches) {
-            Err(FitError::Aborted(Abort::Stopped)) => {
-                found.ending = Ending::Interrupted;
-                return Ok(Forecasts::default());
+    if found.fits.len() > 1 {
+        for (level, spec) in levels {
+            let selections = unmeasured(problem, spec);
+            let batch = |parameters: &Vec<f64>| {
+                let spec = problem.with_delays(spec, &problem.results(parameters));
+                Batch { spec, files: problem.files, selections: &selections, number: 1, size: problem.samples / 2 }
+            };
+            let batches: Vec<Batch<'_>> =
+                if selections.is_empty() { Vec::new() } else { found.fits.iter().map(batch).collect() };
+            let results = match driver.simulate(&batches) {
+                Err(FitError::Aborted(Abort::Stopped)) => {
+                    found.ending = Ending::Interrupted;
+                    return Ok(Forecasts::default());
+                }
+                results => results?,
+            };
+            let saturated = results.iter().filter(|latencies| latencies.is_saturated()).count();
+            if saturated > 0 {
+                forecasts.saturated.push((*level, saturated));
             }
-            results => results?,
-        };
-        let saturated = results.iter().filter(|latencies| latencies.is_saturated()).count();
-        forecasts.saturated.extend((saturated > 0).then_some((*level, saturated)));
-        for (selection_index, selection) in selections.iter().enumerate() {
-            forecasts.all.extend(FORECAST.map(|fraction| {
-                let all: Vec<f64> =
-                    results.iter().map(|latencies| latencies.quantile_ms(selection_index, fraction)).collect();
-                Forecast { level, operation: word(selection.kind), fraction, best_ms: all[0], range_ms: range(&all) }
-            }));
+            for (selection_index, selection) in selections.iter().enumerate() {
+                forecasts.all.extend(FORECAST.map(|fraction| {
+                    let all: Vec<f64> =
+                        results.iter().map(|latencies| latencies.quantile_ms(selection_index, fraction)).collect();
+                    Forecast {
+                        level,
+                        operation: word(selection.kind),
+                        fraction,
+                        best_ms: all[0],
+                        range_ms: range(&all),
+                    }
+                }));
+            }
         }
     }
     Ok(forecasts)
@@ -63,14 +74,20 @@ pub(super) fn forecasts(
 fn unmeasured(problem: &Problem<'_>, level: &Spec) -> Vec<Selection> {
     // Whether each selected client group waits for as many responses in `spec` as in `level`.
     let is_at_level = |spec: &Spec, selection: &Selection| {
-        let mut groups = (0..spec.clients.len()).filter(|group| selection.group.is_none_or(|own| own == *group));
+        let mut groups =
+            (0..spec.clients.len()).filter(|group| selection.group.is_none_or(|selected| selected == *group));
         groups.all(|group| answers(spec, group, selection.kind) == answers(level, group, selection.kind))
     };
-    let all = || problem.conditions.iter().flat_map(|own| own.selections.iter().map(move |one| (&own.spec, one)));
+    let all = || {
+        problem
+            .conditions
+            .iter()
+            .flat_map(|condition| condition.selections.iter().map(move |selection| (&condition.spec, selection)))
+    };
     let mut selections: Vec<Selection> = Vec::new();
     for (_, selection) in all() {
-        let is_measured = all().any(|(spec, own)| own.kind == selection.kind && is_at_level(spec, own));
-        if !is_measured && selections.iter().all(|own| own.kind != selection.kind) {
+        let is_measured = all().any(|(spec, measured)| measured.kind == selection.kind && is_at_level(spec, measured));
+        if !is_measured && selections.iter().all(|known| known.kind != selection.kind) {
             selections.push(Selection { group: None, ..*selection });
         }
     }
@@ -96,11 +113,11 @@ pub(super) fn is_wide(forecast: &Forecast) -> bool {
 /// is assumed to end at the quantile `last`, like the existing ones.
 pub(super) fn advice(forecasts: &[Forecast], last: f64) -> Option<String> {
     let disagreement = |level: &str| {
-        let shown = forecasts.iter().filter(|own| own.level == level && own.fraction <= last.max(0.5));
-        shown.map(|own| ln(own.range_ms.1 / own.range_ms.0)).map(|width| width * width).sum::<f64>()
+        let shown = forecasts.iter().filter(|forecast| forecast.level == level && forecast.fraction <= last.max(0.5));
+        shown.map(|forecast| ln(forecast.range_ms.1 / forecast.range_ms.0)).map(|width| width * width).sum::<f64>()
     };
     let wide = forecasts.iter().filter(|forecast| is_wide(forecast)).map(|forecast| forecast.level);
-    let level = wide.max_by(|one, other| disagreement(one).total_cmp(&disagreement(other)))?;
+    let level = wide.max_by(|left, right| disagreement(left).total_cmp(&disagreement(right)))?;
     Some(format!(
         "run the same load at {}, and fit again with --measured level:{level}=FILE added",
         level.to_uppercase()

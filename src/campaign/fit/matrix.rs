@@ -5,8 +5,8 @@ use crate::kernel::math::sqrt;
 /// A matrix as its rows.
 pub(super) type Matrix = Vec<Vec<f64>>;
 
-pub(super) fn dot(one: &[f64], other: &[f64]) -> f64 {
-    one.iter().zip(other).map(|(one, other)| one * other).sum()
+pub(super) fn dot(left: &[f64], right: &[f64]) -> f64 {
+    left.iter().zip(right).map(|(left, right)| left * right).sum()
 }
 
 /// The normal equations of some rows, as the Cholesky factor of `AᵀA + damping I`.

@@ -23,11 +23,13 @@ pub(super) fn period(spec: &Spec) -> Span {
     let end = spec.duration.map_or(0, |duration| duration.0);
     let whole = end.saturating_sub(spec.warmup.0).max(1);
     let with = |period: u64, step: &Step| {
-        let (at, repeat) = (step.at?.0, step.repeat.as_ref()?);
+        let at = step.at?.0;
+        let repeat = step.repeat.as_ref()?;
         let every = repeat.every.0.max(1);
         let is_steady = at <= spec.warmup.0.saturating_add(every)
             && at.saturating_add(every.saturating_mul(repeat.times.into())) >= end;
-        let (mut divisor, mut rest) = (period, every);
+        let mut divisor = period;
+        let mut rest = every;
         while rest > 0 {
             (divisor, rest) = (rest, divisor % rest);
         }

@@ -89,10 +89,11 @@ impl<'a> Problem<'a> {
         if spec.clients.is_empty() {
             return Err(InputError::new("the scenario has no `clients`, whose latencies could be compared"));
         }
-        let (mut conditions, mut series_indices) = (Vec::<Condition>::new(), Vec::new());
+        let mut conditions = Vec::<Condition>::new();
+        let mut series_indices = Vec::new();
         for (series, spec) in measured.iter().zip(specs) {
             let selection = selection(series, &spec)?;
-            let number = conditions.iter().position(|own| own.spec == spec).unwrap_or(conditions.len());
+            let number = conditions.iter().position(|condition| condition.spec == spec).unwrap_or(conditions.len());
             if number == conditions.len() {
                 conditions.push(Condition { spec, selections: Vec::new() });
             }
@@ -125,9 +126,9 @@ impl<'a> Problem<'a> {
     /// The centre of the prior, but with hardly any pauses in the delays that a search has `moved`.
     pub(super) fn without_pauses(&self, moved: &[f64]) -> Vec<f64> {
         let mut parameters = vec![0.0; moved.len()];
-        for ((_, shape), own) in self.free.iter().zip(self.parameter_ranges()) {
-            if moved[own.clone()].iter().any(|parameter| *parameter != 0.0) {
-                shape.remove_pauses(&mut parameters[own]);
+        for ((_, shape), range) in self.free.iter().zip(self.parameter_ranges()) {
+            if moved[range.clone()].iter().any(|parameter| *parameter != 0.0) {
+                shape.remove_pauses(&mut parameters[range]);
             }
         }
         parameters
@@ -135,15 +136,19 @@ impl<'a> Problem<'a> {
 
     /// The distributions of the free delays for these parameters.
     pub(super) fn delays(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
-        self.free.iter().zip(self.parameter_ranges()).map(|((_, shape), own)| shape.delay(&parameters[own])).collect()
+        self.free
+            .iter()
+            .zip(self.parameter_ranges())
+            .map(|((_, shape), range)| shape.delay(&parameters[range]))
+            .collect()
     }
 
     /// The free delays as they are written to the result. A delay that the search has not moved keeps its form from the
     /// scenario.
     pub(super) fn results(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
         let mut delays = self.delays(parameters);
-        for ((value, (delay, _)), own) in delays.iter_mut().zip(&self.free).zip(self.parameter_ranges()) {
-            if parameters[own].iter().all(|parameter| *parameter == 0.0) {
+        for ((value, (delay, _)), range) in delays.iter_mut().zip(&self.free).zip(self.parameter_ranges()) {
+            if parameters[range].iter().all(|parameter| *parameter == 0.0) {
                 value.clone_from(delay.get(self.spec));
             }
         }
@@ -152,7 +157,9 @@ impl<'a> Problem<'a> {
 
     pub(super) fn with_delays(&self, spec: &Spec, delays: &[DistSpec<Span>]) -> Spec {
         let mut spec = spec.clone();
-        self.free.iter().zip(delays).for_each(|((delay, _), value)| delay.set(&mut spec, value.clone()));
+        for ((delay, _), value) in self.free.iter().zip(delays) {
+            delay.set(&mut spec, value.clone());
+        }
         spec.derive_peer_timeout(self.files);
         spec
     }
@@ -164,7 +171,8 @@ impl<'a> Problem<'a> {
 
     /// A batch for each condition.
     pub(super) fn batches(&self, delays: &[DistSpec<Span>], number: u64, size: usize) -> Vec<Batch<'_>> {
-        let conditions = self.conditions.iter().map(|own| (self.with_delays(&own.spec, delays), &own.selections));
+        let conditions =
+            self.conditions.iter().map(|condition| (self.with_delays(&condition.spec, delays), &condition.selections));
         conditions.map(|(spec, selections)| Batch { spec, files: self.files, selections, number, size }).collect()
     }
 }
@@ -213,16 +221,19 @@ fn free_delays(
 /// The simulated requests that correspond to a measured series.
 fn selection(series: &Series, spec: &Spec) -> Result<Selection, InputError> {
     let source = &series.source;
-    let names = || spec.clients.iter().map(|group| group.name.0.as_str());
-    let group = series.client.as_deref().map(|client| {
-        let reason = || format!("the scenario has no group of clients {client:?}");
-        let unknown = || InputError::new(reason()).in_file(source).suggest(client, names());
-        names().position(|name| name == client).ok_or_else(unknown)
-    });
-    let group = group.transpose()?;
+    let names = spec.clients.iter().map(|group| group.name.0.as_str());
+    let mut group = None;
+    if let Some(client) = series.client.as_deref() {
+        group = names.clone().position(|name| name == client);
+        if group.is_none() {
+            let error = InputError::new(format!("the scenario has no group of clients {client:?}"));
+            return Err(error.in_file(source).suggest(client, names));
+        }
+    }
+
+    let groups = group.map_or(&spec.clients[..], |index| &spec.clients[index..=index]);
     let makes = |kind: OpKind| {
-        let mut groups = spec.clients.iter().enumerate().filter(|(number, _)| group.is_none_or(|own| own == *number));
-        groups.any(|(_, group)| {
+        groups.iter().any(|group| {
             let mix = group.shares();
             let cycles = mix.update + mix.remove;
             let weight = match kind {
@@ -238,13 +249,8 @@ fn selection(series: &Series, spec: &Spec) -> Result<Selection, InputError> {
         // Load generators call a plain write an update.
         Some(OpKind::Update) if !makes(OpKind::Update) => OpKind::Put,
         Some(kind) => kind,
-        None if makes(OpKind::Get) != makes(OpKind::Put) => {
-            if makes(OpKind::Get) {
-                OpKind::Get
-            } else {
-                OpKind::Put
-            }
-        }
+        None if makes(OpKind::Get) && !makes(OpKind::Put) => OpKind::Get,
+        None if makes(OpKind::Put) && !makes(OpKind::Get) => OpKind::Put,
         None => {
             return Err(
                 InputError::new("are these reads or writes? Name the file as get=FILE or put=FILE").in_file(source)

@@ -67,12 +67,14 @@ impl Batch<'_> {
     /// The scenario cannot be turned into a run.
     pub fn run(&self, is_stopped: &dyn Fn() -> bool) -> Result<Latencies, InputError> {
         let mut latencies = Latencies { series: vec![Vec::new(); self.selections.len()], ..Latencies::default() };
-        let (warmup, period) = (self.spec.warmup.0, period(&self.spec).0);
+        let warmup = self.spec.warmup.0;
+        let period = period(&self.spec).0;
         let length = self.spec.duration.map_or(0, |duration| duration.0.saturating_sub(warmup));
         for run in 0..RUNS_MAX {
             let config =
                 config_or_error(&self.spec, derive(self.spec.seed.0, self.number * RUNS_MAX + run), self.files)?;
-            let (before, is_over) = (latencies.requests, Cell::new(false));
+            let before = latencies.requests;
+            let is_over = Cell::new(false);
             let mut timer = Timer {
                 batch: self,
                 config: &config,
@@ -92,7 +94,9 @@ impl Batch<'_> {
                 break;
             }
         }
-        latencies.series.iter_mut().for_each(|latencies| sort::ascending(latencies));
+        for latencies in &mut latencies.series {
+            sort::ascending(latencies);
+        }
         Ok(latencies)
     }
 }
@@ -139,7 +143,8 @@ impl Observer for Timer<'_> {
 impl Timer<'_> {
     fn finish(&mut self, finished: &Finished<'_>) {
         let at_node = self.open.remove(&finished.op).and_then(|(_, took)| took);
-        let (Batch { selections, size, spec, .. }, now) = (self.batch, finished.ended_at.0);
+        let Batch { selections, size, spec, .. } = self.batch;
+        let now = finished.ended_at.0;
         // Keep running after the last period, or its slowest requests would be missed.
         self.is_over.set(self.is_full && now > self.until + self.slowest);
         if finished.intended_at.0 < spec.warmup.0 || finished.intended_at.0 >= self.until {
@@ -160,11 +165,15 @@ impl Timer<'_> {
                 && selection.group.is_none_or(|group| group == usize::from(finished.group.0))
             {
                 // A client that coordinates sends no request to a node.
-                let latency = at_node.filter(|_| selection.vantage == Vantage::Coordinator).unwrap_or(at_client).0;
+                let latency = match at_node {
+                    Some(at_node) if selection.vantage == Vantage::Coordinator => at_node.0,
+                    _ => at_client.0,
+                };
                 latencies.push(latency);
                 if let Some(region) = region {
                     let (count, sum) = regions.entry((number, region)).or_default();
-                    (*count, *sum) = (*count + 1, *sum + ln(latency.max(1) as f64));
+                    *count += 1;
+                    *sum += ln(latency.max(1) as f64);
                 }
             }
             is_full &= latencies.len() >= *size;
@@ -195,7 +204,7 @@ impl Timer<'_> {
         let storage = &self.config.node.storage;
         let stats = finished.nodes.iter().map(|node| node.stats());
         let busiest = stats
-            .map(|own| storage.busiest_workers_ns(own).max(own.cpu_busy.max(own.pipe_busy) as f64))
+            .map(|stat| storage.busiest_workers_ns(stat).max(stat.cpu_busy.max(stat.pipe_busy) as f64))
             .fold(0.0, f64::max);
         busiest / finished.ended_at.0.max(1) as f64
     }
@@ -209,8 +218,8 @@ impl Latencies {
 
     /// The regions whose clients have enough latencies in a series, each with their geometric mean in milliseconds.
     pub(super) fn by_region(&self, series: usize) -> impl Iterator<Item = (usize, f64)> {
-        let own = self.regions.range((series, 0)..(series + 1, 0)).filter(|(_, (count, _))| *count >= 50);
-        own.map(|((_, region), (count, sum))| (*region as usize, exp(sum / *count as f64) / 1e6))
+        let by_region = self.regions.range((series, 0)..(series + 1, 0)).filter(|(_, (count, _))| *count >= 50);
+        by_region.map(|((_, region), (count, sum))| (*region as usize, exp(sum / *count as f64) / 1e6))
     }
 
     pub(super) fn count(&self, series: usize) -> usize {
@@ -237,8 +246,10 @@ impl Latencies {
         const SHORTEST_NS: u64 = 100;
         let latencies = &self.series[series];
         let count = latencies.len() as f64;
-        let (middle, half_width) = (fraction * count - 0.5, sqrt(count * fraction * (1.0 - fraction)) + 1.0);
-        let (mut sum, mut weights) = (0.0, 0.0);
+        let middle = fraction * count - 0.5;
+        let half_width = sqrt(count * fraction * (1.0 - fraction)) + 1.0;
+        let mut sum = 0.0;
+        let mut weights = 0.0;
         let first = (middle - half_width).max(0.0) as usize;
         for (rank, latency) in latencies.iter().enumerate().take((middle + half_width) as usize + 1).skip(first) {
             let weight = (1.0 - (rank as f64 - middle).abs() / half_width).max(0.0);

@@ -106,12 +106,16 @@ fn errors(problem: &Problem<'_>, latencies: &[super::sample::Latencies], toleran
 impl Search<'_> {
     fn evaluate(&mut self, all: Vec<Vec<f64>>) -> Result<Vec<Estimate>, FitError> {
         let problem = self.problem;
-        let batches = all.iter().flat_map(|own| problem.batches(&problem.delays(own), 0, problem.samples));
+        let batches =
+            all.iter().flat_map(|parameters| problem.batches(&problem.delays(parameters), 0, problem.samples));
         let results = self.driver.simulate(&batches.collect::<Vec<_>>())?;
         self.found.evaluations += all.len();
         let results = all.into_iter().zip(results.chunks(problem.conditions.len()));
         Ok(results
-            .map(|(parameters, own)| Estimate { parameters, errors: errors(problem, own, &self.found.tolerances) })
+            .map(|(parameters, outcomes)| Estimate {
+                parameters,
+                errors: errors(problem, outcomes, &self.found.tolerances),
+            })
             .collect())
     }
 
@@ -122,17 +126,18 @@ impl Search<'_> {
     /// random draws. The result is therefore validated with different draws.
     fn improve(&mut self) -> Result<bool, FitError> {
         self.find_best()?;
-        let own = self.driver.simulate(&self.problem.for_comparison(&self.centre))?;
-        let mut is_improved = self.is_as_good_as(&own)?;
+        let outcomes = self.driver.simulate(&self.problem.for_comparison(&self.centre))?;
+        let mut is_improved = self.is_as_good_as(&outcomes)?;
         let centre = self.problem.without_pauses(&self.best.parameters);
         if !is_improved && centre != self.centre && self.found.ending == Ending::Converged {
             self.best = self.evaluate(vec![centre.clone()])?.remove(0);
-            (self.centre, self.found.compared) = (centre, None);
+            self.centre = centre;
+            self.found.compared = None;
             self.find_best()?;
-            is_improved = self.is_as_good_as(&own)?;
+            is_improved = self.is_as_good_as(&outcomes)?;
         }
         if !is_improved {
-            self.found.compared = Some(own);
+            self.found.compared = Some(outcomes);
         }
         Ok(is_improved)
     }
@@ -191,12 +196,15 @@ impl Search<'_> {
         const EFFECT_MIN: f64 = 0.05;
         let ranges = self.problem.parameter_ranges();
         let mut derivatives = vec![vec![0.0; self.best.parameters.len()]; self.best.errors.len()];
-        let mut columns = self.changes(ranges.iter().map(|own| own.start).collect(), step)?;
+        let mut columns = self.changes(ranges.iter().map(|range| range.start).collect(), step)?;
         columns.retain(|(_, change)| max_abs(change) > EFFECT_MIN);
-        let matter = ranges.iter().filter(|own| has_shapes && columns.iter().any(|(median, _)| *median == own.start));
-        let shapes = matter.flat_map(|own| own.start + 1..own.end).collect();
+        let matter =
+            ranges.iter().filter(|range| has_shapes && columns.iter().any(|(median, _)| *median == range.start));
+        let shapes = matter.flat_map(|range| range.start + 1..range.end).collect();
         for (parameter, change) in columns.into_iter().chain(self.changes(shapes, step)?) {
-            derivatives.iter_mut().zip(change).for_each(|(row, change)| row[parameter] = change / step);
+            for (row, change) in derivatives.iter_mut().zip(change) {
+                row[parameter] = change / step;
+            }
         }
         Ok(derivatives)
     }
@@ -209,7 +217,7 @@ impl Search<'_> {
             parameters
         };
         let results = self.evaluate(varied.iter().map(moved).collect())?;
-        Ok(varied.into_iter().zip(results.iter().map(|own| difference(&own.errors, &self.best.errors))).collect())
+        Ok(varied.into_iter().zip(results.iter().map(|result| difference(&result.errors, &self.best.errors))).collect())
     }
 
     /// Finds the alternative fits by randomised maximum likelihood: each fits the measurements with fresh noise added,
@@ -222,7 +230,8 @@ impl Search<'_> {
             return Ok(());
         }
         let mut stream = Stream::new(self.problem.spec.seed.0, Purpose::Prediction, 1);
-        let [parameters, errors] = [&self.best.parameters, &self.best.errors].map(|own| draws(&mut stream, own.len()));
+        let [parameters, errors] =
+            [&self.best.parameters, &self.best.errors].map(|values| draws(&mut stream, values.len()));
         let start = |(offsets, errors): (Vec<f64>, Vec<f64>)| {
             let parameters = offsets.iter().zip(&self.centre).map(|(offset, centre)| offset + centre).collect();
             Descent::new(self.best.clone(), self.found.derivatives.clone(), Estimate { parameters, errors })
@@ -231,7 +240,9 @@ impl Search<'_> {
         for _ in 0..steps {
             let (going, proposals): (Vec<&mut Descent>, Vec<Vec<f64>>) =
                 descents.iter_mut().filter_map(|descent| descent.proposal().map(|next| (descent, next))).unzip();
-            going.into_iter().zip(self.evaluate(proposals)?).for_each(|(descent, next)| descent.learn(next));
+            for (descent, next) in going.into_iter().zip(self.evaluate(proposals)?) {
+                descent.learn(next);
+            }
         }
         self.found.fits = descents.into_iter().map(|descent| descent.best.parameters).collect();
         Ok(())

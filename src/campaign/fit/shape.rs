@@ -58,24 +58,22 @@ impl Shape {
     /// The delay as a scenario writes it.
     pub fn delay(&self, parameters: &[f64]) -> DistSpec<Span> {
         const HOUR_NS: f64 = 3.6e12;
-        let value = |at: usize| parameters.get(at).map_or(0.0, |own| self.centre[at] * exp(PRIOR[at] * own));
-        let (median, spread, sigma, share) = (value(0), value(1), value(2).min(3.0), value(3).min(0.4));
+        let value =
+            |at: usize| parameters.get(at).map_or(0.0, |parameter| self.centre[at] * exp(PRIOR[at] * parameter));
+        let median = value(0);
+        let spread = value(1);
+        let sigma = value(2).min(3.0);
+        let share = value(3).min(0.4);
         // The measured requests may not wait for a delay, so it may be slower than they are.
         let longest = self.longest_ns.max(10.0 * median).min(HOUR_NS);
-        let rounded = |ns: f64| {
-            let ns = ns.min(longest).max(1.0) as u64;
-            // Four digits are finer than the noise of a run.
-            let unit = 10_u64.pow(ns.ilog10().saturating_sub(3));
-            Span((ns + unit / 2) / unit * unit)
-        };
         if self.form == Form::Constant {
-            return DistSpec::Constant(rounded(median));
+            return DistSpec::Constant(rounded(median, longest));
         }
         let point = |at: f64| {
             let fraction = at.clamp(0.01, 0.9998);
             let body = 1.0 + spread * exp_m1(sigma * normal_quantile(fraction)) / sigma;
             let pause = value(4) * ln((share / (1.0 - fraction)).max(1.0));
-            QuantilePoint { at: Fraction(at), value: rounded(median * body.max(0.05) + pause) }
+            QuantilePoint { at: Fraction(at), value: rounded(median * body.max(0.05) + pause, longest) }
         };
         let of_pauses = WRITTEN_OF_PAUSES.map(|longer| ((1.0 - longer * share) * 1e5).round() / 1e5);
         let mut fractions = [&WRITTEN[..], &of_pauses].concat();
@@ -83,6 +81,13 @@ impl Shape {
         fractions.dedup();
         DistSpec::Quantiles(Quantiles { points: Some(fractions.into_iter().map(point).collect()), file: None })
     }
+}
+
+fn rounded(ns: f64, longest: f64) -> Span {
+    let ns = ns.min(longest).max(1.0) as u64;
+    // Four digits are finer than the noise of a run.
+    let unit = 10_u64.pow(ns.ilog10().saturating_sub(3));
+    Span((ns + unit / 2) / unit * unit)
 }
 
 #[cfg(test)]

@@ -83,7 +83,8 @@ pub(super) fn all(
     saturated: &[(&'static str, usize)],
 ) -> Vec<Warning> {
     let mut warnings = Vec::from_iter(unfinished(problem, found).into_iter().chain(mismatch(problem, found, fitted)));
-    let failed = latencies.iter().map(|own| own.failures as f64 / own.requests.max(1) as f64).fold(0.0, f64::max);
+    let failed =
+        latencies.iter().map(|latency| latency.failures as f64 / latency.requests.max(1) as f64).fold(0.0, f64::max);
     if failed > 0.01 {
         let text = format!("{:.0}% of the simulated requests fail, and their latencies count", 100.0 * failed);
         warnings.push(warning(WarningKind::Failures, text));
@@ -115,7 +116,7 @@ pub(super) fn all(
     if found.fits.len() > 1 {
         warnings.extend(undetermined_delays(problem, found, fitted));
     }
-    warnings.extend(fitted.forecasts.chunk_by(|one, other| one.level == other.level).filter_map(uncertain_level));
+    warnings.extend(fitted.forecasts.chunk_by(|left, right| left.level == right.level).filter_map(uncertain_level));
     warnings
 }
 
@@ -163,8 +164,10 @@ fn mismatch(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Opt
         (false, false) => ". Storage in --free may close the gap; it then also stands for the coordinator's own work",
         (false, true) => "",
     };
-    (!misses.is_empty())
-        .then(|| warning(WarningKind::Mismatch, format!("the model misses {}{advice}", misses.join(", "))))
+    if misses.is_empty() {
+        return None;
+    }
+    Some(warning(WarningKind::Mismatch, format!("the model misses {}{advice}", misses.join(", "))))
 }
 
 fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
@@ -172,32 +175,31 @@ fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
     const TAIL: f64 = 5.0;
     let has_pauses = |series: &ComparedSeries| {
         let median = series.curve.iter().find(|(fraction, _)| *fraction >= 0.5).map_or(0.0, |(_, ms)| *ms);
-        series.quantiles.iter().any(|own| own.measured_ms.min(own.simulated_ms) > TAIL * median)
+        series.quantiles.iter().any(|quantile| quantile.measured_ms.min(quantile.simulated_ms) > TAIL * median)
     };
     let are_given = problem.spec.script.iter().any(|step| step.for_.is_some());
     let text = "forecasts with hedges (speculative retry) are unknown: the slowest requests wait for pauses, which the fit \
                 takes for those of single accesses or messages. If whole nodes pause, as a GC log shows, add `pause` steps \
                 to the script and fit again";
-    (!are_given && !problem.free.is_empty() && fitted.series.iter().any(has_pauses))
-        .then(|| warning(WarningKind::Pauses, text.into()))
+    if are_given || problem.free.is_empty() || !fitted.series.iter().any(has_pauses) {
+        return None;
+    }
+    Some(warning(WarningKind::Pauses, text.into()))
 }
 
 fn undetermined_delays(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Vec<Warning> {
-    let (free, ranges) = (&problem.free, problem.parameter_ranges());
+    let free = &problem.free;
+    let ranges = problem.parameter_ranges();
     let is_open = |delay: usize| fitted.delays[delay].uncertainty > 1.3;
     let matters = |delay: usize| fitted.delays[delay].matters;
-    // Whether the fits that raise one of the two delays lower the other.
-    let trade_off = |one: usize, other: usize| {
-        let moved = |fit: &Vec<f64>, delay: usize| fit[ranges[delay].start] - found.fits[0][ranges[delay].start];
-        found.fits.iter().map(|fit| moved(fit, one) * moved(fit, other)).sum::<f64>() < 0.0
-    };
-    let is_confounded = |&one: &usize| {
+    let mut confounded = Vec::from_iter(0..free.len());
+    confounded.retain(|&delay| {
         (0..free.len()).any(|other| {
-            let is_pair = free[one].0.is_storage() != free[other].0.is_storage() && matters(one) && matters(other);
-            is_pair && trade_off(one, other) && (is_open(one) || is_open(other))
+            let is_pair = free[delay].0.is_storage() != free[other].0.is_storage() && matters(delay) && matters(other);
+            is_pair && trade_off(found, ranges[delay].start, ranges[other].start) && (is_open(delay) || is_open(other))
         })
-    };
-    let confounded: Vec<usize> = (0..free.len()).filter(is_confounded).collect();
+    });
+
     let mut warnings = Vec::new();
     if !confounded.is_empty() {
         let paths: Vec<&str> = confounded.iter().map(|delay| fitted.delays[*delay].path.as_str()).collect();
@@ -209,16 +211,26 @@ fn undetermined_delays(problem: &Problem<'_>, found: &SearchResult, fitted: &Fit
         warnings.push(warning(WarningKind::NetworkOrStorage, text));
     }
     for number in (0..free.len()).filter(|delay| is_open(*delay) && !confounded.contains(delay)) {
-        let (delay, finding) = (free[number].0, if matters(number) { "do not decide" } else { "hardly depend on" });
+        let delay = free[number].0;
+        let finding = if matters(number) { "do not decide" } else { "hardly depend on" };
         warnings.push(warning(WarningKind::Undetermined, format!("these measurements {finding} {delay}")));
     }
     warnings
 }
 
+/// Whether the fits that raise one of two parameters lower the other.
+fn trade_off(found: &SearchResult, first: usize, second: usize) -> bool {
+    let products =
+        found.fits.iter().map(|fit| (fit[first] - found.fits[0][first]) * (fit[second] - found.fits[0][second]));
+    products.sum::<f64>() < 0.0
+}
+
 fn uncertain_level(forecasts: &[Forecast]) -> Option<Warning> {
-    let factor = |own: &Forecast| spread_factor(own.best_ms, own.range_ms);
-    let worst =
-        forecasts.iter().filter(|own| is_wide(own)).max_by(|one, other| factor(one).total_cmp(&factor(other)))?;
+    let factor = |forecast: &Forecast| spread_factor(forecast.best_ms, forecast.range_ms);
+    let worst = forecasts
+        .iter()
+        .filter(|forecast| is_wide(forecast))
+        .max_by(|left, right| factor(left).total_cmp(&factor(right)))?;
     let Forecast { level, operation, fraction, .. } = *worst;
     let text = format!("a forecast at level {level} is uncertain, most of all {operation} {}", percentile(fraction));
     Some(Warning { kind: WarningKind::Forecast, text, level: Some(level) })

@@ -79,7 +79,8 @@ pub(crate) fn guarantees(spec: &Spec) -> Vec<PropertyGuarantee> {
 /// The guarantees of each of these groups. `None` stands for all clients.
 pub(crate) fn guarantees_of(spec: &Spec, groups: &[Option<&str>]) -> Vec<Vec<PropertyGuarantee>> {
     let healthy = spec.healthy();
-    let (threats, when_healthy) = (spec.threats(), healthy.threats());
+    let threats = spec.threats();
+    let when_healthy = healthy.threats();
     groups.iter().map(|group| group_guarantees(*group, &threats, &when_healthy)).collect()
 }
 

@@ -263,7 +263,7 @@ impl CheckHarmKind {
                 // The exact number of acknowledged writes can be derived only if some were lost. Otherwise use the
                 // number of successful writes, which excludes the warm-up.
                 let lost = number(&Metric::LostWrites).zip(number(&Metric::LostFraction).filter(|share| *share > 0.0));
-                let lost = lost.filter(|_| metric.is_of_the_whole_run());
+                let lost = if metric.is_of_the_whole_run() { lost } else { None };
                 let successful = [MetricOp::Put, MetricOp::Delete].into_iter().filter_map(successes);
                 lost.map_or_else(|| successful.sum::<f64>().max(1.0), |(lost, share)| lost / share)
             }
@@ -304,6 +304,7 @@ pub(crate) fn uncounted_losses(metric: &Metric, total: &dyn Fn(CheckHarmKind) ->
         }
         _ => return None,
     };
-    let (writes, property) = (counted(omitted, "lost write"), Property::NoLostAcknowledgedWrites.name());
+    let writes = counted(omitted, "lost write");
+    let property = Property::NoLostAcknowledgedWrites.name();
     (omitted > 0).then(|| format!("`{metric}` {why} {writes}; the property `{property}` sees all"))
 }

@@ -21,16 +21,19 @@ pub(crate) fn evidence() -> impl Iterator<Item = (Property, Metric)> {
 
 /// Whether these counts of one or more runs show a violation of the property.
 pub(crate) fn is_refuted(property: Property, count: &dyn Fn(&Metric) -> Option<f64>) -> bool {
-    evidence().any(|(own, metric)| own == property && count(&metric) > Some(0.0))
+    evidence().any(|(refuted, metric)| refuted == property && count(&metric) > Some(0.0))
 }
 
 /// Withdraws the guarantees that runs have violated, and returns a notice for each rule that was wrong.
 pub(crate) fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn Fn(Property) -> bool) -> Vec<Notice> {
     let mut notices = Vec::new();
-    for one in guarantees.iter_mut().filter(|one| one.guaranteed) {
-        let Some(property) = Property::from_name(&one.property).filter(|it| is_violated(*it)) else { continue };
-        (one.guaranteed, one.because) = (false, VIOLATED.into());
-        one.reasons.push(Reason { kind: "Violated".into(), origin: Origin::Runs, text: VIOLATED.into() });
+    for guarantee in guarantees.iter_mut().filter(|guarantee| guarantee.guaranteed) {
+        let Some(property) = Property::from_name(&guarantee.property).filter(|property| is_violated(*property)) else {
+            continue;
+        };
+        guarantee.guaranteed = false;
+        guarantee.because = VIOLATED.into();
+        guarantee.reasons.push(Reason { kind: "Violated".into(), origin: Origin::Runs, text: VIOLATED.into() });
         notices.push(Notice::new(NoticeKind::Other, wrong_rule(property)));
     }
     notices

@@ -58,7 +58,7 @@ impl Harm {
         let interval = (self.total > 0 && self.runs > 1).then_some((self.low, self.high));
         let zero = if is_ruled_out { Zero::Guaranteed } else { Zero::Unseen { runs: self.runs } };
         Cell {
-            if_zero: Some(zero).filter(|_| self.total == 0),
+            if_zero: if self.total == 0 { Some(zero) } else { None },
             ..Cell::new((self.fraction, interval), Statistic::Pooled)
         }
     }
@@ -101,6 +101,7 @@ pub(crate) fn few_seeds(runs: usize) -> Option<String> {
 
 /// A sentence that says how rare a problem must be for `runs` runs to have missed it.
 pub fn missed_problem_note(runs: usize) -> String {
-    let (basis, one_in) = (counted(runs, "run"), (1.0 / unseen(runs)).round() as u64);
+    let basis = counted(runs, "run");
+    let one_in = (1.0 / unseen(runs)).round() as u64;
     format!("based on {basis}, a problem in under 1 run of {} could be missed", count(one_in))
 }

@@ -24,9 +24,9 @@ pub struct Risks(BTreeMap<u32, Row>);
 /// The risks that an expectation refers to, each with the number of its setting.
 fn asked(expectation: &Expectation) -> Vec<(u32, RiskKind)> {
     let Subject::Metric { query, versus, .. } = &expectation.subject else { return Vec::new() };
-    let own = expectation.settings.iter().map(|setting| (*setting, query));
+    let asked = expectation.settings.iter().map(|setting| (*setting, query));
     let others = versus.iter().flat_map(|versus| versus.settings.iter().flatten().map(|other| (*other, &versus.query)));
-    own.chain(others).filter_map(|(setting, query)| Some((setting, kind(query)?))).collect()
+    asked.chain(others).filter_map(|(setting, query)| Some((setting, kind(query)?))).collect()
 }
 
 pub(super) fn kind(query: &Query) -> Option<RiskKind> {
@@ -45,17 +45,20 @@ impl Risks {
     /// `nines` rejects a setting.
     pub fn compute(loaded: &Loaded, expectations: &[Expectation]) -> Result<Risks, InputError> {
         let all: BTreeSet<(u32, RiskKind)> = expectations.iter().flat_map(asked).collect();
-        let (mut rows, mut known) = (BTreeMap::new(), KnownRepairs::default());
+        let mut rows = BTreeMap::new();
+        let mut known = KnownRepairs::default();
         for setting in &loaded.settings {
-            let own = all.range((setting.number, RiskKind::AnyLoss)..(setting.number + 1, RiskKind::AnyLoss));
-            let wanted: Vec<RiskKind> = own.map(|(_, kind)| *kind).collect();
+            let of_setting = all.range((setting.number, RiskKind::AnyLoss)..(setting.number + 1, RiskKind::AnyLoss));
+            let wanted: Vec<RiskKind> = of_setting.map(|(_, kind)| *kind).collect();
             if !wanted.is_empty() {
                 let experiment = Experiment::new(setting, &loaded.files, loaded.base.seed.0, &wanted)?;
                 let Ok(mut row) = experiment.run(None, &mut known, &SequentialRunner) else {
                     unreachable!("nothing stops the pilots")
                 };
                 let ignores_w = wanted.iter().any(|kind| kind.is_loss()) && !wanted.contains(&RiskKind::LostWrite);
-                row.notes.extend((ignores_w && experiment.has_partial_writes()).then(|| IGNORES_W.into()));
+                if ignores_w && experiment.has_partial_writes() {
+                    row.notes.push(IGNORES_W.into());
+                }
                 rows.insert(setting.number, Row { story: None, ..row });
             }
         }
@@ -102,13 +105,15 @@ impl Risks {
             match (judgement.verdict, doubt) {
                 (Verdict::NotJudged, Some(doubt)) => judgement.because = doubt.into(),
                 (verdict, _) if verdict != worst.verdict => {
-                    (judgement.verdict, judgement.because, judgement.broken_by) =
-                        (Verdict::NotJudged, TOO_CLOSE.into(), None);
+                    judgement.verdict = Verdict::NotJudged;
+                    judgement.because = TOO_CLOSE.into();
+                    judgement.broken_by = None;
                 }
                 // The violation comes from a computed value, so there is no seed to name.
                 (Verdict::Broken, _) => {
                     let value = check::expectation::shown(judgement.value.unwrap_or(f64::INFINITY), judgement.unit);
-                    (judgement.because, judgement.broken_by) = (format!("computed {value}"), None);
+                    judgement.because = format!("computed {value}");
+                    judgement.broken_by = None;
                 }
                 _ => {}
             }

@@ -81,24 +81,30 @@ pub fn run(
 pub fn judge(series: &Series, sums: [f64; 2], goal: &Goal, row: &mut Row) {
     const MORE: &str = "a larger --budget may help";
     let Series { episodes, unfinished, .. } = *series;
-    let (rates, (mean, error)) = ([0, 1].map(|harm| series.rate(harm)), series.mean_weight());
+    let rates = [0, 1].map(|harm| series.rate(harm));
+    let (mean, error) = series.mean_weight();
     let effective = rates.iter().map(|rate| rate.map_or(0.0, |rate| rate.effective)).fold(f64::INFINITY, f64::min);
-    let doubt = match () {
-        () if unfinished > 0 => Some(format!(
+    let doubt = if unfinished > 0 {
+        Some(format!(
             "{unfinished} of {episodes} episodes did not end within {REPAIRS_MAX} repair times or {FAILURES_MAX} failures: \
              repairs stall, or disks fail faster than they are repaired"
-        )),
-        () if effective == 0.0 => Some(format!("no loss was seen in {episodes} episodes; {MORE}")),
-        () if effective < EFFECTIVE_MIN => Some(format!(
+        ))
+    } else if effective == 0.0 {
+        Some(format!("no loss was seen in {episodes} episodes; {MORE}"))
+    } else if effective < EFFECTIVE_MIN {
+        Some(format!(
             "too few episodes or too uneven weights, the effective sample size is below {EFFECTIVE_MIN}; {MORE}"
-        )),
-        () if !series.has_fair_weights() => {
-            Some(format!("the weights of the episodes are too uneven: their mean is {mean:.2} instead of 1; {MORE}"))
-        }
-        () => None,
+        ))
+    } else if !series.has_fair_weights() {
+        Some(format!("the weights of the episodes are too uneven: their mean is {mean:.2} instead of 1; {MORE}"))
+    } else {
+        None
     };
     let risks = [0, 1].map(|harm| {
-        let rate = rates[harm].filter(|_| doubt.is_none())?;
+        let rate = rates[harm]?;
+        if doubt.is_some() {
+            return None;
+        }
         let in_a_year = |times: f64| risk_of(Check::KINDS[harm], rate.value * times / row.time_scale * YEAR.0 as f64);
         Some(Risk {
             low: in_a_year(1.0 - rate.error),
@@ -114,20 +120,24 @@ pub fn judge(series: &Series, sums: [f64; 2], goal: &Goal, row: &mut Row) {
         let (Some(seen), Finding::Known(risk)) = (seen, &mut row.findings[harm]) else { continue };
         // Causes other than single disks keep their analytic values.
         let others = (risk.value - sums[harm]).max(0.0);
-        (risk.low, risk.high) = (risk.value.min(others + seen.low), risk.value.max(others + seen.high).min(1.0));
+        risk.low = risk.value.min(others + seen.low);
+        risk.high = risk.value.max(others + seen.high).min(1.0);
         if others + seen.low > risk.value {
             risk.bias = Some(Bias::MayBeLow);
             row.too_low[harm] = Some(MORE_LOSSES);
         } else if row.too_low[harm] == Some(SLOW_REPAIR) {
-            (risk.bias, row.too_low[harm]) = (None, None);
+            risk.bias = None;
+            row.too_low[harm] = None;
         }
     }
     // Lost writes include the losses that the episodes have checked.
-    let (at, of_losses) = (RiskKind::LostWrite as usize, row.too_low[RiskKind::AnyLoss as usize]);
+    let at = RiskKind::LostWrite as usize;
+    let of_losses = row.too_low[RiskKind::AnyLoss as usize];
     if let Finding::Known(risk) = &mut row.findings[at]
         && (row.too_low[at] == Some(SLOW_REPAIR) || row.too_low[at].is_none() && of_losses == Some(MORE_LOSSES))
     {
-        (risk.bias, row.too_low[at]) = (of_losses.map(|_| Bias::MayBeLow), of_losses);
+        risk.bias = of_losses.map(|_| Bias::MayBeLow);
+        row.too_low[at] = of_losses;
     }
     let (effective, mean_weight) = if unfinished > 0 { (0.0, None) } else { (effective, Some((mean, error))) };
     row.check = Some(Check { sums, risks, episodes, unfinished, effective, mean_weight });

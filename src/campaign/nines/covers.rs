@@ -68,11 +68,13 @@ impl Covers {
         }
         // Ranges share the covers with racks and regions, so a sample has already seen most of those.
         let all: BTreeSet<Part> = parts.iter().flatten().copied().collect();
-        for (form, count) in counts.iter_mut().filter(|_| step > 1) {
-            let choices = |same: &[(Width, u32)]| {
-                choose(all.iter().filter(|part| (part.width, part.region) == same[0]).count(), same.len())
-            };
-            *count = form.parts.chunk_by(|one, other| one == other).map(choices).product::<f64>().min(*count);
+        if step > 1 {
+            for (form, count) in &mut counts {
+                let choices = |same: &[(Width, u32)]| {
+                    choose(all.iter().filter(|part| (part.width, part.region) == same[0]).count(), same.len())
+                };
+                *count = form.parts.chunk_by(|left, right| left == right).map(choices).product::<f64>().min(*count);
+            }
         }
         Some(Covers { counts, are_upper_bounds: step > 1 && all.iter().any(|part| part.width != Width::Node) })
     }
@@ -88,12 +90,12 @@ fn covers(owners: &[usize], parts: &[Vec<Part>], depth: usize) -> Option<Vec<Cov
     }
     let mut all = vec![Cover::new()];
     for (part, within) in groups {
-        let mut own = covers(&within, parts, depth + 1)?;
-        own.push(vec![(part, within.len() as u32)]);
-        if all.len() * own.len() > LISTED_MAX {
+        let mut found = covers(&within, parts, depth + 1)?;
+        found.push(vec![(part, within.len() as u32)]);
+        if all.len() * found.len() > LISTED_MAX {
             return None;
         }
-        all = all.iter().flat_map(|begun| own.iter().map(move |more| [&begun[..], more].concat())).collect();
+        all = all.iter().flat_map(|begun| found.iter().map(move |more| [&begun[..], more].concat())).collect();
     }
     Some(all)
 }

@@ -89,7 +89,8 @@ impl<'a> Account<'a> {
         if self.is_over() {
             return;
         }
-        let (ranges, weight) = (self.ranges, self.draw.weight_at(now));
+        let ranges = self.ranges;
+        let weight = self.draw.weight_at(now);
         for key in ranges.owned[node].iter().flat_map(|&range| ranges.all[range].keys.clone()) {
             if self.lost.contains(&key) {
                 continue;
@@ -116,7 +117,8 @@ impl<'a> Account<'a> {
     /// Records that a node has stored a key.
     pub fn on_copy(&mut self, now: Span, node: usize, key: u32) {
         let Some(lacking) = self.missing.get_mut(&key).filter(|lacking| lacking.contains(&node)) else { return };
-        let (sample, after) = (self.ranges.samples[key as usize], (now - START).0 as f64);
+        let sample = self.ranges.samples[key as usize];
+        let after = (now - START).0 as f64;
         self.copied = (self.copied.0 + sample.share, self.copied.1 + sample.share * after);
         self.copied_after.insert(self.ranges.all[sample.range].set, after);
         lacking.retain(|other| *other != node);
@@ -134,7 +136,8 @@ impl<'a> Account<'a> {
 
     fn end(&mut self, now: Span) {
         if !self.is_over() {
-            (self.episode.length, self.episode.weight) = (Some((now - START).0 as f64), self.draw.weight_at(now));
+            self.episode.length = Some((now - START).0 as f64);
+            self.episode.weight = self.draw.weight_at(now);
         }
     }
 }

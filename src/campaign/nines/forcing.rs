@@ -90,7 +90,9 @@ impl Forcing<'_> {
     pub fn draw(&self, stream: &mut Stream) -> Draw {
         // Cap the horizon so that time arithmetic cannot overflow.
         let horizon = START + Span((REPAIRS_MAX * self.length()).min(Span::MAX.0 as f64 / 2.0) as u64);
-        let (mut at, mut node, mut weight) = (START, self.any_member(stream), 1.0);
+        let mut at = START;
+        let mut node = self.any_member(stream);
+        let mut weight = 1.0;
         let mut draw = Draw { failures: Vec::new(), horizon, intervals: Vec::new() };
         let mut state = ForcingState { chances: Vec::new(), scale: 0.0, hits: 0 };
         loop {
@@ -123,7 +125,8 @@ impl Forcing<'_> {
 
     /// Updates the forcing rate and targets after the last of `failures`.
     fn retarget(&self, state: &mut ForcingState, failures: &[Failure]) {
-        let (last, copies) = (failures[failures.len() - 1], self.ranges.copies());
+        let last = failures[failures.len() - 1];
+        let copies = self.ranges.copies();
         let is_hit = failures.len() == 1 || state.chances.get(last.node).is_some_and(|chance| *chance > 0.0);
         state.hits += usize::from(is_hit);
         // The remaining failures must all fit into a repair.
@@ -149,15 +152,22 @@ impl Forcing<'_> {
             if depth == owners.len() {
                 return Vec::new();
             }
-            owners.iter().for_each(|&owner| depths[owner] = depths[owner].max(depth));
+            for &owner in owners {
+                depths[owner] = depths[owner].max(depth);
+            }
         }
-        failed.iter().for_each(|&node| depths[node] = 0);
+        for &node in failed {
+            depths[node] = 0;
+        }
         if depths.iter().all(|&depth| depth == 0) {
-            self.ranges.members.iter().for_each(|&node| depths[node] = 1);
+            for &node in &self.ranges.members {
+                depths[node] = 1;
+            }
         }
         let deepest = depths.iter().copied().max().unwrap_or(0);
         let count = |least: usize| depths.iter().filter(|&&depth| depth >= least).count() as f64;
-        let (of_any, of_deepest) = ((1.0 - FOCUS) / count(1), FOCUS / count(deepest));
+        let of_any = (1.0 - FOCUS) / count(1);
+        let of_deepest = FOCUS / count(deepest);
         let chance = |&depth: &usize| match depth {
             0 => 0.0,
             _ if depth == deepest => of_any + of_deepest,
@@ -179,9 +189,11 @@ struct ForcingState {
 
 /// Draws an index in proportion to these weights.
 fn pick(stream: &mut Stream, weights: &[f64]) -> usize {
-    let (mut left, mut picked) = (stream.unit() * weights.iter().sum::<f64>(), 0);
+    let mut left = stream.unit() * weights.iter().sum::<f64>();
+    let mut picked = 0;
     for (index, weight) in weights.iter().enumerate().filter(|(_, weight)| **weight > 0.0) {
-        (picked, left) = (index, left - weight);
+        picked = index;
+        left -= weight;
         if left < 0.0 {
             break;
         }

@@ -41,7 +41,7 @@ pub use bound::{Risks, is_about_nines};
 pub use check::Check;
 pub use episode::Episode;
 use model::Model;
-use quorums::Case;
+use quorums::QuorumCase;
 pub use repairs::KnownRepairs;
 use repairs::Repairs;
 pub use row::{Bias, Cause, Finding, Risk, Row};
@@ -66,7 +66,7 @@ pub struct Experiment<'a> {
 
 struct Question {
     kind: RiskKind,
-    case: Case,
+    case: QuorumCase,
     /// The index in `Experiment::exposures` of the question's cut sets, which other questions may share.
     exposure: usize,
 }
@@ -86,7 +86,8 @@ impl<'a> Experiment<'a> {
             return Err(error.field(failures.entries()[at].wait_path()));
         }
         let model = Model::new(&setting.spec, seed, files)?;
-        let (mut questions, mut exposures) = (Vec::<Question>::new(), Vec::new());
+        let mut questions = Vec::<Question>::new();
+        let mut exposures = Vec::new();
         for &kind in wanted.iter().filter(|kind| failures.loses_disks() || !kind.is_loss()) {
             for case in
                 model.quorums.cases(kind).iter().filter(|case| case.levels.iter().any(|quotas| !quotas.is_empty()))
@@ -119,7 +120,9 @@ impl<'a> Experiment<'a> {
         let repairs = match known.get_or_measure(&self.model, &self.classes, runner)? {
             Ok(repairs) => repairs,
             Err(doubt) => {
-                self.kinds().for_each(|kind| row.findings[kind as usize] = Finding::Inconclusive);
+                for kind in self.kinds() {
+                    row.findings[kind as usize] = Finding::Inconclusive;
+                }
                 row.doubts.push(doubt.to_string());
                 return Ok(row);
             }
@@ -128,7 +131,8 @@ impl<'a> Experiment<'a> {
         let with_case = |kind: RiskKind| worst.iter().find(|(estimate, _)| estimate.kind == kind);
         let of = |kind: RiskKind| with_case(kind).map(|(estimate, _)| estimate);
         if let Some((any, share)) = of(RiskKind::AnyLoss).zip(of(RiskKind::LostShare)) {
-            (row.losses_per_year, row.loss_size) = (Some(any.sum), Some((share.sum / any.sum).min(1.0)));
+            row.losses_per_year = Some(any.sum);
+            row.loss_size = Some((share.sum / any.sum).min(1.0));
             row.repair_time = repairs.mean_repair.map(|time| Span(time as u64));
             let cause = self.classes.iter().find(|class| class.name == any.cause.name).expect("it is one of them");
             row.story = Some(story::story(&self.model, cause, &repairs));
@@ -141,13 +145,18 @@ impl<'a> Experiment<'a> {
             ("writes", [RiskKind::Writes, RiskKind::WriteOutages]),
         ] {
             let case = kinds.into_iter().find_map(with_case).map(|(_, case)| case);
-            let group =
-                case.and_then(|case| case.group.as_ref()).filter(|_| self.model.quorums.cases(kinds[0]).len() > 1);
+            let group = if self.model.quorums.cases(kinds[0]).len() > 1 {
+                case.and_then(|case| case.group.as_ref())
+            } else {
+                None
+            };
             row.notes.extend(
                 group.map(|group| format!("the quorum of {requests} is that of the clients `{group}`, who fare worst")),
             );
         }
-        worst.into_iter().for_each(|(estimate, _)| row.add(estimate));
+        for (estimate, _) in worst {
+            row.add(estimate);
+        }
         match (goal.filter(|goal| goal.has_check), self.classes.iter().find(|class| class.name == "disk")) {
             (Some(goal), Some(disk)) => check::run(&self.model, disk, &repairs, goal, runner, &mut row)?,
             (Some(_), None) => row.notes.push(check::NOTHING_TO_CHECK.into()),
@@ -157,23 +166,24 @@ impl<'a> Experiment<'a> {
     }
 
     /// The estimate for the clients with the highest risk, including any doubt about the estimates for other clients.
-    fn worst(&self, kind: RiskKind, repairs: &Repairs) -> Option<(Estimate, &Case)> {
+    fn worst(&self, kind: RiskKind, repairs: &Repairs) -> Option<(Estimate, &QuorumCase)> {
         let estimates = self.questions.iter().filter(|question| question.kind == kind).map(|question| {
             let exposure = &self.exposures[question.exposure];
             let estimate = exposure.estimate(&self.model, repairs, kind, &question.case);
-            match self.writes.as_ref().filter(|_| kind == RiskKind::LostWrite) {
-                Some(writes) => {
+            match &self.writes {
+                Some(writes) if kind == RiskKind::LostWrite => {
                     (writes.estimate(estimate, exposure, (&self.model, &self.classes), repairs), &question.case)
                 }
-                None => (estimate, &question.case),
+                _ => (estimate, &question.case),
             }
         });
-        estimates.reduce(|one, other| {
-            let ((mut worse, case), (better, _)) = if other.0.sum > one.0.sum { (other, one) } else { (one, other) };
+        estimates.reduce(|left, right| {
+            let ((mut worse, case), (better, _)) = if right.0.sum > left.0.sum { (right, left) } else { (left, right) };
             let may_be_worse =
                 better.is_only_lower_bound || better.too_low.is_some() && better.sum * margin(kind) > worse.sum;
             if may_be_worse && !worse.is_only_lower_bound {
-                (worse.too_low, worse.is_only_lower_bound) = (better.too_low, better.is_only_lower_bound);
+                worse.too_low = better.too_low;
+                worse.is_only_lower_bound = better.is_only_lower_bound;
             }
             worse.doubt = worse.doubt.or(better.doubt);
             (worse, case)
@@ -187,20 +197,21 @@ impl<'a> Experiment<'a> {
     /// If all failures are of single nodes: the risk after adding a kind of correlated failure that field studies
     /// report. For losses that is the power outage of Cidon et al. 2013, and for quorums the rack outage of Ford et al.
     /// 2010.
-    fn with_correlated_failures(&self, kind: RiskKind, case: &Case, repairs: &Repairs) -> Option<f64> {
-        self.classes.iter().all(|class| class.failure_domain == FailureDomain::Node).then_some(())?;
+    fn with_correlated_failures(&self, kind: RiskKind, case: &QuorumCase, repairs: &Repairs) -> Option<f64> {
+        if !self.classes.iter().all(|class| class.failure_domain == FailureDomain::Node) {
+            return None;
+        }
         let yearly = FailureClass { rate: 1.0 / YEAR.0 as f64, ..self.classes[0].clone() };
-        let usual = match kind.is_loss() {
-            true => FailureClass { failure_domain: FailureDomain::Burst(0.01), ..yearly },
-            false => {
-                let down_for = Dist::Constant(Span::from_secs(3_600).0);
-                FailureClass {
-                    failure_domain: FailureDomain::Rack,
-                    loses_disks: false,
-                    rate: yearly.rate / 10.0,
-                    down_for,
-                    ..yearly
-                }
+        let usual = if kind.is_loss() {
+            FailureClass { failure_domain: FailureDomain::Burst(0.01), ..yearly }
+        } else {
+            let down_for = Dist::Constant(Span::from_secs(3_600).0);
+            FailureClass {
+                failure_domain: FailureDomain::Rack,
+                loses_disks: false,
+                rate: yearly.rate / 10.0,
+                down_for,
+                ..yearly
             }
         };
         let exposure = Exposure::new(&self.model, &[&self.classes[..], &[usual]].concat(), kind, case)?;
@@ -210,15 +221,19 @@ impl<'a> Experiment<'a> {
     fn empty_row(&self) -> Row {
         let values = self.setting.values.iter().map(|value| (value.axis.clone(), value.value.label()));
         let data = model::data(&self.setting.spec);
-        let (setting, values) = (self.setting.number, values.collect());
+        let setting = self.setting.number;
+        let values = values.collect();
         Row { setting, values, data, time_scale: 1.0, notes: self.notes(), ..Row::default() }
     }
 
     /// Notes on the ways in which the estimate simplifies the scenario.
     fn notes(&self) -> Vec<String> {
-        let (spec, ranges) = (&self.setting.spec, &self.model.ranges);
-        let (has_disks, has_data) = (self.classes.iter().any(|class| class.loses_disks), model::data(spec) > 0.0);
-        let (storage, instant): (&Storage, Storage) = (&spec.cluster.storage, defaults());
+        let spec = &self.setting.spec;
+        let ranges = &self.model.ranges;
+        let has_disks = self.classes.iter().any(|class| class.loses_disks);
+        let has_data = model::data(spec) > 0.0;
+        let storage: &Storage = &spec.cluster.storage;
+        let instant: Storage = defaults();
         let has_limits = spec.network.bandwidth.0.is_some()
             || spec.network.loss.0 > 0.0
             || spec.network.links.iter().any(|link| link.bandwidth.is_some() || link.loss.is_some())

@@ -67,7 +67,8 @@ impl<'a> Model<'a> {
         if spec.cluster.ring == Ring::Modulo {
             return Err(InputError::new("`nines` judges key ranges, and \"modulo\" has none").field("cluster.ring"));
         }
-        let (with_clients, spec) = (spec, idle(spec, seed));
+        let with_clients = spec;
+        let spec = idle(spec, seed);
         let mut config = config_or_error(&spec, seed, files)?;
         let layout = config.layout();
         if layout.segments() > RANGES_MAX {
@@ -122,8 +123,10 @@ impl<'a> Model<'a> {
     pub fn scaled(&self, factor: f64, slowdown: f64) -> Scaled {
         let mut spec = self.spec.clone();
         let data = data(&spec);
-        let rate =
-            throttle(&spec).filter(|_| data > 0.0).map(|rate| rate / slowdown * factor * self.ranges.bytes() / data);
+        let rate = match throttle(&spec) {
+            Some(rate) if data > 0.0 => Some(rate / slowdown * factor * self.ranges.bytes() / data),
+            _ => None,
+        };
         let wait = |wait: Span| Span((wait.0 as f64 / factor) as u64);
         let period = |period: Span| wait(period).max(period.min(PERIOD_MIN));
         let cluster = &mut spec.cluster;
@@ -134,10 +137,12 @@ impl<'a> Model<'a> {
         }
         // Episodes take the tokens of the model, so allocating their own would only cost time.
         cluster.placement.tokens = TokenChoice::Random;
-        (cluster.transfer.throttle, cluster.transfer.batch) = (rate, 1);
+        cluster.transfer.throttle = rate;
+        cluster.transfer.batch = 1;
         cluster.membership.gossip_every.0 = cluster.membership.gossip_every.0.map(period);
         if let Mechanism::On(repair) = &mut cluster.anti_entropy {
-            (repair.every, repair.throttle) = (repair.every.map(period), rate);
+            repair.every = repair.every.map(period);
+            repair.throttle = rate;
         }
         let mut config = self.config.clone();
         scale_network(&mut config.network, factor);
@@ -151,8 +156,10 @@ impl<'a> Model<'a> {
         let mut config = run_config(&spec, seed, self.files).expect("the setting has made a run before").config;
         scale_network(&mut config.network, scaled.factor);
         // Every episode has the same ring, and its own delays and phases.
-        (config.ring.seed, config.ring.kind) = (self.spec.seed.0, self.config.ring.kind.clone());
-        (config.keys, config.texts) = (self.config.keys.clone(), self.config.texts.clone());
+        config.ring.seed = self.spec.seed.0;
+        config.ring.kind = self.config.ring.kind.clone();
+        config.keys = self.config.keys.clone();
+        config.texts = self.config.texts.clone();
         config.precomputed = Arc::clone(&scaled.precomputed);
         let is_over = Cell::new(false);
         let mut observer = EpisodeObserver {
@@ -174,11 +181,15 @@ impl<'a> Model<'a> {
 /// Shortens network delays by `factor`. Turns off message loss, since retransmission timers are not scaled.
 fn scale_network(network: &mut Network, factor: f64) {
     network.loss = 0.0;
-    network.links.iter_mut().for_each(|link| link.loss = None);
+    for link in &mut network.links {
+        link.loss = None;
+    }
     let general = [&mut network.within_rack, &mut network.between_regions].into_iter();
     let delays = general.chain(network.links.iter_mut().map(|link| &mut link.delay)).flatten();
-    for leg in delays.chain([&mut network.within_region]).flat_map(|delay| &mut delay.legs).filter(|_| factor > 1.0) {
-        *leg = Dist::Scaled { by: 1.0 / factor, of: Box::new(leg.clone()) };
+    if factor > 1.0 {
+        for leg in delays.chain([&mut network.within_region]).flat_map(|delay| &mut delay.legs) {
+            *leg = Dist::Scaled { by: 1.0 / factor, of: Box::new(leg.clone()) };
+        }
     }
 }
 
@@ -190,11 +201,9 @@ pub fn data(spec: &Spec) -> f64 {
 /// How fast one source refills a node, in bytes a second: at its throttle, or as fast as the receiver can take it.
 pub fn throttle(spec: &Spec) -> Option<f64> {
     let failures = spec.failures.as_ref()?;
-    let own = match failures.replaces() {
-        true => spec.cluster.transfer.throttle,
-        false => spec.cluster.anti_entropy.as_on()?.throttle,
-    };
-    own.into_iter().chain(failures.receiver_limit).reduce(f64::min)
+    let throttle =
+        if failures.replaces() { spec.cluster.transfer.throttle } else { spec.cluster.anti_entropy.as_on()?.throttle };
+    throttle.into_iter().chain(failures.receiver_limit).reduce(f64::min)
 }
 
 /// Strips a setting of its clients and faults, of mechanisms that do nothing without writes, and of limits that would
@@ -217,12 +226,16 @@ fn idle(spec: &Spec, seed: u64) -> Spec {
     };
     spec.network.bandwidth = OrUnlimited(None);
     spec.network.links.retain(is_between_nodes);
-    spec.network.links.iter_mut().for_each(|link| link.bandwidth = link.bandwidth.as_ref().map(|_| OrUnlimited(None)));
+    for link in &mut spec.network.links {
+        link.bandwidth = link.bandwidth.as_ref().map(|_| OrUnlimited(None));
+    }
     let Cluster { storage, hints, anti_entropy, detector, membership, .. } = &mut spec.cluster;
-    (*storage, *hints) = (defaults(), Mechanism::Off);
+    *storage = defaults();
+    *hints = Mechanism::Off;
     if spec.failures.as_ref().is_some_and(Failures::replaces) {
         // A transfer leaves nothing to repair, and times its sources out by itself.
-        (*anti_entropy, *detector) = (Mechanism::Off, quiet_detector());
+        *anti_entropy = Mechanism::Off;
+        *detector = quiet_detector();
     } else if !matches!(detector, Detector::Gossiped { .. }) {
         membership.gossip_every = OrNever(None);
     }

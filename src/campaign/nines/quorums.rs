@@ -14,7 +14,7 @@ use crate::scenario::spec::{Among, ClientGroup, Location, Reach, Routing, Spec};
 
 /// The quorum requirement of some clients' reads or writes.
 #[derive(Clone, Debug)]
-pub struct Case {
+pub struct QuorumCase {
     /// The first client group with this requirement; `None` if no group sends such requests.
     pub group: Option<String>,
     /// The required responses for a coordinator in each region that sends requests, in equal shares. Holds a single
@@ -30,7 +30,7 @@ pub struct Quorums {
     /// The region of each node.
     pub regions: Vec<u32>,
     /// The requirements of reads, of writes, and of keeping at least one copy.
-    cases: [Vec<Case>; 3],
+    cases: [Vec<QuorumCase>; 3],
 }
 
 impl Quorums {
@@ -48,42 +48,19 @@ impl Quorums {
         let owning = regions.iter().zip(&ranges.owned).filter(|(_, owned)| !owned.is_empty());
         let owning: BTreeSet<u32> = owning.map(|(region, _)| *region).collect();
         let name_table = NameTable::of(spec);
-        let (replicas, replication) = (Replicas::of(spec, &name_table), &spec.cluster.replication);
-        let case = |group: Option<&ClientGroup>, of_writes: bool| {
-            let own = group.map_or_else(QuorumOverride::default, QuorumOverride::of_group);
-            let answers = replicas.answers(own)[usize::from(of_writes)];
-            let level = answers.level.unwrap_or(Level::of(Count::Number(answers.count as u8), Scope::Any));
-            let of_region = |&region: &u32| {
-                let quotas = level.quotas(replicas.copies(own.n), region).into_iter();
-                let is_narrower = |region: &u32| owning.iter().any(|other| other != region);
-                let of_owners = quotas.filter(|quota| quota.of != Scope::HintsToo);
-                of_owners.map(|quota| Quota { region: quota.region.filter(is_narrower), ..quota }).collect()
-            };
-            let near = group.and_then(|group| coordinators(spec, &name_table, group, of_writes));
-            let near = near.map(|near| &near & &owning).filter(|near| !near.is_empty());
-            let mut levels: Vec<Vec<Quota>> = near.as_ref().unwrap_or(&owning).iter().map(of_region).collect();
-            levels.dedup();
-            Case {
-                group: group.map(|group| group.name.to_string()),
-                levels,
-                quorum: own.quorum.unwrap_or(replication.quorum),
-                skips_owners: own.n.is_some_and(|n| (n as usize) < ranges.copies()),
-            }
-        };
-        let is_unmet = |quota: &Quota| {
-            let counts = |owner: &&usize| quota.region.is_none_or(|region| regions[**owner] == region);
-            ranges.sets.iter().any(|set| set.votes.iter().filter(counts).count() < quota.count as usize)
-        };
+
         let cases_of = |of_writes: bool| {
             let mut groups: Vec<_> = spec.clients.iter().filter(|group| sends(group, of_writes)).map(Some).collect();
-            groups.extend(groups.is_empty().then_some(None));
-            let mut cases: Vec<Case> = Vec::new();
+            if groups.is_empty() {
+                groups.push(None);
+            }
+            let mut cases: Vec<QuorumCase> = Vec::new();
             for group in groups {
-                let case = case(group, of_writes);
+                let case = case_of(spec, &name_table, ranges, &owning, group, of_writes);
                 if cases.iter().any(|known| known.is_like(&case)) {
                     continue;
                 }
-                if case.levels.iter().flatten().any(is_unmet) {
+                if case.levels.iter().flatten().any(|quota| is_unmet(quota, ranges, &regions)) {
                     return Err(unmet(group, of_writes));
                 }
                 cases.push(case);
@@ -91,12 +68,12 @@ impl Quorums {
             Ok(cases)
         };
         let levels = vec![vec![Quota { count: 1, region: None, of: Scope::Any }]];
-        let last_copy = Case { group: None, levels, quorum: Quorum::Strict, skips_owners: false };
+        let last_copy = QuorumCase { group: None, levels, quorum: Quorum::Strict, skips_owners: false };
         Ok(Quorums { cases: [cases_of(false)?, cases_of(true)?, vec![last_copy]], regions })
     }
 
     /// The distinct requirements that apply to a kind of risk.
-    pub fn cases(&self, kind: RiskKind) -> &[Case] {
+    pub fn cases(&self, kind: RiskKind) -> &[QuorumCase] {
         match kind {
             RiskKind::Reads | RiskKind::ReadOutages => &self.cases[0],
             RiskKind::Writes | RiskKind::WriteOutages => &self.cases[1],
@@ -105,8 +82,8 @@ impl Quorums {
     }
 }
 
-impl Case {
-    fn is_like(&self, other: &Case) -> bool {
+impl QuorumCase {
+    fn is_like(&self, other: &QuorumCase) -> bool {
         (&self.levels, self.quorum, self.skips_owners) == (&other.levels, other.quorum, other.skips_owners)
     }
 
@@ -117,9 +94,12 @@ impl Case {
 }
 
 fn unmet(group: Option<&ClientGroup>, of_writes: bool) -> InputError {
-    let has_own = |group: &&ClientGroup| match of_writes {
-        true => group.w.is_some() || group.write_level.is_some(),
-        false => group.r.is_some() || group.read_level.is_some(),
+    let has_own = |group: &&ClientGroup| {
+        if of_writes {
+            group.w.is_some() || group.write_level.is_some()
+        } else {
+            group.r.is_some() || group.read_level.is_some()
+        }
     };
     let owner = group.filter(has_own).map_or("cluster.replication".into(), |group| format!("clients.{}", group.name));
     let reason = "some keys have too few owners for this level even while all nodes run, so `nines` cannot estimate its availability";
@@ -154,4 +134,41 @@ fn coordinators(spec: &Spec, name_table: &NameTable, group: &ClientGroup, of_wri
         _ => None,
     };
     home.map(|home| BTreeSet::from([home]))
+}
+
+/// What the reads or writes of a group need. `owning` has the regions that own data.
+fn case_of(
+    spec: &Spec,
+    name_table: &NameTable,
+    ranges: &Ranges,
+    owning: &BTreeSet<u32>,
+    group: Option<&ClientGroup>,
+    of_writes: bool,
+) -> QuorumCase {
+    let replicas = Replicas::of(spec, name_table);
+    let overrides = group.map_or_else(QuorumOverride::default, QuorumOverride::of_group);
+    let answers = replicas.answers(overrides)[usize::from(of_writes)];
+    let level = answers.level.unwrap_or(Level::of(Count::Number(answers.count as u8), Scope::Any));
+    let of_region = |&region: &u32| {
+        let quotas = level.quotas(replicas.copies(overrides.n), region).into_iter();
+        let is_narrower = |region: &u32| owning.iter().any(|other| other != region);
+        let of_owners = quotas.filter(|quota| quota.of != Scope::HintsToo);
+        of_owners.map(|quota| Quota { region: quota.region.filter(is_narrower), ..quota }).collect()
+    };
+    let near = group.and_then(|group| coordinators(spec, name_table, group, of_writes));
+    let near = near.map(|near| &near & owning).filter(|near| !near.is_empty());
+    let mut levels: Vec<Vec<Quota>> = near.as_ref().unwrap_or(owning).iter().map(of_region).collect();
+    levels.dedup();
+    QuorumCase {
+        group: group.map(|group| group.name.to_string()),
+        levels,
+        quorum: overrides.quorum.unwrap_or(spec.cluster.replication.quorum),
+        skips_owners: overrides.n.is_some_and(|n| (n as usize) < ranges.copies()),
+    }
+}
+
+/// Whether some range has too few owners for a quota, even while all nodes run.
+fn is_unmet(quota: &Quota, ranges: &Ranges, regions: &[u32]) -> bool {
+    let counts = |owner: &&usize| quota.region.is_none_or(|region| regions[**owner] == region);
+    ranges.sets.iter().any(|set| set.votes.iter().filter(counts).count() < quota.count as usize)
 }

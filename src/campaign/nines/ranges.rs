@@ -73,14 +73,18 @@ impl Ranges {
         let members = &layout.config().initial_members;
         let ring = layout.initial_ring(members);
         let largest_piece = (1.0 / (PIECES_PER_MEMBER * members.len() as f64)).min(2.0 / f64::from(layout.segments()));
-        let (mut all, mut samples) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut samples = Vec::new();
         let (mut sets, mut numbers) = (Vec::new(), Map::<Vec<usize>, usize>::default());
         let mut owned = vec![Vec::new(); layout.config().nodes.len()];
         for segment in (0..layout.segments()).map(SegmentId) {
-            let (range, share, first) = (all.len(), layout.share_of(segment), samples.len() as u32);
+            let range = all.len();
+            let share = layout.share_of(segment);
+            let first = samples.len() as u32;
             if has_data {
                 let pieces = (share / largest_piece).ceil().max(1.0);
-                let (share, last) = (share / pieces, pieces as usize);
+                let share = share / pieces;
+                let last = pieces as usize;
                 let bytes = (share / largest_piece * STEPS).round() as usize * STEP_BYTES;
                 // On average, half of the piece in transit has already arrived.
                 samples.extend((0..=last).map(|key| Sample {
@@ -97,7 +101,9 @@ impl Ranges {
             votes.sort_unstable();
             let mut owners = votes.clone();
             owners.dedup();
-            owners.iter().for_each(|&owner| owned[owner].push(range));
+            for &owner in &owners {
+                owned[owner].push(range);
+            }
             let set = *numbers.entry(votes.clone()).or_insert(sets.len());
             if set == sets.len() {
                 sets.push(OwnerSet { owners, votes, share: 0.0 });

@@ -94,7 +94,10 @@ impl KnownRepairs {
     ) -> Result<Measured, Abort> {
         let mut spec = model.spec.clone();
         let replication = &mut spec.cluster.replication;
-        (replication.r, replication.w, replication.read_level, replication.write_level) = (1, 1, None, None);
+        replication.r = 1;
+        replication.w = 1;
+        replication.read_level = None;
+        replication.write_level = None;
         if let Some((_, known)) = self.0.iter().rfind(|(other, _)| *other == spec) {
             return Ok(known.clone());
         }
@@ -106,7 +109,8 @@ impl KnownRepairs {
 
 impl Repairs {
     fn from_pilots(model: &Model<'_>, classes: &[FailureClass], runner: &dyn Runner) -> Result<Measured, Abort> {
-        let (replaces, is_throttled) = (model.replaces(), model::throttle(&model.spec).is_some());
+        let replaces = model.replaces();
+        let is_throttled = model::throttle(&model.spec).is_some();
         let mut repairs = Repairs {
             copies: vec![None; model.ranges.owned.len()],
             replaces,
@@ -138,7 +142,8 @@ impl Repairs {
 
     /// The mean time for which a failure of this class keeps a node of `domain` down.
     pub fn down_for(&self, class: &FailureClass, domain: &[usize], until: Until) -> f64 {
-        let (wait, holders) = (class.down_for.mean(), self.held(domain).count());
+        let wait = class.down_for.mean();
+        let holders = self.held(domain).count();
         if !class.loses_disks || holders == 0 || until == Until::Serving && !self.replaces {
             return wait;
         }
@@ -172,13 +177,16 @@ impl Repairs {
     /// The mean wait of a replacement in a single-server queue (Pollaczek and Khinchine); `None` if the queue is
     /// unstable.
     fn queue(&self, model: &Model<'_>, classes: &[FailureClass]) -> Option<f64> {
-        let (mut load, mut squares) = (0.0, 0.0);
+        let mut load = 0.0;
+        let mut squares = 0.0;
         for class in classes.iter().filter(|class| class.loses_disks) {
             for domain in domains(&model.name_table, class.failure_domain) {
-                let (wholes, hit) = (|| self.held(&domain).map(|times| times[Until::Whole as usize]), chance(class));
+                let wholes = || self.held(&domain).map(|times| times[Until::Whole as usize]);
+                let hit = chance(class);
                 let work = hit * wholes().sum::<f64>();
                 let variance = hit * (1.0 - hit) * wholes().map(|whole| whole * whole).sum::<f64>();
-                (load, squares) = (load + class.rate * work, squares + class.rate * (work * work + variance));
+                load += class.rate * work;
+                squares += class.rate * (work * work + variance);
             }
         }
         (load < 1.0).then(|| squares / 2.0 / (1.0 - load))
@@ -189,7 +197,7 @@ impl Repairs {
     fn measure(&mut self, model: &Model<'_>, wait: f64, runner: &dyn Runner) -> Result<bool, Abort> {
         let shares = model.ranges.shares();
         let mut holders: Vec<usize> = (0..shares.len()).filter(|&node| shares[node] > 0.0).collect();
-        sort::by(&mut holders, |one, other| shares[*one].total_cmp(&shares[*other]));
+        sort::by(&mut holders, |left, right| shares[*left].total_cmp(&shares[*right]));
         let count = (RANGES_OF_ALL_PILOTS / model.ranges.all.len()).clamp(PILOTS_MIN, PILOTS_MAX);
         let groups = count.min(holders.len());
         let middles: Vec<usize> =
@@ -203,7 +211,8 @@ impl Repairs {
         self.time_scale = factor_for(model.guessed_copy_time());
         while self.time_scale > 1.0 {
             let Some(times) = pilots(model, &[middles[groups / 2]], self.time_scale, runner)? else { return Ok(false) };
-            let (better, tried) = (factor_for(times[0][Until::Whole as usize]), self.time_scale);
+            let better = factor_for(times[0][Until::Whole as usize]);
+            let tried = self.time_scale;
             self.time_scale = better.min(tried);
             if better * 2.0 >= tried {
                 break;
@@ -213,11 +222,11 @@ impl Repairs {
 
         let limit = model.spec.failures.as_ref().and_then(|failures| failures.receiver_limit);
         for (rank, &node) in holders.iter().enumerate() {
-            let own = || times.iter().skip(rank * groups / holders.len()).step_by(groups);
-            let own: CopyTimes = std::array::from_fn(|until| mean(own().map(|times| times[until])));
+            let of_holder = || times.iter().skip(rank * groups / holders.len()).step_by(groups);
+            let means: CopyTimes = std::array::from_fn(|until| mean(of_holder().map(|times| times[until])));
             let at_limit = limit.map_or(0.0, |limit| shares[node] * model::data(&model.spec) / limit * 1e9);
-            let slowdown = (at_limit / own[Until::Whole as usize]).max(1.0);
-            self.copies[node] = Some(own.map(|time| time * slowdown));
+            let slowdown = (at_limit / means[Until::Whole as usize]).max(1.0);
+            self.copies[node] = Some(means.map(|time| time * slowdown));
         }
         self.mean_copy = mean(self.held(&holders).map(|times| times[Until::Whole as usize]));
         if limit.is_some() {
@@ -236,7 +245,8 @@ fn pilots(
 ) -> Result<Option<Vec<CopyTimes>>, Abort> {
     // The protocol's own timers get ten minutes.
     let horizon = 2.0 * REPAIRS_MAX * model.guessed_copy_time() / factor + 600e9;
-    let (scaled, horizon) = (model.scaled(factor, 1.0), Span(horizon.min(Span::MAX.0 as f64 / 2.0) as u64));
+    let scaled = model.scaled(factor, 1.0);
+    let horizon = Span(horizon.min(Span::MAX.0 as f64 / 2.0) as u64);
     let pilots = runner.run(0..nodes.len() as u64, &|number| {
         let draw = Draw::single(Failure::of_disk(START, nodes[number as usize], Span(1)), horizon);
         model.episode(&scaled, &draw, stream(model.spec.seed.0, 0, number).bits(), &|| runner.is_stopped())

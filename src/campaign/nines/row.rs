@@ -162,33 +162,28 @@ impl Row {
             estimate;
         if let Some(doubt) = doubt {
             self.findings[kind as usize] = Finding::Inconclusive;
-            self.doubts.extend(self.doubts.is_empty().then(|| doubt.into()));
+            if self.doubts.is_empty() {
+                self.doubts.push(doubt.into());
+            }
             if kind == RiskKind::AnyLoss {
-                (self.losses_per_year, self.loss_size) = (None, None);
+                self.losses_per_year = None;
+                self.loss_size = None;
             }
             return;
         }
         let bias = too_low.map(|_| Bias::MayBeLow).or(is_upper_bound.then_some(Bias::UpperBound));
         self.findings[kind as usize] = Finding::Known(Risk { bias, ..Risk::exactly(risk_of(kind, sum)) });
-        (self.causes[kind as usize], self.too_low[kind as usize]) = (has_several_causes.then_some(cause), too_low);
+        self.causes[kind as usize] = has_several_causes.then_some(cause);
+        self.too_low[kind as usize] = too_low;
         self.is_only_lower_bound[kind as usize] = is_only_lower_bound;
     }
 }
 
 /// A sentence that says how many nines these settings would lose if they had typical correlated failures.
 pub fn independence(rows: &[Row]) -> Option<String> {
-    let cost = |risks: &[(usize, RiskKind)]| {
-        let of_row = |row: &Row| {
-            let lost = |&(at, kind): &(usize, RiskKind)| Some(row.risk(kind)?.nines() - nines(row.independence[at]?));
-            risks.iter().filter_map(lost).filter(|lost| lost.is_finite()).reduce(f64::max)
-        };
-        let costs = || rows.iter().filter_map(of_row).map(|cost| cost.max(0.0));
-        let [least, most] = [costs().reduce(f64::min)?, costs().reduce(f64::max)?].map(|cost| format!("{cost:.1}"));
-        Some(if least == most { least } else { format!("{least} to {most}") })
-    };
-    let burst = cost(&[(0, RiskKind::AnyLoss)])
+    let burst = nines_lost(rows, &[(0, RiskKind::AnyLoss)])
         .map(|cost| format!("a yearly burst that destroys 1% of the disks would cost {cost} nines of durability"));
-    let racks = cost(&[(1, RiskKind::Reads), (2, RiskKind::Writes)])
+    let racks = nines_lost(rows, &[(1, RiskKind::Reads), (2, RiskKind::Writes)])
         .map(|cost| format!("an hour's outage of each rack in ten years would cost {cost} nines of availability"));
     let costs: Vec<String> = burst.into_iter().chain(racks).collect();
     (!costs.is_empty()).then(|| format!("failures are taken as independent: {}", costs.join(", and ")))
@@ -205,9 +200,8 @@ pub fn distinct_messages(rows: &[Row], texts: impl Fn(&Row) -> Vec<String>) -> V
             }
         }
     }
-    let line = |(text, settings): (String, Vec<String>)| match settings.len() == rows.len() {
-        true => text,
-        false => format!("{}: {text}", settings.join(", ")),
+    let line = |(text, settings): (String, Vec<String>)| {
+        if settings.len() == rows.len() { text } else { format!("{}: {text}", settings.join(", ")) }
     };
     found.into_iter().map(line).collect()
 }
@@ -218,4 +212,19 @@ pub const TOO_CLOSE: &str = "the sum may be too low, and is near the limit";
 /// Replacements that wait for each other lengthen an outage N times with constant waits, and more with varying ones.
 pub fn margin(kind: RiskKind) -> f64 {
     if kind.is_loss() { 3.0 } else { 10.0 }
+}
+
+/// The range over the rows of the most nines that one of the risks would lose. Each has its index in `independence`.
+fn nines_lost(rows: &[Row], risks: &[(usize, RiskKind)]) -> Option<String> {
+    let mut costs = Vec::new();
+    for row in rows {
+        let lost =
+            risks.iter().filter_map(|&(index, kind)| Some(row.risk(kind)?.nines() - nines(row.independence[index]?)));
+        if let Some(most) = lost.filter(|lost| lost.is_finite()).reduce(f64::max) {
+            costs.push(most.max(0.0));
+        }
+    }
+    let least = format!("{:.1}", costs.iter().copied().reduce(f64::min)?);
+    let most = format!("{:.1}", costs.iter().copied().reduce(f64::max)?);
+    Some(if least == most { least } else { format!("{least} to {most}") })
 }

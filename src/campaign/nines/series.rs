@@ -65,7 +65,9 @@ impl Series {
     ) -> Result<(), E> {
         let mut round = FIRST_ROUND;
         while self.episodes < budget && self.unfinished == 0 {
-            run(self.episodes..budget.min(self.episodes + round))?.into_iter().for_each(|episode| self.add(episode));
+            for episode in run(self.episodes..budget.min(self.episodes + round))? {
+                self.add(episode);
+            }
             let growth = |harm: usize| {
                 let Some(Rate { error, effective, .. }) = self.rate(harm) else { return f64::INFINITY };
                 (error * error / (precision * precision)).max(EFFECTIVE_MIN / effective)

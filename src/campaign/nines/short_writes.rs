@@ -70,7 +70,8 @@ impl ShortWrites {
         if short.classes.iter().all(|(class, _)| class.loses_disks) {
             return Some(short);
         }
-        let (members, copies) = (model.ranges.members.len(), model.ranges.copies());
+        let members = model.ranges.members.len();
+        let copies = model.ranges.copies();
         let shared = || short.classes.iter().filter(|(class, _)| width(class) != Width::Node);
         let largest = shared().flat_map(|(_, domains)| domains).map(Vec::len).max().unwrap_or(0);
         let cases = model.quorums.cases(RiskKind::Writes);
@@ -101,9 +102,13 @@ impl ShortWrites {
             (Width::Node, FailureDomain::Node),
         ] {
             let can_fail = self.classes.iter().any(|(class, _)| self::width(class) == width);
-            for domain in domains(&model.name_table, failure_domain).iter().filter(|_| can_fail) {
-                let region = if has_regions { model.quorums.regions[domain[0]] } else { 0 };
-                domain.iter().for_each(|&node| parts[node].push(Part { width, region, name: domain[0] }));
+            if can_fail {
+                for domain in &domains(&model.name_table, failure_domain) {
+                    let region = if has_regions { model.quorums.regions[domain[0]] } else { 0 };
+                    for &node in domain {
+                        parts[node].push(Part { width, region, name: domain[0] });
+                    }
+                }
             }
         }
         parts
@@ -112,38 +117,38 @@ impl ShortWrites {
     /// Adds the ways in which the parts of `count` covers of this form can be split into the three steps.
     fn add(&mut self, form: &Form, count: f64, acceptance: &Acceptance<'_>, splits: &mut usize) -> Option<()> {
         let all = vec![true; form.parts.len()];
-        let counts = |chosen: &[bool]| {
-            let of = |width| (0..all.len()).filter(|&at| chosen[at] && form.parts[at].0 == width).count() as u32;
-            [Width::Node, Width::Rack, Width::Region].map(of)
-        };
-        let without =
-            |these: &[bool], those: &[bool]| these.iter().zip(those).map(|(one, other)| *one && !other).collect();
         if acceptance.levels.iter().any(|quotas| quotas.is_empty()) {
             *self
                 .ways
-                .entry(Steps { down: counts(&all), first: None, rest: [0; 3], rest_meet_level: false })
+                .entry(Steps { down: counts_by_width(form, &all), first: None, rest: [0; 3], rest_meet_level: false })
                 .or_insert(0.0) += count;
         }
         for (holders, ways) in subsets(form, &all) {
             if holders == all || !acceptance.is_met(form, &holders) {
                 continue;
             }
-            let down: Vec<bool> = without(&all, &holders);
+            let down: Vec<bool> = difference(&all, &holders);
             for (first, first_ways) in subsets(form, &holders) {
                 *splits += 1;
-                let first_part = match counts(&first) {
+                let first_part = match counts_by_width(form, &first) {
                     [nodes, 0, 0] if nodes > 0 => (Width::Node, nodes),
                     [0, 1, 0] => (Width::Rack, 1),
                     [0, 0, 1] => (Width::Region, 1),
                     _ => continue,
                 };
-                let rest: Vec<bool> = without(&holders, &first);
+                let rest: Vec<bool> = difference(&holders, &first);
                 let rest_meet_level = acceptance.is_met(form, &rest);
-                let steps =
-                    Steps { down: counts(&down), first: Some(first_part), rest: counts(&rest), rest_meet_level };
+                let steps = Steps {
+                    down: counts_by_width(form, &down),
+                    first: Some(first_part),
+                    rest: counts_by_width(form, &rest),
+                    rest_meet_level,
+                };
                 *self.ways.entry(steps).or_insert(0.0) += count * ways * first_ways;
             }
-            (*splits <= SPLITS_MAX).then_some(())?;
+            if *splits > SPLITS_MAX {
+                return None;
+            }
         }
         Some(())
     }
@@ -156,16 +161,24 @@ impl ShortWrites {
     /// The expected losses per year. `lag` is the nanoseconds that a returned owner needs to catch up, and `without`
     /// names a failure class to ignore.
     pub fn per_year(&self, repairs: &Repairs, lag: f64, without: Option<&str>) -> Losses {
-        let counted = || self.classes.iter().filter(|(class, _)| Some(class.name.as_str()) != without);
-        let law = |(class, domains): &(FailureClass, Vec<Vec<usize>>)| FailureRate {
-            width: width(class),
-            burst: if let FailureDomain::Burst(chance) = class.failure_domain { Some(chance) } else { None },
-            rate: class.rate,
-            lasts: mean(domains.iter().map(|domain| repairs.down_for(class, domain, Until::Set))),
-        };
-        let destroying = || counted().filter(|(class, _)| class.loses_disks);
-        let (all, lost) = (FailureRates(counted().map(law).collect()), FailureRates(destroying().map(law).collect()));
-        let of_any_disk: f64 = destroying().map(|(class, domains)| class.rate * domains.len() as f64).sum();
+        let mut all = FailureRates(Vec::new());
+        let mut lost = FailureRates(Vec::new());
+        let mut disk_rates = Vec::new();
+        for (class, domains) in self.classes.iter().filter(|(class, _)| Some(class.name.as_str()) != without) {
+            let law = FailureRate {
+                width: width(class),
+                burst: if let FailureDomain::Burst(chance) = class.failure_domain { Some(chance) } else { None },
+                rate: class.rate,
+                lasts: mean(domains.iter().map(|domain| repairs.down_for(class, domain, Until::Set))),
+            };
+            if class.loses_disks {
+                lost.0.push(law);
+                disk_rates.push(class.rate * domains.len() as f64);
+            }
+            all.0.push(law);
+        }
+        let of_any_disk: f64 = disk_rates.iter().sum();
+
         let rate = |(steps, ways): (&Steps, &f64)| {
             // Exclude overlaps in which all down nodes lost their disks: those also lose older data, and are counted as
             // such.
@@ -203,16 +216,18 @@ impl Acceptance<'_> {
 /// equally many of them are returned once, with their multiplicity.
 fn subsets(form: &Form, among: &[bool]) -> Vec<(Vec<bool>, f64)> {
     let indices: Vec<usize> = (0..among.len()).filter(|&at| among[at]).collect();
-    let are_alike = |one: &usize, other: &usize| {
-        form.parts[*one] == form.parts[*other]
-            && form.parts[*one].0 == Width::Node
-            && form.owners.iter().all(|owners| owners[*one] == owners[*other])
+    let are_alike = |left: &usize, right: &usize| {
+        form.parts[*left] == form.parts[*right]
+            && form.parts[*left].0 == Width::Node
+            && form.owners.iter().all(|owners| owners[*left] == owners[*right])
     };
     let mut all = vec![(vec![false; among.len()], 1.0)];
     for alike in indices.chunk_by(are_alike) {
         let with = |(chosen, ways): &(Vec<bool>, f64), count: usize| {
             let mut chosen = chosen.clone();
-            alike[..count].iter().for_each(|&at| chosen[at] = true);
+            for &at in &alike[..count] {
+                chosen[at] = true;
+            }
             (chosen, ways * choose(alike.len(), count))
         };
         all = all.iter().flat_map(|begun| (0..=alike.len()).map(move |count| with(begun, count))).collect();
@@ -229,6 +244,7 @@ fn width(class: &FailureClass) -> Width {
 }
 
 /// How often a failure class takes down an average part, and for how long.
+#[derive(Clone, Copy)]
 struct FailureRate {
     width: Width,
     /// For a burst, the probability that it hits a given node.
@@ -253,11 +269,11 @@ impl FailureRates {
     fn during(&self, counts: Counts, hit: f64) -> Overlap {
         let mut all = Overlap { time: 1.0, rate: 0.0 };
         for (width, count) in [Width::Node, Width::Rack, Width::Region].into_iter().zip(counts) {
-            let own = || self.0.iter().filter(|law| law.width == width && law.burst.is_none());
+            let matching = || self.0.iter().filter(|law| law.width == width && law.burst.is_none());
             let up = if width == Width::Node { 1.0 - hit } else { 1.0 };
-            let odds: f64 = own().map(|law| law.rate * law.lasts).sum();
-            let (time, rate) =
-                ((odds + (1.0 - up)) / (1.0 + odds), own().map(|law| law.rate).sum::<f64>() * up / (1.0 + odds));
+            let odds: f64 = matching().map(|law| law.rate * law.lasts).sum();
+            let time = (odds + (1.0 - up)) / (1.0 + odds);
+            let rate = matching().map(|law| law.rate).sum::<f64>() * up / (1.0 + odds);
             for _ in 0..count {
                 all = Overlap { time: all.time * time, rate: all.rate * time + all.time * rate };
             }
@@ -271,7 +287,8 @@ impl FailureRates {
         self.0.iter().filter_map(|law| Some((law, self.during(counts, law.burst?)))).fold(
             without_bursts,
             |all, (law, hit)| {
-                let (load, more) = (law.rate * law.lasts, hit.time - without_bursts.time);
+                let load = law.rate * law.lasts;
+                let more = hit.time - without_bursts.time;
                 let rate = all.rate + law.rate * more + load * (hit.rate - without_bursts.rate).max(0.0);
                 Overlap { time: all.time + load * more, rate }
             },
@@ -281,8 +298,9 @@ impl FailureRates {
     /// How often `count` parts of this width fail at once, and the `rest` fail before any of them is back. `counted`
     /// maps the time for which the first parts stay down to the share of these events that counts.
     fn rate_of_sequence(&self, (width, count): (Width, u32), rest: Counts, counted: &dyn Fn(f64) -> f64) -> f64 {
-        let (without_bursts, all, others) =
-            (self.during(rest, 0.0), self.together(rest), f64::from(rest.iter().sum::<u32>()));
+        let without_bursts = self.during(rest, 0.0);
+        let all = self.together(rest);
+        let others = f64::from(rest.iter().sum::<u32>());
         let follows = |window: f64| {
             // The rest take a while to fail one by one. This is exact for equal times, and for exponential ones up to two parts.
             let gathering = if without_bursts.rate > 0.0 {
@@ -299,4 +317,14 @@ impl FailureRates {
         };
         self.0.iter().filter(|law| law.width == width).map(of_law).sum()
     }
+}
+
+fn difference(these: &[bool], those: &[bool]) -> Vec<bool> {
+    these.iter().zip(those).map(|(left, right)| *left && !right).collect()
+}
+
+/// How many of the chosen parts are nodes, racks and regions.
+fn counts_by_width(form: &Form, chosen: &[bool]) -> [u32; 3] {
+    let of = |width| (0..chosen.len()).filter(|&at| chosen[at] && form.parts[at].0 == width).count() as u32;
+    [Width::Node, Width::Rack, Width::Region].map(of)
 }

@@ -18,20 +18,27 @@ pub fn story(model: &Model<'_>, cause: &FailureClass, repairs: &Repairs) -> Spec
     let mut spec = Spec { failures: None, ..model.spec.clone() };
     // Nothing in the background changes the outcome, and hours of it would make a trace slow.
     let cluster = &mut spec.cluster;
-    (cluster.anti_entropy, cluster.detector) = (Mechanism::Off, quiet_detector());
+    cluster.anti_entropy = Mechanism::Off;
+    cluster.detector = quiet_detector();
     cluster.membership.gossip_every = OrNever(None);
 
-    let (ranges, domains) = (&model.ranges, domains(&model.name_table, cause.failure_domain));
+    let ranges = &model.ranges;
+    let domains = domains(&model.name_table, cause.failure_domain);
     let mut domain_of = vec![0; ranges.owned.len()];
-    domains.iter().enumerate().for_each(|(at, nodes)| nodes.iter().for_each(|&node| domain_of[node] = at));
-    let spread = |owners: &[usize]| {
-        let is_first = |at: &usize| owners[..*at].iter().all(|earlier| domain_of[*earlier] != domain_of[owners[*at]]);
-        (0..owners.len()).filter(is_first).map(|at| domain_of[owners[at]]).collect::<Vec<usize>>()
-    };
-    let ranked = ranges.all.iter().enumerate().map(|(at, range)| (spread(ranges.owners(at)).len(), -range.share, at));
+    for (at, nodes) in domains.iter().enumerate() {
+        for &node in nodes {
+            domain_of[node] = at;
+        }
+    }
+    let ranked = ranges
+        .all
+        .iter()
+        .enumerate()
+        .map(|(at, range)| (distinct_domains(&domain_of, ranges.owners(at)).len(), -range.share, at));
     let (.., range) = ranked.reduce(|best, next| if next < best { next } else { best }).expect("a ring has a range");
-    let (owners, mut failures) = (ranges.owners(range), Vec::new());
-    let hit = spread(owners);
+    let owners = ranges.owners(range);
+    let mut failures = Vec::new();
+    let hit = distinct_domains(&domain_of, owners);
 
     // Half of the longest duration leaves room for the steps that follow.
     let window = repairs.down_for(cause, &domains[hit[0]], Until::Set).min(Span::MAX.0 as f64 / 2.0);
@@ -42,4 +49,15 @@ pub fn story(model: &Model<'_>, cause: &FailureClass, repairs: &Repairs) -> Spec
         failures.extend(nodes.map(|&node| Failure::of_disk(at(turn), node, at(hit.len()) + BEGIN - at(turn))));
     }
     spec.losing_a_key(Position(ranges.all[range].position), &failures)
+}
+
+/// The domains of some nodes, each once, in the order of the nodes.
+fn distinct_domains(domain_of: &[usize], nodes: &[usize]) -> Vec<usize> {
+    let mut domains = Vec::new();
+    for &node in nodes {
+        if !domains.contains(&domain_of[node]) {
+            domains.push(domain_of[node]);
+        }
+    }
+    domains
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::episode::mean;
 use super::model::Model;
-use super::quorums::Case;
+use super::quorums::QuorumCase;
 use super::repairs::{Repairs, Until};
 use super::row::Cause;
 use crate::measure::metrics::RiskKind;
@@ -76,7 +76,7 @@ struct Variation<'a> {
 
 impl Exposure {
     /// `None` if there are too many cuts.
-    pub fn new(model: &Model<'_>, classes: &[FailureClass], kind: RiskKind, case: &Case) -> Option<Exposure> {
+    pub fn new(model: &Model<'_>, classes: &[FailureClass], kind: RiskKind, case: &QuorumCase) -> Option<Exposure> {
         let counted = classes.iter().filter(|class| class.loses_disks || !kind.is_loss());
         let classes: Vec<_> =
             counted.map(|class| (class.clone(), domains(&model.name_table, class.failure_domain))).collect();
@@ -89,7 +89,9 @@ impl Exposure {
                 continue;
             };
             for domain in domains {
-                domain.iter().for_each(|&node| parts[node][width] = Some(part(class, domain, nodes) as u32));
+                for &node in domain {
+                    parts[node][width] = Some(part(class, domain, nodes) as u32);
+                }
             }
         }
         let sites: Vec<Site> = model.quorums.regions.iter().zip(parts).map(|(at, of)| Site::new(*at, of)).collect();
@@ -109,31 +111,27 @@ impl Exposure {
         if !self.classes.iter().any(|(class, _)| is_single_disk(class) && exists(class)) {
             return 0.0;
         }
-        let behind = |(at, (class, domains)): (usize, &(FailureClass, Vec<Vec<usize>>))| {
+
+        let mut total = 0.0;
+        for (index, (class, domains)) in self.classes.iter().enumerate() {
             let wait = repairs.wait_behind(class, domains, until(kind));
-            let gain = |absent: Option<&str>| {
-                let sum = |longer_by| {
-                    self.varied(
-                        repairs,
-                        kind,
-                        Variation {
-                            without: [without, absent],
-                            frozen_class: Some(at),
-                            longer_by,
-                            longer_by_share: 0.0,
-                        },
-                    )
-                };
-                sum(wait) - sum(0.0)
-            };
-            // Count only the increase for cut sets that involve this class.
-            if wait > 0.0 && exists(class) { (gain(None) - gain(Some(&class.name))).max(0.0) } else { 0.0 }
-        };
-        self.classes.iter().enumerate().map(behind).sum()
+            if wait > 0.0 && exists(class) {
+                // Count only the increase for cut sets that involve this class.
+                let [with_class, without_class] = [None, Some(class.name.as_str())].map(|absent| {
+                    let usual =
+                        Variation { without: [without, absent], frozen_class: Some(index), ..Variation::default() };
+                    self.varied(repairs, kind, Variation { longer_by: wait, ..usual })
+                        - self.varied(repairs, kind, usual)
+                });
+                total += (with_class - without_class).max(0.0);
+            }
+        }
+        total
     }
 
     fn varied(&self, repairs: &Repairs, kind: RiskKind, variation: Variation<'_>) -> f64 {
-        let (mut parts, mut bursts) = (vec![Part::default(); 3 * self.nodes], Vec::new());
+        let mut parts = vec![Part::default(); 3 * self.nodes];
+        let mut bursts = Vec::new();
         for (at, (class, domains)) in self.classes.iter().enumerate() {
             if variation.without.contains(&Some(&class.name)) {
                 continue;
@@ -143,7 +141,8 @@ impl Exposure {
             for domain in domains {
                 let down_for =
                     repairs.down_for(class, domain, until(kind)) * (1.0 + variation.longer_by_share) + longer_by;
-                let (rate, down_for) = (class.rate / slower, down_for * slower);
+                let rate = class.rate / slower;
+                let down_for = down_for * slower;
                 match class.failure_domain {
                     FailureDomain::Burst(chance) => bursts.push(Burst::new(rate, chance, down_for)),
                     _ => parts[part(class, domain, self.nodes)].add(rate, down_for),
@@ -158,7 +157,7 @@ impl Exposure {
         }
     }
 
-    pub fn estimate(&self, model: &Model<'_>, repairs: &Repairs, kind: RiskKind, case: &Case) -> Estimate {
+    pub fn estimate(&self, model: &Model<'_>, repairs: &Repairs, kind: RiskKind, case: &QuorumCase) -> Estimate {
         let sum = self.sum(repairs, kind, None);
         let part_of = |name: &str| if sum > 0.0 { 1.0 - self.sum(repairs, kind, Some(name)) / sum } else { 0.0 };
         let parts: Vec<f64> = self.classes.iter().map(|(class, _)| part_of(&class.name)).collect();
@@ -167,18 +166,10 @@ impl Exposure {
         let with_part = |least: f64| {
             self.classes.iter().zip(&parts).filter(move |(_, part)| **part >= least).map(|((class, _), _)| class)
         };
-        // The mean number of failures of a class that are in progress in one of its domains.
-        let load = |is_burst: bool| {
-            let classes = self
-                .classes
-                .iter()
-                .filter(|(class, _)| matches!(class.failure_domain, FailureDomain::Burst(_)) == is_burst);
-            let of_class = |(class, domains): &(FailureClass, Vec<Vec<usize>>)| {
-                class.rate * mean(domains.iter().map(|domain| repairs.down_for(class, domain, until(kind))))
-            };
-            classes.map(of_class).sum::<f64>()
-        };
-        let (down, copies, neighbours) = (load(false), model.ranges.copies(), neighbours(model));
+        let down = self.load(repairs, kind, false);
+        let bursts = self.load(repairs, kind, true);
+        let copies = model.ranges.copies();
+        let neighbours = neighbours(model);
         let crowd = |class: &FailureClass| match class.failure_domain {
             _ if !counts_events => down * copies as f64,
             FailureDomain::Node => down * neighbours,
@@ -186,28 +177,14 @@ impl Exposure {
             FailureDomain::Rack | FailureDomain::Region => down * model.ranges.members.len() as f64,
         };
         let has_bursts = with_part(MATTERS).any(|class| matches!(class.failure_domain, FailureDomain::Burst(_)));
-        let is_slow = |class: &FailureClass| {
-            class.failure_domain == FailureDomain::Node
-                && repairs.mean_repair.is_some_and(|repair| repair > 2.0 * class.down_for.mean())
-        };
         let stalls = model.replaces() && !kind.is_loss() && !kind.is_count() && case.needs_one_of_all();
-        // A cut set with several nodes of a rack, replaced one by one, lasts until the last of them is back.
-        let has_queue = |((class, domains), part): (&(FailureClass, Vec<Vec<usize>>), &f64)| {
-            let is_long =
-                |domain: &Vec<usize>| repairs.backlog(class, domain) > repairs.down_for(class, domain, until(kind));
-            (MATTERS..).contains(part) && domains.iter().any(is_long)
-        };
-        let is_queued = counts_events && self.classes.iter().zip(&parts).any(has_queue) && {
-            // If a single failure takes out a whole cut set, the repair time makes no difference.
-            let [plain, longer] = [0.0, 1.0]
-                .map(|more| self.varied(repairs, kind, Variation { longer_by_share: more, ..Variation::default() }));
-            longer > (1.0 + MATTERS) * plain
-        };
+        let is_queued = counts_events && self.do_queues_matter(repairs, kind, &parts);
+
         let too_low = [
             (case.skips_owners, OWN_N),
-            (has_bursts && load(true) > BURSTS_FEW, OVERLAPPING_BURSTS),
+            (has_bursts && bursts > BURSTS_FEW, OVERLAPPING_BURSTS),
             (is_queued, LONG_QUEUE),
-            (copies > 1 && kind.is_loss() && with_part(MATTERS).any(is_slow), SLOW_REPAIR),
+            (copies > 1 && kind.is_loss() && with_part(MATTERS).any(|class| is_slow(class, repairs)), SLOW_REPAIR),
             (copies > 1 && stalls && with_part(0.5).any(|class| class.loses_disks), STALLED_REPLACEMENT),
         ];
         Estimate {
@@ -218,8 +195,36 @@ impl Exposure {
             is_upper_bound: with_part(MATTERS).any(|class| crowd(class) > CROWDED),
             too_low: too_low.iter().find(|(applies, _)| *applies).map(|(_, why)| *why),
             is_only_lower_bound: case.skips_owners,
-            doubt: (has_bursts && load(true) > 1.0).then_some("bursts come faster than they end"),
+            doubt: (has_bursts && bursts > 1.0).then_some("bursts come faster than they end"),
         }
+    }
+
+    /// Whether replacements that wait for each other raise the risk.
+    /// A cut set with several nodes of a rack, replaced one by one, lasts until the last of them is back.
+    fn do_queues_matter(&self, repairs: &Repairs, kind: RiskKind, parts: &[f64]) -> bool {
+        let mut weighty = self.classes.iter().zip(parts).filter(|(_, part)| **part >= MATTERS);
+        let has_queue = weighty.any(|((class, domains), _)| {
+            domains.iter().any(|domain| repairs.backlog(class, domain) > repairs.down_for(class, domain, until(kind)))
+        });
+        if !has_queue {
+            return false;
+        }
+        // If a single failure takes out a whole cut set, the repair time makes no difference.
+        let plain = self.varied(repairs, kind, Variation::default());
+        let longer = self.varied(repairs, kind, Variation { longer_by_share: 1.0, ..Variation::default() });
+        longer > (1.0 + MATTERS) * plain
+    }
+
+    /// The mean number of failures in progress in one domain, summed over the bursts, or over the other classes.
+    fn load(&self, repairs: &Repairs, kind: RiskKind, is_burst: bool) -> f64 {
+        let classes = self
+            .classes
+            .iter()
+            .filter(|(class, _)| matches!(class.failure_domain, FailureDomain::Burst(_)) == is_burst);
+        let of_class = |(class, domains): &(FailureClass, Vec<Vec<usize>>)| {
+            class.rate * mean(domains.iter().map(|domain| repairs.down_for(class, domain, until(kind))))
+        };
+        classes.map(of_class).sum::<f64>()
     }
 }
 
@@ -252,4 +257,10 @@ pub fn neighbours(model: &Model<'_>) -> f64 {
         (owners.collect::<BTreeSet<_>>().len() - 1) as f64
     };
     mean(holders.iter().step_by(holders.len().div_ceil(SAMPLED_NODES)).map(count))
+}
+
+/// Whether copying takes most of a node's repair.
+fn is_slow(class: &FailureClass, repairs: &Repairs) -> bool {
+    class.failure_domain == FailureDomain::Node
+        && repairs.mean_repair.is_some_and(|repair| repair > 2.0 * class.down_for.mean())
 }

@@ -27,7 +27,10 @@ fn ring(copies: u32, nodes: u32) -> Ranges {
 }
 
 fn without_copying(ranges: &Ranges, draw: &Draw) -> Episode {
-    let turns = draw.failures.iter().flat_map(|one| [(one.at, false, one.node), (one.until(), true, one.node)]);
+    let turns = draw
+        .failures
+        .iter()
+        .flat_map(|failure| [(failure.at, false, failure.node), (failure.until(), true, failure.node)]);
     let mut turns: Vec<(Span, bool, usize)> = turns.filter(|(at, ..)| *at < draw.horizon).collect();
     sort::ascending(&mut turns);
     let mut account = Account::new(ranges, draw);
@@ -35,7 +38,9 @@ fn without_copying(ranges: &Ranges, draw: &Draw) -> Episode {
         account.set_serving(now, node, is_back);
         if is_back {
             let keys = ranges.owned[node].iter().flat_map(|&range| ranges.all[range].keys.clone());
-            keys.for_each(|key| account.on_copy(now, node, key));
+            for key in keys {
+                account.on_copy(now, node, key);
+            }
         } else {
             account.on_disk_lost(now, node);
         }

@@ -61,7 +61,8 @@ impl Writes {
         let repair_lag = repair.and_then(|repair| Some(catch_up::by_anti_entropy(ranges, repair.pairs, repair.every?)));
         let lag = match (hint_lag, repair_lag) {
             (Some(hints), Some(repair)) => Some((1.0 - unhinted) * hints.min(repair) + unhinted * repair),
-            (Some(hints), None) => (unhinted < UNHINTED_FEW).then_some(hints),
+            (Some(hints), None) if unhinted < UNHINTED_FEW => Some(hints),
+            (Some(_), None) => None,
             (None, repair) => repair,
         };
         let until_flushed = match spec.cluster.storage.flush {
@@ -101,26 +102,19 @@ impl Writes {
         let lag = self.lag.unwrap_or(0.0);
         let sum_without = |name| losses.sum(repairs, LostWrite, name) + short.per_year(repairs, lag, name).all;
         let sum = sum_without(None);
-        let cause = |class: &'_ FailureClass, left: f64| Cause {
-            name: class.name.clone(),
-            share: if sum > 0.0 { 1.0 - left / sum } else { 0.0 },
-        };
-        let causes: Vec<Cause> = classes.iter().map(|class| cause(class, sum_without(Some(&class.name)))).collect();
+        let mut causes = Vec::new();
+        for class in classes {
+            let share = if sum > 0.0 { 1.0 - sum_without(Some(&class.name)) / sum } else { 0.0 };
+            causes.push(Cause { name: class.name.clone(), share });
+        }
         let main = causes.iter().reduce(|main, next| if next.share > main.share { next } else { main });
-        let is_crowded = |class: &FailureClass| {
-            let lasts = domains(&model.name_table, class.failure_domain)
-                .into_iter()
-                .map(|nodes| repairs.down_for(class, &nodes, Until::Set));
-            let down =
-                if let FailureDomain::Burst(chance) = class.failure_domain { chance } else { class.rate * mean(lasts) };
-            down * neighbours(model) > CROWDED
-        };
-        let (whole_matters, short_matters) = (whole.sum >= MATTERS * sum, whole.sum < (1.0 - MATTERS) * sum);
+        let whole_matters = whole.sum >= MATTERS * sum;
+        let short_matters = whole.sum < (1.0 - MATTERS) * sum;
         let repairs_matter = whole.sum + short.per_year(repairs, lag, None).during_repairs >= MATTERS * sum;
         // Each owner that misses a write adds its backlog to the time for which the write has too few copies.
         let with_backlog =
             1.0 + (1.0 - whole.sum / sum) * self.backlog * (model.ranges.copies() - fewest_copies(model)) as f64;
-        let mattering = || classes.iter().zip(&causes).filter(|(_, cause)| cause.share >= MATTERS);
+        let mut mattering = classes.iter().zip(&causes).filter(|(_, cause)| cause.share >= MATTERS);
         let far_too_low = [
             (model.quorums.cases(RiskKind::Writes).iter().any(|case| case.skips_owners), OWN_N),
             (self.loses_buffers, BUFFERED),
@@ -133,10 +127,14 @@ impl Writes {
             cause: main.expect("something fails").clone(),
             has_several_causes: classes.len() > 1,
             is_upper_bound: whole.is_upper_bound && whole_matters
-                || short_matters && (short.is_upper_bound || mattering().any(|(class, _)| is_crowded(class))),
-            too_low: far_too_low
-                .or((with_backlog > BACKLOG_MATTERS).then_some(SLOW_HINTS))
-                .or(whole.too_low.filter(|_| repairs_matter)),
+                || short_matters
+                    && (short.is_upper_bound || mattering.any(|(class, _)| is_crowded(class, model, repairs))),
+            too_low: match far_too_low {
+                Some(reason) => Some(reason),
+                None if with_backlog > BACKLOG_MATTERS => Some(SLOW_HINTS),
+                None if repairs_matter => whole.too_low,
+                None => None,
+            },
             is_only_lower_bound: far_too_low.is_some(),
             ..whole
         }
@@ -158,4 +156,13 @@ fn written(spec: &Spec, files: &Files) -> f64 {
 pub fn fewest_copies(model: &Model<'_>) -> usize {
     let levels = model.quorums.cases(RiskKind::Writes).iter().flat_map(|case| &case.levels);
     levels.map(|quotas| answers_for(quotas) as usize).fold(model.ranges.copies(), usize::min)
+}
+
+/// Whether the failures of a class overlap so often that some events count twice.
+fn is_crowded(class: &FailureClass, model: &Model<'_>, repairs: &Repairs) -> bool {
+    let lasts = domains(&model.name_table, class.failure_domain)
+        .into_iter()
+        .map(|nodes| repairs.down_for(class, &nodes, Until::Set));
+    let down = if let FailureDomain::Burst(chance) = class.failure_domain { chance } else { class.rate * mean(lasts) };
+    down * neighbours(model) > CROWDED
 }

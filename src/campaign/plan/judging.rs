@@ -99,22 +99,26 @@ impl Campaign {
     pub(crate) fn checklist(&self, judgements: &[Judgement]) -> Checklist {
         const NO_BOUND: &str =
             "a choice takes only limits and properties that are for every setting and seed; `sweep` judges it";
-        let (is_choice, of_sweep) = (self.sampling == Sampling::Choice, handling_of(judgements));
-        let is_bound = |number: usize| {
-            let taken = self.requirements.iter().filter(|one| one.bound.expectation == number).count();
-            match &self.expectations[number].subject {
-                Subject::Metric { bounds, .. } => taken == bounds.len(),
-                Subject::Property { .. } => taken > 0,
-            }
-        };
+        let is_choice = self.sampling == Sampling::Choice;
+        let of_sweep = handling_of(judgements);
         let handling = |number: usize, setting: u32| match &self.expectations[number].subject {
-            _ if is_choice && !is_bound(number) => Handling::Beyond(NO_BOUND),
+            _ if is_choice && !self.is_bound(number) => Handling::Beyond(NO_BOUND),
             // A setting in which a property cannot hold is never chosen.
             Subject::Property { .. } if is_choice => Handling::Judged,
             _ => of_sweep(number, setting),
         };
-        let (without_steps, removed) = (is_choice.then_some(NO_BOUND), &self.options.left_out[..]);
+        let without_steps = is_choice.then_some(NO_BOUND);
+        let removed = &self.options.left_out[..];
         Checklist::new(&self.loaded, &self.expectations, &Command { handling: &handling, without_steps, removed })
+    }
+
+    /// Whether a choice takes all of an expectation as bounds.
+    fn is_bound(&self, number: usize) -> bool {
+        let taken = self.requirements.iter().filter(|requirement| requirement.bound.expectation == number).count();
+        match &self.expectations[number].subject {
+            Subject::Metric { bounds, .. } => taken == bounds.len(),
+            Subject::Property { .. } => taken > 0,
+        }
     }
 
     /// The decision on one of the judgements of these runs.
@@ -125,14 +129,16 @@ impl Campaign {
 
     /// Marks each run that by itself violates an expectation which `judgements` blame on one run of its setting.
     pub(crate) fn mark_violating(&self, kept: &mut RunSummaries, judgements: &[Judgement]) {
-        let blamed = |one: &Judgement| one.broken_by.map(|_| (one.expectation, one.setting));
+        let blamed = |judgement: &Judgement| judgement.broken_by.map(|_| (judgement.expectation, judgement.setting));
         let broken = BTreeSet::from_iter(judgements.iter().filter_map(blamed));
         if broken.is_empty() {
             return;
         }
         let of_seed = |runs: RunSummaries| {
-            let settings =
-                self.evaluate(&runs).into_iter().filter_map(|one| blamed(&one).filter(|it| broken.contains(it)));
+            let settings = self
+                .evaluate(&runs)
+                .into_iter()
+                .filter_map(|judgement| blamed(&judgement).filter(|key| broken.contains(key)));
             settings.filter_map(move |(_, setting)| Some((setting, runs.of_setting(setting).first()?.seed)))
         };
         kept.violating = kept.by_seed().flat_map(of_seed).collect();
@@ -142,7 +148,9 @@ impl Campaign {
     pub(crate) fn add_caveat_to_steps(&self, seed: u64, end: &mut RunEnd) {
         let Some(caveat) = self.caveat(seed, end.digest) else { return };
         let broken = end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
-        broken.filter(|reasons| !reasons.is_empty()).for_each(|reasons| reasons.push(caveat.clone()));
+        for reasons in broken.filter(|reasons| !reasons.is_empty()) {
+            reasons.push(caveat.clone());
+        }
     }
 
     /// Why this run may not be the one that `shrink` saw.

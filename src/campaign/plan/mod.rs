@@ -117,9 +117,9 @@ impl Campaign {
     /// Rebuilds `requirements` from the expectations.
     pub(crate) fn renew_requirements(&mut self) {
         self.requirements = advice::bounds::requirements(&self.loaded, &self.expectations);
-        self.requirements
-            .iter_mut()
-            .for_each(|requirement| requirement.set_risks(&self.risks, self.loaded.settings.len()));
+        for requirement in &mut self.requirements {
+            requirement.set_risks(&self.risks, self.loaded.settings.len());
+        }
     }
 
     /// Builds a campaign without estimates of nines and without bounds, for callers that only judge runs.
@@ -204,7 +204,8 @@ impl Campaign {
         built.notices.extend(mutant::planted().map(mutant::notice));
         built.config.context_hash = self.context_hash;
         built.config.precomputed = Arc::clone(&self.precomputed);
-        let (config, shown) = (&mut built.config, &self.loaded.shown);
+        let config = &mut built.config;
+        let shown = &self.loaded.shown;
         [config.series, config.numbers] = [&shown.series, &[&shown.numbers[..], &shown.pooled].concat()]
             .map(|all| all.iter().map(ToString::to_string).collect());
         config.region_totals =
@@ -299,10 +300,10 @@ impl Campaign {
 impl Results {
     /// The overall verdict. A choice has passed if some setting meets its bounds, and is violated if all fail.
     pub(crate) fn verdict(&self) -> Status {
-        self.checklist.status(match self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
+        self.checklist.status(match self.advice.answer.as_ref() {
             _ if self.kept.failures().next().is_some() => Status::Failed,
-            Some(answer) => answer.status(),
-            None => Status::of(&self.judgements, self.kept.all().iter().any(|run| run.broken_step.is_some())),
+            Some(answer) if self.advice.sampling == Sampling::Choice => answer.status(),
+            _ => Status::of(&self.judgements, self.kept.all().iter().any(|run| run.broken_step.is_some())),
         })
     }
 

@@ -26,7 +26,8 @@ impl Rounds {
     /// The setting index and the seed of each run that must finish before the next decision. Empty when the sweep is
     /// over.
     pub fn next(&mut self, campaign: &Campaign, aggregate: &Aggregate) -> io::Result<Vec<(usize, u64)>> {
-        let (settings, analyses) = (campaign.loaded.settings.len(), campaign.sampling.analyses(campaign.budget()));
+        let settings = campaign.loaded.settings.len();
+        let analyses = campaign.sampling.analyses(campaign.budget());
         // A round that was begun is completed first.
         let begun = |setting: usize| {
             let seeds = aggregate.runs_of(setting as u32).count();
@@ -80,8 +81,8 @@ impl Rounds {
     fn confirm(&mut self, campaign: &Campaign, aggregate: &Aggregate, seeds: &mut [usize]) -> io::Result<()> {
         self.catch_up(campaign, aggregate)?;
         self.load_contenders(campaign)?;
-        let (trial, ranking) =
-            (campaign.trial(), Ranking::new(&self.contenders, &self.evidence, campaign.rank_by.as_ref()));
+        let trial = campaign.trial();
+        let ranking = Ranking::new(&self.contenders, &self.evidence, campaign.rank_by.as_ref());
         let mut loads: BTreeMap<&str, Vec<Vec<usize>>> = BTreeMap::new();
         for cases in candidates(&self.contenders) {
             loads.entry(&self.contenders[cases[0]].load).or_default().push(cases);
@@ -90,14 +91,16 @@ impl Rounds {
             sort::by(&mut rivals, |a, b| ranking.compare(a[0], b[0]).then(a.cmp(b)));
             let judge = |setting: &usize| (*setting, trial.judge(&self.evidence.settings[*setting]));
             let verdicts = rivals.iter().map(|cases| cases.iter().map(judge).collect::<Vec<_>>());
-            let mut open = verdicts
-                .filter(|cases| cases.iter().all(|(_, one)| one.fit == Fit::Meets || one.next_analysis.is_some()));
+            let mut open = verdicts.filter(|cases| {
+                cases.iter().all(|(_, verdict)| verdict.fit == Fit::Meets || verdict.next_analysis.is_some())
+            });
             let first = open.next();
             // Candidates without a rank come last, and any of them may turn out to be the best.
             let has_unranked = rivals.iter().any(|cases| ranking.lacks_samples(cases[0]));
             let all = first.iter().cloned().chain(open.take(if has_unranked { usize::MAX } else { 0 }));
-            let unranked =
-                all.flatten().filter(|(setting, one)| ranking.lacks_samples(*setting) && one.next_analysis.is_some());
+            let unranked = all
+                .flatten()
+                .filter(|(setting, verdict)| ranking.lacks_samples(*setting) && verdict.next_analysis.is_some());
             let unranked = Vec::from_iter(unranked);
             for (setting, verdict) in if unranked.is_empty() { first.unwrap_or_default() } else { unranked } {
                 seeds[setting] = verdict.next_analysis.unwrap_or(seeds[setting]);
@@ -122,8 +125,10 @@ impl Rounds {
             SettingPrecision::new(at, &settings[at], &latencies[at], &campaign.requirements, target).needs_seeds()
         };
         // An expectation that compares settings needs the same seeds of both.
-        let compares =
-            campaign.expectations.iter().any(|one| matches!(one.subject, Subject::Metric { versus: Some(_), .. }));
+        let compares = campaign
+            .expectations
+            .iter()
+            .any(|expectation| matches!(expectation.subject, Subject::Metric { versus: Some(_), .. }));
         let all_go_on = compares && (0..seeds.len()).any(needs_seeds);
         for (_, seeds) in seeds.iter_mut().enumerate().filter(|(at, _)| all_go_on || needs_seeds(*at)) {
             *seeds = (*seeds + PRECISION_STEP).min(campaign.budget());

@@ -116,9 +116,9 @@ fn without_routing(spec: &mut Spec, whole: &Spec, name_table: &NameTable) {
     spec.cluster.coordination.write_coordinator = WriteCoordinator::Contacted;
     let mut beside = CoordinatorNodes { name_table, names: vec![None; name_table.nodes.len()] };
     let mut all = Vec::new();
-    for (group, own) in spec.clients.iter().zip(&whole.clients) {
+    for (group, original) in spec.clients.iter().zip(&whole.clients) {
         // A session that reads others' writes uses a different coordinator than the writer, perhaps in another region.
-        let reads_own = own.shares().write_then_read > 0.0;
+        let reads_own = original.shares().write_then_read > 0.0;
         all.extend(if coordinates(group) { vec![group.clone()] } else { beside.moved(group, reads_own) });
     }
     spec.clients = all;
@@ -129,7 +129,8 @@ fn without_routing(spec: &mut Spec, whole: &Spec, name_table: &NameTable) {
     let Nodes::List(nodes) = &mut spec.cluster.nodes else { unreachable!("nodes are listed") };
     for (node, name) in name_table.nodes.iter().zip(&beside.names) {
         nodes.extend(name.clone().map(|name| {
-            let (region, rack) = (Some(Name(node.region.clone())), Some(Name(node.rack.clone())));
+            let region = Some(Name(node.region.clone()));
+            let rack = Some(Name(node.rack.clone()));
             NodeEntry(NodeSpec { region, rack, capacity: 0.0, ..NodeSpec::new(name) })
         }));
     }
@@ -193,7 +194,9 @@ impl CoordinatorNodes<'_> {
             Location::Rack(rack) => name_table.racks.iter().find(|(name, _)| *name == rack.0).map(|(_, region)| region),
             Location::Spread | Location::Nowhere => None,
         };
-        if let Some(region) = region.filter(|_| !is_ring_aware) {
+        if let Some(region) = region
+            && !is_ring_aware
+        {
             return vec![with(self.contact(|at| name_table.nodes[at].region == *region))];
         }
         if is_ring_aware || !reads_own || group.location == Location::Nowhere || name_table.regions.len() < 2 {
@@ -223,21 +226,29 @@ fn share(rate: Rate, share: f64) -> Rate {
 
 fn plain_network(spec: &mut Spec) {
     let network = &mut spec.network;
-    (network.loss, network.duplicate) = (Fraction(0.0), Fraction(0.0));
-    (network.bandwidth, network.fifo) = (OrUnlimited(None), false);
+    network.loss = Fraction(0.0);
+    network.duplicate = Fraction(0.0);
+    network.bandwidth = OrUnlimited(None);
+    network.fifo = false;
     network.links.retain(|link| link.delay.is_some());
     for link in &mut network.links {
-        (link.loss, link.duplicate, link.bandwidth, link.fifo) = (None, None, None, None);
+        link.loss = None;
+        link.duplicate = None;
+        link.bandwidth = None;
+        link.fifo = None;
     }
 }
 
 fn without_timeouts(spec: &mut Spec) {
-    (spec.cluster.coordination.timeout, spec.cluster.coordination.put_timeout) = (OrNever(None), None);
+    spec.cluster.coordination.timeout = OrNever(None);
+    spec.cluster.coordination.put_timeout = None;
     spec.cluster.coordination.admission = AdmissionLimits::NONE;
     spec.cluster.coordination.peer_timeout = OrNever(None);
     spec.cluster.replication.quorum = Quorum::Strict;
     for group in &mut spec.clients {
-        (group.timeout, group.retries, group.quorum) = (OrNever(None), 0, None);
+        group.timeout = OrNever(None);
+        group.retries = 0;
+        group.quorum = None;
     }
 }
 

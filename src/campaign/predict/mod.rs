@@ -92,7 +92,9 @@ pub(crate) fn predict_settings(
     if rows.is_empty() {
         return Err("there are no `clients`, so there is nothing to predict".into());
     }
-    if let Some(reason) = rows[0].notes.first().filter(|_| rows.iter().all(|row| row.predicted.is_none())) {
+    if let Some(reason) = rows[0].notes.first()
+        && rows.iter().all(|row| row.predicted.is_none())
+    {
         return Err(reason.clone());
     }
     if comparison == Comparison::Nothing {
@@ -138,9 +140,9 @@ struct Ladder<'a> {
 impl Ladder<'_> {
     /// Simulates each rung of a setting's ladder, skipping rungs that equal the previous one.
     fn climb(&self, setting: &Setting, rows: &mut [Row], options: &PredictionOptions) -> Result<(), String> {
-        let mut own = rows.iter_mut().filter(|row| row.setting == setting.number);
-        let Some(row) = own.next() else { return Ok(()) };
-        if own.next().is_some() {
+        let mut setting_rows = rows.iter_mut().filter(|row| row.setting == setting.number);
+        let Some(row) = setting_rows.next() else { return Ok(()) };
+        if setting_rows.next().is_some() {
             row.notes.push("no ladder: client groups differ in N, R or W".into());
             return Ok(());
         }
@@ -236,14 +238,19 @@ impl Row {
         match trial_setup(config, asks) {
             Err(reason) => row.notes.push(format!("no prediction: {reason}")),
             Ok(asked) => {
-                let own = (usize::from(asks.r), usize::from(asks.w));
-                let pairs = if options.all { all_pairs(asked.deployment.n) } else { vec![own] };
+                let chosen_pair = (usize::from(asks.r), usize::from(asks.w));
+                let pairs = if options.all { all_pairs(asked.deployment.n) } else { vec![chosen_pair] };
                 let outcome = play(&asked.deployment, &pairs, options.trials, options.seed);
-                // A quantile needs as many trials as it would need operations.
-                let has_enough = |metric: &Metric| options.trials as u64 >= metric.samples_needed();
-                let number = |r, w, metric| has_enough(metric).then(|| predicted(&outcome, r, w, metric)).flatten();
-                let numbers = |(r, w)| options.metrics.iter().map(|metric| number(r, w, metric)).collect();
-                row.predicted = Some(numbers(own));
+                let numbers = |(r, w)| {
+                    let mut numbers = Vec::new();
+                    for metric in &options.metrics {
+                        // A quantile needs as many trials as it would need operations.
+                        let has_enough = options.trials as u64 >= metric.samples_needed();
+                        numbers.push(if has_enough { predicted(&outcome, r, w, metric) } else { None });
+                    }
+                    numbers
+                };
+                row.predicted = Some(numbers(chosen_pair));
                 if options.all {
                     row.all = pairs.iter().map(|&(r, w)| (r, w, numbers((r, w)))).collect();
                 }
@@ -255,8 +262,8 @@ impl Row {
                 }
             }
         }
-        let sloppy = |config: &RunConfig| config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
-        if asks.r + asks.w > asks.n && sloppy(config) && row.predicted.is_some() {
+        let is_sloppy = config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
+        if asks.r + asks.w > asks.n && is_sloppy && row.predicted.is_some() {
             row.notes.push("with r + w > n the model predicts no stale reads, but it ignores the sloppy quorum".into());
         }
         row

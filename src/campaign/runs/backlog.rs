@@ -57,20 +57,14 @@ fn last_change(config: &RunConfig, measured: &Measured, load_ends: SimTime) -> S
 /// The mean number of gets and puts per operation. It is needed because the timeline counts operations when they start,
 /// but gets and puts when they end.
 fn requests_per_operation(config: &RunConfig, at: SimTime) -> Option<f64> {
-    let of_kind = |kind: OperationKind| match kind {
-        OperationKind::Delete => (0.0, 1.0),
-        OperationKind::Get | OperationKind::Put => (1.0, 1.0),
-        OperationKind::Update | OperationKind::Remove => (2.0, 1.0),
-        OperationKind::WriteThenRead => (2.0, 2.0),
-    };
-    let add = |sum: (f64, f64), (weight, (requests, operations)): (f64, (f64, f64))| {
-        (sum.0 + weight * requests, sum.1 + weight * operations)
-    };
-    let of_arrival = |group: &GroupConfig| {
-        group.operations_of_arrival().map(|(kind, count)| (count, of_kind(kind))).fold((0.0, 0.0), add)
-    };
-    let groups = config.groups.iter().map(|group| (rate_at(group, at).0, of_arrival(group)));
-    let (requests, rate) = groups.fold((0.0, 0.0), add);
+    let mut requests = 0.0;
+    let mut rate = 0.0;
+    for group in &config.groups {
+        let arrivals = rate_at(group, at).0;
+        let (requests_each, operations_each) = work_per_arrival(group);
+        requests += arrivals * requests_each;
+        rate += arrivals * operations_each;
+    }
     let mean = requests / rate;
     let has_conflicts = config.node.coordination.conflicts == Conflicts::Refused;
     let keeps_the_mean = |group: &GroupConfig| match group.arrival {
@@ -78,10 +72,27 @@ fn requests_per_operation(config: &RunConfig, at: SimTime) -> Option<f64> {
         _ if has_conflicts && group.retries > 0 && group.driver.retry.on.contains(&Outcome::Refused) => false,
         Arrival::Open { .. } => true,
         Arrival::Closed { .. } => {
-            let (requests, operations) = of_arrival(group);
+            let (requests, operations) = work_per_arrival(group);
             (requests / operations - mean).abs() < 1e-9
         }
         Arrival::Trace(_) => false,
     };
     (rate > 0.0 && config.groups.iter().all(keeps_the_mean)).then_some(mean)
+}
+
+/// The mean numbers of requests and of operations that one arrival brings.
+fn work_per_arrival(group: &GroupConfig) -> (f64, f64) {
+    let mut requests = 0.0;
+    let mut operations = 0.0;
+    for (kind, count) in group.operations_of_arrival() {
+        let (requests_each, operations_each) = match kind {
+            OperationKind::Delete => (0.0, 1.0),
+            OperationKind::Get | OperationKind::Put => (1.0, 1.0),
+            OperationKind::Update | OperationKind::Remove => (2.0, 1.0),
+            OperationKind::WriteThenRead => (2.0, 2.0),
+        };
+        requests += count * requests_each;
+        operations += count * operations_each;
+    }
+    (requests, operations)
 }

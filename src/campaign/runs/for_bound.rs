@@ -28,8 +28,8 @@ pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> O
 /// Computes a percentile with failed operations ranked slowest. `None` if no operation failed, in which case the plain
 /// metric applies.
 pub(crate) fn with_failures_last(percentile: &Percentile, times: Times<'_>) -> Option<MetricValue> {
-    let (times, needed) =
-        (Some(percentile.among(times)).filter(|times| times.failed > 0)?, percentile.metric.samples_needed());
+    let times = Some(percentile.among(times)).filter(|times| times.failed > 0)?;
+    let needed = percentile.metric.samples_needed();
     // Whether the failures would reach the percentile even if all missing samples were fast.
     let are_too_many = times.failed as f64 > (1.0 - percentile.q) * needed as f64 * (1.0 + 1e-9);
     Some(match times.quantile(percentile.q) {

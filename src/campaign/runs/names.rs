@@ -24,8 +24,12 @@ pub(crate) fn is_unnamed(step: &str) -> bool {
 
 /// What a sentence calls a step: its name, or words such as `the crash of n2`.
 pub(crate) fn step_words(config: &RunConfig, number: u32) -> String {
-    let (name, names) = (step_name(config, number), Names { config });
-    let Some(step) = config.steps.get(number as usize).filter(|_| is_unnamed(&name)) else { return name };
+    let name = step_name(config, number);
+    let names = Names { config };
+    let Some(step) = config.steps.get(number as usize) else { return name };
+    if !is_unnamed(&name) {
+        return name;
+    }
     let at = if let When::At(at) = step.when { format!(" at {}", instant(at)) } else { String::new() };
     match &step.action {
         Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) && step.turn.is_none() => {
@@ -50,7 +54,7 @@ fn noun(fault: &Fault) -> &'static str {
 /// Whether a word after `at` stands for a node: its name, its rack, its region, or `all`.
 fn selects(config: &RunConfig, word: &str, node: usize) -> bool {
     match word.split_once(':') {
-        Some(("rack", rack)) => config.rack_names.get(node).is_some_and(|own| own == rack),
+        Some(("rack", rack)) => config.rack_names.get(node).is_some_and(|name| name == rack),
         Some(("region", region)) => config.region_names[config.network.nodes[node].region as usize] == region,
         _ => word == "all" || config.node_names[node] == word,
     }

@@ -86,7 +86,8 @@ pub struct Outage {
 impl RegionTimeline {
     /// `None` if the run has no notices and does not measure regions.
     pub(crate) fn from_run(config: &RunConfig, run: &RunResult) -> Option<RegionTimeline> {
-        let (measured, notices) = (run.measured.as_ref()?, run.end.notices.clone());
+        let measured = run.measured.as_ref()?;
+        let notices = run.end.notices.clone();
         let notice_kinds = run.end.notice_kinds.clone();
         let ineffective_faults = ineffective_faults::names(config, &run.end);
         if !config.by_region {
@@ -152,7 +153,9 @@ impl RegionSeries {
                 (latency.count() > 0 && measured.has_full_load()).then(|| latency.quantile(0.99))
             });
             let [operations, ok] = tally.started_and_ok(MetricOp::Ops as usize);
-            let (window, reads, stale) = (window.name.clone(), tally.missed.count(), tally.stale);
+            let window = window.name.clone();
+            let reads = tally.missed.count();
+            let stale = tally.stale;
             RegionWindow { window, operations, failed: operations - ok, reads, stale, read_p99, write_p99 }
         });
         let each = |count: fn(&RegionBucket) -> u64| timeline.iter().map(count).collect();
@@ -164,27 +167,37 @@ impl RegionSeries {
             reads: each(|bucket| bucket.reads),
             stale: each(|bucket| bucket.stale),
             stale_remote: each(|bucket| bucket.stale_remote),
-            read_p99: timeline.iter().map(|bucket| bucket.read_p99.filter(|_| measured.has_full_load())).collect(),
+            read_p99: timeline
+                .iter()
+                .map(|bucket| if measured.has_full_load() { bucket.read_p99 } else { None })
+                .collect(),
         }
     }
 
     fn outage(&self) -> Outage {
-        let buckets = || self.failed.iter().copied().zip(self.operations.iter().copied());
-        let share = |(failed, operations): (u64, u64)| failed as f64 / operations.max(1) as f64;
-        let edge = OUTAGE_EDGE * buckets().map(share).fold(0.0, f64::max);
-        let is_within = |bucket: &(u64, u64)| bucket.0 > 0 && share(*bucket) >= edge;
-        let within = || buckets().filter(is_within);
-        let sums = (within().map(|bucket| bucket.0).sum(), within().map(|bucket| bucket.1).sum());
-        // Closed clients begin nothing while they wait for an operation that will fail.
-        let lasting = buckets().scan(false, |is_on, bucket| {
-            *is_on = if bucket.1 == 0 { *is_on } else { is_within(&bucket) };
-            Some(*is_on)
-        });
-        Outage {
-            failed: self.failed.iter().sum(),
-            share: share(sums),
-            buckets: lasting.filter(|is_on| *is_on).count() as u64,
+        let buckets = self.failed.iter().copied().zip(self.operations.iter().copied());
+        let share = |failed: u64, operations: u64| failed as f64 / operations.max(1) as f64;
+        let worst = buckets.clone().map(|(failed, operations)| share(failed, operations)).fold(0.0, f64::max);
+
+        let mut failed_within = 0;
+        let mut operations_within = 0;
+        let mut length = 0;
+        let mut is_on = false;
+        for (failed, operations) in buckets {
+            let is_within = failed > 0 && share(failed, operations) >= OUTAGE_EDGE * worst;
+            if is_within {
+                failed_within += failed;
+                operations_within += operations;
+            }
+            // Closed clients begin nothing while they wait for an operation that will fail.
+            if operations > 0 {
+                is_on = is_within;
+            }
+            if is_on {
+                length += 1;
+            }
         }
+        Outage { failed: self.failed.iter().sum(), share: share(failed_within, operations_within), buckets: length }
     }
 }
 

@@ -50,7 +50,8 @@ impl Checks {
 
     /// If an expectation names `all`, also checks the properties that `all` does not assert.
     pub fn add_unasserted(&mut self, expectations: &[Expectation]) {
-        if expectations.iter().any(|one| matches!(one.subject, Subject::Property { is_all: true, .. })) {
+        if expectations.iter().any(|expectation| matches!(expectation.subject, Subject::Property { is_all: true, .. }))
+        {
             self.properties.extend(Property::ALL);
         }
     }

@@ -2,6 +2,8 @@
 //!
 //! An error is two standard deviations of a count, plus the bias of keys that get fewer operations than real ones.
 
+use std::collections::BTreeMap;
+
 use super::notices::kind::{Notice, NoticeKind};
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
@@ -27,7 +29,8 @@ pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<Quantity
         return Vec::new();
     }
     let run = SampledRun::new(config, measured);
-    let (stats, [operations, failures]) = (&run.stats, run.errors_of_groups());
+    let stats = &run.stats;
+    let [operations, failures] = run.errors_of_groups();
     let hinted = [stats.hints_created, stats.hints_past_window].map(|count| run.error_of_events(count as f64));
     let held = run.error_of_hints(stats.hints_delivered + stats.hints_held);
     let errors = [
@@ -48,8 +51,10 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
     let rough = rough_quantities(config, measured);
     let kind = if rough.contains(&Quantity::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
     let words = Vec::from_iter(rough.into_iter().map(Quantity::words)).join(", ");
-    (!words.is_empty())
-        .then(|| Notice::new(kind, format!("sample: too small for more than a rough measure of {words}")))
+    if words.is_empty() {
+        return None;
+    }
+    Some(Notice::new(kind, format!("sample: too small for more than a rough measure of {words}")))
 }
 
 pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
@@ -89,15 +94,20 @@ struct SampledRun<'a> {
 
 impl<'a> SampledRun<'a> {
     fn new(config: &'a RunConfig, measured: &'a Measured) -> SampledRun<'a> {
-        let (end, mut stats) = (measured.end(), Stats::default());
-        end.nodes.iter().for_each(|own| stats.add(own));
+        let end = measured.end();
+        let mut stats = Stats::default();
+        for of_node in &end.nodes {
+            stats.add(of_node);
+        }
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
         let spans = end.faults.iter().map(|fault| {
             let to = fault.to.unwrap_or(load_ends).min(load_ends);
             (to.since(fault.from.min(to)), load_ends.since(to))
         });
         let (during, after) = spans.max().unwrap_or_default();
-        let (sample, during_s, after_s) = (config.sample.into(), during.as_secs(), after.as_secs());
+        let sample = config.sample.into();
+        let during_s = during.as_secs();
+        let after_s = after.as_secs();
         SampledRun { config, measured, stats, sample, during_s, after_s }
     }
 
@@ -115,8 +125,15 @@ impl<'a> SampledRun<'a> {
         if *scope == (Scope { client: scope.client, ..Scope::default() }) {
             return 0.0;
         }
-        let of_step = |step| self.config.windows.iter().position(|window| window.span == WindowSpan::Step(step));
-        let window = scope.step.map_or(Some(scope.window), |step| of_step(step).map(|at| at as u32));
+        let window = match scope.step {
+            Some(step) => self
+                .config
+                .windows
+                .iter()
+                .position(|window| window.span == WindowSpan::Step(step))
+                .map(|index| index as u32),
+            None => Some(scope.window),
+        };
         let Some(window) = window else { return 0.0 };
         let place = Scope { window, step: None, ..scope.clone() };
         let number = |metric: &Metric| self.measured.value(metric, &place).number().unwrap_or(0.0);
@@ -159,14 +176,18 @@ impl<'a> SampledRun<'a> {
     /// The relative error of a scaled-up count of keys that were written within `written_s` seconds (`None` for all
     /// keys), and that no operation repaired in the following `mended_s` seconds.
     fn error_of_keys(&self, count: f64, written_s: Option<f64>, mended_s: f64) -> f64 {
-        let (mut real, mut simulated, mut variance, mut squares) = (0.0, 0.0, 0.0, 0.0);
+        let mut real = 0.0;
+        let mut simulated = 0.0;
+        let mut variance = 0.0;
+        let mut squares = 0.0;
         for stratum in self.config.keys.strata() {
             let chance = |pace: f64| {
                 let written = written_s.map_or(1.0, |seconds| 1.0 - exp(-stratum.write_rate * pace * seconds));
                 written * exp(-stratum.operation_rate * pace * mended_s)
             };
             let weight = stratum.weight as f64;
-            let (keys, in_sample) = (f64::from(stratum.count) * weight, chance(weight / self.sample));
+            let keys = f64::from(stratum.count) * weight;
+            let in_sample = chance(weight / self.sample);
             real += keys * chance(1.0);
             simulated += keys * in_sample;
             variance += keys * weight * in_sample * (1.0 - in_sample);
@@ -177,9 +198,10 @@ impl<'a> SampledRun<'a> {
         }
         // Even if all keys are written, their division among the nodes is uneven by about one key.
         let one_key = squares / simulated;
-        let noise = match self.config.groups.iter().any(|group| group.keys == KeyChoice::New) {
-            true => self.error_of_events(count),
-            false => 2.0 * sqrt(count * variance / simulated + one_key * one_key) / count,
+        let noise = if self.config.groups.iter().any(|group| group.keys == KeyChoice::New) {
+            self.error_of_events(count)
+        } else {
+            2.0 * sqrt(count * variance / simulated + one_key * one_key) / count
         };
         (simulated / real - 1.0).abs() + noise
     }
@@ -198,17 +220,20 @@ impl<'a> SampledRun<'a> {
     /// About how many siblings a key can gather from puts that have not read it.
     fn siblings(&self) -> f64 {
         const UNBOUNDED: f64 = 1e6;
-        let keeps_siblings = self.config.node.versioning.scheme != Scheme::LastWriteWins;
-        let puts =
-            |group: &&GroupConfig| keeps_siblings && group.mix.iter().any(|(kind, _)| *kind == OperationKind::Put);
-        let most = |group: &GroupConfig| match group.context {
-            ContextRule::LastSeen => f64::from(group.sessions),
-            _ => UNBOUNDED,
-        };
-        let writers = || self.config.groups.iter().filter(puts);
-        let of_its_keys =
-            |group: &GroupConfig| writers().filter(|other| other.first_key == group.first_key).map(most).sum();
-        writers().map(of_its_keys).fold(1.0, f64::max)
+        if self.config.node.versioning.scheme == Scheme::LastWriteWins {
+            return 1.0;
+        }
+        let mut by_first_key = BTreeMap::new();
+        for group in &self.config.groups {
+            if group.mix.iter().any(|(kind, _)| *kind == OperationKind::Put) {
+                let most = match group.context {
+                    ContextRule::LastSeen => f64::from(group.sessions),
+                    _ => UNBOUNDED,
+                };
+                *by_first_key.entry(group.first_key).or_insert(0.0) += most;
+            }
+        }
+        by_first_key.into_values().fold(1.0, f64::max)
     }
 
     /// The relative error of the time to deliver hints, which the node with the most hints determines.
@@ -240,7 +265,8 @@ impl<'a> SampledRun<'a> {
         let [mut writes, mut bytes, mut squares] = [0.0; 3];
         for group in &self.config.groups {
             let Arrival::Open { rate, .. } = group.arrival else { continue };
-            let (rate, size) = (rate * write_share(group), group.value_size.mean());
+            let rate = rate * write_share(group);
+            let size = group.value_size.mean();
             [writes, bytes, squares] = [writes + rate, bytes + rate * size, squares + rate * size * size];
         }
         (sqrt(writes * squares) / bytes).max(1.0)

@@ -47,8 +47,8 @@ impl FaultSpan {
             from_ns: from.0,
             to_ns: to.unwrap_or(until).0,
         };
-        let faults = end.faults.iter().map(|one| span(one.step, one.from, one.to));
-        faults.chain(end.moves.iter().map(|one| span(one.step, one.from, one.to))).collect()
+        let faults = end.faults.iter().map(|fault| span(fault.step, fault.from, fault.to));
+        faults.chain(end.moves.iter().map(|change| span(change.step, change.from, change.to))).collect()
     }
 }
 

@@ -56,9 +56,13 @@ pub(crate) fn simulate_while(
             observers.push(other);
         }
         let mut simulation = Simulation::new(config, &mut observers);
-        should_continue(SimTime::ZERO).then_some(())?;
+        if !should_continue(SimTime::ZERO) {
+            return None;
+        }
         while simulation.steps(SLICE) {
-            should_continue(simulation.now()).then_some(())?;
+            if !should_continue(simulation.now()) {
+                return None;
+            }
         }
         simulation.finish()
     };
@@ -76,8 +80,9 @@ pub(crate) fn simulate_while(
         violations.merge(auditor.finish(measured.as_ref()));
     }
     end.violations.extend(violations.iter().flat_map(|found| found.sites()));
-    if let Some(measured) =
-        measured.as_ref().filter(|_| !checks.omits_notices && (keeps_all || !checks.queries.is_empty()))
+    if let Some(measured) = measured.as_ref()
+        && !checks.omits_notices
+        && (keeps_all || !checks.queries.is_empty())
     {
         end.add_notices(load::after(config, measured));
         end.add_notices(rough::notice(config, measured));
@@ -102,7 +107,7 @@ pub(crate) fn simulate_while(
         answers: checks
             .queries
             .iter()
-            .map(|one| (one.clone(), answer(one).unwrap_or(MetricValue::NothingToMeasure)))
+            .map(|query| (query.clone(), answer(query).unwrap_or(MetricValue::NothingToMeasure)))
             .collect(),
         facts: checks.facts.iter().map(fact).collect(),
         findings: checks
@@ -112,7 +117,7 @@ pub(crate) fn simulate_while(
             .collect(),
         freshness,
         marks,
-        measured: measured.filter(|_| keeps_all),
+        measured: if keeps_all { measured } else { None },
         broken_step: end
             .steps
             .iter()
@@ -143,25 +148,27 @@ struct Observers<'a> {
 
 impl<'a> Observers<'a> {
     fn new(config: &'a RunConfig, checks: &Checks, keeps_all: bool) -> Observers<'a> {
-        let asks = |properties: &[Property]| properties.iter().any(|one| checks.properties.contains(one));
-        let asks_of_histories =
-            |query: &Query| matches!(query.metric, Metric::LinearizableViolations | Metric::LinearizableUndecided);
+        let asks = |properties: &[Property]| properties.iter().any(|property| checks.properties.contains(property));
         let series = Vec::from_iter(resolved(config, &config.series).map(|(query, scope)| (query.metric, scope)));
         let numbers = Vec::from_iter(resolved(config, &config.numbers).map(|(query, _)| query));
         let queries = || checks.queries.iter().chain(&numbers);
         let wants = Wants {
             messages: asks(&[Property::CutsHold, Property::CrashesHold]),
             answers: asks(&[Property::AnswersCountOnce]),
-            histories: asks(&[Property::Linearizable]) || queries().any(asks_of_histories),
+            histories: asks(&[Property::Linearizable]) || queries().any(needs_histories),
             widening: queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
         };
         let is_audited = is_judged(config) && checks.properties.iter().any(|property| Auditor::checks(*property));
         let recounts = is_audited && asks(&[Property::MetricsMatchHistory]);
         let mut judge = is_judged(config).then(|| Judge::new(config, wants));
-        if let Some(judge) = judge.as_mut().filter(|_| asks(&[Property::MergesKeepItems])) {
+        if let Some(judge) = judge.as_mut()
+            && asks(&[Property::MergesKeepItems])
+        {
             judge.watch_all_merges();
         }
-        if let Some(judge) = judge.as_mut().filter(|_| series.iter().any(|(metric, _)| metric.needs_judge())) {
+        if let Some(judge) = judge.as_mut()
+            && series.iter().any(|(metric, _)| metric.needs_judge())
+        {
             judge.count_by_bucket();
         }
         let over_time = Vec::from_iter(resolved(config, &config.series).map(|(query, _)| query));
@@ -198,4 +205,8 @@ impl<'a> Observers<'a> {
 /// Whether the judge is enabled and the run has clients whose operations it can judge.
 fn is_judged(config: &RunConfig) -> bool {
     config.measure.judge && (!config.groups.is_empty() || !config.scripted.is_empty())
+}
+
+fn needs_histories(query: &Query) -> bool {
+    matches!(query.metric, Metric::LinearizableViolations | Metric::LinearizableUndecided)
 }

@@ -42,7 +42,9 @@ impl RunSummaries {
     /// The runs of each seed by themselves.
     pub(crate) fn by_seed(&self) -> impl Iterator<Item = RunSummaries> {
         let mut seeds: BTreeMap<u64, Vec<Arc<RunSummary>>> = BTreeMap::new();
-        self.runs.iter().for_each(|run| seeds.entry(run.seed).or_default().push(Arc::clone(run)));
+        for run in &self.runs {
+            seeds.entry(run.seed).or_default().push(Arc::clone(run));
+        }
         seeds.into_values().map(|runs| RunSummaries {
             queries: Arc::clone(&self.queries),
             facts: Arc::clone(&self.facts),

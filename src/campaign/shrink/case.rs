@@ -173,9 +173,12 @@ impl<'a> Case<'a> {
         config: &'o RunConfig,
         observers: &'o mut [&'o mut dyn Observer],
     ) -> Option<RunEnd> {
-        let (mut simulation, mut goes_on) = (Simulation::new(config, observers), patience(self.is_stopped));
+        let mut simulation = Simulation::new(config, observers);
+        let mut goes_on = patience(self.is_stopped);
         while simulation.steps(SLICE) {
-            goes_on(simulation.now()).then_some(())?;
+            if !goes_on(simulation.now()) {
+                return None;
+            }
         }
         Some(simulation.finish())
     }
@@ -201,7 +204,8 @@ impl<'a> Case<'a> {
     /// Whether a candidate, given as text, fails in the same way as the original scenario.
     pub fn verdict(&self, text: &str) -> Verdict {
         let Some(ready) = read(self.files, text) else { return Verdict::NoScenario };
-        let (cluster, network) = (&ready.loaded.base.cluster, &ready.loaded.base.network);
+        let cluster = &ready.loaded.base.cluster;
+        let network = &ready.loaded.base.network;
         let connects_alike =
             network.connections == self.network.connections && network.reconnect_every == self.network.reconnect_every;
         let has_changed = self.is_test && (*cluster != self.cluster || !connects_alike);
@@ -377,14 +381,14 @@ fn overlaps(ran: &CandidateResult) -> bool {
 }
 
 /// Whether two clusters agree in all settings that determine their guarantees.
-fn have_same_guarantees(one: &Cluster, other: &Cluster) -> bool {
-    one.replication == other.replication
-        && one.versioning == other.versioning
-        && one.deletes == other.deletes
-        && one.hints == other.hints
-        && one.read_repair == other.read_repair
-        && one.anti_entropy == other.anti_entropy
-        && one.storage == other.storage
+fn have_same_guarantees(left: &Cluster, right: &Cluster) -> bool {
+    left.replication == right.replication
+        && left.versioning == right.versioning
+        && left.deletes == right.deletes
+        && left.hints == right.hints
+        && left.read_repair == right.read_repair
+        && left.anti_entropy == right.anti_entropy
+        && left.storage == right.storage
 }
 
 fn heals(spec: &Spec) -> bool {

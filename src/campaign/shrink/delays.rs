@@ -80,13 +80,14 @@ pub(super) fn depends_on_seed(case: &Case<'_>, spec: &Spec) -> bool {
     if case.is_stopped() || !is_scripted(spec) {
         return true;
     }
-    let own = outcome(0);
-    (1..=OTHER_SEEDS).any(|offset| case.is_stopped() || outcome(offset) != own)
+    let usual = outcome(0);
+    (1..=OTHER_SEEDS).any(|offset| case.is_stopped() || outcome(offset) != usual)
 }
 
 /// The scenario in which each operation names the node that it contacted and the fates of its messages.
 fn with_legs(case: &Case<'_>, spec: &Spec, config: &RunConfig) -> Option<Spec> {
-    let (mut recorder, mut log) = (Recorder::default(), FateLog::default());
+    let mut recorder = Recorder::default();
+    let mut log = FateLog::default();
     case.observe(config, &mut [&mut recorder, &mut log])?;
     let name = |node: NodeId| config.node_names[node.index()].clone();
     let mut spec = spec.clone();
@@ -136,7 +137,10 @@ impl Observer for FateLog {
         let is_answer = matches!(header.leg, Leg::WriteAck | Leg::ReadResponse | Leg::ClientResponse)
             || matches!(message, Message::RepairAck { .. });
         let replica = if is_answer { header.from } else { header.to };
-        let Some(replica) = replica.as_node().filter(|_| header.op.is_scripted()) else { return };
+        let Some(replica) = replica.as_node() else { return };
+        if !header.op.is_scripted() {
+            return;
+        }
         let legs = self.0.entry(header.op).or_default();
         let index = legs.iter().position(|(leg, _)| *leg == header.leg).unwrap_or_else(|| {
             legs.push((header.leg, BTreeMap::new()));

@@ -109,8 +109,8 @@ fn cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
     let mut cuts = Vec::new();
     while let Some((&node, others)) = far.iter().filter(|(_, others)| !others.is_empty()).max_by_key(|(_, o)| o.len()) {
         let others = others.clone();
-        let one = |nodes: &[NodeId]| EndpointSet { nodes: nodes.to_vec(), ..EndpointSet::default() };
-        cuts.push(CutSpec::Between(vec![one(&[node]), one(&others)]));
+        let set = |nodes: &[NodeId]| EndpointSet { nodes: nodes.to_vec(), ..EndpointSet::default() };
+        cuts.push(CutSpec::Between(vec![set(&[node]), set(&others)]));
         far.remove(&node);
         for other in &others {
             if let Some(theirs) = far.get_mut(other) {

@@ -92,7 +92,8 @@ pub fn shrink(
 ) -> Result<ShrinkResult, String> {
     let measured = case.ready(start).and_then(|ready| Some((case.requests(&ready)?, ready)));
     let before = measured.map(|((recorder, end), ready)| size(&ready, &recorder, &end)).unwrap_or_default();
-    let (runs, is_stopped) = (budget.saturating_sub(DELAY_RUNS + LAST_RUNS), || case.is_stopped());
+    let runs = budget.saturating_sub(DELAY_RUNS + LAST_RUNS);
+    let is_stopped = || case.is_stopped();
     let mut search = Search::new(start.clone(), runs, judge, progress).stopping_when(&is_stopped);
     if case.is_seen_on_the_way() {
         passes::shorter_settle(&mut search);
@@ -146,7 +147,8 @@ pub fn shrink(
 fn conclude(case: &Case<'_>, spec: Spec, before: Size, runs: u64, is_smallest: bool) -> Result<ShrinkResult, String> {
     let Some((ran, recorder)) = case.ran(&spec) else {
         case.is_stopped().then_some(()).ok_or("the shrunk scenario is invalid")?;
-        let (broken, example) = (case.short(&spec), String::new());
+        let broken = case.short(&spec);
+        let example = String::new();
         let spec = Spec { about: format!("Violates {broken}."), ..spec };
         return Ok(ShrinkResult { spec, broken, example, before, after: Size::default(), runs, is_smallest: false });
     };

@@ -48,7 +48,8 @@ pub(super) fn with_owners(spec: &Spec, config: &RunConfig, key: &str, keys: &[St
     for key in keys {
         let first = name(list_of(key)?.first()?);
         let key = key_mut(&mut spec.keys, key);
-        (key.at, key.first) = (None, Some(first));
+        key.at = None;
+        key.first = Some(first);
     }
     Some(spec)
 }
@@ -102,7 +103,9 @@ pub(super) fn without(spec: &Spec, gone: &BTreeSet<Name>, orphans: Orphans) -> S
     let mut dropped = BTreeSet::new();
     for (number, step) in spec.script.iter_mut().enumerate() {
         if let Some(Picks { asks, forwards_to, .. }) = &mut step.picks {
-            [asks, forwards_to].into_iter().for_each(|nodes| nodes.retain(|node| !gone.contains(node)));
+            for nodes in [asks, forwards_to] {
+                nodes.retain(|node| !gone.contains(node));
+            }
         }
         if !without_in_action(&mut step.action, gone, &left, orphans) {
             dropped.insert(number);
@@ -158,7 +161,20 @@ fn without_in_action(action: &mut Action, gone: &BTreeSet<Name>, left: &[Name], 
         Action::Run(RunTask { node, with, .. }) => {
             !gone.contains(node) && !with.as_ref().is_some_and(|with| gone.contains(with))
         }
-        _ => true,
+        Action::Inspect(_)
+        | Action::Crash(_)
+        | Action::Restart(_)
+        | Action::Wipe(_)
+        | Action::Pause(_)
+        | Action::Slow(_)
+        | Action::DiskError(_)
+        | Action::Skew(_)
+        | Action::Cut(_)
+        | Action::Link(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => true,
     }
 }
 

@@ -57,9 +57,10 @@ pub(super) fn plain_clients(search: &mut Search<'_>) {
     search.take_first([true, false].map(|is_ring_aware| {
         with(&best, &|group| {
             if let Routing::ClientDriven(polling) = &group.routing {
-                group.routing = match is_ring_aware {
-                    true => Routing::RingAware(polling.clone()),
-                    false => Routing::LoadBalancer(defaults::<LoadBalancer>()),
+                group.routing = if is_ring_aware {
+                    Routing::RingAware(polling.clone())
+                } else {
+                    Routing::LoadBalancer(defaults::<LoadBalancer>())
                 };
             }
         })
@@ -180,8 +181,9 @@ pub(super) fn fewer_nodes(search: &mut Search<'_>, case: &Case<'_>) {
 /// Tries to put all nodes into one rack and one region.
 fn one_rack(search: &mut Search<'_>) {
     for field in ["rack", "region"] {
-        let (all, one) = (format!("/cluster/{field}s"), format!("/{field}"));
-        leave_out(search, |path| path == all || path.starts_with("/cluster/nodes/") && path.ends_with(&one));
+        let all = format!("/cluster/{field}s");
+        let suffix = format!("/{field}");
+        leave_out(search, |path| path == all || path.starts_with("/cluster/nodes/") && path.ends_with(&suffix));
     }
 }
 
@@ -269,7 +271,9 @@ pub(super) fn plain_network(search: &mut Search<'_>) {
 }
 
 pub(super) fn without_draws(mut spec: Spec) -> Spec {
-    spec.script.iter_mut().for_each(|step| step.draws = None);
+    for step in &mut spec.script {
+        step.draws = None;
+    }
     spec
 }
 

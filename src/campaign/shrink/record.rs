@@ -114,7 +114,9 @@ impl Observer for Recorder {
             Observation::Merged { op, siblings, merged, .. } => {
                 let mut items = siblings.iter().flat_map(|sibling| sibling.value().items());
                 let drops_items = items.any(|item| !merged.has_item(item));
-                self.request(*op).into_iter().for_each(|request| request.drops_items = drops_items);
+                if let Some(request) = self.request(*op) {
+                    request.drops_items = drops_items;
+                }
             }
             Observation::Finished(finished) if finished.kind != OpKind::Update => {
                 if let Some(request) = self.request(finished.op) {

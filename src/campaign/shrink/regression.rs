@@ -15,7 +15,7 @@ const CONTROL: Span = Span::from_secs(1);
 pub(super) fn test(case: &Case<'_>, smallest: &Spec, described: &Spec) -> Spec {
     let about =
         described.about.replacen("Violates", "A regression test for", 1).replacen(": ", ", which had failed with: ", 1);
-    let metric = smallest.expect.first().and_then(|one| Metric::from_path(one.metric.as_deref()?));
+    let metric = smallest.expect.first().and_then(|expectation| Metric::from_path(expectation.metric.as_deref()?));
     let expect = match case.target {
         Target::Property(property) => vec![Expectation::of_property(property.name(), None)],
         Target::Metric if metric.is_some_and(|metric| ruled_out_by(&metric).is_some()) => smallest.expect.clone(),
@@ -29,22 +29,25 @@ pub(super) fn test(case: &Case<'_>, smallest: &Spec, described: &Spec) -> Spec {
 /// A fix may make the operations of the counterexample fail, and then nothing would test the property. So the script
 /// begins with each kind of them on another key, before any fault.
 pub(crate) fn with_control(spec: &Spec) -> Option<Spec> {
+    if !spec.clients.is_empty() || spec.chaos.is_some() {
+        return None;
+    }
     let has = |kind: &str| spec.script.iter().any(|step| step.action.name() == kind);
     let name = |number: usize| Name(format!("control-{number}"));
-    let (key, set) = (|| "control".to_string(), "control-set".to_string());
-    let (via, n, r, w, read_level, write_level, quorum, timeout) =
-        (None::<Name>, None, None, None, None, None, None, None);
-    let (value, context) = (OneOrMany::One("v".to_string()), PutContext::Rule(ContextRule::LastSeen));
+    let key = String::from("control");
+    let (n, r, w, read_level, write_level, quorum, timeout) = (None, None, None, None, None, None, None);
+    let value = OneOrMany::One("v".to_string());
+    let context = PutContext::Rule(ContextRule::LastSeen);
     #[rustfmt::skip]
     let [get, put, delete, update] = [
-        Action::Get(Get { key: key(), via: None, r, read_level, n, quorum, timeout, reaches: None, legs: None }),
+        Action::Get(Get { key: key.clone(), via: None, r, read_level, n, quorum, timeout, reaches: None, legs: None }),
         Action::Put(Put {
-            key: key(), value: value.clone(), via: None, w, write_level, n, quorum, timeout, reaches: None, legs: None, context: context.clone(),
+            key: key.clone(), value: value.clone(), via: None, w, write_level, n, quorum, timeout, reaches: None, legs: None, context: context.clone(),
         }),
-        Action::Delete(Delete { key: key(), via: None, w, write_level, n, quorum, timeout, reaches: None, legs: None, context }),
+        Action::Delete(Delete { key: key.clone(), via: None, w, write_level, n, quorum, timeout, reaches: None, legs: None, context }),
         Action::Update(Update {
-            key: set, add: Some(value), remove: None, merge: None, merge_policy: None,
-            via, r, read_level, w, write_level, timeout, n, quorum, legs: None,
+            key: "control-set".into(), add: Some(value), remove: None, merge: None, merge_policy: None,
+            via: None, r, read_level, w, write_level, timeout, n, quorum, legs: None,
         }),
     ];
     let rare = [delete, update].into_iter().filter(|action| has(action.name()));
@@ -53,6 +56,6 @@ pub(crate) fn with_control(spec: &Spec) -> Option<Spec> {
         if at == 0 { step } else { Step { at: None, after: Some(name(at)), ..step } }
     });
     let later = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL), ..step.clone() });
-    let script = (spec.clients.is_empty() && spec.chaos.is_none()).then(|| control.chain(later).collect())?;
+    let script = control.chain(later).collect();
     Some(Spec { script, duration: spec.duration.map(|duration| duration + CONTROL), ..spec.clone() })
 }

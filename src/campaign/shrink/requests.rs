@@ -41,9 +41,12 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
         // Scripted clients are renumbered, so pin the random draws that their steps had.
         written.script[*step as usize].draws.get_or_insert_with(|| draws(*op));
     }
-    let requests = recorder.requests.iter().filter(|request| !request.op.is_scripted());
-    let is_within_update = |request: &Request| writer.pairs.get(&request.op).is_some_and(|get| writer.is_update(get));
-    written.script.extend(requests.filter(|request| !is_within_update(request)).map(|request| writer.step(request)));
+    for request in recorder.requests.iter().filter(|request| !request.op.is_scripted()) {
+        let is_within_update = writer.pairs.get(&request.op).is_some_and(|get| writer.is_update(get));
+        if !is_within_update {
+            written.script.push(writer.step(request));
+        }
+    }
     outlast_requests(&mut written, recorder);
     keep_first_values(&mut written, config, recorder);
     select(&mut written, &mut |part| {
@@ -75,7 +78,8 @@ fn outlast_requests(written: &mut Spec, recorder: &Recorder) {
 
 /// The value of `draws` that gives a step the same random draws as this request.
 fn draws(op: OpId) -> String {
-    let (session, number) = (op.session().0 + 1, op.number());
+    let session = op.session().0 + 1;
+    let number = op.number();
     let kind = if op.is_scripted() { "scripted" } else { "session" };
     let second = if number % 2 == 1 { ".2" } else { "" };
     format!("{kind} {session}#{}{second}", number / 2)
@@ -128,7 +132,7 @@ impl Writer<'_> {
             let pause = request.began_at.since(ended_at);
             step.at = None;
             step.after = Some(self.name(first));
-            step.plus = Some(DistSpec::Constant(pause)).filter(|_| pause > Span::ZERO);
+            step.plus = if pause > Span::ZERO { Some(DistSpec::Constant(pause)) } else { None };
         }
         let has_second = !request.is_second()
             && self.pairs.contains_key(&OpId::of_session(request.session, request.op.number() + 1));
@@ -165,8 +169,10 @@ impl Writer<'_> {
         };
         match (request.kind, &request.value) {
             _ if self.is_update(request) => {
-                let (add, remove) = (Some(OneOrMany::One(self.name(request).0)), None);
-                let (merge, merge_policy) = (None, self.groups[request.group.index()].merge_policy.clone());
+                let add = Some(OneOrMany::One(self.name(request).0));
+                let remove = None;
+                let merge = None;
+                let merge_policy = self.groups[request.group.index()].merge_policy.clone();
                 Action::Update(Update {
                     key,
                     add,

@@ -91,7 +91,17 @@ pub(super) fn select(spec: &mut Spec, replace: &mut dyn FnMut(&Select) -> Vec<Se
         Action::Repair(RepairRanges { nodes, with }) => {
             select_one(nodes, replace) && with.as_mut().is_none_or(|with| select_one(with, replace))
         }
-        _ => true,
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Join(_)
+        | Action::Leave(_)
+        | Action::Replace(_)
+        | Action::Run(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => true,
     });
     let links = &mut spec.network.links;
     links.retain_mut(|link| select_ends(&mut link.between, &mut link.from, &mut link.to, replace));

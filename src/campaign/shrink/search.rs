@@ -58,8 +58,17 @@ impl<'a, T: Clone + Display> Search<'a, T> {
     /// A search that begins at a candidate known to fail. `progress` is told the number of runs and the best so far.
     pub fn new(start: T, budget: u64, judge: &'a mut Judge<'a>, progress: &'a mut dyn FnMut(u64, &T)) -> Search<'a, T> {
         let best_hash = xxh3_128(start.to_string().as_bytes());
-        let (is_stopped, known) = (false, BTreeSet::new());
-        Search { best: start, best_hash, runs: 0, budget, is_stopped, is_cancelled: &|| false, known, judge, progress }
+        Search {
+            best: start,
+            best_hash,
+            runs: 0,
+            budget,
+            is_stopped: false,
+            is_cancelled: &|| false,
+            known: BTreeSet::new(),
+            judge,
+            progress,
+        }
     }
 
     /// Also stops between two candidates, since writing out one large scenario can take longer than its run.
@@ -102,7 +111,8 @@ impl<'a, T: Clone + Display> Search<'a, T> {
             for ((index, candidate, hash), verdict) in batch.into_iter().zip(verdicts) {
                 self.runs += u64::from(verdict != Verdict::NoScenario);
                 if verdict == Verdict::Fails {
-                    (self.best, self.best_hash) = (candidate, hash);
+                    self.best = candidate;
+                    self.best_hash = hash;
                     (self.progress)(self.runs, &self.best);
                     return Some(index);
                 }

@@ -29,7 +29,9 @@ fn without_sequence(spec: &Spec, gone: &BTreeSet<usize>) -> Spec {
     for &number in gone {
         let step = spec.script[number].clone();
         for later in spec.script.iter_mut().filter(|later| step.name.is_some() && later.after == step.name) {
-            (later.at, later.after, later.awaits_recovery) = (step.at, step.after.clone(), step.awaits_recovery);
+            later.at = step.at;
+            later.after = step.after.clone();
+            later.awaits_recovery = step.awaits_recovery;
         }
     }
     without_steps(&spec, gone)

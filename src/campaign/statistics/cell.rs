@@ -116,7 +116,7 @@ impl Cell {
     }
 
     pub fn zero(&self) -> Option<Zero> {
-        self.if_zero.filter(|_| self.value == Ok(0.0))
+        if self.value == Ok(0.0) { self.if_zero } else { None }
     }
 
     /// The number by which cells are compared: zero where nothing happened, and infinite beyond all known values.

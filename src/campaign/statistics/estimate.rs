@@ -32,7 +32,8 @@ pub struct Events {
 impl Events {
     /// Adds up the counts of several runs.
     pub fn sum(runs: &[Events]) -> Events {
-        let (count, operations) = (runs.iter().map(|run| run.count), runs.iter().map(|run| run.operations));
+        let count = runs.iter().map(|run| run.count);
+        let operations = runs.iter().map(|run| run.operations);
         Events { count: count.sum(), operations: operations.sum() }
     }
 
@@ -70,7 +71,8 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
 
 /// The median of at least one value. Its interval lies between two of them, and has no end if they are too few.
 pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
-    let (mut sorted, count) = (values.to_vec(), values.len() as f64);
+    let mut sorted = values.to_vec();
+    let count = values.len() as f64;
     sorted.sort_unstable_by(f64::total_cmp);
     let is_outside = |below: &usize| upper_limit(*below as f64 / count, count, tail) <= 0.5;
     let interval = match (0..values.len()).take_while(is_outside).last() {
@@ -87,11 +89,13 @@ pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
 pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
     let parts: Vec<[u64; 2]> =
         runs.iter().filter(|run| run.operations > 0).map(|run| [run.count, run.operations]).collect();
-    (parts.len() > 1).then(|| {
-        let widened = -normal_quantile(tail) / student(tail, parts.len() - 1);
-        let operations = Events::sum(runs).operations as f64;
-        (operations / design_effect(&parts).unwrap_or(1.0) * widened * widened).min(operations)
-    })
+    if parts.len() <= 1 {
+        return None;
+    }
+
+    let widened = -normal_quantile(tail) / student(tail, parts.len() - 1);
+    let operations = Events::sum(runs).operations as f64;
+    Some((operations / design_effect(&parts).unwrap_or(1.0) * widened * widened).min(operations))
 }
 
 /// The Clopper-Pearson interval of a share that was observed in `independent` independent operations.

@@ -64,7 +64,8 @@ pub struct Pool {
 
 impl Pool {
     pub(crate) fn from_tally(tally: &Tally, population: &Population) -> Pool {
-        let (kind, from_sent) = (population.class().index(), population.from_sent);
+        let kind = population.class().index();
+        let from_sent = population.from_sent;
         let failed = tally.latency(kind, Some(1), from_sent).count() + tally.unfinished(kind);
         Pool { ok: Buckets::of(&tally.latency(kind, Some(0), from_sent)), failed }
     }
@@ -82,8 +83,10 @@ pub struct Percentile {
 impl Percentile {
     /// The percentile that a query asks for; `None` if the query is not about a latency percentile.
     pub fn from_query(query: &Query) -> Option<Percentile> {
-        let (distribution, q) = (query.metric.distribution()?, query.metric.quantile()?);
-        let (op, from_sent) = (distribution.operations()?, matches!(distribution, Distribution::LatencySent(_)));
+        let distribution = query.metric.distribution()?;
+        let q = query.metric.quantile()?;
+        let op = distribution.operations()?;
+        let from_sent = matches!(distribution, Distribution::LatencySent(_));
         let client = query.narrow.client.clone();
         let population =
             Population { client, from_sent, ..Population::for_all_clients(op, query.narrow.window.as_deref()) };
@@ -108,7 +111,9 @@ mod tests {
     #[test]
     fn failures_rank_behind_the_slowest_success() {
         let mut spread = DurationStats::<11>::default();
-        (1..=95).for_each(|ns| spread.record(ns));
+        for ns in 1..=95 {
+            spread.record(ns);
+        }
         let times = Times { ok: &Buckets::of(&spread), failed: 5 };
         assert_eq!([0.5, 0.95, 0.96, 1.0].map(|q| times.quantile(q)), [Some(50), Some(95), None, None]);
         assert_eq!([0, 91, 96].map(|ns| times.count_from(ns, true)), [100, 10, 5]);
@@ -118,10 +123,14 @@ mod tests {
     #[test]
     fn a_constant_latency_is_on_the_right_side_of_a_bound_that_it_equals() {
         let mut spread = DurationStats::<11>::default();
-        (0..10).for_each(|_| spread.record(4_000_000));
+        for _ in 0..10 {
+            spread.record(4_000_000);
+        }
         let constant = Buckets::of(&spread);
         assert_eq!([4_000_000, 4_000_001].map(|ns| Times { ok: &constant, failed: 0 }.count_from(ns, true)), [10, 0]);
-        [1_000_000, 9_000_000].into_iter().for_each(|ns| spread.record(ns));
+        for ns in [1_000_000, 9_000_000] {
+            spread.record(ns);
+        }
         let mixed = Times { ok: &Buckets::of(&spread), failed: 0 };
         assert_eq!([true, false].map(|whole| mixed.count_from(4_000_001, whole)), [1, 1]);
         assert_eq!([true, false].map(|whole| mixed.count_from(4_000_000, whole)), [11, 11]);

@@ -56,14 +56,17 @@ fn rank_below(count: usize) -> (usize, f64) {
         term /= 2.0;
     }
     // Start with zero heads: the minimum is the end of the interval even if its level is too low.
-    let (mut rank, mut below, mut chance) = (0, term, term);
+    let mut rank = 0;
+    let mut below = term;
+    let mut chance = term;
     for heads in 1..count / 2 {
         term = term * (count + 1 - heads) as f64 / heads as f64;
         chance += term;
         if chance > 0.025 {
             break;
         }
-        (rank, below) = (heads, chance);
+        rank = heads;
+        below = chance;
     }
     (rank, (1.0 - 2.0 * below).max(0.0))
 }

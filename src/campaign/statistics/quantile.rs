@@ -31,8 +31,12 @@ pub(crate) struct PooledQuantile<'a> {
 impl<'a> PooledQuantile<'a> {
     /// `None` if the metric is no quantile.
     pub fn new(metric: &Metric, times: Times<'a>) -> Option<PooledQuantile<'a>> {
-        let (of, q, samples_needed) = (metric.distribution()?, metric.quantile()?, metric.samples_needed());
-        let (estimate, above, near) = (times.quantile(q), Vec::new(), Vec::new());
+        let of = metric.distribution()?;
+        let q = metric.quantile()?;
+        let samples_needed = metric.samples_needed();
+        let estimate = times.quantile(q);
+        let above = Vec::new();
+        let near = Vec::new();
         Some(PooledQuantile {
             of,
             q,
@@ -52,9 +56,9 @@ impl<'a> PooledQuantile<'a> {
         let events = |count: Option<u64>| Events { count: count.unwrap_or(run.failed), operations };
         self.above.push(events(self.estimate.map(|ns| run.count_from(ns + 1, true))));
         self.near.push(events(self.estimate.map(|ns| run.count_near(ns + 1))));
-        let own = run.quantile(self.q).unwrap_or(u64::MAX);
-        self.range = (self.range.0.min(own), self.range.1.max(own));
-        if let Some(far) = self.estimate.map(|ns| FAR_FACTOR.saturating_mul(ns.max(1))).filter(|far| own >= *far) {
+        let of_run = run.quantile(self.q).unwrap_or(u64::MAX);
+        self.range = (self.range.0.min(of_run), self.range.1.max(of_run));
+        if let Some(far) = self.estimate.map(|ns| FAR_FACTOR.saturating_mul(ns.max(1))).filter(|far| of_run >= *far) {
             // The tail of a few samples is noise, unless most of them are that slow.
             self.are_seeds_apart |= operations >= self.samples_needed || run.quantile(0.5).is_none_or(|ns| ns >= far);
         }
@@ -67,8 +71,10 @@ impl<'a> PooledQuantile<'a> {
     /// The upper end allows for bursts that the runs have missed, which would put the estimate too low. It is infinite if
     /// they may have missed all, so that even the slowest sample is too fast.
     pub fn interval(&self, tail: f64) -> Option<(f64, f64)> {
-        let (above, near) = (independent(&self.above, tail)?, independent(&self.near, tail)?);
-        let (least, most) = (lower_limit(1.0 - self.q, above.min(near), tail), upper_limit(1.0 - self.q, above, tail));
+        let above = independent(&self.above, tail)?;
+        let near = independent(&self.near, tail)?;
+        let least = lower_limit(1.0 - self.q, above.min(near), tail);
+        let most = upper_limit(1.0 - self.q, above, tail);
         let is_bounded = pow(self.q, above.min(near)) <= tail;
         (self.q < 1.0)
             .then(|| (self.value(1.0 - most), if is_bounded { self.value(1.0 - least) } else { f64::INFINITY }))

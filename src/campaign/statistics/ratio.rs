@@ -20,17 +20,17 @@ const ROUNDING: f64 = 1.004;
 
 /// `reduce` gives the number of some runs, on request with its confidence interval. The ratio has no value unless both numbers have one and the lower is above 0.
 pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart], bool) -> Cell) -> Cell {
-    let [own, baseline] = runs.map(|own| reduce(own, true));
-    let statistic = own.statistic;
-    let [a, b] = match (own.value, baseline.value) {
-        (Ok(own), Ok(baseline)) if baseline > 0.0 => [own, baseline],
+    let [subject, baseline] = runs.map(|side| reduce(side, true));
+    let statistic = subject.statistic;
+    let [a, b] = match (subject.value, baseline.value) {
+        (Ok(subject), Ok(baseline)) if baseline > 0.0 => [subject, baseline],
         _ => return Cell::gap(Gap::NoData, statistic),
     };
     if statistic == Statistic::Median {
         return of_pairs(runs, &|runs| reduce(runs, false));
     }
     // A count that was always 0 tells nothing of how often it is not.
-    let interval = own.interval.filter(|(_, high)| *high > 0.0).zip(baseline.interval).map(
+    let interval = subject.interval.filter(|(_, high)| *high > 0.0).zip(baseline.interval).map(
         |((a_low, a_high), (b_low, b_high))| {
             let correlation = correlation(runs, &|runs| reduce(runs, false));
             let low = lower_limit([a, b], [a - a_low, b_high - b], correlation);
@@ -43,17 +43,18 @@ pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[Ru
 }
 
 /// The median of the ratios of equal seeds. The jackknife does not work for medians.
-fn of_pairs([own, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> Cell {
+fn of_pairs([subject, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> Cell {
     let value = |run: &RunPart| match reduce(std::slice::from_ref(run)).value {
         Ok(value) => Some(value),
-        Err(gap) => matches!(gap, Gap::Never | Gap::Failures).then_some(f64::INFINITY),
+        Err(Gap::Never | Gap::Failures) => Some(f64::INFINITY),
+        Err(_) => None,
     };
     let baseline = std::collections::BTreeMap::from_iter(baseline.iter().map(|run| (run.seed, run)));
-    let pairs = own.iter().filter_map(|run| value(run).zip(value(baseline.get(&run.seed)?)));
-    let ratios = Vec::from_iter(pairs.map(|(own, baseline)| own / baseline).filter(|ratio| !ratio.is_nan()));
+    let pairs = subject.iter().filter_map(|run| value(run).zip(value(baseline.get(&run.seed)?)));
+    let ratios = Vec::from_iter(pairs.map(|(subject, baseline)| subject / baseline).filter(|ratio| !ratio.is_nan()));
     match median_interval(&ratios).filter(|found| found.median.is_finite()) {
         Some(found) => Cell {
-            runs_without: own.len() - ratios.len(),
+            runs_without: subject.len() - ratios.len(),
             ..Cell::new((found.median, (found.seeds > 1).then_some((found.low, found.high))), Statistic::Median)
         },
         None => Cell::gap(Gap::NoData, Statistic::Median),
@@ -63,27 +64,37 @@ fn of_pairs([own, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cel
 /// The correlation of the errors of two settings, from leaving the same seeds out of both. 0 if the runs cannot tell.
 fn correlation(runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> f64 {
     let seeds = Vec::from_iter(BTreeSet::from_iter(runs.into_iter().flatten().map(|run| run.seed)));
-    let groups = runs.iter().map(|own| own.len()).fold(GROUPS_MAX, usize::min);
-    let deviations = |own: &[RunPart]| {
-        let without = |group: usize| {
-            let is_kept = |run: &&RunPart| seeds.binary_search(&run.seed).is_ok_and(|at| at % groups != group);
-            reduce(&Vec::from_iter(own.iter().filter(is_kept).cloned())).value.ok()
-        };
-        let values: Vec<f64> = (0..groups).map(without).collect::<Option<_>>()?;
-        let mean = values.iter().sum::<f64>() / groups as f64;
-        Some(Vec::from_iter(values.iter().map(|value| value - mean)))
-    };
+    let groups = runs.iter().map(|side| side.len()).fold(GROUPS_MAX, usize::min);
     // Any two points lie on a line.
-    let [Some(a), Some(b)] = runs.map(|own| deviations(own).filter(|_| groups > 2)) else { return 0.0 };
-    let product = |one: &[f64], other: &[f64]| one.iter().zip(other).map(|(x, y)| x * y).sum::<f64>();
-    let scale = sqrt(product(&a, &a) * product(&b, &b));
-    if scale > 0.0 { (product(&a, &b) / scale).clamp(-1.0, 1.0) } else { 0.0 }
+    if groups <= 2 {
+        return 0.0;
+    }
+    let [Some(a), Some(b)] = runs.map(|side| deviations(side, &seeds, groups, reduce)) else { return 0.0 };
+    let scale = sqrt(dot(&a, &a) * dot(&b, &b));
+    if scale > 0.0 { (dot(&a, &b) / scale).clamp(-1.0, 1.0) } else { 0.0 }
+}
+
+/// The value without each group of seeds, less the mean of these values.
+fn deviations(runs: &[RunPart], seeds: &[u64], groups: usize, reduce: &dyn Fn(&[RunPart]) -> Cell) -> Option<Vec<f64>> {
+    let mut values = Vec::new();
+    for group in 0..groups {
+        let kept = runs.iter().filter(|run| seeds.binary_search(&run.seed).is_ok_and(|index| index % groups != group));
+        values.push(reduce(&Vec::from_iter(kept.cloned())).value.ok()?);
+    }
+    let mean = values.iter().sum::<f64>() / groups as f64;
+    Some(values.iter().map(|value| value - mean).collect())
+}
+
+fn dot(left: &[f64], right: &[f64]) -> f64 {
+    left.iter().zip(right).map(|(x, y)| x * y).sum::<f64>()
 }
 
 /// The lower limit of `a / b` by Fieller's theorem, where `a` may be less by `down` and `b` more by `up`.
 fn lower_limit([a, b]: [f64; 2], [down, up]: [f64; 2], correlation: f64) -> f64 {
     // The limit is the smaller root of ρ² square − 2 ρ mixed + constant.
-    let (square, mixed, constant) = (b * b - up * up, a * b - correlation * down * up, a * a - down * down);
+    let square = b * b - up * up;
+    let mixed = a * b - correlation * down * up;
+    let constant = a * a - down * down;
     let divisor = mixed + sqrt((mixed * mixed - square * constant).max(0.0));
     if up.is_finite() && constant > 0.0 && divisor > 0.0 { (constant / divisor).min(a / b) } else { 0.0 }
 }
@@ -94,11 +105,12 @@ mod tests {
     use super::*;
     use crate::measure::MetricValue;
 
-    fn of(name: &str, own: &[f64], baseline: &[f64]) -> Cell {
+    fn of(name: &str, subject: &[f64], baseline: &[f64]) -> Cell {
         let metric = Metric::from_path(name).unwrap();
-        let runs =
-            |all: &[f64]| Vec::from_iter((1..).zip(all).map(|(seed, it)| RunPart::new(seed, MetricValue::Number(*it))));
-        ratio(&metric, [&runs(own), &runs(baseline)], &|runs, _| {
+        let runs = |all: &[f64]| {
+            Vec::from_iter((1..).zip(all).map(|(seed, value)| RunPart::new(seed, MetricValue::Number(*value))))
+        };
+        ratio(&metric, [&runs(subject), &runs(baseline)], &|runs, _| {
             reduce(&metric, runs, Rule { tail: Some(0.025), ..Rule::default() })
         })
     }

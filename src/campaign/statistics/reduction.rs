@@ -110,7 +110,7 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
 
 fn range(values: &[f64]) -> Option<(f64, f64)> {
     let [low, high] = [f64::min, f64::max].map(|end| values.iter().copied().reduce(end));
-    low.zip(high).filter(|_| values.len() > 1)
+    if values.len() > 1 { low.zip(high) } else { None }
 }
 
 /// From the value of each run. Only a maximum can be pooled that way.
@@ -132,7 +132,8 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule
     }
     let (values, leasts): (Vec<f64>, Vec<f64>) = pairs.into_iter().unzip();
     let estimate = |values: &[f64]| {
-        let (median, range) = (median_interval(values)?, range(values));
+        let median = median_interval(values)?;
+        let range = range(values);
         Some(match statistic {
             Statistic::Median => (median.median, range.and(Some((median.low, median.high)))),
             Statistic::Mean => {
@@ -142,14 +143,14 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule
             Statistic::Pooled => (range.map_or(values[0], |(_, highest)| highest), None),
         })
     };
-    let Some(own) = estimate(&values) else { return Cell::gap(Gap::NoData, statistic) };
-    let least = own.0.is_infinite().then(|| estimate(&leasts)).flatten().map(|(least, _)| least);
+    let Some(estimated) = estimate(&values) else { return Cell::gap(Gap::NoData, statistic) };
+    let least = estimated.0.is_infinite().then(|| estimate(&leasts)).flatten().map(|(least, _)| least);
     Cell {
         range: range(&values),
         runs_without: if statistic == Statistic::Pooled { 0 } else { runs.len() - values.len() },
         least: least.filter(|least| least.is_finite()),
-        unfinished: if own.0.is_infinite() { unfinished_median(runs) } else { None },
-        ..Cell::new(own, statistic)
+        unfinished: if estimated.0.is_infinite() { unfinished_median(runs) } else { None },
+        ..Cell::new(estimated, statistic)
     }
 }
 
@@ -175,12 +176,16 @@ fn unfinished_median(runs: &[RunPart]) -> Option<Unfinished> {
 
 /// The sum of the numerators over the sum of the denominators; `None` if a run lacks its weight.
 fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Cell> {
-    metric.quantile().is_none().then_some(())?;
+    if metric.quantile().is_some() {
+        return None;
+    }
     let is_unfinished = runs.iter().any(|run| matches!(run.value, MetricValue::AtLeast(_)));
     let runs = runs.iter().filter_map(|run| Some((run.least()?, run.weight)));
     let (values, weights): (Vec<f64>, Vec<f64>) =
         runs.map(|(value, weight)| Some((value, weight?))).collect::<Option<_>>()?;
-    let (pairs, whole, count) = (|| values.iter().zip(&weights), weights.iter().sum::<f64>(), values.len() as f64);
+    let pairs = || values.iter().zip(&weights);
+    let whole = weights.iter().sum::<f64>();
+    let count = values.len() as f64;
     let value = (whole > 0.0).then(|| pairs().map(|(value, weight)| value * weight).sum::<f64>() / whole)?;
     if is_unfinished {
         return Some(Cell { least: Some(value), ..Cell::gap(Gap::Never, Statistic::Pooled) });
@@ -197,7 +202,7 @@ fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Cell> {
         pooled(&Vec::from_iter(events), tail).interval
     } else {
         // The variance of a ratio estimator is that of these residuals (Cochran, "Sampling Techniques", §6.4).
-        let residuals = pairs().map(|(own, weight)| value + (own - value) * weight * count / whole);
+        let residuals = pairs().map(|(of_run, weight)| value + (of_run - value) * weight * count / whole);
         mean(&Vec::from_iter(residuals), tail).interval.map(|(low, high)| (low.max(0.0), high))
     };
     // Closed clients send most in their fast seeds, which then outweigh the others.
@@ -218,19 +223,22 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     let is_in_all = |value: f64| parts.iter().all(|run| run.value == MetricValue::Number(value));
     if let (Metric::FreshAt(after), Samples::Freshness(freshness)) = (metric, &all) {
         let has_reads =
-            |run: &RunPart| matches!(&run.samples, Some(Samples::Freshness(own)) if own.around(after.0)[1] > 0);
+            |run: &RunPart| matches!(&run.samples, Some(Samples::Freshness(reads)) if reads.around(after.0)[1] > 0);
         if parts.iter().any(|run| run.is_absent() && has_reads(run)) {
             return Some(Cell::gap(Gap::NoData, Statistic::Pooled));
         }
         let [fresh, reads] = Some(freshness.around(after.0)).filter(|[_, reads]| *reads > 0)?;
-        let (value, band) = (fresh as f64 / reads as f64, freshness.band(after.0).map(|(low, high, _)| (low, high)));
+        let value = fresh as f64 / reads as f64;
+        let band = freshness.band(after.0).map(|(low, high, _)| (low, high));
         let band = rule.tail.map_or(band, |tail| fresh_share_interval(&runs, after.0, value, tail));
-        return Some(match reads < metric.samples_needed() && !is_in_all(1.0) {
-            true => Cell::gap(Gap::TooFewSamples, Statistic::Pooled),
-            false => Cell::new((value, band), Statistic::Pooled),
+        return Some(if reads < metric.samples_needed() && !is_in_all(1.0) {
+            Cell::gap(Gap::TooFewSamples, Statistic::Pooled)
+        } else {
+            Cell::new((value, band), Statistic::Pooled)
         });
     }
-    let (of, q) = (metric.distribution()?, metric.quantile()?);
+    let of = metric.distribution()?;
+    let q = metric.quantile()?;
     if of == Distribution::Visibility && is_in_all(0.0) {
         return Some(Cell::new((0.0, None), Statistic::Pooled));
     }
@@ -242,13 +250,13 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     }
     let times = all.times(of)?;
     let mut quantile = PooledQuantile::new(metric, times)?;
-    runs.iter().filter_map(|(_, run)| run.times(of)).for_each(|run| quantile.add(run));
+    for run in runs.iter().filter_map(|(_, run)| run.times(of)) {
+        quantile.add(run);
+    }
     let cell = quantile.cell(rule.tail.unwrap_or(TAIL));
     let is_unfinished = cell.value == Err(Gap::Never) && of.operations().is_none();
-    Some(Cell {
-        least: is_unfinished.then(|| least_quantile(parts, of, times, q)).filter(|least| least.is_finite()),
-        ..cell
-    })
+    let least = if is_unfinished { Some(least_quantile(parts, of, times, q)) } else { None };
+    Some(Cell { least: least.filter(|least| least.is_finite()), ..cell })
 }
 
 /// `pooled` is the time until visible by the reads of all runs together.
@@ -267,7 +275,7 @@ fn visibility_cell(pooled: MetricValue, runs: &[&RunPart]) -> Cell {
 /// The interval of a pooled share of fresh reads, with each run as one independent part.
 fn fresh_share_interval(runs: &[(u64, &Samples)], after: Span, share: f64, tail: f64) -> Option<(f64, f64)> {
     let reads = runs.iter().filter_map(|(_, run)| match run {
-        Samples::Freshness(own) => Some(own.around(after)),
+        Samples::Freshness(freshness) => Some(freshness.around(after)),
         _ => None,
     });
     let fresh = Vec::from_iter(reads.map(|[count, operations]| Events { count, operations }));

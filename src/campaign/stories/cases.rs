@@ -29,7 +29,7 @@ pub(crate) struct Participant {
     pub(super) faults: Kinds,
 }
 
-pub(crate) struct Case {
+pub(crate) struct StoryCase {
     pub(super) position: Position,
     pub(super) clients: Clients,
     /// The owners of the key in the order of its preference list, then other nodes.
@@ -70,14 +70,16 @@ pub(super) struct Finder<'a> {
 
 impl Finder<'_> {
     /// The cases, those whose copies are on the fewest nodes first, and whether any keys were too many.
-    pub fn cases(&self, all_clients: &[Clients]) -> Result<(Vec<Case>, bool), InputError> {
-        let (mut cases, mut known, mut keys) = (Vec::new(), BTreeSet::new(), 0);
+    pub fn cases(&self, all_clients: &[Clients]) -> Result<(Vec<StoryCase>, bool), InputError> {
+        let mut cases = Vec::new();
+        let mut known = BTreeSet::new();
+        let mut keys = 0;
         let roles = Vec::from_iter(all_clients.iter().flat_map(Clients::roles));
         for key in self.keys(all_clients)? {
             let before = cases.len();
             for clients in all_clients {
                 let case = self.case(&key, clients)?;
-                let kinds = clients.roles().map(|role| roles.iter().position(|own| own.group == role.group));
+                let kinds = clients.roles().map(|role| roles.iter().position(|known| known.group == role.group));
                 let pairing = (clients.other_writer.is_some(), clients.other_reader.is_some());
                 if known.insert((kinds, pairing, self.outline(&key, &case))) {
                     cases.push(case);
@@ -109,22 +111,28 @@ impl Finder<'_> {
         let ring = layout.initial_ring(members);
         let joined = self.joiner.map(|joiner| layout.after_join(&ring, joiner));
         let natures =
-            Vec::from_iter((0..self.config.node_names.len() as u32).map(|it| self.nature(NodeId(it), clients)));
-        let (mut keys, mut known) = (Vec::new(), BTreeSet::new());
+            Vec::from_iter((0..self.config.node_names.len() as u32).map(|node| self.nature(NodeId(node), clients)));
+        let mut keys = Vec::new();
+        let mut known = BTreeSet::new();
         for segment in (0..ring.segments()).map(SegmentId) {
-            let (owners, list) = (ring.votes_of(segment, ring.replicas()), ring.list(segment));
-            let is_displaced = |node: &NodeId| joined.as_ref().is_some_and(|after| !after.holds(*node, segment));
-            let describe = |node: &NodeId| (natures[node.index()], list.iter().position(|own| own == node));
-            let displaced = Vec::from_iter(owners.iter().copied().filter(is_displaced));
+            let owners = ring.votes_of(segment, ring.replicas());
+            let list = ring.list(segment);
+            let describe = |node: &NodeId| (natures[node.index()], list.iter().position(|listed| listed == node));
+            let displaced = match &joined {
+                Some(after) => owners.iter().copied().filter(|node| !after.holds(*node, segment)).collect(),
+                None => Vec::new(),
+            };
             let described = [&list[..list.len().min(2 * owners.len())], &owners, &displaced]
-                .map(|it| Vec::from_iter(it.iter().map(describe)));
+                .map(|nodes| Vec::from_iter(nodes.iter().map(describe)));
             if known.insert(described) {
-                let (position, others) = (Position(layout.middle_of(segment)), [list, members].concat());
+                let position = Position(layout.middle_of(segment));
+                let others = [list, members].concat();
                 keys.push(Key { position, owners, others, displaced });
             }
         }
         // A join does nothing to the other keys, and each of them has a twin among these unless its owners differ.
-        let owners = |key: &Key| Vec::from_iter(key.owners.iter().map(|it| (natures[it.index()], key.copies(*it))));
+        let owners =
+            |key: &Key| Vec::from_iter(key.owners.iter().map(|owner| (natures[owner.index()], key.copies(*owner))));
         let moving = BTreeSet::from_iter(keys.iter().filter(|key| !key.displaced.is_empty()).map(owners));
         keys.retain(|key| !key.displaced.is_empty() || !moving.contains(&owners(key)));
         sort::by_key(&mut keys, |key| (BTreeSet::from_iter(&key.owners).len(), key.displaced.is_empty()));
@@ -142,18 +150,24 @@ impl Finder<'_> {
             && clients.roles().iter().all(|role| !role.keeps_its_node() && role.group.n.is_none())
     }
 
-    fn case(&self, key: &Key, clients: &Clients) -> Result<Case, InputError> {
+    fn case(&self, key: &Key, clients: &Clients) -> Result<StoryCase, InputError> {
         let usual = self.spec.cluster.replication.quorum;
         let is_sloppy = clients.roles().iter().any(|role| role.group.quorum.unwrap_or(usual) == Quorum::Sloppy);
         let nature = |node: &NodeId| self.nature(*node, std::slice::from_ref(clients));
         let mut nodes: Vec<NodeId> = Vec::new();
-        key.owners.iter().for_each(|owner| nodes.extend((!nodes.contains(owner)).then_some(*owner)));
+        for owner in &key.owners {
+            if !nodes.contains(owner) {
+                nodes.push(*owner);
+            }
+        }
         let owners = nodes.len();
         for other in key.others.iter().filter(|other| !key.owners.contains(other)) {
             let is_stand_in = nodes.len() < owners + if is_sloppy { key.owners.len() } else { 1 };
             let is_new = !nodes.contains(other)
                 && (is_stand_in || nodes[owners..].iter().all(|known| nature(known) != nature(other)));
-            nodes.extend(is_new.then_some(*other));
+            if is_new {
+                nodes.push(*other);
+            }
         }
         nodes.extend(self.joiner);
         if nodes.len() > PLACES_MAX {
@@ -161,39 +175,51 @@ impl Finder<'_> {
         }
         // Nodes learn of a join in an order of their own.
         let are_alike = self.are_owners_alike(clients) && self.joiner.is_none();
-        let participant = |(place, node): (usize, &NodeId)| {
-            let is_alike = |other: &NodeId| nature(other) == nature(node) && key.copies(*other) == key.copies(*node);
-            let class = nodes.iter().position(is_alike).filter(|_| are_alike && place < owners).unwrap_or(place);
+        let mut participants = Vec::new();
+        for (place, node) in nodes.iter().enumerate() {
+            let copies = key.copies(*node);
+            let mut class = place;
+            if are_alike && place < owners {
+                class = nodes
+                    .iter()
+                    .position(|other| nature(other) == nature(node) && key.copies(*other) == copies)
+                    .unwrap_or(place);
+            }
             let (region, faults, _) = nature(node);
-            Participant { copies: key.copies(*node), class: class as u64, region, faults }
-        };
+            participants.push(Participant { copies, class: class as u64, region, faults });
+        }
+
         let contacts = Session::ALL.map(|session| {
             let places =
-                nodes.iter().enumerate().filter(|(_, it)| clients.role(session).contacts.contains(&it.index()));
+                nodes.iter().enumerate().filter(|(_, node)| clients.role(session).contacts.contains(&node.index()));
             places.fold(0, |all: Places, (place, _)| all | 1 << place)
         });
-        let (participants, joiner) =
-            (nodes.iter().enumerate().map(participant).collect(), self.joiner.map(|_| nodes.len() - 1));
-        Ok(Case { position: key.position, clients: clients.clone(), nodes, participants, joiner, contacts })
+
+        let joiner = self.joiner.map(|_| nodes.len() - 1);
+        Ok(StoryCase { position: key.position, clients: clients.clone(), nodes, participants, joiner, contacts })
     }
 
-    fn outline(&self, key: &Key, case: &Case) -> Outline {
+    fn outline(&self, key: &Key, case: &StoryCase) -> Outline {
         let nature = |node: &NodeId| self.nature(*node, std::slice::from_ref(&case.clients));
         let (owners, others) = case.nodes.split_at(case.owners().len());
-        let of_region = |region: u32| {
-            let here = |node: &&NodeId| nature(node).0 == region;
-            let owner =
-                |node: &NodeId| (nature(node).1, nature(node).2, key.copies(*node), key.displaced.contains(node));
-            let mut owners = Vec::from_iter(owners.iter().filter(here).map(owner));
+        let mut regions = vec![(Vec::new(), Vec::new()); self.config.network.regions.max(1) as usize];
+        for node in owners {
+            let (region, faults, contacts) = nature(node);
+            let (region_owners, _) = &mut regions[region as usize];
+            region_owners.push((faults, contacts, key.copies(*node), key.displaced.contains(node)));
+        }
+        for node in &self.config.ring.initial_members {
+            let (region, faults, contacts) = nature(node);
+            let (_, members) = &mut regions[region as usize];
+            members.push((faults, contacts));
+        }
+
+        for (region_owners, members) in &mut regions {
             if self.are_owners_alike(&case.clients) {
-                sort::ascending(&mut owners);
+                sort::ascending(region_owners);
             }
-            let members = self.config.ring.initial_members.iter().filter(here);
-            let mut members = Vec::from_iter(members.map(|node| (nature(node).1, nature(node).2)));
-            sort::ascending(&mut members);
-            (owners, members)
-        };
-        let mut regions = Vec::from_iter((0..self.config.network.regions.max(1)).map(of_region));
+            sort::ascending(members);
+        }
         sort::ascending(&mut regions);
         (regions, others.iter().take(owners.len()).map(|node| nature(node).1).collect())
     }
@@ -205,7 +231,7 @@ impl Key {
     }
 }
 
-impl Case {
+impl StoryCase {
     /// Whether all nodes that a session may contact take part, so that a story can take them down.
     pub(super) fn has_all_contacts(&self, session: Session) -> bool {
         self.contacts[session as usize].count_ones() as usize == self.clients.role(session).contacts.len()
@@ -213,6 +239,6 @@ impl Case {
 
     /// The places of the owners.
     pub fn owners(&self) -> std::ops::Range<usize> {
-        0..self.participants.partition_point(|it| it.copies > 0)
+        0..self.participants.partition_point(|participant| participant.copies > 0)
     }
 }

@@ -58,14 +58,16 @@ impl Role {
                 vec![names.racks.iter().find(|(name, _)| *name == rack.0).map(|(_, region)| region)]
             }
             Location::Spread => {
-                let (sessions, regions) = (first_session as usize.., names.regions.len().max(1));
+                let sessions = first_session as usize..;
+                let regions = names.regions.len().max(1);
                 sessions.take(regions.min(group.count as usize)).map(|at| names.regions.get(at % regions)).collect()
             }
         };
-        let listed = |list: Option<&Vec<ListedLevel>>, own| list.cloned().unwrap_or(vec![own]);
-        let reads = listed(group.levels.as_ref().and_then(|it| it.r.as_ref()), ListedLevel(group.r, group.read_level));
+        let listed = |list: Option<&Vec<ListedLevel>>, default| list.cloned().unwrap_or(vec![default]);
+        let reads =
+            listed(group.levels.as_ref().and_then(|levels| levels.r.as_ref()), ListedLevel(group.r, group.read_level));
         let writes =
-            listed(group.levels.as_ref().and_then(|it| it.w.as_ref()), ListedLevel(group.w, group.write_level));
+            listed(group.levels.as_ref().and_then(|levels| levels.w.as_ref()), ListedLevel(group.w, group.write_level));
         let mut roles = Vec::new();
         for contacts in regions.into_iter().map(|region| contacts(group, region, names)) {
             for (&ListedLevel(r, read_level), &ListedLevel(w, write_level)) in
@@ -73,7 +75,9 @@ impl Role {
             {
                 let group = ClientGroup { r, read_level, w, write_level, ..group.clone() };
                 let role = Role { group, contacts: contacts.clone() };
-                roles.extend((!roles.contains(&role)).then_some(role));
+                if !roles.contains(&role) {
+                    roles.push(role);
+                }
             }
         }
         roles
@@ -90,7 +94,7 @@ fn contacts(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> 
         },
         Routing::RingAware(polling) | Routing::ClientDriven(polling) => polling.among == Reach::Near,
     };
-    let is_there = |at: &usize| region.filter(|_| is_near).is_none_or(|region| names.nodes[*at].region == *region);
+    let is_there = |at: &usize| !is_near || region.is_none_or(|region| names.nodes[*at].region == *region);
     let near = Vec::from_iter((0..names.nodes.len()).filter(is_there));
     if near.is_empty() { (0..names.nodes.len()).collect() } else { near }
 }
@@ -99,19 +103,14 @@ impl Clients {
     /// Each role that writes, alone and with each other role that writes its keys, and each of these alone and with each
     /// other role that reads them.
     pub fn all_of(spec: &Spec, names: &NameTable) -> Vec<Clients> {
-        let first_session = |group: &ClientGroup| {
-            spec.clients.iter().take_while(|other| other.name != group.name).map(|other| other.count).sum()
-        };
         let mut all = Vec::new();
         for groups in spec.groups_by_shared_keys() {
-            let roles = Vec::from_iter(groups.iter().flat_map(|it| Role::all_of(it, first_session(it), names)));
-            let none_or = |test: &dyn Fn(&Role) -> bool| {
-                Vec::from_iter([None].into_iter().chain(roles.iter().filter(|role| test(role)).map(Some)))
-            };
+            let roles =
+                Vec::from_iter(groups.iter().flat_map(|group| Role::all_of(group, first_session(spec, group), names)));
             for writer in roles.iter().filter(|role| role.group.writes()) {
                 let is_a_peer = |role: &Role| role.group.name != writer.group.name || writer.group.count > 1;
-                for other_writer in none_or(&|role| role != writer && role.group.writes() && is_a_peer(role)) {
-                    for other_reader in none_or(&|role| role != writer && role.group.reads()) {
+                for other_writer in none_or(&roles, &|role| role != writer && role.group.writes() && is_a_peer(role)) {
+                    for other_reader in none_or(&roles, &|role| role != writer && role.group.reads()) {
                         let any = |test: fn(&Role) -> bool| {
                             [Some(writer), other_writer, other_reader].into_iter().flatten().any(test)
                         };
@@ -144,7 +143,17 @@ impl Clients {
     /// Whether an operation of this session may begin while one of the first writer is under way. The lock of a group keeps
     /// only its own sessions apart.
     pub fn may_overlap(&self, session: Session) -> bool {
-        let (first, own) = (&self.writer.group, &self.role(session).group);
-        own.name != first.name || !first.one_at_a_time && (first.count > 1 || first.may_overlap())
+        let first = &self.writer.group;
+        let group = &self.role(session).group;
+        group.name != first.name || !first.one_at_a_time && (first.count > 1 || first.may_overlap())
     }
+}
+
+fn first_session(spec: &Spec, group: &ClientGroup) -> u32 {
+    spec.clients.iter().take_while(|other| other.name != group.name).map(|other| other.count).sum()
+}
+
+/// The choices for a part that may stay empty.
+fn none_or<'a>(roles: &'a [Role], test: &dyn Fn(&Role) -> bool) -> Vec<Option<&'a Role>> {
+    Vec::from_iter([None].into_iter().chain(roles.iter().filter(|role| test(role)).map(Some)))
 }

@@ -51,24 +51,26 @@ pub(super) struct Faults {
 impl Faults {
     pub fn of(spec: &Spec, chaos: &Chaos, names: &NameTable) -> Faults {
         use FaultKind::*;
-        let may_skew = |group: &&ClientGroup| {
-            let has_it = |part: &Select| matches!(part, Select::Clients) || *part == Select::Client(group.name.clone());
-            chaos.skew.as_on().is_some_and(|skew| skew.among.0 == [Select::All] || skew.among.0.iter().any(has_it))
-        };
-        let skewed_groups = spec.clients.iter().filter(may_skew).map(|group| group.name.0.clone()).collect();
+        let skewed_groups =
+            spec.clients.iter().filter(|group| may_skew(chaos, group)).map(|group| group.name.0.clone()).collect();
         let mut faults =
             Faults { by_node: vec![Kinds::default(); names.nodes.len()], anywhere: Kinds::default(), skewed_groups };
         let mut add = |kind: Kinds, among: &Selector| {
-            let takes_down = kind.has_wipe() || [Crash, PowerFailure, Pause, LostDisk].iter().any(|it| kind.has(*it));
+            let takes_down =
+                kind.has_wipe() || [Crash, PowerFailure, Pause, LostDisk].iter().any(|fault| kind.has(*fault));
             if chaos.present.0 > 0.0 && !(takes_down && chaos.down_at_once == 0) {
                 faults.anywhere = faults.anywhere.with(kind);
                 let nodes = names.nodes_of(among).unwrap_or_else(|| (0..names.nodes.len()).collect());
-                nodes.into_iter().for_each(|node| faults.by_node[node] = faults.by_node[node].with(kind));
+                for node in nodes {
+                    faults.by_node[node] = faults.by_node[node].with(kind);
+                }
             }
         };
         if let Some(crash) = chaos.crash.as_on() {
             let weights = [(Crash, crash.disk.kept), (PowerFailure, crash.disk.tail_lost), (LostDisk, crash.disk.lost)];
-            weights.into_iter().filter(|(_, it)| *it > 0.0).for_each(|(kind, _)| add(Kinds::of(kind), &crash.among));
+            for (kind, _) in weights.into_iter().filter(|(_, weight)| *weight > 0.0) {
+                add(Kinds::of(kind), &crash.among);
+            }
         }
         // A connection that retransmits turns a lost message into a late one.
         let loses = spec.network.connections.as_on().is_none_or(|rules| !rules.recovers_losses);
@@ -79,7 +81,11 @@ impl Faults {
             (Kinds::WIPE, chaos.wipe.as_on().map(|class| &class.among)),
             (Kinds::of(Skew), chaos.skew.as_on().map(|class| &class.among)),
         ];
-        others.into_iter().for_each(|(kind, among)| among.into_iter().for_each(|among| add(kind, among)));
+        for (kind, among) in others {
+            if let Some(among) = among {
+                add(kind, among);
+            }
+        }
         faults
     }
 
@@ -99,9 +105,16 @@ impl Faults {
 
     /// The spares that may join.
     pub fn joiners(chaos: &Chaos, names: &NameTable) -> Vec<NodeId> {
-        let Some(join) = chaos.join.as_on().filter(|_| chaos.present.0 > 0.0) else { return Vec::new() };
+        let join = if chaos.present.0 > 0.0 { chaos.join.as_on() } else { None };
+        let Some(join) = join else { return Vec::new() };
         let named = names.nodes_of(&join.among);
-        let may_join = |node: &usize| !names.nodes[*node].member && named.as_ref().is_none_or(|it| it.contains(node));
+        let may_join =
+            |node: &usize| !names.nodes[*node].member && named.as_ref().is_none_or(|nodes| nodes.contains(node));
         (0..names.nodes.len()).filter(may_join).map(|node| NodeId(node as u32)).collect()
     }
+}
+
+fn may_skew(chaos: &Chaos, group: &ClientGroup) -> bool {
+    let has_it = |part: &Select| matches!(part, Select::Clients) || *part == Select::Client(group.name.clone());
+    chaos.skew.as_on().is_some_and(|skew| skew.among.0 == [Select::All] || skew.among.0.iter().any(has_it))
 }

@@ -62,11 +62,12 @@ impl Goal {
         spec: &Spec,
         is_all_added: bool,
     ) -> (Vec<Goal>, Vec<Handling>) {
-        let (mut goals, mut expects_all) = (Vec::new(), false);
+        let mut goals = Vec::new();
+        let mut expects_all = false;
         let mut handlings = vec![Handling::Missing; campaign.expectations.len()];
         let all = campaign.expectations.iter().zip(&campaign.loaded.base.expect);
         for ((expectation, written), handling) in all.zip(&mut handlings) {
-            let Some(at) = expectation.settings.iter().position(|own| *own == setting) else { continue };
+            let Some(at) = expectation.settings.iter().position(|listed| *listed == setting) else { continue };
             match &expectation.subject {
                 Subject::Property { is_all: true, .. } => (expects_all, *handling) = (true, Handling::Judged),
                 Subject::Property { properties, must_break, .. } => {
@@ -85,12 +86,17 @@ impl Goal {
             }
         }
         // The `all` that `check` adds would make the search for one harm many times as long.
-        let (threats, expects_all) = (spec.threats(), expects_all && (!is_all_added || goals.is_empty()));
-        for property in Property::ALL.iter().copied().filter(|_| expects_all) {
-            let assertion = if threats.is_asserted(property) { Assertion::Guaranteed } else { Assertion::None };
-            let is_new = goals.iter().all(|goal| goal.property != property || goal.metric.is_some());
-            let is_sought = is_new && (assertion == Assertion::Guaranteed || OF_CLIENTS.contains(&property));
-            goals.extend(is_sought.then_some(Goal { property, metric: None, assertion }));
+        let threats = spec.threats();
+        let expects_all = expects_all && (!is_all_added || goals.is_empty());
+        if expects_all {
+            for property in Property::ALL.iter().copied() {
+                let assertion = if threats.is_asserted(property) { Assertion::Guaranteed } else { Assertion::None };
+                let is_new = goals.iter().all(|goal| goal.property != property || goal.metric.is_some());
+                let is_sought = is_new && (assertion == Assertion::Guaranteed || OF_CLIENTS.contains(&property));
+                if is_sought {
+                    goals.push(Goal { property, metric: None, assertion });
+                }
+            }
         }
         (goals, handlings)
     }
@@ -110,8 +116,12 @@ impl Goal {
             (BoundKind::AtMost | BoundKind::Below, Some(limit)) => limit > 0.0,
             (_, limit) => limit.is_none(),
         };
-        let forbids = bounds.iter().any(means_zero) && bounds.iter().all(|it| means_zero(it) || allows_zero(it));
-        let property = ruled_out_by(&query.metric).filter(|_| forbids && query.narrow == Narrow::default())?;
+        let forbids =
+            bounds.iter().any(means_zero) && bounds.iter().all(|bound| means_zero(bound) || allows_zero(bound));
+        let property = ruled_out_by(&query.metric)?;
+        if !forbids || query.narrow != Narrow::default() {
+            return None;
+        }
         Some(Goal { property, metric: Some(query.clone()), assertion: Assertion::Named })
     }
 
@@ -170,8 +180,8 @@ impl Goal {
             _ => None,
         };
         let Some(query) = &self.metric else {
-            return example
-                .filter(|_| self.assertion != Assertion::Guaranteed || !run.late_write().excuses(self.property));
+            let is_excused = self.assertion == Assertion::Guaranteed && run.late_write().excuses(self.property);
+            return if is_excused { None } else { example };
         };
         let count = run.value(query)?.number().filter(|count| *count > 0.0)?;
         Some(example.unwrap_or_else(|| format!("{query} is {count}")))

@@ -31,8 +31,8 @@ impl Successors<'_> {
         candidates: Places,
         rows: &[u64],
     ) -> Vec<Places> {
-        let (all_differ, is_regional) =
-            (Vec::from_iter(0..rows.len() as u64), self.scope.regional_level(self.case, operation, of_read).is_some());
+        let all_differ = Vec::from_iter(0..rows.len() as u64);
+        let is_regional = self.scope.regional_level(self.case, operation, of_read).is_some();
         let rows = if self.prunes { rows } else { &all_differ };
         Quorums { participants: &self.case.participants, rows, is_regional }.like(like, candidates)
     }
@@ -84,11 +84,12 @@ impl Successors<'_> {
     /// If chance has decided whom the last operation asks or forwards to: what it has decided, and all that it could have.
     pub fn chance(&self, rows: &[u64]) -> Option<(Choices, Vec<Choices>)> {
         let (operation, via) = self.story.last().operation.filter(|(operation, _)| operation.next != Next::WithIt)?;
-        let owners = set_of(&Vec::from_iter(self.case.owners().chain(self.case.joiner.filter(|_| self.has_join()))));
+        let joiner = if self.has_join() { self.case.joiner } else { None };
+        let owners = set_of(&Vec::from_iter(self.case.owners().chain(joiner)));
         let is_open = |test: fn(Choice) -> bool| self.chosen(test) == 0;
         if self.scope.traits.order_is_a_choice
             && self.may_answers_differ(operation)
-            && is_open(|it| matches!(it, Choice::Asks(_)))
+            && is_open(|choice| matches!(choice, Choice::Asks(_)))
         {
             let asked = (self.seen.messages(Leg::ReadRequest) | set_of(&self.seen.answered)) & owners;
             let asks = |nodes: Places| Vec::from_iter(members(nodes).into_iter().map(Choice::Asks));
@@ -100,19 +101,22 @@ impl Successors<'_> {
             }
         }
         let is_forwarded = operation.kind != OpKind::Get && self.scope.traits.forwards_by_chance;
-        let coordinator = self.seen.coordinator.filter(|it| is_forwarded && *it != via && has(owners, *it))?;
+        let coordinator = self.seen.coordinator.filter(|node| is_forwarded && *node != via && has(owners, *node))?;
         let others = self.distinct(owners & !(1 << via), rows).into_iter().map(|node| vec![Choice::ForwardsTo(node)]);
-        is_open(|it| matches!(it, Choice::ForwardsTo(_)))
-            .then(|| (vec![Choice::ForwardsTo(coordinator)], others.collect()))
+        if !is_open(|choice| matches!(choice, Choice::ForwardsTo(_))) {
+            return None;
+        }
+        Some((vec![Choice::ForwardsTo(coordinator)], others.collect()))
     }
 
     /// The late messages that may be added to the last operation, and a read repair that does not happen.
     pub fn lateness(&self, rows: &[u64]) -> Vec<Choices> {
         let Some((operation, _)) = self.story.last().operation else { return Vec::new() };
-        let is_late = |leg: Leg| self.chosen(|choice| matches!(choice, Choice::Late(own, _) if own == leg));
-        let is_lost = |leg: Leg| self.chosen(|choice| matches!(choice, Choice::Lost(own, _) if own == leg));
+        let is_late = |leg: Leg| self.chosen(|choice| matches!(choice, Choice::Late(chosen, _) if chosen == leg));
+        let is_lost = |leg: Leg| self.chosen(|choice| matches!(choice, Choice::Lost(chosen, _) if chosen == leg));
         let prompt = |leg: Leg| self.seen.messages(leg) & !self.out() & !is_late(leg) & !is_lost(leg);
-        let (mut all, repairs) = (Vec::new(), prompt(Leg::ReadRepair) & !self.seen.coordinator.map_or(0, |it| 1 << it));
+        let mut all = Vec::new();
+        let repairs = prompt(Leg::ReadRepair) & !self.seen.coordinator.map_or(0, |node| 1 << node);
         let may_skip_repair =
             self.scope.traits.repair_is_a_choice && reads(operation) && !(self.prunes && self.is_last_read);
         if may_skip_repair && !self.story.last().choices.contains(&Choice::NoRepair) {
@@ -143,24 +147,21 @@ impl Successors<'_> {
     }
 
     fn late_answers(&self, operation: Operation, prompt: Places, late: Places, rows: &[u64]) -> Vec<Places> {
-        let (reads, answered) = (&self.scope.spec.cluster.reads, set_of(&self.seen.answered));
+        let reads = &self.scope.spec.cluster.reads;
+        let answered = set_of(&self.seen.answered);
         let is_chosen = self.scope.traits.order_is_a_choice && self.scope.any_quorum_may_answer(self.case, operation);
-        match () {
-            () if !self.may_answers_differ(operation)
-                || is_chosen && (self.is_last_read || prompt & !answered == 0) =>
-            {
-                Vec::new()
-            }
+        if !self.may_answers_differ(operation) || is_chosen && (self.is_last_read || prompt & !answered == 0) {
+            Vec::new()
+        } else if reads.not_found != NotFound::Counts || reads.ask != Fanout::All {
             // A late answer may make the read ask another replica, or wait for more.
-            () if reads.not_found != NotFound::Counts || reads.ask != Fanout::All => {
-                members(prompt & answered).into_iter().map(|node| 1 << node).collect()
-            }
-            () if late != 0 => Vec::new(),
-            () => self
-                .smallest_quorums(operation, true, &self.seen.answered, prompt, rows)
+            members(prompt & answered).into_iter().map(|node| 1 << node).collect()
+        } else if late != 0 {
+            Vec::new()
+        } else {
+            self.smallest_quorums(operation, true, &self.seen.answered, prompt, rows)
                 .into_iter()
-                .map(|it| prompt & !it)
-                .collect(),
+                .map(|quorum| prompt & !quorum)
+                .collect()
         }
     }
 
@@ -169,7 +170,7 @@ impl Successors<'_> {
             _ if operation.kind == OpKind::Get => Vec::new(),
             // The coordinator's own copy needs no message.
             Next::WhileUnderWay => {
-                [0].into_iter().chain(self.distinct(receivers, rows).into_iter().map(|it| 1 << it)).collect()
+                [0].into_iter().chain(self.distinct(receivers, rows).into_iter().map(|node| 1 << node)).collect()
             }
             _ => self.smallest_quorums(operation, false, &self.seen.acknowledged, receivers & acknowledging, rows),
         };

@@ -63,19 +63,22 @@ pub(super) struct Agenda<'a> {
 
 impl<'a> Agenda<'a> {
     pub fn new(scope: &'a Scope) -> Agenda<'a> {
-        let of_goal =
-            |goal: &Goal| scope.cases.iter().map(|it| schedules(goal.property, &it.clients, scope.traits)).collect();
+        let of_goal = |goal: &Goal| {
+            scope.cases.iter().map(|case| schedules(goal.property, &case.clients, scope.traits)).collect()
+        };
         let schedules: Vec<Vec<Vec<Schedule>>> = scope.goals.iter().map(of_goal).collect();
-        let answers = scope.goals.iter().zip(&schedules).map(|(goal, schedules)| match () {
-            () if schedules.iter().all(Vec::is_empty) => {
+        let answers = scope.goals.iter().zip(&schedules).map(|(goal, schedules)| {
+            if schedules.iter().all(Vec::is_empty) {
                 Some(Answer::NotTested("the clients have no operations for it"))
-            }
-            () if scope.unsettled.contains(&goal.property) => {
+            } else if scope.unsettled.contains(&goal.property) {
                 Some(Answer::NotTested("repairs take too long; raise `settle`"))
+            } else {
+                None
             }
-            () => None,
         });
-        let (goals, answers, (outlooks, checks)) = (&scope.goals[..], answers.collect(), Default::default());
+        let goals = &scope.goals[..];
+        let answers = answers.collect();
+        let (outlooks, checks) = Default::default();
         let mut agenda = Agenda { goals, schedules, answers, outlooks, checks };
         agenda.renew();
         agenda

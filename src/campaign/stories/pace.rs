@@ -43,17 +43,19 @@ pub(crate) struct Pace {
 
 impl Pace {
     pub(super) fn of(spec: &Spec, files: &Files) -> Pace {
-        let (cluster, of_clients) = (&spec.cluster, spec.clients.iter().map(|group| group.timeout.0));
+        let cluster = &spec.cluster;
+        let of_clients = spec.clients.iter().map(|group| group.timeout.0);
         let coordination = &cluster.coordination;
         let timeouts = [coordination.peer_timeout.0, coordination.timeout.0, coordination.timeout_of_puts()];
         let shortest = timeouts.into_iter().chain(of_clients).flatten().fold(Span::from_ms(100), Span::min);
         let hop = Span((shortest.0 / 1_000).max(2));
         // Where the scenario's delays keep two writes from sharing a timestamp, the pauses do.
         let tick = match &cluster.versioning {
-            Versioning::LastWriteWins(it) if !spec.threats().has(Threat::TimestampsTie) => it.tick,
+            Versioning::LastWriteWins(stamps) if !spec.threats().has(Threat::TimestampsTie) => stamps.tick,
             _ => Span::ZERO,
         };
-        let (pause, late) = (tick.max(hop * 10), hop * 500);
+        let pause = tick.max(hop * 10);
+        let late = hop * 500;
         let patience = late * 5;
         let hint_life = cluster.hints.as_on().and_then(|hints| {
             let scans = hints.scan_every.map_or(Span::ZERO, |every| every.min(LONGEST_WAIT) * 2);
@@ -63,7 +65,8 @@ impl Pace {
             Deletes::Tombstone { keep, .. } => keep.filter(|keep| *keep <= LONGEST_WAIT),
             Deletes::Remove => Some(Span::ZERO),
         };
-        let (skew, time_to_notice) = ((late * 2).max(pause * 10), detection(spec).map(|time| time + pause));
+        let skew = (late * 2).max(pause * 10);
+        let time_to_notice = detection(spec).map(|time| time + pause);
         let window = cluster.hints.as_on().and_then(|hints| hints.window);
         let exceeded_window = window.filter(|window| *window < longest_outage(spec, files));
         let time_past_hint_window =
@@ -112,7 +115,8 @@ fn longest_outage(spec: &Spec, files: &Files) -> Span {
 
 /// How long the failure detector takes; `None` if it takes no time, or never notices.
 fn detection(spec: &Spec) -> Option<Span> {
-    let (detector, coordination) = (spec.cluster.detector, &spec.cluster.coordination);
+    let detector = spec.cluster.detector;
+    let coordination = &spec.cluster.coordination;
     match detector {
         Detector::Perfect => None,
         Detector::Local { .. } | Detector::Gossiped { .. } => coordination.peer_timeout.0.or(coordination.timeout.0),

@@ -52,7 +52,7 @@ pub(crate) struct StoryRun {
 
 /// The open goals that a run violates, with their numbers.
 fn violated<'a>(agenda: &'a Agenda<'_>, run: &RunResult) -> Vec<(usize, &'a Goal)> {
-    if run.answers.is_empty() && !run.findings.values().any(|it| matches!(it, Finding::Violated { .. })) {
+    if run.answers.is_empty() && !run.findings.values().any(|finding| matches!(finding, Finding::Violated { .. })) {
         return Vec::new();
     }
     agenda.open().filter(|(_, goal)| goal.violation_in(run).is_some()).collect()
@@ -60,7 +60,9 @@ fn violated<'a>(agenda: &'a Agenda<'_>, run: &RunResult) -> Vec<(usize, &'a Goal
 
 impl Job {
     pub(super) fn play(&self, scope: &Scope, agenda: &Agenda<'_>) -> Result<StoryRun, InputError> {
-        let (mut played, mut ended_at, story) = (StoryRun::default(), self.ended_at, &self.story);
+        let mut played = StoryRun::default();
+        let mut ended_at = self.ended_at;
+        let story = &self.story;
         let rings = story.phases.len() == 1 || matches!(story.last().choices.last(), Some(Choice::Join(_)));
         let checks = |at_rest| agenda.checks(Judged { at_rest, rings, mechanisms: self.is_of_mechanisms });
         if ended_at.is_none() {
@@ -71,8 +73,10 @@ impl Job {
             // A short run may end while a coordinator still has a copy that it will turn into a hint.
             let counts = probe.seen.lost_messages <= story.lost_messages && !probe.seen.has_overtaken_it;
             let is_suspect = counts && !violated(agenda, &run).is_empty();
-            (played.digest, played.opportunities) = (run.end.digest, run.opportunities());
-            (ended_at, played.seen) = (probe.seen.at.filter(|_| is_suspect), probe.seen);
+            played.digest = run.end.digest;
+            played.opportunities = run.opportunities();
+            ended_at = if is_suspect { probe.seen.at } else { None };
+            played.seen = probe.seen;
         }
         let Some(at) = ended_at.map(|at| scope.pace.rounded(at)) else { return Ok(played) };
         let story = story.followed_by(Phase::gap(at));
@@ -86,12 +90,15 @@ impl Job {
             let key_in = |run: &RunResult| run.end.violations.get(goal.property.name()).map(|site| site.keys.clone());
             let is_alike =
                 |(_, run): &(Spec, RunResult)| goal.violation_in(run).is_some() && key_in(run) == key_in(&plain.1);
-            let with_control = (story.faults > 0).then(|| scope.spec_of(&story, Ending::WithControl(at)));
-            let with_control = with_control.and_then(|spec| settled(spec).ok()).filter(is_alike);
+            let mut with_control = None;
+            if story.faults > 0 {
+                with_control = settled(scope.spec_of(&story, Ending::WithControl(at))).ok().filter(is_alike);
+            }
             let at_fixed_times = with_control.as_ref().unwrap_or(&plain);
             let in_sequence = settled(scope.in_sequence(&story, &at_fixed_times.0)).ok().filter(is_alike);
             let (spec, run) = in_sequence.as_ref().unwrap_or(at_fixed_times);
-            let (story, example) = (story.clone(), goal.violation_in(run).unwrap_or_default());
+            let story = story.clone();
+            let example = goal.violation_in(run).unwrap_or_default();
             played.violations.push((number, Answer::Violated { story, spec: Box::new(spec.clone()), example }));
         }
         Ok(played)

@@ -32,7 +32,9 @@ impl Quorums<'_> {
     /// The sets among `candidates` that give as many answers as the candidates in `like` have.
     pub fn like(&self, like: &[usize], candidates: Places) -> Vec<Places> {
         let mut needs = vec![0; self.participants.iter().map(|it| self.region(it) + 1).max().unwrap_or(1)];
-        like.iter().filter(|it| has(candidates, **it)).for_each(|it| needs[self.region(&self.participants[*it])] += 1);
+        for place in like.iter().filter(|place| has(candidates, **place)) {
+            needs[self.region(&self.participants[*place])] += 1;
+        }
         let mut found = Vec::new();
         self.extend((0, 0), &members(candidates), &mut needs, &mut found);
         found
@@ -47,8 +49,10 @@ impl Quorums<'_> {
             return found.push(taken);
         }
         let Some((&next, rest)) = rest.split_first() else { return };
-        let (participant, is_alike) = (&self.participants[next], |other: &usize| self.rows[*other] == self.rows[next]);
-        let (region, need) = (self.region(participant), needs[self.region(participant)]);
+        let participant = &self.participants[next];
+        let is_alike = |other: &usize| self.rows[*other] == self.rows[next];
+        let region = self.region(participant);
+        let need = needs[self.region(participant)];
         if need > 0 && !members(skipped).iter().any(is_alike) {
             needs[region] = need.saturating_sub(participant.copies.max(1));
             self.extend((taken | 1 << next, skipped), rest, needs, found);

@@ -82,8 +82,6 @@ impl Beginnings {
         let first = writes_of(clients, Session::Ann).first().copied().unwrap_or(by(Session::Ann, OpKind::Delete));
         let second = if clients.has_peers { Session::Ben } else { Session::Ann };
         let writers = &[Session::Ann, Session::Ben][..=usize::from(clients.has_peers)];
-        let after =
-            |first: Operation, seconds: Vec<Operation>| Vec::from_iter(seconds.into_iter().map(|it| vec![first, it]));
         let mut seconds = Vec::from_iter(writers.iter().flat_map(|client| writes_of(clients, *client)));
         // With exact clocks, an update depends only on what it reads, and not on its session.
         if !hides_writes && !clients.keep_their_nodes && clients.other_writer.is_none() {
@@ -92,7 +90,9 @@ impl Beginnings {
         let mut rivals = writes_of(clients, second);
         // An update is the strongest rival of another.
         rivals.drain(..rivals.len().saturating_sub(1));
-        rivals.retain(|_| clients.writer.group.updates() && clients.may_overlap(second));
+        if !clients.writer.group.updates() || !clients.may_overlap(second) {
+            rivals.clear();
+        }
         let deleter = if clients.other_writer.is_some() { Session::Ben } else { Session::Ann };
         let is_read_meanwhile = clients.may_overlap(Session::Cleo);
         Beginnings {
@@ -127,11 +127,14 @@ fn with_any_sessions(property: Property, clients: &Clients, traits: Traits) -> V
     use Property::*;
     let Beginnings { one_write, two_writes, concurrent_updates, deletes, overlapping } =
         Beginnings::of(clients, traits.hides_writes);
-    let (group, is_alone) = (&clients.writer.group, clients.other_reader.is_none());
+    let group = &clients.writer.group;
+    let is_alone = clients.other_reader.is_none();
     let get = |session: Session| clients.role(session).group.reads().then_some(by(session, OpKind::Get));
     let read = |schedules: &[Schedule]| {
-        let is_by_the_writer = |last: Operation| is_alone && (last.next == Next::AfterIt || group.count == 1);
-        followed_by(schedules, |last| get(last.client).filter(|_| is_by_the_writer(last)).or(get(Session::Cleo)))
+        followed_by(schedules, |last| {
+            let is_by_the_writer = is_alone && (last.next == Next::AfterIt || group.count == 1);
+            if is_by_the_writer { get(last.client).or(get(Session::Cleo)) } else { get(Session::Cleo) }
+        })
     };
     let write_of = |session: Session| writes_of(clients, session).first().copied();
     let write =
@@ -146,8 +149,8 @@ fn with_any_sessions(property: Property, clients: &Clients, traits: Traits) -> V
     let two_reads = read(&read(&[&one_write[..], &overlapping].concat()));
     let second = if clients.has_peers { Session::Ben } else { Session::Ann };
     // A stale read takes the context of its own write from a session.
-    let own_read = followed_by(&one_write, |_| get(Session::Ann).filter(|_| traits.has_contexts));
-    let forgetful = followed_by(&own_read, |_| write_of(Session::Ann).filter(|it| it.kind == OpKind::Put));
+    let own_read = followed_by(&one_write, |_| if traits.has_contexts { get(Session::Ann) } else { None });
+    let forgetful = followed_by(&own_read, |_| write_of(Session::Ann).filter(|write| write.kind == OpKind::Put));
     match property {
         Regular => read(&writes),
         MonotonicReads => two_reads,
@@ -156,7 +159,7 @@ fn with_any_sessions(property: Property, clients: &Clients, traits: Traits) -> V
         // The write of another session may hide that of the first.
         ReadYourWrites => [
             followed_by(&writes, |last| get(last.client)),
-            followed_by(&rivals, |last| get(Session::Ann).filter(|_| last.client != Session::Ann)),
+            followed_by(&rivals, |last| if last.client != Session::Ann { get(Session::Ann) } else { None }),
         ]
         .concat(),
         NoLostAcknowledgedWrites if traits.hides_writes && !clients.has_peers => {
@@ -172,4 +175,8 @@ fn with_any_sessions(property: Property, clients: &Clients, traits: Traits) -> V
         MergesKeepItems => followed_by(&concurrent_updates, |_| Some(by(Session::Ann, OpKind::Update))),
         _ => [one_write, two_writes, concurrent_updates, deletes].concat(),
     }
+}
+
+fn after(first: Operation, seconds: Vec<Operation>) -> Vec<Schedule> {
+    Vec::from_iter(seconds.into_iter().map(|second| vec![first, second]))
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::cases::{Case, Finder};
+use super::cases::{Finder, StoryCase};
 use super::clients::Clients;
 use super::faults::{Faults, Kinds};
 use super::goals::Goal;
@@ -43,7 +43,7 @@ pub(crate) struct Scope {
     pub(crate) pace: Pace,
     /// The time that the cluster gets to come to rest.
     pub(super) settle: Span,
-    pub(crate) cases: Vec<Case>,
+    pub(crate) cases: Vec<StoryCase>,
     pub(super) faults: Faults,
     pub(super) traits: Traits,
     pub(crate) goals: Vec<Goal>,
@@ -75,7 +75,8 @@ pub(super) struct Traits {
 
 impl Traits {
     fn of(spec: &Spec, names: &NameTable) -> Traits {
-        let (cluster, coordination) = (&spec.cluster, &spec.cluster.coordination);
+        let cluster = &spec.cluster;
+        let coordination = &spec.cluster.coordination;
         let hides_writes = !matches!(&cluster.versioning, Versioning::Dotted(dotted) if dotted.new_id_after_wipe);
         let has_contexts = !matches!(cluster.versioning, Versioning::LastWriteWins(_));
         Traits {
@@ -84,7 +85,10 @@ impl Traits {
             has_rough_clocks: hides_writes && has_contexts,
             relays: coordination.remote_writes == RemoteWrites::Relayed && names.regions.len() > 1,
             order_is_a_choice: cluster.reads.ask != Fanout::All && cluster.reads.order.is_left_to_chance(),
-            repair_is_a_choice: cluster.read_repair.as_on().is_some_and(|it| it.chance > 0.0 && it.chance < 1.0),
+            repair_is_a_choice: cluster
+                .read_repair
+                .as_on()
+                .is_some_and(|repair| repair.chance > 0.0 && repair.chance < 1.0),
             forwards_by_chance: matches!(
                 coordination.write_coordinator,
                 WriteCoordinator::AnyOfList | WriteCoordinator::FastestReader
@@ -102,7 +106,8 @@ impl Scope {
         source: &dyn Source,
     ) -> Result<Scope, InputError> {
         let user = under_random_faults(&setting.spec, &draft, workload_of_a_base(source))?;
-        let (names, pace) = (NameTable::of(&user), Pace::of(&user, &campaign.loaded.files));
+        let names = NameTable::of(&user);
+        let pace = Pace::of(&user, &campaign.loaded.files);
         let file = StoryFile::new(&draft, &user, pace.hop, pace.slow * 4);
         let text = file.without_script();
         let loaded = load(&Edited { name: source.name(), text: &text, of: source }, &[]);
@@ -110,22 +115,31 @@ impl Scope {
         let spec = loaded.settings.remove(0).spec;
         let mut template = config_or_error(&spec, spec.seed.0, &loaded.files)?;
         let chaos = user.chaos.as_ref().expect("it was given some");
-        let (faults, joiners) = (Faults::of(&user, chaos, &names), Faults::joiners(chaos, &names));
+        let faults = Faults::of(&user, chaos, &names);
+        let joiners = Faults::joiners(chaos, &names);
         let finder = Finder { spec: &spec, config: &template, faults: &faults, joiner: joiners.first().copied() };
         let (cases, has_more_keys) = finder.cases(&Clients::all_of(&user, &names))?;
         template.precomputed = Arc::new(Precomputed::of(&template).with_ring(&template));
         let (goals, handlings) = Goal::all_of(campaign, setting.number, &user, swarm.has_added_properties());
         let threats = user.threats();
-        let unsettled = goals.iter().map(|goal| goal.property).filter(|it| threats.lacks_only_time(*it)).collect();
+        let unsettled =
+            goals.iter().map(|goal| goal.property).filter(|property| threats.lacks_only_time(*property)).collect();
         let mut beyond = beyond(&user, pace, faults.anywhere, joiners.len());
-        let fails_over = |case: &Case| {
-            let is_open =
-                |it: &Session| !case.has_all_contacts(*it) && case.clients.role(*it).contacts.len() < names.nodes.len();
-            Session::ALL.iter().any(|it| is_open(it) && case.clients.role(*it).fails_over())
+        let fails_over = |case: &StoryCase| {
+            let is_open = |session: &Session| {
+                !case.has_all_contacts(*session) && case.clients.role(*session).contacts.len() < names.nodes.len()
+            };
+            Session::ALL.iter().any(|session| is_open(session) && case.clients.role(*session).fails_over())
         };
-        beyond.extend(cases.iter().any(fails_over).then_some("the outage of a whole region"));
-        beyond.extend(has_more_keys.then_some("keys with yet other owners"));
-        let (files, settle, traits) = (loaded.files, user.settle, Traits::of(&user, &names));
+        if cases.iter().any(fails_over) {
+            beyond.push("the outage of a whole region");
+        }
+        if has_more_keys {
+            beyond.push("keys with yet other owners");
+        }
+        let files = loaded.files;
+        let settle = user.settle;
+        let traits = Traits::of(&user, &names);
         let inherits_clients = !workload_of_a_base(source).is_empty();
         #[rustfmt::skip]
         let scope = Scope {
@@ -145,13 +159,13 @@ impl Scope {
         config_like(&self.template, spec, &self.files)
     }
 
-    pub(super) fn is_sloppy(&self, case: &Case, operation: Operation) -> bool {
-        let own = case.clients.role(operation.client).group.quorum;
-        own.unwrap_or(self.spec.cluster.replication.quorum) == Quorum::Sloppy
+    pub(super) fn is_sloppy(&self, case: &StoryCase, operation: Operation) -> bool {
+        let of_group = case.clients.role(operation.client).group.quorum;
+        of_group.unwrap_or(self.spec.cluster.replication.quorum) == Quorum::Sloppy
     }
 
     /// Whether each set of owners that satisfies the level of a read can be the one that answers it, without any fault.
-    pub(super) fn any_quorum_may_answer(&self, case: &Case, operation: Operation) -> bool {
+    pub(super) fn any_quorum_may_answer(&self, case: &StoryCase, operation: Operation) -> bool {
         let reads = &self.spec.cluster.reads;
         !self.is_sloppy(case, operation)
             && reads.not_found == NotFound::Counts
@@ -159,14 +173,15 @@ impl Scope {
     }
 
     /// The level of a read or a write, if it counts the answers of each region apart.
-    pub(super) fn regional_level(&self, case: &Case, operation: Operation, of_read: bool) -> Option<level::Level> {
-        let (group, usual) = (&case.clients.role(operation.client).group, &self.spec.cluster.replication);
-        let (count, own, usual) = if of_read {
+    pub(super) fn regional_level(&self, case: &StoryCase, operation: Operation, of_read: bool) -> Option<level::Level> {
+        let group = &case.clients.role(operation.client).group;
+        let usual = &self.spec.cluster.replication;
+        let (count, group_level, usual) = if of_read {
             (group.r, group.read_level, usual.read_level)
         } else {
             (group.w, group.write_level, usual.write_level)
         };
-        let level = own.or(usual.filter(|_| count.is_none()));
+        let level = if count.is_none() { group_level.or(usual) } else { group_level };
         level.filter(|level| level.has(level::Scope::Local) || level.has(level::Scope::EachRegion))
     }
 
@@ -193,7 +208,8 @@ impl Scope {
 
 fn beyond(user: &Spec, pace: Pace, kinds: Kinds, joiners: usize) -> Vec<&'static str> {
     let any = |test: fn(&ClientGroup) -> bool| user.clients.iter().any(test);
-    let (cluster, hints) = (&user.cluster, user.cluster.hints.as_on());
+    let cluster = &user.cluster;
+    let hints = user.cluster.hints.as_on();
     let keeps_long =
         pace.tombstone_life.is_none() && matches!(cluster.deletes, Deletes::Tombstone { keep: Some(_), .. });
     let has_unplayed_window = pace.time_past_hint_window.is_none() && hints.is_some_and(|hints| hints.window.is_some());
@@ -232,7 +248,8 @@ fn under_random_faults(spec: &Spec, draft: &Draft<'_>, of_a_base: &[(String, Str
         says_disks |= with_clients.as_ref().is_some_and(|draft| draft.says("chaos.crash.disk"));
         let loaded = with_clients.and_then(|draft| draft.with_defaults());
         let Spec { clients, chaos, .. } = loaded.ok_or_else(|| InputError::new("the stories need `clients`"))?;
-        (spec.clients, spec.chaos) = (clients, spec.chaos.or(chaos));
+        spec.clients = clients;
+        spec.chaos = spec.chaos.or(chaos);
     }
     if let (Mechanism::On(crash), false) = (&mut spec.chaos.get_or_insert_with(defaults).crash, says_disks) {
         crash.disk = CRASHES;

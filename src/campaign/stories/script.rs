@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::cases::Case;
+use super::cases::StoryCase;
 use super::goals::Goal;
 use super::pace::UNKNOWN_TIME;
 use super::quorums::members;
@@ -47,7 +47,7 @@ pub(super) enum Ending {
 struct Writer<'a> {
     scope: &'a Scope,
     story: &'a Story,
-    case: &'a Case,
+    case: &'a StoryCase,
     steps: Vec<Step>,
 }
 
@@ -68,33 +68,40 @@ impl Scope {
         match ending {
             Ending::Open => writer.steps.extend(last.map(|(time, after)| inspection(time, after))),
             Ending::Settled(at) | Ending::WithControl(at) => {
-                (spec.duration, spec.settle) = (Some(at + self.pace.pause), self.settle);
+                spec.duration = Some(at + self.pace.pause);
+                spec.settle = self.settle;
                 spec.measure.until_settled = true;
             }
         }
         let key = |value| KeySpec { first: None, at: Some(writer.case.position), value };
         let mut keys = vec![(KEY.into(), key(writer.case.clients.writer.group.preload.then(|| writer.value(0))))];
         let has_other = writer.steps.iter().any(|step| step.action.keys() == [OTHER_KEY]);
-        keys.extend(has_other.then(|| (OTHER_KEY.into(), key(None))));
+        if has_other {
+            keys.push((OTHER_KEY.into(), key(None)));
+        }
         Spec { keys: Map(keys), script: writer.steps, ..spec }
     }
 
     /// Lets each step follow the operation before it. At fixed times, a change that makes a write slower would let the
     /// read overlap it, and the story would pass whether or not the cluster is mended.
     pub(super) fn in_sequence(&self, story: &Story, spec: &Spec) -> Spec {
-        let (mut spec, mut operations) = (spec.clone(), Vec::new());
+        let mut spec = spec.clone();
+        let mut operations = Vec::new();
         let pairs =
             story.phases.windows(2).filter_map(|pair| Some((pair[0].operation?.0, &pair[0].choices, pair[1].at)));
         for (number, (operation, choices, gap_at)) in pairs.enumerate() {
             let name = Name(format!("op-{}", number + 1));
-            operations.extend((operation.next == Next::AfterIt).then(|| (name, gap_at, self.rest_after(choices))));
+            if operation.next == Next::AfterIt {
+                operations.push((name, gap_at, self.rest_after(choices)));
+            }
         }
         for step in &mut spec.script {
             let Some((name, gap_at, rest)) = operations.iter().rfind(|(_, gap_at, _)| step.at >= Some(*gap_at)) else {
                 continue;
             };
             let plus = step.at.take().map(|at| DistSpec::Constant(Span(at.0 - gap_at.0) + *rest + self.pace.pause));
-            (step.after, step.plus) = (Some(name.clone()), plus);
+            step.after = Some(name.clone());
+            step.plus = plus;
         }
         spec
     }
@@ -122,13 +129,14 @@ impl Scope {
     /// they are with the stand-ins that are cut off, if any is.
     pub(crate) fn sides(&self, story: &Story, phase: usize) -> [Vec<String>; 2] {
         let case = &self.cases[story.case];
-        let cut_off =
-            Vec::from_iter(story.phases[phase].choices.iter().filter(|it| it.is_cut()).filter_map(|it| it.node()));
-        let are_others_far = cut_off.iter().any(|it| *it >= case.owners().end && Some(*it) != case.joiner)
+        let cut_off = Vec::from_iter(
+            story.phases[phase].choices.iter().filter(|choice| choice.is_cut()).filter_map(|choice| choice.node()),
+        );
+        let are_others_far = cut_off.iter().any(|node| *node >= case.owners().end && Some(*node) != case.joiner)
             || cut_off.len() + 1 == case.nodes.len();
         let mut sides = [Vec::new(), Vec::new()];
         for (number, node) in self.names.nodes.iter().enumerate() {
-            let place = case.nodes.iter().position(|own| own.index() == number);
+            let place = case.nodes.iter().position(|node| node.index() == number);
             let is_far = place.map_or(are_others_far, |place| cut_off.contains(&place));
             sides[usize::from(!is_far)].push(node.name.clone());
         }
@@ -138,7 +146,8 @@ impl Scope {
     /// How much time passes in a gap, if it has a wait.
     pub(crate) fn wait_in(&self, story: &Story, gap: usize) -> Option<Span> {
         let choices = &story.phases[gap].choices;
-        let given = choices.iter().find_map(|it| if let Choice::Wait(time) = it { Some(*time) } else { None })?;
+        let given =
+            choices.iter().find_map(|choice| if let Choice::Wait(time) = choice { Some(*time) } else { None })?;
         if given.is_some() {
             return given;
         }
@@ -146,11 +155,19 @@ impl Scope {
         let has_join = so_far().flat_map(|phase| &phase.choices).any(|choice| matches!(choice, Choice::Join(_)));
         let has_delete =
             so_far().any(|phase| phase.operation.is_some_and(|(operation, _)| operation.kind == OpKind::Delete));
-        let of_join = has_join.then(|| self.spec.cluster.transfer.wait + JOIN_TIME);
-        let of_tombstones = self.pace.tombstone_life.filter(|_| has_delete).map(|life| life * 2 + self.pace.patience);
-        let of_hints =
-            self.pace.hint_life.filter(|_| choices.iter().any(|choice| matches!(choice, Choice::StaysOut(_))));
-        Some([of_join, of_tombstones, of_hints].into_iter().flatten().fold(self.pace.patience, Span::max))
+        let stays_out = choices.iter().any(|choice| matches!(choice, Choice::StaysOut(_)));
+
+        let mut wait = self.pace.patience;
+        if has_join {
+            wait = wait.max(self.spec.cluster.transfer.wait + JOIN_TIME);
+        }
+        if has_delete && let Some(life) = self.pace.tombstone_life {
+            wait = wait.max(life * 2 + self.pace.patience);
+        }
+        if stays_out && let Some(life) = self.pace.hint_life {
+            wait = wait.max(life);
+        }
+        Some(wait)
     }
 }
 
@@ -196,13 +213,18 @@ impl Writer<'_> {
         (key, number): (&str, usize),
         choices: &[Choice],
     ) -> Step {
-        let (group, picks) = (&self.case.clients.role(operation.client).group, self.picks((operation, via), choices));
+        let group = &self.case.clients.role(operation.client).group;
+        let picks = self.picks((operation, via), choices);
         let &ClientGroup { n, r, w, read_level, write_level, quorum, .. } = group;
-        let timeout =
-            Some(group.timeout.0.unwrap_or(UNKNOWN_TIME)).filter(|it| *it != TIMEOUT).map(|it| OrNever(Some(it)));
-        let (key, via, legs, reaches) = (key.to_string(), Some(self.name(via)), self.legs(choices), None);
-        let (context, value) =
-            (PutContext::Rule(group.context_of_writes().unwrap_or(group.context)), self.value(number));
+        let timeout = Some(group.timeout.0.unwrap_or(UNKNOWN_TIME))
+            .filter(|timeout| *timeout != TIMEOUT)
+            .map(|timeout| OrNever(Some(timeout)));
+        let key = key.to_string();
+        let via = Some(self.name(via));
+        let legs = self.legs(choices);
+        let reaches = None;
+        let context = PutContext::Rule(group.context_of_writes().unwrap_or(group.context));
+        let value = self.value(number);
         let merge = match group.data {
             Data::Set(MergeRule::SetOrSet) => Some(UpdateMerge::OrSet),
             Data::Set(MergeRule::SetNewest) | Data::Counter(MergeRule::CounterNewest) => Some(UpdateMerge::Newest),
@@ -224,10 +246,13 @@ impl Writer<'_> {
     /// Leaves nothing to the seed. Without a choice, a read asks the first owners and repairs them, and a write is passed on to
     /// a node that no other choice hits.
     fn picks(&self, (operation, via): (Operation, usize), choices: &[Choice]) -> Option<Picks> {
-        let (traits, case) = (self.scope.traits, self.case);
+        let traits = self.scope.traits;
+        let case = self.case;
         let reads = matches!(operation.kind, OpKind::Get | OpKind::Update);
         let is_forwarded = traits.forwards_by_chance && (case.participants[via].copies == 0 || case.joiner.is_some());
-        let (mut asked, mut preferred, mut hit): (Places, Places, Places) = (0, 0, 0);
+        let mut asked: Places = 0;
+        let mut preferred: Places = 0;
+        let mut hit: Places = 0;
         for choice in choices {
             match *choice {
                 Choice::Asks(node) => asked |= 1 << node,
@@ -251,11 +276,10 @@ impl Writer<'_> {
         let forwards_to =
             if is_passed_on { names(&[preferred, !preferred & !hit, !preferred & hit]) } else { Vec::new() };
         let read_repair = (reads && traits.repair_is_a_choice).then(|| !choices.contains(&Choice::NoRepair));
-        (!asks.is_empty() || !forwards_to.is_empty() || read_repair.is_some()).then_some(Picks {
-            asks,
-            forwards_to,
-            read_repair,
-        })
+        if asks.is_empty() && forwards_to.is_empty() && read_repair.is_none() {
+            return None;
+        }
+        Some(Picks { asks, forwards_to, read_repair })
     }
 
     fn legs(&self, choices: &[Choice]) -> Option<Legs> {
@@ -278,7 +302,8 @@ impl Writer<'_> {
 
     /// Writes an operation with its faults. Returns when it is inspected: at a time, or that long after a step.
     fn operation(&mut self, number: usize, (operation, via): (Operation, usize)) -> (Span, Option<Name>) {
-        let (Phase { at, choices, .. }, pace) = (&*self.story.phases[number], self.scope.pace);
+        let Phase { at, choices, .. } = &*self.story.phases[number];
+        let pace = self.scope.pace;
         let lead = |choice: &Choice| match choice {
             Choice::Out { onset: Onset::Noticed, .. } => pace.time_to_notice,
             Choice::Out { onset: Onset::PastHintWindow, .. } => pace.time_past_hint_window,
@@ -309,7 +334,9 @@ impl Writer<'_> {
         else {
             return;
         };
-        let (key, via, r) = (OTHER_KEY.into(), Some(self.name(via)), Some(self.case.owners().len() as u32));
+        let key = OTHER_KEY.into();
+        let via = Some(self.name(via));
+        let r = Some(self.case.owners().len() as u32);
         let get =
             Get { key, via, r, read_level: None, n: None, quorum: None, timeout: None, reaches: None, legs: None };
         let step = Step { client: Some(Name(PROBING_CLIENT.into())), ..Step::at(at, Action::Get(get)) };
@@ -318,9 +345,11 @@ impl Writer<'_> {
 
     /// Writes a gap. Returns its end.
     fn gap(&mut self, number: usize) -> Span {
-        let (Phase { at, choices, .. }, scope) = (&*self.story.phases[number], self.scope);
+        let Phase { at, choices, .. } = &*self.story.phases[number];
+        let scope = self.scope;
         // An outage ends as the gap begins, and its node may crash again.
-        let (began, at) = (*at, *at + scope.wait_in(self.story, number).unwrap_or_default() + scope.pace.pause);
+        let began = *at;
+        let at = *at + scope.wait_in(self.story, number).unwrap_or_default() + scope.pace.pause;
         for choice in self.story.phases[number].in_order() {
             self.fault(if matches!(choice, Choice::Join(_)) { began } else { at }, number, choice);
         }
@@ -328,22 +357,20 @@ impl Writer<'_> {
     }
 
     fn fault(&mut self, mut at: Span, number: usize, choice: Choice) {
-        let (scope, phase, nodes) = (self.scope, &self.story.phases[number], self.selector(choice.node()));
+        let scope = self.scope;
+        let phase = &self.story.phases[number];
+        let nodes = self.selector(choice.node());
         let crash = |nodes, disk| Action::Crash(Crash { nodes, disk, announced: false, silent: false });
         let until = move |gap: Option<&Phase>| gap.map(|gap| Span(gap.at.0 - at.0));
         let (action, lasts) = match choice {
             Choice::Out { node, how, .. } => {
                 let action = match how {
                     Outage::Down(disk) => crash(nodes, disk),
-                    Outage::CutOff => {
-                        let side =
-                            |names: Vec<String>| Selector(names.into_iter().map(|it| Select::Node(Name(it))).collect());
-                        Action::Cut(Cut {
-                            between: Some(scope.sides(self.story, number).map(side).into()),
-                            from: None,
-                            to: None,
-                        })
-                    }
+                    Outage::CutOff => Action::Cut(Cut {
+                        between: Some(scope.sides(self.story, number).map(side_of_cut).into()),
+                        from: None,
+                        to: None,
+                    }),
                     Outage::Paused => Action::Pause(NodesOnly { nodes }),
                 };
                 (action, until(self.story.end_of_outage(number, node)))
@@ -351,20 +378,22 @@ impl Writer<'_> {
             Choice::Skew { node, is_ahead } => {
                 let client = phase.operation.map(|(operation, _)| Select::Client(Name(operation.client.name().into())));
                 let nodes = if node.is_some() { nodes } else { Selector(Vec::from_iter(client)) };
-                let gap = self.story.phases[number..].iter().find(|it| it.operation.is_none());
+                let gap = self.story.phases[number..].iter().find(|phase| phase.operation.is_none());
                 (
                     Action::Skew(Skew {
                         nodes,
                         by: SignedSpan(scope.pace.skew.0 as i64 * if is_ahead { 1 } else { -1 }),
                     }),
-                    until(gap.map(|it| &**it)),
+                    until(gap.map(|phase| &**phase)),
                 )
             }
             Choice::Unconfirmed(_) => {
                 let (operation, via) = phase.operation.expect("only a write is forwarded");
                 // `legs` would lose the confirmations of all coordinators. An update's read is over before this begins.
                 at = at + scope.pace.hop * if operation.kind == OpKind::Update { 4 } else { 0 };
-                let (from, to, loss) = (Some(nodes), Some(self.selector([via])), Some(Fraction(1.0)));
+                let from = Some(nodes);
+                let to = Some(self.selector([via]));
+                let loss = Some(Fraction(1.0));
                 let link = LinkFault { between: None, from, to, loss, duplicate: None, slower: None, extra: None };
                 (Action::Link(link), Some(scope.pace.pause))
             }
@@ -376,4 +405,8 @@ impl Writer<'_> {
         };
         self.steps.push(Step { for_: lasts, ..Step::at(at, action) });
     }
+}
+
+fn side_of_cut(names: Vec<String>) -> Selector {
+    Selector(names.into_iter().map(|name| Select::Node(Name(name))).collect())
 }

@@ -73,14 +73,17 @@ impl<'a> Search<'a> {
         for (number, case) in self.scope.cases.iter().enumerate() {
             self.push(Story::new(number, self.scope.pace.start()), &Arc::new(State::initial(number, case)), None);
         }
-        let (mut stories, mut hasher) = (0, xxhash_rust::xxh3::Xxh3Default::new());
-        let (mut finished, mut is_stopped) = (Some(self.limits.faults), false);
+        let mut stories = 0;
+        let mut hasher = xxhash_rust::xxh3::Xxh3Default::new();
+        let mut finished = Some(self.limits.faults);
+        let mut is_stopped = false;
         while let Some((faults, batch)) = self.next_batch() {
             let is_affordable = stories + batch.len() as u64 <= self.limits.stories;
             let results =
                 is_affordable.then(|| runner(&batch, &|job| job.play(self.scope, &self.agenda), (stories, faults)));
             let Some(Some(results)) = results else {
-                (finished, is_stopped) = (faults.checked_sub(1), is_affordable);
+                finished = faults.checked_sub(1);
+                is_stopped = is_affordable;
                 break;
             };
             stories += batch.len() as u64;
@@ -91,7 +94,7 @@ impl<'a> Search<'a> {
             }
         }
         let answers = self.agenda.answers.into_iter().zip(&self.scope.goals).map(|(answer, goal)| {
-            let untested = self.opportunities.untested(goal.property).filter(|_| finished.is_some());
+            let untested = if finished.is_some() { self.opportunities.untested(goal.property) } else { None };
             answer
                 .unwrap_or(untested.map_or(Answer::Survived(finished), |untested| Answer::NotTested(untested.because)))
         });
@@ -101,7 +104,9 @@ impl<'a> Search<'a> {
     /// The next stories that an open goal still needs, which all have the same number of faults.
     fn next_batch(&mut self) -> Option<(u32, Vec<Job>)> {
         let mut batch: Vec<Job> = Vec::with_capacity(BATCH);
-        while let Some(mut entry) = self.queue.first_entry().filter(|_| batch.len() < BATCH) {
+        while let Some(mut entry) = self.queue.first_entry()
+            && batch.len() < BATCH
+        {
             let Some(next) = entry.get().front() else {
                 entry.remove();
                 continue;
@@ -149,7 +154,8 @@ impl<'a> Search<'a> {
         let StoryRun { seen, opportunities, violations, .. } = played;
         // A rule of the script loses every message of its leg to a node, and each of them is a fault.
         if let more @ 1.. = seen.lost_messages.saturating_sub(story.lost_messages) {
-            let (faults, lost_messages) = (story.faults + more, seen.lost_messages);
+            let faults = story.faults + more;
+            let lost_messages = seen.lost_messages;
             return self.push(Story { faults, lost_messages, ..story.clone() }, before, None);
         }
         if seen.has_overtaken_it {
@@ -159,7 +165,9 @@ impl<'a> Search<'a> {
         for choice in &story.last().choices {
             self.tried = self.tried.with(self.kinds_of(story, before, *choice));
         }
-        violations.into_iter().for_each(|(goal, answer)| self.agenda.answer(goal, answer));
+        for (goal, answer) in violations {
+            self.agenda.answer(goal, answer);
+        }
         match (seen.at, story.last().operation) {
             (None, _) => {}
             (Some(ended_at), Some(_)) => self.after_operation(story, before, &seen, ended_at),
@@ -192,15 +200,21 @@ impl<'a> Search<'a> {
     where
         'a: 's,
     {
-        let (scope, prunes, is_last) = (self.scope, self.prunes, outlook.next.is_empty());
+        let scope = self.scope;
+        let prunes = self.prunes;
+        let is_last = outlook.next.is_empty();
         let is_last_read = outlook.is_over && story.last().operation.is_some();
         Successors { scope, case: &scope.cases[story.case], story, seen, outages, prunes, is_last_read, is_last }
     }
 
     fn after_operation(&mut self, story: &Story, before: &Arc<State>, seen: &Observed, ended_at: Span) {
-        let (scope, outlook, outages) = (self.scope, self.agenda.outlook(story, None), story.outages());
+        let scope = self.scope;
+        let outlook = self.agenda.outlook(story, None);
+        let outages = story.outages();
         let (operation, _) = story.last().operation.expect("it is an operation");
-        let (case, prunes, is_last_read) = (&scope.cases[story.case], self.prunes, outlook.is_over);
+        let case = &scope.cases[story.case];
+        let prunes = self.prunes;
+        let is_last_read = outlook.is_over;
         let of_run = self.successors(story, seen, &outages, &outlook);
         if !outlook.is_open || prunes && of_run.has_waited() {
             return;
@@ -208,7 +222,9 @@ impl<'a> Search<'a> {
         let rows = before.rows_within(story.last());
         if let Some((decided, all)) = of_run.chance(&rows) {
             let is_new = self.known.insert(before.key_within(story.last(), &rows, &decided));
-            all.iter().for_each(|choices| self.push_with((story, before), &rows, choices));
+            for choices in &all {
+                self.push_with((story, before), &rows, choices);
+            }
             if is_new {
                 self.after_operation(&story.with(&decided), before, seen, ended_at);
             }
@@ -219,8 +235,8 @@ impl<'a> Search<'a> {
             prunes && outlook.needs_acknowledgement && operation.next == Next::AfterIt && !seen.has_acknowledged_write;
         if operation.next != Next::WithIt && (!is_in_vain || scope.is_sloppy(case, operation)) {
             let may_add = story.faults < self.limits.faults;
-            let is_idle = |it: &[Choice]| {
-                prunes && outlook.needs_acknowledgement && matches!(it[0], Choice::Lost(Leg::WriteAck, _))
+            let is_idle = |choices: &[Choice]| {
+                prunes && outlook.needs_acknowledgement && matches!(choices[0], Choice::Lost(Leg::WriteAck, _))
             };
             let mut all = of_run.faults_of_operation(before, &rows, may_add);
             all.extend(
@@ -229,7 +245,9 @@ impl<'a> Search<'a> {
                     .map(|skew| vec![skew]),
             );
             all.extend(if is_in_vain { Vec::new() } else { of_run.lateness(&rows) });
-            all.iter().filter(|it| !is_idle(it)).for_each(|choices| self.push_with((story, before), &rows, choices));
+            for choices in all.iter().filter(|choices| !is_idle(choices)) {
+                self.push_with((story, before), &rows, choices);
+            }
         }
         if is_last_read || is_in_vain {
             return;
@@ -254,10 +272,14 @@ impl<'a> Search<'a> {
     }
 
     fn after_gap(&mut self, story: &Story, before: &Arc<State>, seen: &Observed, ended_at: Span) {
-        let (scope, outlook, outages) = (self.scope, self.agenda.outlook(story, None), story.outages());
+        let scope = self.scope;
+        let outlook = self.agenda.outlook(story, None);
+        let outages = story.outages();
         let rows = before.rows_within(story.last());
         let of_run = self.successors(story, seen, &outages, &outlook);
-        of_run.shorter_waits().into_iter().for_each(|shorter| self.push(shorter, before, None));
+        for shorter in of_run.shorter_waits() {
+            self.push(shorter, before, None);
+        }
         let earlier = Story { phases: story.phases[..story.phases.len() - 1].to_vec(), ..*story };
         if !self.is_ending(&of_run) {
             for choices in of_run.other_choices_of_gap(&earlier.outages()) {
@@ -269,7 +291,9 @@ impl<'a> Search<'a> {
             return;
         }
         if story.faults < self.limits.faults {
-            of_run.faults_of_gap(&rows).into_iter().for_each(|fault| self.push_with((story, before), &rows, &[fault]));
+            for fault in of_run.faults_of_gap(&rows) {
+                self.push_with((story, before), &rows, &[fault]);
+            }
         }
         self.next_operations(&of_run, &state, scope.pace.rounded(ended_at), &outlook);
         if outlook.needs_rest {

@@ -3,7 +3,7 @@
 //! A state has a row for each node, which is a hash. Rows count in any order, so states are equal that only swap nodes of one
 //! class.
 
-use super::cases::Case;
+use super::cases::StoryCase;
 use super::scope::Scope;
 use super::story::{Choice, OpenOutage, Phase, Story};
 use crate::check::probe::{NodeState, Observed, hash, hash_of_bag};
@@ -25,15 +25,17 @@ pub(super) enum Grain {
 }
 
 impl State {
-    pub fn initial(number: usize, case: &Case) -> State {
-        let rows = case.participants.iter().map(|it| it.class).collect();
+    pub fn initial(number: usize, case: &StoryCase) -> State {
+        let rows = case.participants.iter().map(|participant| participant.class).collect();
         State { key: number as u64, rows, nodes: vec![NodeState::default(); case.nodes.len()] }
     }
 
     /// The state after a story.
     pub fn after(scope: &Scope, story: &Story, (seen, outages): (&Observed, &[OpenOutage]), grain: Grain) -> State {
-        let (case, mut lasting) = (&scope.cases[story.case], vec![story.case as u64, grain as u64]);
-        let (mut has_join, mut has_skew) = (false, false);
+        let case = &scope.cases[story.case];
+        let mut lasting = vec![story.case as u64, grain as u64];
+        let mut has_join = false;
+        let mut has_skew = false;
         for phase in &story.phases {
             lasting.push(if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX });
             for choice in &phase.choices {
@@ -51,12 +53,14 @@ impl State {
         let mut rows = Vec::with_capacity(seen.nodes.len());
         for place in 0..seen.nodes.len() {
             let node = &seen.nodes[place];
-            let own = if grain == Grain::All { node.whole } else { node.visible };
-            let (view, past) =
-                (if has_join { node.view } else { 0 }, if minds_the_past { past(story, place) } else { 0 });
-            rows.push(hash(&[case.participants[place].class, own, view, past]));
+            let contents = if grain == Grain::All { node.whole } else { node.visible };
+            let view = if has_join { node.view } else { 0 };
+            let past = if minds_the_past { past(story, place) } else { 0 };
+            rows.push(hash(&[case.participants[place].class, contents, view, past]));
         }
-        outages.iter().for_each(|it| rows[it.node] = hash(&[rows[it.node], it.how.code(), it.phase as u64]));
+        for outage in outages {
+            rows[outage.node] = hash(&[rows[outage.node], outage.how.code(), outage.phase as u64]);
+        }
         lasting.push(seen.hash_of_state(&rows));
         State { key: hash(&lasting), rows, nodes: seen.nodes.clone() }
     }
@@ -97,9 +101,10 @@ fn add_choices(rows: &mut [u64], choices: &[Choice]) {
 /// A bit for each phase in which a node has coordinated, and one for each in which it has lost data.
 fn past(story: &Story, place: usize) -> u64 {
     story.phases.iter().fold(0, |bits, phase| {
-        let loses_data = |it: &Choice| it.node() == Some(place) && it.fault().is_some_and(|kind| kind.loses_data());
+        let loses_data =
+            |choice: &Choice| choice.node() == Some(place) && choice.fault().is_some_and(|kind| kind.loses_data());
         let forwarded =
-            phase.choices.iter().find_map(|it| if let Choice::ForwardsTo(to) = it { Some(*to) } else { None });
+            phase.choices.iter().find_map(|choice| if let Choice::ForwardsTo(to) = choice { Some(*to) } else { None });
         let coordinates = phase.operation.is_some_and(|(_, via)| via == place) || forwarded == Some(place);
         bits << 2 | u64::from(coordinates) << 1 | u64::from(phase.choices.iter().any(loses_data))
     })

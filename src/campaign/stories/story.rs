@@ -151,15 +151,16 @@ impl Phase {
     /// The choices in the order of the script, with one for a whole partition. An outage that is noticed begins early. In a
     /// gap, a join comes before the wait, and the wait before the other faults.
     pub fn in_order(&self) -> Vec<Choice> {
-        let (mut all, mut has_cut) = (Vec::with_capacity(self.choices.len()), false);
+        let mut all = Vec::with_capacity(self.choices.len());
+        let mut has_cut = false;
         for turn in 0..3 {
             for &choice in &self.choices {
-                let own = match choice {
+                let needed = match choice {
                     Choice::Out { onset: Onset::Noticed | Onset::PastHintWindow, .. } | Choice::Join(_) => 0,
                     Choice::Wait(_) => 1,
                     _ => 2,
                 };
-                if own == turn && !(has_cut && choice.is_cut()) {
+                if needed == turn && !(has_cut && choice.is_cut()) {
                     has_cut |= choice.is_cut();
                     all.push(choice);
                 }
@@ -170,7 +171,8 @@ impl Phase {
 
     /// The faults that more choices would add. All nodes that are cut off make one partition.
     pub(super) fn faults_of(&self, more: &[Choice]) -> u32 {
-        let (mut faults, mut has_cut) = (0, false);
+        let mut faults = 0;
+        let mut has_cut = false;
         for choice in more {
             match choice.fault() {
                 Some(FaultKind::Cut) => has_cut = true,
@@ -221,7 +223,8 @@ impl Story {
 
     /// The story with more choices in its last phase.
     pub(super) fn with(&self, choices: &[Choice]) -> Story {
-        let (mut story, mut last) = (self.clone(), self.last().clone());
+        let mut story = self.clone();
+        let mut last = self.last().clone();
         story.faults += last.faults_of(choices);
         story.lost_messages +=
             choices.iter().filter(|choice| matches!(choice, Choice::Lost(..) | Choice::Unconfirmed(_))).count() as u32;

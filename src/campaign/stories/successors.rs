@@ -3,7 +3,7 @@
 //! A fault that cannot touch the outcome needs no story. So one hits only a message that the run has sent, or a node that
 //! holds something of the key (Alvaro et al., "Lineage-driven Fault Injection", 2015). No kind of fault stands for another.
 
-use super::cases::Case;
+use super::cases::StoryCase;
 use super::faults::Kinds;
 use super::quorums::{has, members};
 use super::schedules::Operation;
@@ -26,7 +26,7 @@ pub(super) type Choices = Vec<Choice>;
 /// A story that has run.
 pub(super) struct Successors<'a> {
     pub scope: &'a Scope,
-    pub case: &'a Case,
+    pub case: &'a StoryCase,
     pub story: &'a Story,
     pub seen: &'a Observed,
     pub outages: &'a [OpenOutage],
@@ -63,7 +63,11 @@ impl Successors<'_> {
     pub fn chosen(&self, test: impl Fn(Choice) -> bool) -> Places {
         let mut places = 0;
         for choice in &self.story.last().choices {
-            places |= choice.node().filter(|_| test(*choice)).map_or(0, |node| 1 << node);
+            if let Some(node) = choice.node()
+                && test(*choice)
+            {
+                places |= 1 << node;
+            }
         }
         places
     }
@@ -77,7 +81,8 @@ impl Successors<'_> {
         let partition = self.story.last().choices.iter().find(|choice| choice.is_cut());
         // Faults come before late messages, except that these decide which replicas are repaired.
         let has_late = self.prunes && self.chosen(|choice| matches!(choice, Choice::Late(..))) != 0;
-        let (hit, mut all) = (self.chosen(|choice| choice.fault().is_some()), Vec::new());
+        let hit = self.chosen(|choice| choice.fault().is_some());
+        let mut all = Vec::new();
         let among = if self.prunes { self.seen.contacted() | 1 << via } else { self.all() };
         for node in self.distinct(if may_add || partition.is_some() { among & !self.out() } else { 0 }, rows) {
             // A read misses more only if a replica fails to answer that has something to miss.
@@ -85,26 +90,30 @@ impl Successors<'_> {
                 continue;
             }
             let is_spared = !self.prunes || !has(hit, node) && !has_late;
-            let mut own = if may_add { self.losses((operation, via), node, is_spared, has_late) } else { Vec::new() };
+            let mut choices =
+                if may_add { self.losses((operation, via), node, is_spared, has_late) } else { Vec::new() };
             match (is_spared, partition) {
                 (true, Some(&Choice::Out { how, onset, .. })) if self.may_cut(node, via) => {
-                    own.push(Choice::Out { node, how, onset });
-                    own.extend(self.outages_of(node, via, &before.nodes[node]).filter(|it| may_add && !it.is_cut()));
+                    choices.push(Choice::Out { node, how, onset });
+                    choices.extend(
+                        self.outages_of(node, via, &before.nodes[node]).filter(|choice| may_add && !choice.is_cut()),
+                    );
                 }
-                (true, _) if may_add => own.extend(self.outages_of(node, via, &before.nodes[node])),
+                (true, _) if may_add => choices.extend(self.outages_of(node, via, &before.nodes[node])),
                 _ => {}
             }
             let may_relay = self.may_relay(operation, node);
-            for choice in own {
+            for choice in choices {
                 all.push(vec![choice]);
                 let takes_write_along = choice == Choice::Unconfirmed(node)
                     && has(self.seen.messages(Leg::WriteRequest), via)
                     && !self.story.last().choices.contains(&Choice::Late(Leg::WriteRequest, via));
-                all.extend(takes_write_along.then(|| vec![choice, Choice::Late(Leg::WriteRequest, via)]));
-                all.extend(
-                    (may_relay && !matches!(choice, Choice::Lost(Leg::WriteAck, _)))
-                        .then(|| vec![choice, Choice::ForwardsTo(node)]),
-                );
+                if takes_write_along {
+                    all.push(vec![choice, Choice::Late(Leg::WriteRequest, via)]);
+                }
+                if may_relay && !matches!(choice, Choice::Lost(Leg::WriteAck, _)) {
+                    all.push(vec![choice, Choice::ForwardsTo(node)]);
+                }
             }
         }
         if may_add && !has_late && partition.is_none() {
@@ -124,7 +133,9 @@ impl Successors<'_> {
     }
 
     fn losses(&self, (operation, via): (Operation, usize), node: usize, is_spared: bool, has_late: bool) -> Choices {
-        let may_lose = |place: usize| self.case.participants[place].faults.has(FaultKind::Link);
+        if ![node, via].iter().any(|place| self.case.participants[*place].faults.has(FaultKind::Link)) {
+            return Choices::new();
+        }
         let matters = |leg: &Leg| match leg {
             _ if !has(self.seen.messages(*leg), node) => false,
             _ if self.story.last().choices.contains(&Choice::Lost(*leg, node)) => false,
@@ -136,14 +147,18 @@ impl Successors<'_> {
             // One fault of a node is as good as two, unless they hit the two requests of an update.
             _ => is_spared || operation.kind == OpKind::Update && !has_late,
         };
-        let lost = MAY_BE_LOST.iter().filter(|leg| (may_lose(node) || may_lose(via)) && matters(leg));
+        let mut choices: Choices =
+            MAY_BE_LOST.iter().filter(|leg| matters(leg)).map(|leg| Choice::Lost(*leg, node)).collect();
+
         let may_confirm = self.seen.coordinator == Some(node) && node != via && operation.kind != OpKind::Get;
         // It may follow late messages, since it takes along those to the contacted node that are in time.
         let is_open = may_confirm
             && (is_spared || !has(self.chosen(|choice| choice.fault().is_some()), node))
             && !self.story.last().choices.contains(&Choice::Unconfirmed(node));
-        let confirmation = (is_open && (may_lose(node) || may_lose(via))).then_some(Choice::Unconfirmed(node));
-        lost.map(|leg| Choice::Lost(*leg, node)).chain(confirmation).collect()
+        if is_open {
+            choices.push(Choice::Unconfirmed(node));
+        }
+        choices
     }
 
     fn may_cut(&self, node: usize, via: usize) -> bool {
@@ -165,10 +180,16 @@ impl Successors<'_> {
     /// A client contacts no node that is down, and the near side of a partition is that of the node it contacts.
     fn outages_of(&self, node: usize, via: usize, state: &NodeState) -> impl Iterator<Item = Choice> {
         let faults = self.case.participants[node].faults;
-        let mut kinds =
-            Vec::from_iter(self.crashes(faults, state).into_iter().filter(|_| node != via).map(Outage::Down));
-        kinds.extend(self.may_cut(node, via).then_some(Outage::CutOff));
-        kinds.extend(faults.has(FaultKind::Pause).then_some(Outage::Paused));
+        let mut kinds = Vec::new();
+        if node != via {
+            kinds.extend(self.crashes(faults, state).into_iter().map(Outage::Down));
+        }
+        if self.may_cut(node, via) {
+            kinds.push(Outage::CutOff);
+        }
+        if faults.has(FaultKind::Pause) {
+            kinds.push(Outage::Paused);
+        }
         let onsets = if node == via { vec![Onset::Sudden] } else { self.onsets() };
         let mut outages = Vec::new();
         for how in kinds {
@@ -196,17 +217,18 @@ impl Successors<'_> {
         let is_possible = self.case.participants[via].faults.has(FaultKind::Cut) && !far.is_empty();
         let cut =
             |&onset: &Onset| Vec::from_iter(far.iter().map(|&node| Choice::Out { node, how: Outage::CutOff, onset }));
-        self.onsets().iter().filter(|_| is_possible).map(cut).collect()
+        if is_possible { self.onsets().iter().map(cut).collect() } else { Vec::new() }
     }
 
     /// The skews of the clock that stamps the last write: ahead if another write follows, and behind if one came before.
     pub fn skews(&self, has_later_write: bool) -> Choices {
-        let Some((operation, via)) = self.story.last().operation.filter(|(it, _)| it.kind != OpKind::Get) else {
+        let Some((operation, via)) = self.story.last().operation.filter(|(operation, _)| operation.kind != OpKind::Get)
+        else {
             return Vec::new();
         };
         let coordinator = self.seen.coordinator.unwrap_or(via);
         let (node, may_be_skewed) = match &self.scope.spec.cluster.versioning {
-            Versioning::LastWriteWins(it) if it.clock == StampClock::Client => {
+            Versioning::LastWriteWins(stamps) if stamps.clock == StampClock::Client => {
                 (None, self.scope.faults.may_skew(&self.case.clients.role(operation.client).group))
             }
             scheme => (
@@ -214,10 +236,11 @@ impl Successors<'_> {
                 scheme.keeps_one_version() && self.case.participants[coordinator].faults.has(FaultKind::Skew),
             ),
         };
-        if !may_be_skewed || self.story.last().choices.iter().any(|it| matches!(it, Choice::Skew { .. })) {
+        if !may_be_skewed || self.story.last().choices.iter().any(|choice| matches!(choice, Choice::Skew { .. })) {
             return Vec::new();
         }
-        let has_earlier_write = self.story.operations().iter().filter(|it| it.kind != OpKind::Get).count() > 1;
+        let has_earlier_write =
+            self.story.operations().iter().filter(|operation| operation.kind != OpKind::Get).count() > 1;
         let directions = [(true, has_later_write), (false, has_earlier_write)];
         directions
             .into_iter()
@@ -228,15 +251,23 @@ impl Successors<'_> {
 
     /// The faults that may be added to the last gap.
     pub fn faults_of_gap(&self, rows: &[u64]) -> Choices {
-        let (mut all, untouched) = (Vec::new(), self.all() & !self.chosen(|_| true));
+        let mut all = Vec::new();
+        let untouched = self.all() & !self.chosen(|_| true);
         for node in self.distinct(if self.story.phases.len() > 1 { untouched } else { 0 }, rows) {
-            let (state, faults) = (&self.seen.nodes[node], self.case.participants[node].faults);
+            let state = &self.seen.nodes[node];
+            let faults = self.case.participants[node].faults;
             let is_volatile = !self.prunes || state.is_unflushed || state.is_coordinating || state.has_hints;
             let matters = |disk: &DiskFate| is_volatile || state.has_write && *disk == DiskFate::Lost;
             all.extend(self.crashes(faults, state).into_iter().filter(matters).map(|disk| Choice::Crash(node, disk)));
-            all.extend((faults.has_wipe() && (state.has_write || !self.prunes)).then_some(Choice::Wipe(node)));
+            if faults.has_wipe() && (state.has_write || !self.prunes) {
+                all.push(Choice::Wipe(node));
+            }
         }
-        all.extend(self.case.joiner.filter(|_| !self.has_join()).map(Choice::Join));
+        if let Some(joiner) = self.case.joiner
+            && !self.has_join()
+        {
+            all.push(Choice::Join(joiner));
+        }
         all
     }
 
@@ -246,22 +277,26 @@ impl Successors<'_> {
 
     /// Whether hints or tombstones may expire, or a join may go on.
     pub fn may_time_matter(&self) -> bool {
-        let (pace, mut operations) = (&self.scope.pace, self.story.phases.iter().filter_map(|phase| phase.operation));
-        let has_tombstones = pace.tombstone_life.is_some() && operations.any(|(it, _)| it.kind == OpKind::Delete);
+        let pace = &self.scope.pace;
+        let mut operations = self.story.phases.iter().filter_map(|phase| phase.operation);
+        let has_tombstones =
+            pace.tombstone_life.is_some() && operations.any(|(operation, _)| operation.kind == OpKind::Delete);
         pace.hint_life.is_some() || has_tombstones || self.has_join()
     }
 
     /// What else may happen in the last gap: time passes, and an outage that was on in `before` goes on.
     pub fn other_choices_of_gap(&self, before: &[OpenOutage]) -> Vec<Choices> {
-        let (touched, mut all) = (self.chosen(|_| true), Vec::new());
+        let touched = self.chosen(|_| true);
+        let mut all = Vec::new();
         for outage in before.iter().filter(|outage| !has(touched, outage.node)) {
             let is_cut = |other: &OpenOutage| other.how == Outage::CutOff && other.phase == outage.phase;
-            let together = before.iter().filter(|it| it.node == outage.node || is_cut(outage) && is_cut(it));
-            all.push(together.map(|it| Choice::StaysOut(it.node)).collect());
+            let together = before.iter().filter(|other| other.node == outage.node || is_cut(outage) && is_cut(other));
+            all.push(together.map(|other| Choice::StaysOut(other.node)).collect());
         }
-        let (tombstones, hints) = (self.scope.pace.tombstone_life.is_some(), self.scope.pace.hint_life.is_some());
-        let is_pending = |it: &NodeState| {
-            it.awaits_write || it.is_coordinating || it.has_tombstone && tombstones || it.has_hints && hints
+        let tombstones = self.scope.pace.tombstone_life.is_some();
+        let hints = self.scope.pace.hint_life.is_some();
+        let is_pending = |state: &NodeState| {
+            state.awaits_write || state.is_coordinating || state.has_tombstone && tombstones || state.has_hints && hints
         };
         let has_wait = self.story.last().choices.iter().any(|choice| matches!(choice, Choice::Wait(_)));
         if !has_wait && (self.seen.nodes.iter().any(is_pending) || self.has_join()) {
@@ -272,13 +307,15 @@ impl Successors<'_> {
 
     /// If the story has just waited for a join, those that wait only until a node has learnt of one of its steps.
     pub fn shorter_waits(&self) -> Vec<Story> {
-        let (phase, pause) = (self.story.last(), self.scope.pace.pause);
+        let phase = self.story.last();
+        let pause = self.scope.pace.pause;
         let Some((Choice::Wait(None), others)) = phase.choices.split_last() else { return Vec::new() };
         let changes = self.seen.view_changes.iter().filter(|at| **at > phase.at + pause);
         let mut waits = Vec::from_iter(changes.map(|at| pause * (at.0 - phase.at.0).div_ceil(pause.0)));
         waits.dedup();
         let shortened = |wait| {
-            let (mut story, choices) = (self.story.clone(), [others, &[Choice::Wait(Some(wait))]].concat());
+            let mut story = self.story.clone();
+            let choices = [others, &[Choice::Wait(Some(wait))]].concat();
             story.phases[self.story.phases.len() - 1] = Phase { choices, ..*phase }.into();
             story
         };

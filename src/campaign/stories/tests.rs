@@ -38,13 +38,13 @@ fn fewest(answer: &Answer, limit: u32) -> Option<u32> {
 #[test]
 #[ignore = "slow"]
 fn pruned_stories_find_the_same_fewest_faults_as_all_stories() {
-    let (lost, own) = ("no_lost_acknowledged_writes", "read_your_writes");
+    let (lost, session) = ("no_lost_acknowledged_writes", "read_your_writes");
     let cases = [
-        (own, "strict", [2, 1, 2], r#"["crash", "cut", "pause", "link"]"#, "before_ack", 1),
-        (own, "strict", [2, 1, 2], r#"["wipe"]"#, "before_ack", 1),
-        (own, "strict", [3, 2, 2], r#"["crash"]"#, "10s", 1),
-        (own, "sloppy", [2, 1, 2], r#"["cut", "pause"]"#, "before_ack", 1),
-        (own, "sloppy", [2, 1, 2], r#"["link"]"#, "before_ack", 1),
+        (session, "strict", [2, 1, 2], r#"["crash", "cut", "pause", "link"]"#, "before_ack", 1),
+        (session, "strict", [2, 1, 2], r#"["wipe"]"#, "before_ack", 1),
+        (session, "strict", [3, 2, 2], r#"["crash"]"#, "10s", 1),
+        (session, "sloppy", [2, 1, 2], r#"["cut", "pause"]"#, "before_ack", 1),
+        (session, "sloppy", [2, 1, 2], r#"["link"]"#, "before_ack", 1),
         (lost, "strict", [2, 1, 1], r#"["crash", "cut", "link"]"#, "10s", 2),
         (lost, "strict", [3, 1, 1], r#"["cut", "wipe"]"#, "before_ack", 2),
         (lost, "sloppy", [2, 1, 1], r#"["link", "wipe"]"#, "before_ack", 2),
@@ -82,8 +82,8 @@ fn pruning_keeps_the_fewest_faults_of_drawn_scenarios() {
         };
         compared[expected as usize] += 1;
         if least != expected {
-            let story =
-                [&all, &pruned].map(|it| if let Answer::Violated { story, .. } = it { Some(story) } else { None });
+            let story = [&all, &pruned]
+                .map(|answer| if let Answer::Violated { story, .. } = answer { Some(story) } else { None });
             breaches.push(format!("{number}: {least} faults, and {expected} without pruning\n{file}\n{story:?}"));
         }
     }

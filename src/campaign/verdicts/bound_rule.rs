@@ -27,9 +27,10 @@ use crate::scenario::name_table::NameTable;
 /// `close_to` or `versus` is judged by the stored metric instead.
 pub(super) fn bounded(expectation: &Expectation) -> Option<&Query> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
-    let good_side = match query.metric.is_more_better() {
-        true => [BoundKind::Above, BoundKind::AtLeast],
-        false => [BoundKind::Below, BoundKind::AtMost],
+    let good_side = if query.metric.is_more_better() {
+        [BoundKind::Above, BoundKind::AtLeast]
+    } else {
+        [BoundKind::Below, BoundKind::AtMost]
     };
     // A count or a rate of all clients sets no limit for some of them.
     let is_of_each_operation = matches!(
@@ -51,7 +52,7 @@ pub(super) fn bounded(expectation: &Expectation) -> Option<&Query> {
 
 /// A region or a client group for which a bound is also measured separately.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Part {
+pub(crate) struct ClientSubset {
     /// The query of the bound, for these clients.
     pub query: Query,
     /// `in region eu`, `of clients batch`.
@@ -61,17 +62,19 @@ pub(crate) struct Part {
 }
 
 /// The regions and the groups of clients that a bound is also measured for.
-pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<Part> {
+pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSubset> {
     let Some(query) = bounded(expectation).filter(|query| query.narrow.client.is_none()) else { return Vec::new() };
     let part = |client: String, words: String, is_binding: bool| {
         let narrow = Narrow { client: Some(client), ..query.narrow.clone() };
-        Part { query: Query { narrow, ..query.clone() }, words, is_binding }
+        ClientSubset { query: Query { narrow, ..query.clone() }, words, is_binding }
     };
     let mut regions: Vec<String> = Vec::new();
-    for setting in loaded.settings.iter().filter(|_| loaded.base.has_cases()) {
-        let mut own = NameTable::of(&setting.spec).regions;
-        own.retain(|region| !regions.contains(region));
-        regions.extend(own);
+    if loaded.base.has_cases() {
+        for setting in &loaded.settings {
+            let mut region_names = NameTable::of(&setting.spec).regions;
+            region_names.retain(|region| !regions.contains(region));
+            regions.extend(region_names);
+        }
     }
     let mut parts = Vec::new();
     if regions.len() > 1 {
@@ -102,8 +105,12 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
         checks.facts.insert(Fact::Backlog);
     }
-    checks.facts.extend(expectations.iter().any(excused::is_all).then_some(Fact::LateWrite));
-    checks.facts.extend(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
+    if expectations.iter().any(excused::is_all) {
+        checks.facts.insert(Fact::LateWrite);
+    }
+    if expectations.iter().any(untested::names_a_property) {
+        checks.facts.insert(Fact::Opportunities);
+    }
     for expectation in expectations {
         checks.facts.extend(uneventful::facts(expectation));
         checks.facts.extend(unsettled::fact(expectation));
@@ -113,7 +120,9 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
         for Query { metric, narrow } in queries {
             let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
             let query = Query { metric: metric.clone(), narrow: narrow.clone() };
-            checks.facts.extend(matches!(metric, Metric::FreshAt(_)).then_some(Fact::Reads(query)));
+            if matches!(metric, Metric::FreshAt(_)) {
+                checks.facts.insert(Fact::Reads(query));
+            }
             checks.facts.extend(
                 counts.chain([metric.clone()]).map(|metric| Fact::ForBound(Query { metric, narrow: narrow.clone() })),
             );
@@ -162,11 +171,16 @@ fn judge_worst_clients(
     for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
         let clients = Clients { runs, expectation, whole, own: &part.query };
         let judged = worst.iter_mut().zip(clients.judge()).zip(&of_all);
-        let differing = judged.filter(|((_, own), all)| own != *all && !clients.are_absent(own.setting));
-        for ((worst, own), _) in differing.filter(|((worst, own), _)| is_no_better(own, worst, &whole.metric)) {
-            let because =
-                if own.because.is_empty() { String::new() } else { format!("{}: {}", part.words, own.because) };
-            *worst = Judgement { because, ..own };
+        let differing = judged.filter(|((_, regional), all)| regional != *all && !clients.are_absent(regional.setting));
+        for ((worst, regional), _) in
+            differing.filter(|((worst, regional), _)| is_no_better(regional, worst, &whole.metric))
+        {
+            let because = if regional.because.is_empty() {
+                String::new()
+            } else {
+                format!("{}: {}", part.words, regional.because)
+            };
+            *worst = Judgement { because, ..regional };
         }
     }
     worst
@@ -200,15 +214,15 @@ pub(crate) fn lower_bounds(expectation: &Expectation, setting: u32, runs: &dyn R
 }
 
 fn replace(judgements: &mut [Judgement], expectation: u32, new: Vec<Judgement>) {
-    for (judgement, new) in judgements.iter_mut().filter(|one| one.expectation == expectation).zip(new) {
+    for (judgement, new) in judgements.iter_mut().filter(|judgement| judgement.expectation == expectation).zip(new) {
         *judgement = Judgement { expectation, ..new };
     }
 }
 
-fn is_no_better(one: &Judgement, other: &Judgement, metric: &Metric) -> bool {
+fn is_no_better(regional: &Judgement, worst: &Judgement, metric: &Metric) -> bool {
     let badness = |of: &Judgement| of.value.map(|value| if metric.is_more_better() { -value } else { value });
     // On a tie the region wins, because naming it is more informative, as when failures reach both percentiles.
-    (one.verdict, badness(one)) >= (other.verdict, badness(other))
+    (regional.verdict, badness(regional)) >= (worst.verdict, badness(worst))
 }
 
 /// A view of the runs restricted to some clients. A run without these clients gives its value for all clients.
@@ -223,12 +237,15 @@ impl Clients<'_> {
     /// The judgements of an expectation, one for each of its settings.
     pub fn judge(&self) -> Vec<Judgement> {
         let mut judgements = check::evaluate(std::slice::from_ref(self.expectation), self);
-        judgements.iter_mut().filter(|one| one.verdict == Verdict::Broken && one.broken_by.is_none()).for_each(|one| {
+        for judgement in judgements
+            .iter_mut()
+            .filter(|judgement| judgement.verdict == Verdict::Broken && judgement.broken_by.is_none())
+        {
             // A mean or median of runs has no single run that would explain it.
-            if one.value == Some(f64::INFINITY) && Percentile::from_query(self.own).is_some() {
-                one.because = "failed operations reach the percentile".into();
-            }
-        });
+            if judgement.value == Some(f64::INFINITY) && Percentile::from_query(self.own).is_some() {
+                judgement.because = "failed operations reach the percentile".into();
+            };
+        }
         judgements
     }
 
@@ -279,7 +296,8 @@ impl Runs for Clients<'_> {
     fn explain(&self, setting: u32, seed: u32, because: String) -> String {
         let metric = &self.own.metric;
         if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
-            let (needed, reads) = (counted(needed, "read"), count(reads));
+            let needed = counted(needed, "read");
+            let reads = count(reads);
             return format!(
                 "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; {}",
                 self.own.narrow.advice_for_more_samples()
@@ -289,9 +307,10 @@ impl Runs for Clients<'_> {
         let number = |metric: Metric| self.answer(setting, seed, &metric).number();
         let failed = number(op.success()).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
         let Some(percentile) = Percentile::from_query(self.own) else {
-            return failed
-                .filter(|_| self.answer(setting, seed, metric) == MetricValue::Never)
-                .map_or(because, no_mean);
+            return match failed {
+                Some(failed) if self.answer(setting, seed, metric) == MetricValue::Never => no_mean(failed),
+                _ => because,
+            };
         };
         match (self.answer(setting, seed, metric), failed) {
             (MetricValue::TooFewSamples, _) => number(op.count()).map_or(because, |had| {

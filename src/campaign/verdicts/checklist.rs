@@ -64,7 +64,8 @@ impl Omission {
 
     /// The steps of a script that expect something.
     pub fn of_steps(spec: &spec::Spec, because: &str) -> Vec<Omission> {
-        let name = |at, step: &spec::Step| step.name.as_ref().map_or(format!("script.{at}"), |it| format!("step {it}"));
+        let name =
+            |at, step: &spec::Step| step.name.as_ref().map_or(format!("script.{at}"), |name| format!("step {name}"));
         let steps = spec.script.iter().enumerate().filter(|(_, step)| step.expect.is_some());
         steps.map(|(at, step)| Omission::new(&name(at, step), because, Excuse::Design)).collect()
     }
@@ -108,7 +109,9 @@ impl Checklist {
         match command.without_steps {
             Some(because) => {
                 let all = steps.flat_map(|spec| Omission::of_steps(spec, because));
-                checklist.omissions.extend(BTreeMap::from_iter(all.map(|one| (one.what.clone(), one))).into_values());
+                checklist
+                    .omissions
+                    .extend(BTreeMap::from_iter(all.map(|omission| (omission.what.clone(), omission))).into_values());
             }
             None => checklist.is_any_judged |= steps.any(|spec| spec.script.iter().any(|step| step.expect.is_some())),
         }
@@ -119,9 +122,9 @@ impl Checklist {
                 .extend(loaded.dropped_points.iter().map(|point| Omission::new(point, because, Excuse::User)));
         }
         let skipped = loaded.skipped.iter();
-        checklist
-            .omissions
-            .extend(skipped.map(|one| Omission::new(&describe(&one.values), &one.because, Excuse::Invalid)));
+        checklist.omissions.extend(
+            skipped.map(|setting| Omission::new(&describe(&setting.values), &setting.because, Excuse::Invalid)),
+        );
         checklist
     }
 
@@ -129,8 +132,9 @@ impl Checklist {
         let Entries { loaded, written, .. } = entries;
         let (mut judged, mut omitted, mut unasked) = (0, BTreeMap::<_, Vec<&Setting>>::new(), None);
         for setting in loaded.settings.iter().filter(|setting| matches(&setting.values, written.where_.as_ref())) {
-            let (own, why) = (handling(setting.number), entries.why_not_asked(setting));
-            let (because, excuse) = match (own, why) {
+            let handled = handling(setting.number);
+            let why = entries.why_not_asked(setting);
+            let (because, excuse) = match (handled, why) {
                 (_, Some(why)) => {
                     unasked = Some((why, setting));
                     continue;
@@ -145,13 +149,20 @@ impl Checklist {
             omitted.entry((excuse, because)).or_default().push(setting);
         }
         self.is_any_judged |= judged > 0;
-        if let Some((why, setting)) = unasked.filter(|_| judged == 0 && omitted.is_empty()) {
+        if let Some((why, setting)) = unasked
+            && judged == 0
+            && omitted.is_empty()
+        {
             omitted.insert((Excuse::Design, why.into()), vec![setting]);
         }
         let is_whole = judged == 0 && omitted.len() == 1;
         self.omissions.extend(omitted.into_iter().map(|((excuse, because), settings)| Omission {
             what: entries.text(settings[0]),
-            settings: settings.iter().filter(|_| !is_whole).map(|setting| entries.name_of(setting)).collect(),
+            settings: if is_whole {
+                Vec::new()
+            } else {
+                settings.iter().map(|setting| entries.name_of(setting)).collect()
+            },
             because,
             excuse,
         }));
@@ -159,7 +170,7 @@ impl Checklist {
 
     /// The status of a command whose worst verdict is `judged`.
     pub fn status(&self, judged: Status) -> Status {
-        let has = |excuse| self.omissions.iter().any(|one| one.excuse == excuse);
+        let has = |excuse| self.omissions.iter().any(|omission| omission.excuse == excuse);
         let is_open = has(Excuse::None) || !self.is_any_judged && has(Excuse::Design) && !has(Excuse::User);
         judged.max(if is_open { Status::Inconclusive } else { Status::Passed })
     }
@@ -169,7 +180,9 @@ const NO_RULE: &str = "no rule gives it a verdict, which is a bug of the program
 
 /// The handling of a command that has these judgements, and takes any expectation.
 pub(crate) fn handling_of(judgements: &[Judgement]) -> impl Fn(usize, u32) -> Handling + use<> {
-    let judged = std::collections::BTreeSet::from_iter(judgements.iter().map(|one| (one.expectation, one.setting)));
+    let judged = std::collections::BTreeSet::from_iter(
+        judgements.iter().map(|judgement| (judgement.expectation, judgement.setting)),
+    );
     move |number, setting| if judged.contains(&(number as u32, setting)) { Handling::Judged } else { Handling::Missing }
 }
 
@@ -260,7 +273,7 @@ mod tests {
             let checklist = Checklist::new(&loaded, &expectations(&loaded).unwrap(), &command);
             (
                 checklist.status(Status::Passed),
-                Vec::from_iter(checklist.omissions.into_iter().flat_map(|one| one.settings)),
+                Vec::from_iter(checklist.omissions.into_iter().flat_map(|omission| omission.settings)),
             )
         };
         assert_eq!(status(Handling::Judged), (Status::Passed, vec![]));

@@ -38,10 +38,12 @@ pub(crate) fn qualify(
             (Verdict::Held, Some(doubt)) | (Verdict::NotJudged, Some(doubt @ Doubt::NoQueues)) => doubt,
             _ => continue,
         };
-        (judgement.verdict, judgement.because) = match doubts_affect_verdict(loaded) {
-            true => (Verdict::NotJudged, doubt.with_advice()),
-            false => (judgement.verdict, doubt.words().into()),
-        };
+        if doubts_affect_verdict(loaded) {
+            judgement.verdict = Verdict::NotJudged;
+            judgement.because = doubt.with_advice();
+        } else {
+            judgement.because = doubt.words().into();
+        }
     }
 }
 
@@ -51,47 +53,67 @@ pub(crate) fn unconfirmed_properties<'a>(
     expectations: impl Iterator<Item = &'a Expectation>,
     run: &RunResult,
 ) -> Vec<(String, String)> {
-    let Some(setting) = sampled(loaded, run.setting).filter(|_| doubts_affect_verdict(loaded)) else {
+    let Some(setting) = sampled(loaded, run.setting) else { return Vec::new() };
+    if !doubts_affect_verdict(loaded) {
         return Vec::new();
-    };
-    let named = asserted_in(run, expectations.filter(|one| !is_all(one)));
-    let kept = named.into_iter().filter(|one| run.findings.get(one) == Some(&Finding::Held));
-    kept.filter_map(|one| Some((one.name().into(), Doubt::of_properties(&setting.spec, &[one])?.with_advice())))
-        .collect()
+    }
+    let named = asserted_in(run, expectations.filter(|expectation| !is_all(expectation)));
+    let kept = named.into_iter().filter(|property| run.findings.get(property) == Some(&Finding::Held));
+    kept.filter_map(|property| {
+        Some((property.name().into(), Doubt::of_properties(&setting.spec, &[property])?.with_advice()))
+    })
+    .collect()
 }
 
 /// Leaves out the sampled cases that cannot judge an expectation, provided that a case besides the baseline can.
 pub(crate) fn skip_sampled_cases(loaded: &Loaded, expectations: &[Expectation], judgements: &mut Vec<Judgement>) {
     let can_judge = |&number: &u32| sampled(loaded, number).is_none() && case_name(loaded, number) != BASELINE;
-    for (expectation, number) in expectations.iter().zip(0..).filter(|_| loaded.base.has_cases()) {
-        if needs_full_load(expectation) && expectation.settings.iter().any(can_judge) {
-            let is_open = |one: &Judgement| one.expectation == number && one.verdict == Verdict::NotJudged;
-            judgements.retain(|one| !is_open(one) || sampled(loaded, one.setting).is_none());
+    if loaded.base.has_cases() {
+        for (expectation, number) in expectations.iter().zip(0..) {
+            if needs_full_load(expectation) && expectation.settings.iter().any(can_judge) {
+                let is_open =
+                    |judgement: &Judgement| judgement.expectation == number && judgement.verdict == Verdict::NotJudged;
+                judgements.retain(|judgement| !is_open(judgement) || sampled(loaded, judgement.setting).is_none());
+            }
         }
     }
 }
 
 /// The reason why [`skip_sampled_cases`] has left a setting out, if it may have.
 pub(super) fn lacks_full_load(loaded: &Loaded, expectation: &Expectation, setting: u32) -> Option<String> {
-    sampled(loaded, setting).filter(|_| needs_full_load(expectation)).map(|_| Doubt::NoQueues.words().into())
+    let lacks_load = sampled(loaded, setting).is_some() && needs_full_load(expectation);
+    lacks_load.then(|| Doubt::NoQueues.words().into())
 }
 
 /// For each expectation, names the sampled cases that passed in spite of a doubt.
 pub(crate) fn notices(loaded: &Loaded, expectations: &[Expectation], judgements: &[Judgement]) -> Vec<String> {
-    let notice = |number: u32| {
-        let own: Vec<&Judgement> = judgements.iter().filter(|one| one.expectation == number).collect();
-        let in_doubt = own.iter().filter(|one| one.verdict == Verdict::Held && !one.because.is_empty());
-        let samples = in_doubt.map(|one| one.setting).filter(|setting| sampled(loaded, *setting).is_some());
+    let mut notices = Vec::new();
+    if !loaded.base.has_cases() {
+        return notices;
+    }
+    for number in 0..expectations.len() as u32 {
+        let of_expectation: Vec<&Judgement> =
+            judgements.iter().filter(|judgement| judgement.expectation == number).collect();
+        let in_doubt = of_expectation
+            .iter()
+            .filter(|judgement| judgement.verdict == Verdict::Held && !judgement.because.is_empty());
+        let samples = in_doubt.map(|judgement| judgement.setting).filter(|setting| sampled(loaded, *setting).is_some());
         let mut names: Vec<String> = samples.map(|setting| case_name(loaded, setting)).collect();
         names.sort_unstable();
         names.dedup();
-        let (text, cases) = (&own.first()?.text, list(names.iter().map(String::as_str), NAMED_MAX));
-        (!names.is_empty()).then(|| match own.iter().any(|one| one.because == Doubt::Rough.words()) {
-            true => format!("{text}: {} ({cases})", Doubt::Rough.words()),
-            false => format!("{text}: {}, which can miss rare events ({cases})", Doubt::NoneSeen.words()),
-        })
-    };
-    (0..expectations.len() as u32).filter(|_| loaded.base.has_cases()).filter_map(notice).collect()
+        if names.is_empty() {
+            continue;
+        }
+
+        let text = &of_expectation[0].text;
+        let cases = list(names.iter().map(String::as_str), NAMED_MAX);
+        notices.push(if of_expectation.iter().any(|judgement| judgement.because == Doubt::Rough.words()) {
+            format!("{text}: {} ({cases})", Doubt::Rough.words())
+        } else {
+            format!("{text}: {}, which can miss rare events ({cases})", Doubt::NoneSeen.words())
+        });
+    }
+    notices
 }
 
 fn sampled(loaded: &Loaded, number: u32) -> Option<&Setting> {
@@ -109,11 +131,6 @@ fn needs_full_load(expectation: &Expectation) -> bool {
 
 fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<Doubt> {
     let index = || expectation.settings.iter().position(|number| *number == setting);
-    let bases = |setting: u32, query: &Query| -> Option<Vec<Basis>> {
-        let query = SampledQuery::new(loaded, &sampled(loaded, setting)?.spec, query)?;
-        let of_seed = |seed| query.basis(&JudgedRun { runs, setting, seed });
-        Some((0..runs.seeds(setting)).filter_map(of_seed).collect())
-    };
     match &expectation.subject {
         Subject::Property { properties, must_break: false, is_all: false } => {
             Doubt::of_properties(&sampled(loaded, setting)?.spec, &properties[index()?])
@@ -123,14 +140,22 @@ fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn Ru
         Subject::Metric { query, versus: Some(versus), .. } => {
             let sides = [(setting, query), (versus.settings[index()?]?, &versus.query)];
             sides.into_iter().find_map(|(at, query)| {
-                Doubt::about_bound(&query.metric, (BoundKind::CloseTo, 0.0), &bases(at, query)?)
+                Doubt::about_bound(&query.metric, (BoundKind::CloseTo, 0.0), &bases(loaded, runs, at, query)?)
             })
         }
         Subject::Metric { query, bounds, .. } => {
-            let (bases, index) = (bases(setting, query)?, index()?);
+            let bases = bases(loaded, runs, setting, query)?;
+            let index = index()?;
             bounds.iter().find_map(|bound| {
                 Doubt::about_bound(&query.metric, (bound.kind, expectation.bound_at(bound, index)?), &bases)
             })
         }
     }
+}
+
+/// What the value of each run rests on, if the setting is sampled.
+fn bases(loaded: &Loaded, runs: &dyn RunsWithFacts, setting: u32, query: &Query) -> Option<Vec<Basis>> {
+    let query = SampledQuery::new(loaded, &sampled(loaded, setting)?.spec, query)?;
+    let of_seed = |seed| query.basis(&JudgedRun { runs, setting, seed });
+    Some((0..runs.seeds(setting)).filter_map(of_seed).collect())
 }

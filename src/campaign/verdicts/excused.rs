@@ -27,7 +27,8 @@ impl Runs for Excused<'_> {
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
-        let (finding, run) = (self.0.finding(setting, seed, property), JudgedRun { runs: self.0, setting, seed });
+        let finding = self.0.finding(setting, seed, property);
+        let run = JudgedRun { runs: self.0, setting, seed };
         if finding != Finding::Held && run.late_write().excuses(property) { Finding::Held } else { finding }
     }
 }

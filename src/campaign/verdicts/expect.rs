@@ -59,9 +59,12 @@ fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) 
         let threats = setting.spec.threats();
         let can_hold =
             |property: Property| !matches!(property.standing_under(|it| threats.has(it)), Guarantee::CannotHold(_));
-        let here = Property::ALL.iter().filter(|property| match is_all {
-            true => threats.is_asserted(**property),
-            false => property.name() == name && (must_break || can_hold(**property)),
+        let here = Property::ALL.iter().filter(|property| {
+            if is_all {
+                threats.is_asserted(**property)
+            } else {
+                property.name() == name && (must_break || can_hold(**property))
+            }
         });
         here.copied().collect()
     };
@@ -73,12 +76,13 @@ pub(crate) fn asserted_in<'a>(
     run: &RunResult,
     expectations: impl IntoIterator<Item = &'a Expectation>,
 ) -> Vec<Property> {
-    let (late, mut asserted) = (run.late_write(), Vec::new());
+    let late = run.late_write();
+    let mut asserted = Vec::new();
     for expectation in expectations {
         if let Subject::Property { properties, must_break: false, is_all } = &expectation.subject
             && let Some(index) = expectation.settings.iter().position(|setting| *setting == run.setting)
         {
-            asserted.extend(properties[index].iter().filter(|one| !(*is_all && late.excuses(**one))));
+            asserted.extend(properties[index].iter().filter(|property| !(*is_all && late.excuses(**property))));
         }
     }
     asserted
@@ -108,16 +112,18 @@ pub(crate) fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &R
     let asserted = asserted_in(run, expectations);
     let setting = loaded.settings.iter().find(|setting| setting.number == run.setting);
     let guarantees = setting.map(|setting| setting.spec.guarantees());
-    let why_not = |property: &Property| match guarantees.as_ref().map(|guarantee| guarantee(*property)) {
-        Some(Guarantee::NotGuaranteed(reason) | Guarantee::CannotHold(reason)) => reason,
-        Some(Guarantee::Guaranteed) | None => "no expectation asserts it here",
-    };
-    let inspection = |(property, finding): (&Property, &Finding)| Inspection {
-        property: *property,
-        finding: finding.clone(),
-        not_asserted: (!asserted.contains(property)).then(|| why_not(property)),
-    };
-    run.findings.iter().map(inspection).collect()
+    let mut inspections = Vec::new();
+    for (&property, finding) in &run.findings {
+        let mut not_asserted = None;
+        if !asserted.contains(&property) {
+            not_asserted = Some(match guarantees.as_ref().map(|guarantee| guarantee(property)) {
+                Some(Guarantee::NotGuaranteed(reason) | Guarantee::CannotHold(reason)) => reason,
+                Some(Guarantee::Guaranteed) | None => "no expectation asserts it here",
+            });
+        }
+        inspections.push(Inspection { property, finding: finding.clone(), not_asserted });
+    }
+    inspections
 }
 
 fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting]) -> Result<Subject, InputError> {

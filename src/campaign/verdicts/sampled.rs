@@ -57,14 +57,18 @@ impl Doubt {
             _ if runs.contains(&Basis::Rough) => Some(Doubt::Rough),
             _ if runs.contains(&Basis::LightLoad) => Some(Doubt::Overload),
             // Faults fail the same share of a sample's operations, so enough of them do show a limit below 100 %.
-            Some(operations) => (!is_lower || (1.0 - limit) * operations < UNSEEN_EVENTS).then_some(Doubt::NoneSeen),
-            None => runs.iter().all(|run| *run == Basis::NoEvent).then_some(Doubt::NoneSeen),
+            Some(operations) if !is_lower || (1.0 - limit) * operations < UNSEEN_EVENTS => Some(Doubt::NoneSeen),
+            None if runs.iter().all(|run| *run == Basis::NoEvent) => Some(Doubt::NoneSeen),
+            _ => None,
         }
     }
 
     /// The doubt about properties that an expectation names, and that no run has violated.
     pub fn of_properties(spec: &Spec, named: &[Property]) -> Option<Doubt> {
-        (is_sample(spec) && !named.iter().all(|one| spec.guarantees_to(None, *one))).then_some(Doubt::NoneSeen)
+        if !is_sample(spec) || named.iter().all(|property| spec.guarantees_to(None, *property)) {
+            return None;
+        }
+        Some(Doubt::NoneSeen)
     }
 
     pub const fn words(self) -> &'static str {
@@ -93,9 +97,12 @@ pub(crate) struct SampledQuery {
 impl SampledQuery {
     /// `None` at full load.
     pub fn new(loaded: &Loaded, spec: &Spec, query: &Query) -> Option<SampledQuery> {
-        let sample = spec.sample.filter(|_| is_sample(spec))?.into();
-        let is_ruled_out =
-            property_of(&query.metric).is_some_and(|one| spec.guarantees_to(query.narrow.client.as_deref(), one));
+        if !is_sample(spec) {
+            return None;
+        }
+        let sample = spec.sample?.into();
+        let is_ruled_out = property_of(&query.metric)
+            .is_some_and(|property| spec.guarantees_to(query.narrow.client.as_deref(), property));
         // A drill that is sampled automatically is accompanied by one at full load, which would show an overload.
         let may_overload =
             doubts_affect_verdict(loaded) && counts_outcomes(&query.metric) && has_limited_capacity(spec);

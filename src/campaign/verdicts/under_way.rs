@@ -12,15 +12,18 @@ use crate::scenario::Loaded;
 
 /// For a bound in the window of the scenario's only fault: the same number in `during`.
 pub(super) fn with_those_under_way(loaded: &Loaded, expectation: &Expectation) -> Option<Query> {
-    let (Subject::Metric { query, versus: None, bounds, .. }, spec) = (&expectation.subject, &loaded.base) else {
-        return None;
-    };
+    let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
+    let spec = &loaded.base;
     let is_upper = bounds.iter().all(|bound| [BoundKind::Below, BoundKind::AtMost].contains(&bound.kind));
     let counts_harm = matches!(query.metric, Metric::Failures(..) | Metric::Unfinished(_) | Metric::StaleReads);
-    (bounded(expectation).is_some() || counts_harm && is_upper).then_some(())?;
+    let limits_harm = bounded(expectation).is_some() || (counts_harm && is_upper);
+    if !limits_harm {
+        return None;
+    }
+
     let mut faults = spec.script.iter().filter(|step| step.action.disturbs());
-    let (fault, is_alone) =
-        (faults.next()?, faults.next().is_none() && spec.chaos.is_none() && spec.failures.is_none());
+    let fault = faults.next()?;
+    let is_alone = faults.next().is_none() && spec.chaos.is_none() && spec.failures.is_none();
     let is_its_window = fault.name.is_some() && fault.name.as_deref() == query.narrow.window.as_deref();
     let narrow = Narrow { window: Some("during".into()), ..query.narrow.clone() };
     (is_alone && is_its_window && fault.repeat.is_none()).then(|| Query { narrow, ..query.clone() })
@@ -35,12 +38,14 @@ pub(crate) fn notices(
 ) -> Vec<Notice> {
     let notice = |(expectation, number): (&Expectation, u32)| {
         let Subject::Metric { query: whole, .. } = &expectation.subject else { return None };
-        let own = &with_those_under_way(loaded, expectation)?;
-        let held = judgements.iter().filter(|one| one.expectation == number && one.verdict == Verdict::Held);
-        let held = BTreeSet::from_iter(held.map(|one| one.setting));
-        let mut judged = Clients { runs, expectation, whole, own }.judge().into_iter();
-        judged.find(|one| one.verdict == Verdict::Broken && held.contains(&one.setting))?;
-        let (metric, fault) = (&whole.metric, whole.narrow.window.as_deref()?);
+        let widened = &with_those_under_way(loaded, expectation)?;
+        let held =
+            judgements.iter().filter(|judgement| judgement.expectation == number && judgement.verdict == Verdict::Held);
+        let held = BTreeSet::from_iter(held.map(|judgement| judgement.setting));
+        let mut judged = Clients { runs, expectation, whole, own: widened }.judge().into_iter();
+        judged.find(|judgement| judgement.verdict == Verdict::Broken && held.contains(&judgement.setting))?;
+        let metric = &whole.metric;
+        let fault = whole.narrow.window.as_deref()?;
         Some(format!(
             "the bound on {metric} holds `in {fault}` but not `in during`, which also has the operations that were under way \
              when the fault began"

@@ -38,7 +38,10 @@ impl Tested<'_> {
     /// Why no run could have violated the property of a judgement that has passed, if none could.
     fn gap(&self, judgement: &Judgement) -> Option<Untested> {
         let expectation = self.expectations.get(judgement.expectation as usize);
-        let property = property_in(expectation.filter(|_| judgement.verdict == Verdict::Held)?, judgement.setting)?;
+        if judgement.verdict != Verdict::Held {
+            return None;
+        }
+        let property = property_in(expectation?, judgement.setting)?;
         (self.of_setting)(judgement.setting).untested(property)
     }
 
@@ -51,7 +54,8 @@ impl Tested<'_> {
                 UntestedVerdict::Inconclusive => (Verdict::NotJudged, ""),
                 UntestedVerdict::Passes => (Verdict::Held, ""),
             };
-            (judgement.verdict, judgement.because) = (verdict, format!("not tested: {}{cause}", untested.because));
+            judgement.verdict = verdict;
+            judgement.because = format!("not tested: {}{cause}", untested.because);
         }
     }
 

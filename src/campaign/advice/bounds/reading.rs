@@ -89,7 +89,10 @@ fn failures_in_sample(
     row: &Row,
     for_bound: &dyn Fn(&Metric) -> Option<MetricValue>,
 ) -> Option<Reading> {
-    let op = bound_rule::counted_op(metric).filter(|_| for_bound(metric) == Some(MetricValue::Never))?;
+    let op = bound_rule::counted_op(metric)?;
+    if for_bound(metric) != Some(MetricValue::Never) {
+        return None;
+    }
     let operations = for_bound(&op.count())?.number()? / row.sample() as f64;
     let count = (operations * (1.0 - for_bound(&op.success())?.number()?)).round() as u64;
     Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count, time_ns: None })
@@ -120,7 +123,7 @@ impl Requirement {
         let Some(Some(clients)) = self.ruled_out.get(run.setting as usize) else { return false };
         self.guarantees_of_zero().into_iter().all(|property| {
             !is_refuted(property, &|metric| row.value(metric, clients)?.number())
-                && (clients.client.is_some() || run.violated().all(|one| one != property))
+                && (clients.client.is_some() || run.violated().all(|violated| violated != property))
         })
     }
 
@@ -184,19 +187,22 @@ impl Requirement {
             Target::Properties { asserted, is_all, in_doubt } => {
                 let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
                 let findings =
-                    run.checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
+                    run.checks.properties.iter().zip(&run.findings).filter(|(property, _)| asserted.contains(property));
                 let late = run.late_write();
-                let findings = findings.filter(|(one, _)| !(*is_all && late.excuses(**one)));
+                let findings = findings.filter(|(property, _)| !(*is_all && late.excuses(**property)));
                 let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
-                match () {
-                    () if asserted.is_empty() && !is_all => Reading::Impossible,
-                    () if !is_all && asserted.iter().any(|property| may_be_mended(*property, run)) => Reading::Unknown,
-                    () if findings.iter().any(|one| matches!(one, Finding::Violated { .. })) => Reading::Value(1.0),
-                    () if findings.iter().any(|one| **one != Finding::Held) => Reading::Unknown,
-                    () if in_doubt.get(run.setting as usize) == Some(&true) => {
-                        Reading::Sampled { value: Some(0.0), events: None, basis: Basis::NoEvent }
-                    }
-                    () => Reading::Value(0.0),
+                if asserted.is_empty() && !is_all {
+                    Reading::Impossible
+                } else if !is_all && asserted.iter().any(|property| may_be_mended(*property, run)) {
+                    Reading::Unknown
+                } else if findings.iter().any(|finding| matches!(finding, Finding::Violated { .. })) {
+                    Reading::Value(1.0)
+                } else if findings.iter().any(|finding| **finding != Finding::Held) {
+                    Reading::Unknown
+                } else if in_doubt.get(run.setting as usize) == Some(&true) {
+                    Reading::Sampled { value: Some(0.0), events: None, basis: Basis::NoEvent }
+                } else {
+                    Reading::Value(0.0)
                 }
             }
         }
@@ -216,7 +222,10 @@ impl Requirement {
         row: &Row,
         latencies: &Distributions,
     ) -> Option<RunPart> {
-        let query = self.query().filter(|_| self.needs_whole_row() && reading.events().is_none())?;
+        let query = self.query()?;
+        if !self.needs_whole_row() || reading.events().is_some() {
+            return None;
+        }
         Some(RunPart { value: self.as_metric(reading), ..RunPart::of_row(query, seed, row, latencies) })
     }
 }

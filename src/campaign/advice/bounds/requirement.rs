@@ -6,7 +6,7 @@ use crate::campaign::harms::guarantees_of_zero;
 use crate::campaign::nines::Risks;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::verdicts::bound_rule;
-use crate::campaign::verdicts::bound_rule::Part;
+use crate::campaign::verdicts::bound_rule::ClientSubset;
 use crate::campaign::verdicts::sampled::{Doubt, SampledQuery, doubts_affect_verdict};
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Query, Subject};
@@ -30,7 +30,7 @@ pub struct Requirement {
     /// The statistic of the runs that the expectation names.
     pub(super) over: Option<Over>,
     /// This bound, narrowed to each region and each group of clients.
-    pub(in crate::campaign::advice) parts: Vec<(Part, Requirement)>,
+    pub(in crate::campaign::advice) parts: Vec<(ClientSubset, Requirement)>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -95,7 +95,9 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
         }
     }
     if doubts_affect_verdict(loaded) {
-        found.iter_mut().for_each(|requirement| requirement.mark_samples(loaded));
+        for requirement in &mut found {
+            requirement.mark_samples(loaded);
+        }
     }
     found
 }
@@ -109,7 +111,8 @@ impl Requirement {
     /// `None` for a comparison that has no good side, such as `close_to`.
     pub fn new(expectation: usize, query: &Query, kind: BoundKind, limit: f64) -> Option<Requirement> {
         let unit = query.metric.unit();
-        let (comparison, sign) = (Some(kind), sign(kind)?);
+        let comparison = Some(kind);
+        let sign = sign(kind)?;
         let kind = match kind {
             BoundKind::Below | BoundKind::AtMost | BoundKind::Above | BoundKind::AtLeast => kind,
             BoundKind::Equals if limit == 0.0 => BoundKind::AtMost,
@@ -159,7 +162,8 @@ impl Requirement {
         }
         let group = self.query().and_then(|query| query.narrow.client.as_deref());
         let clients = loaded.settings.iter().map(|setting| {
-            let has_all = |group: &Option<&str>| properties.iter().all(|one| setting.spec.guarantees_to(*group, *one));
+            let has_all =
+                |group: &Option<&str>| properties.iter().all(|property| setting.spec.guarantees_to(*group, *property));
             [None].into_iter().chain(group.map(Some)).find(has_all)
         });
         clients.map(|group| Some(Narrow { client: group?.map(String::from), ..Narrow::default() })).collect()

@@ -68,38 +68,57 @@ impl Requirement {
         let is_guaranteed = are_guaranteed_zeros(readings);
         if is_guaranteed || !readings.is_empty() && readings.iter().all(|reading| *reading == Reading::Exempt) {
             let (value, note) = if is_guaranteed { (Some(0.0), "guaranteed") } else { (None, "does not apply") };
-            let (low, high, failed, note) = (value, value, None, note.into());
-            let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
+            let verdict = BoundFit {
+                fit: Fit::Meets,
+                value,
+                low: value,
+                high: value,
+                violated_runs: 0,
+                note: note.into(),
+                failed: None,
+            };
             return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None, scatter: None };
         }
         // A run without events counts as zero by itself, and adds no sample to those of other runs.
-        let has_no_event =
-            |reading: &Reading| matches!(reading, Reading::NoEvent | Reading::GuaranteedZero | Reading::Absent);
         if readings.contains(&Reading::NoEvent)
             && (self.judges_each_run() || self.over.is_some() || readings.iter().all(has_no_event))
         {
             let zero = |reading: &Reading| if *reading == Reading::NoEvent { Reading::Value(0.0) } else { *reading };
             return self.analyze_with(&Vec::from_iter(readings.iter().map(zero)), &[], tail, is_last);
         }
+
         let violated_runs = readings.iter().filter(|reading| self.is_violated_by(**reading)).count();
-        let (judged, is_by_run) = (self.judged(readings, parts, tail), self.judges_each_run());
-        let sides =
-            judged.interval.filter(|_| !is_by_run).map(|(low, high)| [low, high].map(|end| self.allows_reading(end)));
-        let has_seeds = judged.runs >= SEEDS_MIN;
-        let is_sure = |side: bool| has_seeds && sides == Some([side; 2]);
-        let is_refuted = readings.contains(&Reading::Impossible) || is_by_run && violated_runs > 0;
-        let doubt = self.doubt(readings, is_last);
-        let gap = doubt.map(Doubt::with_advice).or_else(|| self.gap(readings, &judged, is_refuted || is_sure(false)));
-        let gap = gap.or_else(|| self.too_few_samples(readings).filter(|_| is_last && !is_refuted && !is_sure(false)));
-        let is_within = judged.value.is_none_or(|value| self.allows_reading(value));
-        let fit = match () {
-            () if is_refuted || is_sure(false) => Fit::Fails,
-            () if (is_sure(true) || is_by_run && has_seeds) && is_within && gap.is_none() && is_last => Fit::Meets,
-            () => Fit::Undecided,
+        let judged = self.judged(readings, parts, tail);
+        let is_by_run = self.judges_each_run();
+        // Whether the bound allows each end of the interval.
+        let sides = match judged.interval {
+            Some((low, high)) if !is_by_run => Some([low, high].map(|end| self.allows_reading(end))),
+            _ => None,
         };
-        let gap = gap.filter(|_| fit != Fit::Fails || doubt.is_none());
+        let has_seeds = judged.runs >= SEEDS_MIN;
+        let is_surely_met = has_seeds && (is_by_run || sides == Some([true; 2]));
+        let is_surely_missed = has_seeds && sides == Some([false; 2]);
+        let is_refuted = readings.contains(&Reading::Impossible) || is_by_run && violated_runs > 0;
+        let fails = is_refuted || is_surely_missed;
+
+        let doubt = self.doubt(readings, is_last);
+        let mut gap = doubt.map(Doubt::with_advice).or_else(|| self.gap(readings, &judged, fails));
+        if gap.is_none() && is_last && !fails {
+            gap = self.too_few_samples(readings);
+        }
+        let is_within = judged.value.is_none_or(|value| self.allows_reading(value));
+        let fit = if fails {
+            Fit::Fails
+        } else if is_surely_met && is_within && gap.is_none() && is_last {
+            Fit::Meets
+        } else {
+            Fit::Undecided
+        };
+        if fails && doubt.is_some() {
+            gap = None;
+        }
         let note = if fit == Fit::Meets { missed_problem_note(judged.runs) } else { gap.clone().unwrap_or_default() };
-        let (low, high) = judged.interval.filter(|_| !self.forbids_any()).unzip();
+        let (low, high) = if self.forbids_any() { (None, None) } else { judged.interval.unzip() };
         InterimAnalysis {
             verdict: BoundFit { fit, value: judged.value, low, high, violated_runs, note, failed: judged.failed },
             is_stuck: gap.is_some(),
@@ -142,20 +161,26 @@ impl Requirement {
         let latency = latencies.iter().find(|latency| latency.percentile == *percentile);
         let interval = latency.and_then(|latency| {
             let (low, high) = latency.joint_interval?;
-            Some(match () {
-                () if analysis.is_open => (low.min(limit), high.max(limit)),
-                () if latency.value < limit => (low, high.min(limit)),
-                () => (low.max(limit), high),
+            Some(if analysis.is_open {
+                (low.min(limit), high.max(limit))
+            } else if latency.value < limit {
+                (low, high.min(limit))
+            } else {
+                (low.max(limit), high)
             })
         });
         // A sampled run has no latencies, so the measured share is the share of failed operations.
-        let failed_in_sample = analysis.verdict.value.filter(|_| latency.is_none());
+        let failed_in_sample = if latency.is_none() { analysis.verdict.value } else { None };
         let finite = |time: Option<f64>| time.filter(|time| time.is_finite());
-        let (value, (low, high)) = (latency.map(|latency| latency.value), interval.unzip());
-        (analysis.verdict.value, analysis.verdict.low, analysis.verdict.high) =
-            (finite(value), finite(low), finite(high));
-        analysis.verdict.failed =
-            latency.filter(|one| one.value.is_infinite()).map(|one| one.failed.fraction()).or(failed_in_sample);
+        let value = latency.map(|latency| latency.value);
+        let (low, high) = interval.unzip();
+        analysis.verdict.value = finite(value);
+        analysis.verdict.low = finite(low);
+        analysis.verdict.high = finite(high);
+        analysis.verdict.failed = latency
+            .filter(|latency| latency.value.is_infinite())
+            .map(|latency| latency.failed.fraction())
+            .or(failed_in_sample);
     }
 
     /// Whether one event breaks the bound, so that no interval can lie on its good side.
@@ -219,16 +244,20 @@ impl Requirement {
             ..Judged::default()
         };
         let is_unfinished = readings.iter().any(|reading| matches!(reading, Reading::AtLeast(_)));
-        let of_runs = |estimate: Estimate| match is_unfinished {
-            true => Judged::at_least(estimate.value, estimate.interval.map_or(0.0, |(low, _)| low), values.len()),
-            false => plain(estimate),
+        let of_runs = |estimate: Estimate| {
+            if is_unfinished {
+                Judged::at_least(estimate.value, estimate.interval.map_or(0.0, |(low, _)| low), values.len())
+            } else {
+                plain(estimate)
+            }
         };
         let judged = match (self.query(), self.over) {
             (Some(query), None) if events.is_empty() || events.len() < values.len() => {
-                let run = |(at, reading): (usize, &Reading)| {
-                    parts.get(at).copied().flatten().cloned().unwrap_or(RunPart::new(0, self.as_metric(*reading)))
-                };
-                let runs = Vec::from_iter(readings.iter().enumerate().map(run));
+                let mut runs = Vec::new();
+                for (index, reading) in readings.iter().enumerate() {
+                    let part = parts.get(index).copied().flatten().cloned();
+                    runs.push(part.unwrap_or(RunPart::new(0, self.as_metric(*reading))));
+                }
                 self.of_cell(&reduce(&query.metric, &runs, Rule { tail: Some(tail), ..Rule::default() }), &runs, tail)
             }
             _ if values.is_empty() => Judged::default(),
@@ -254,7 +283,7 @@ impl Requirement {
                     let half = if middle.is_finite() { interval?.1 - middle } else { middle };
                     Some((value - half, value + half))
                 };
-                let interval = cell.interval.filter(|_| cell.statistic != Statistic::Median);
+                let interval = if cell.statistic != Statistic::Median { cell.interval } else { None };
                 let pools_samples = pools_samples && interval.is_some();
                 Judged { value: Some(value), interval: interval.or_else(spread), pools_samples, ..Judged::default() }
             }
@@ -271,11 +300,12 @@ impl Requirement {
     fn of_events(&self, readings: &[Reading], events: &[Events], tail: f64) -> Estimate {
         let Estimate { value, interval } = pooled(events, tail);
         let near: Vec<Events> = readings.iter().filter_map(|reading| reading.near()).collect();
-        let most = slow_share_upper_limit(value, events, &near, tail).filter(|_| self.bound.is_upper);
+        let most = if self.bound.is_upper { slow_share_upper_limit(value, events, &near, tail) } else { None };
         let interval = interval.map(|(low, high)| (low, most.unwrap_or(high)));
-        match self.counts_failures() {
-            true => Estimate { value: 1.0 - value, interval: interval.map(|(low, high)| (1.0 - high, 1.0 - low)) },
-            false => Estimate { value, interval },
+        if self.counts_failures() {
+            Estimate { value: 1.0 - value, interval: interval.map(|(low, high)| (1.0 - high, 1.0 - low)) }
+        } else {
+            Estimate { value, interval }
         }
     }
 
@@ -314,9 +344,10 @@ impl Requirement {
     fn too_few_samples(&self, readings: &[Reading]) -> Option<String> {
         let needed = self.percentile()?.metric.samples_needed();
         let operations: u64 = readings.iter().filter_map(|reading| reading.near()).map(|all| all.operations).sum();
-        (1..needed).contains(&operations).then(|| {
-            format!("too few samples: {} of {}; add seeds", wording::count(operations), wording::count(needed))
-        })
+        if !(1..needed).contains(&operations) {
+            return None;
+        }
+        Some(format!("too few samples: {} of {}; add seeds", wording::count(operations), wording::count(needed)))
     }
 
     fn unfinished_note(&self) -> String {
@@ -350,6 +381,10 @@ pub struct InterimAnalysis {
     pub(in crate::campaign::advice) part: Option<usize>,
     /// For a percentile: its minimum and maximum over the single runs, in milliseconds.
     pub(in crate::campaign::advice) scatter: Option<(f64, f64)>,
+}
+
+fn has_no_event(reading: &Reading) -> bool {
+    matches!(reading, Reading::NoEvent | Reading::GuaranteedZero | Reading::Absent)
 }
 
 #[cfg(test)]

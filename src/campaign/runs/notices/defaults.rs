@@ -14,11 +14,14 @@ pub(super) fn causes(config: &RunConfig, measured: &Measured) -> impl Iterator<I
 fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String> {
     let network = &config.network;
     let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
-    (is_lossy && !network.recovers_losses() && times_out_without_fault(measured)).then(|| {
+    if !is_lossy || network.recovers_losses() || !times_out_without_fault(measured) {
+        return None;
+    }
+    Some(
         "nothing resends lost messages, so operations time out; \
          --set 'network.connections={\"recovers_losses\":true}' does, like TCP"
-            .into()
-    })
+            .into(),
+    )
 }
 
 /// Whether operations timed out, and some failed while no fault was there to explain it.
@@ -35,9 +38,10 @@ fn overlapping_updates(config: &RunConfig, measured: &Measured) -> Option<String
     let is_default = config.groups.iter().any(|group| group.operations_of_arrival().eq(DEFAULT_MIX));
     let has = |metric| measured.value(&metric, &Scope::default()).number() > Some(0.0);
     // Shadowed writes show that clocks are the cause, and these would harm plain writes too.
-    (is_default && has(Metric::Lost(LossCause::LastWriteWins)) && !has(Metric::ShadowedWrites)).then(|| {
-        r#"the default `mix` has updates (read, then write), and of two that overlap, last write wins loses one; "mix": {"get": 9, "put": 1} has plain writes"#.into()
-    })
+    if !is_default || !has(Metric::Lost(LossCause::LastWriteWins)) || has(Metric::ShadowedWrites) {
+        return None;
+    }
+    Some(r#"the default `mix` has updates (read, then write), and of two that overlap, last write wins loses one; "mix": {"get": 9, "put": 1} has plain writes"#.into())
 }
 
 /// An operator drains each node of a rolling restart, so its clients notice nothing.

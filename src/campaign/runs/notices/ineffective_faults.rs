@@ -1,7 +1,7 @@
 //! Warns of faults that affected nothing and therefore tested nothing.
 
 use std::collections::BTreeSet;
-use std::mem::discriminant;
+use std::mem::{Discriminant, discriminant};
 
 use super::kind::NoticeKind;
 use crate::campaign::runs::names::{step_name, step_words};
@@ -30,7 +30,8 @@ fn is_after_the_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> b
 
 pub(crate) fn notice_of_late_ones(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     let late = Vec::from_iter(end.faults.iter().filter(|fault| is_after_the_load(config, end, fault)));
-    let (first, all) = (step_words(config, late.first()?.step), counted(end.faults.len(), "fault"));
+    let first = step_words(config, late.first()?.step);
+    let all = counted(end.faults.len(), "fault");
     let remedy = match config.after_recovery {
         Some(_) => "raise `duration.at_most`",
         None => r#""duration": { "after_recovery": "1s", "at_most": "1h" } keeps the load going"#,
@@ -44,24 +45,29 @@ pub(crate) fn notice_of_late_ones(config: &RunConfig, end: &RunEnd) -> Option<No
 
 pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     let idle = || end.faults.iter().filter(|fault| fault.hits == 0 && !is_after_the_load(config, end, fault));
-    // A drawn fault has a name too, but no window.
-    let is_named = |step: u32| {
-        config.steps[step as usize].name.is_some()
-            && config.windows.iter().any(|window| window.span == WindowSpan::Step(step))
-    };
-    let are_few = 2 * idle().count() < end.faults.len() && !idle().any(|fault| is_named(fault.step));
+    let are_few = 2 * idle().count() < end.faults.len() && !idle().any(|fault| is_named(config, fault.step));
     let kind = if are_few { NoticeKind::FewIneffectiveFaults } else { NoticeKind::IneffectiveFaults };
     let step_of = |fault: &FaultResult| config.first_turn(fault.step) as usize;
     // For each step, how many of its repetitions or turns had no effect, and how many there were.
     let mut times = vec![(0, 0); config.steps.len()];
-    idle().for_each(|fault| times[step_of(fault)].0 += 1);
-    end.faults.iter().for_each(|fault| times[step_of(fault)].1 += 1);
-    let words = |fault: &FaultResult| match std::mem::take(&mut times[step_of(fault)]) {
-        (0, _) => None,
-        (idle, all) if idle == all => Some(step_words(config, fault.step)),
-        (idle, all) => Some(format!("{} ({} of {} times)", step_words(config, fault.step), count(idle), count(all))),
-    };
-    let mut names = Vec::from_iter(idle().filter_map(words));
+    for fault in idle() {
+        times[step_of(fault)].0 += 1;
+    }
+    for fault in &end.faults {
+        times[step_of(fault)].1 += 1;
+    }
+
+    let mut names = Vec::new();
+    for fault in idle() {
+        // Taking the counts names each step only once.
+        match std::mem::take(&mut times[step_of(fault)]) {
+            (0, _) => {}
+            (idle, all) if idle == all => names.push(step_words(config, fault.step)),
+            (idle, all) => {
+                names.push(format!("{} ({} of {} times)", step_words(config, fault.step), count(idle), count(all)))
+            }
+        }
+    }
     names.dedup();
     if names.is_empty() {
         return None;
@@ -71,6 +77,12 @@ pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
         text += &format!("; {reason}");
     }
     Some(Notice::new(kind, text))
+}
+
+/// Whether the user has named a step. A drawn fault has a name too, but no window.
+fn is_named(config: &RunConfig, step: u32) -> bool {
+    config.steps[step as usize].name.is_some()
+        && config.windows.iter().any(|window| window.span == WindowSpan::Step(step))
 }
 
 /// Says which clocks order the writes, if the fault skews only others.
@@ -94,14 +106,20 @@ fn reason_for_idle_skew(config: &RunConfig, fault: &FaultResult) -> Option<&'sta
 /// Whether each fault that is `idle` in one setting had an effect in all runs of another. The first setting is then a
 /// deliberate control.
 pub(crate) fn have_effect_elsewhere(settings: &[Setting], idle: &[BTreeSet<String>]) -> bool {
-    let kind_of = |setting: &Setting, name: &str| {
-        let mut steps = setting.spec.script.iter().enumerate();
-        let found =
-            steps.find(|(at, step)| step.name.as_ref().map_or(format!("step-{at}"), ToString::to_string) == name);
-        found.map(|(_, step)| discriminant(&step.action))
-    };
-    let all = || settings.iter().zip(idle);
-    let acts =
-        |name: &String, kind| all().any(|(other, idle)| !idle.contains(name) && kind_of(other, name) == Some(kind));
-    all().all(|(setting, idle)| idle.iter().all(|name| kind_of(setting, name).is_some_and(|kind| acts(name, kind))))
+    for (setting, idle_steps) in settings.iter().zip(idle) {
+        for name in idle_steps {
+            let Some(kind) = kind_of(setting, name) else { return false };
+            let mut others = settings.iter().zip(idle).filter(|(_, idle_there)| !idle_there.contains(name));
+            if !others.any(|(other, _)| kind_of(other, name) == Some(kind)) {
+                return false;
+            }
+        }
+    }
+    true
+}
+
+fn kind_of(setting: &Setting, name: &str) -> Option<Discriminant<crate::scenario::spec::Action>> {
+    let mut steps = setting.spec.script.iter().enumerate();
+    let found = steps.find(|(at, step)| step.name.as_ref().map_or(format!("step-{at}"), ToString::to_string) == name);
+    found.map(|(_, step)| discriminant(&step.action))
 }

@@ -35,14 +35,15 @@ const KEYS: [(NoticeKind, &str); 17] = [
 impl Encoded for NoticeKinds {
     fn encode(&self) -> Json {
         let of_kind = |(kind, key): (NoticeKind, &'static str)| {
-            let notices = Vec::from_iter(self.iter().filter(|(_, own)| *own == kind).map(|(text, _)| text));
+            let notices = Vec::from_iter(self.iter().filter(|(_, listed)| *listed == kind).map(|(text, _)| text));
             (!notices.as_slice().is_empty()).then_some((key, notices))
         };
         KEYS.into_iter().filter_map(of_kind).collect()
     }
 
     fn decode(json: &Json) -> Result<NoticeKinds, Mismatch> {
-        let (stored, mut kinds) = (Named::<Vec<String>>::decode(json)?, NoticeKinds::default());
+        let stored = Named::<Vec<String>>::decode(json)?;
+        let mut kinds = NoticeKinds::default();
         for (kind, key) in KEYS {
             stored.get(key).into_iter().flatten().for_each(|text| _ = kinds.tag(kind, text.clone()));
         }

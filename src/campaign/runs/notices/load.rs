@@ -5,7 +5,7 @@ use crate::campaign::runs::names::is_unnamed;
 use super::kind::{Notice, NoticeKind};
 use super::phases::{Phase, phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
-use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::{MetricOp, Stat};
 use crate::measure::wording::{count, counted};
@@ -137,9 +137,11 @@ fn is_unnoticed(config: &RunConfig, measured: &Measured, window: u32) -> bool {
     const SLOWER: f64 = 1.5;
     let of = |metric: Metric, window: u32| measured.value(&metric, &Scope { window, ..Scope::default() }).number();
     let mean = |window| of(Metric::Latency(MetricOp::Ops, Stat::Mean), window);
-    let before = config.windows.iter().position(|one| one.span == WindowSpan::Before).filter(|at| *at as u32 != window);
+    let before =
+        config.windows.iter().position(|window| window.span == WindowSpan::Before).filter(|at| *at as u32 != window);
     let means = mean(window).zip(before.and_then(|at| mean(at as u32)));
-    of(Metric::Success(MetricOp::Ops), window) == Some(1.0) && means.is_some_and(|(own, before)| own < SLOWER * before)
+    of(Metric::Success(MetricOp::Ops), window) == Some(1.0)
+        && means.is_some_and(|(mean, before)| mean < SLOWER * before)
 }
 
 /// A notice if requests hit their coordinator's admission limit, or would hit it at the full load that a sample stands
@@ -190,7 +192,10 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     let stats = measured.stats(&all);
     let share = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
     let is_strained = measured.busiest_storage(&all).is_some_and(|(_, busy)| busy >= STRAINED);
-    config.node.coordination.peer_timeout.filter(|_| is_strained && share >= 0.01)?;
+    let is_worth_a_notice = config.node.coordination.peer_timeout.is_some() && is_strained && share >= 0.01;
+    if !is_worth_a_notice {
+        return None;
+    }
     let is_sloppy = config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
     let asked = if is_sloppy { "stand-ins" } else { "further nodes" };
     Some(format!("busy replicas were late, so {:.0} {asked} per 100 requests added to the load", 100.0 * share))
@@ -226,15 +231,16 @@ fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
     let (rows, waited) = measured.end().activities.get(id.index())?.waited;
     let matters = rows > 0 && waited.0 as f64 >= SHARE_OF_LATENCY_MIN * latency.mean() * latency.count() as f64;
-    (!group.one_at_a_time && trace.rows.len() >= ROWS_MIN && matters).then(|| {
-        format!(
-            "{} of clients {} waited for their session, {:.1} ms on average, which counts as latency; if a client of the \
+    if group.one_at_a_time || trace.rows.len() < ROWS_MIN || !matters {
+        return None;
+    }
+    Some(format!(
+        "{} of clients {} waited for their session, {:.1} ms on average, which counts as latency; if a client of the \
              trace is a whole service, set `\"trace_overlaps\": true`",
-            counted(rows, "row"),
-            group.name,
-            waited.as_ms() / rows as f64
-        )
-    })
+        counted(rows, "row"),
+        group.name,
+        waited.as_ms() / rows as f64
+    ))
 }
 
 pub(crate) fn whole_percent(share: f64) -> String {
@@ -283,17 +289,11 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
     if pools.is_empty() || storage.cache.is_some() || storage.buffer.is_some() {
         return None;
     }
-    let capacity = |node: &NodeId| config.node.capacity.get(node.index()).copied().unwrap_or(1.0);
-    let nodes = |phase: &Phase| phase.up.iter().map(capacity).sum::<f64>();
-    let needed = |phase: &Phase, pool: &Pool| -> f64 {
-        let open = config.groups.iter().zip(&phase.rates).filter(|(_, rate)| **rate > 0.0);
-        open.map(|(group, rate)| rate * disk_time(config, group, phase, pool)).sum()
-    };
     let phases = phases(config);
     let longest = phases.iter().map(|phase| phase.lasts).max()?;
     let lasting = phases.iter().filter(|phase| phase.lasts >= BRIEF.min(Span(longest.0 / 10)));
-    let share = |phase, pool: &Pool| needed(phase, pool) / (nodes(phase) * f64::from(pool.workers));
-    let shares = lasting.flat_map(|phase| pools.iter().map(move |pool| (share(phase, pool), phase, pool)));
+    let shares =
+        lasting.flat_map(|phase| pools.iter().map(move |pool| (utilization(config, phase, pool), phase, pool)));
     let strained = shares.filter(|(share, ..)| *share >= STRAINED && share.is_finite());
     let (share, phase, pool) = strained.reduce(|worst, next| if next.0 > worst.0 { next } else { worst })?;
     let offered: f64 = phase.rates.iter().sum();
@@ -313,6 +313,14 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
         offered / share,
         if calls_stand_ins { ", and hinted writes add to it" } else { "" },
     ))
+}
+
+/// The share of a pool's time that the offered load of a phase needs.
+fn utilization(config: &RunConfig, phase: &Phase, pool: &Pool) -> f64 {
+    let open = config.groups.iter().zip(&phase.rates).filter(|(_, rate)| **rate > 0.0);
+    let needed: f64 = open.map(|(group, rate)| rate * disk_time(config, group, phase, pool)).sum();
+    let nodes: f64 = phase.up.iter().map(|node| config.node.capacity.get(node.index()).copied().unwrap_or(1.0)).sum();
+    needed / (nodes * f64::from(pool.workers))
 }
 
 /// The words that say when a phase applies; empty for the start of a healthy run.
@@ -335,7 +343,8 @@ fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Pool
         write += storage.read.mean() / 1e9;
     }
     let profile = config.node.profiles[usize::from(group.profile.0)];
-    let (n, up) = (f64::from(profile.n), phase.up.len() as f64);
+    let n = f64::from(profile.n);
+    let up = phase.up.len() as f64;
     let reached = match profile.quorum {
         Quorum::Sloppy => n.min(up),
         Quorum::Strict => (n * up / (up + phase.down.len() as f64)).min(up),
@@ -346,7 +355,8 @@ fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Pool
         Fanout::AtLeast(count) => count.max(profile.r),
     };
     let [reads, writes] = pool.serves.map(f64::from);
-    let (read, write) = (reads * read * reached.min(asked.into()), writes * write * reached);
+    let read = reads * read * reached.min(asked.into());
+    let write = writes * write * reached;
     let of_one = |kind| match kind {
         OperationKind::Get => read,
         OperationKind::Put | OperationKind::Delete => write,

@@ -38,11 +38,15 @@ enum Change {
 /// The phases in which clients work, in the order of their beginnings. A change of the members counts from its command.
 pub(super) fn phases(config: &RunConfig) -> Vec<Phase> {
     let mut is_member = vec![false; config.node_names.len()];
-    config.ring.initial_members.iter().for_each(|node| is_member[node.index()] = true);
+    for node in &config.ring.initial_members {
+        is_member[node.index()] = true;
+    }
     let mut stops = vec![0u32; is_member.len()];
     let mut changes = changes(config).into_iter().peekable();
-    let (mut phases, mut known) = (Vec::<Phase>::new(), BTreeMap::new());
-    let (mut at, end) = (SimTime::ZERO, config.duration.unwrap_or(SimTime::ZERO));
+    let mut phases = Vec::<Phase>::new();
+    let mut known = BTreeMap::new();
+    let mut at = SimTime::ZERO;
+    let end = config.duration.unwrap_or(SimTime::ZERO);
     for _ in 0..INTERVALS_MAX {
         if at >= end {
             break;
@@ -97,7 +101,9 @@ fn changes(config: &RunConfig) -> Vec<(SimTime, Change, NodeId)> {
             match step.action {
                 Action::Fault(Fault::Crash { ref nodes, .. } | Fault::Pause { ref nodes }) => {
                     add(at, Change::Stops, nodes);
-                    end_of(at).into_iter().for_each(|end| add(end, Change::Resumes, nodes));
+                    if let Some(end) = end_of(at) {
+                        add(end, Change::Resumes, nodes);
+                    }
                 }
                 Action::Restart(ref nodes) => add(at, Change::Resumes, nodes),
                 Action::Admin { command: Admin::Join(node), .. } => add(at, Change::Joins, &[node]),

@@ -13,37 +13,46 @@ use crate::protocol::config::Flush;
 /// Faults that are meant to be permanent are ignored.
 pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     let end = measured.end();
-    let load_ends = end.load_ended_at.filter(|_| !config.groups.is_empty())?;
+    let load_ends = end.load_ended_at?;
+    if config.groups.is_empty() {
+        return None;
+    }
     if config.after_recovery.is_some() && end.load_ended_at < config.duration {
         return None;
     }
     let is_on = |to: Option<SimTime>| to.is_none_or(|to| to >= load_ends);
-    let faults = || end.faults.iter().filter(|fault| fault.from < load_ends && fault.hits > 0);
-    let is_meant_to_end =
-        |fault: &&FaultResult| fault.to.is_some() || config.steps[fault.step as usize].lasts.is_some();
-    let not_over = faults().filter(is_meant_to_end).find(|fault| is_on(fault.to)).map(|fault| fault.step);
-    let membership_changes = || end.moves.iter().filter(|change| !end.failed_joins.contains(&change.step));
-    let moving =
-        || membership_changes().find(|change| change.from < load_ends && is_on(change.to)).map(|change| change.step);
-    let hinted = || {
-        // Hints may be for a node that stays down, or for one that was only slow long after the fault.
-        let (last, over) =
-            faults().map(|fault| (fault, fault.to.unwrap_or(SimTime(u64::MAX)))).max_by_key(|(_, to)| *to)?;
-        let after = |to: SimTime| over < to && to <= load_ends;
-        let were_delivered = measured.timeline().iter().any(|row| after(row.to) && row.hints_pending == 0);
-        let was_whole = matches!(measured.recovery_from(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
-        let are_pending = measured.stats(&Scope::default()).hints_held > 0;
-        (last.to.is_some() && are_pending && !were_delivered && !was_whole).then_some(last.step)
-    };
-    let recovering = || end.recoveries.iter().find(|recovery| is_on(recovery.to)).map(|recovery| recovery.step);
-    let lagging = || {
-        if config.after_recovery.is_some() {
-            recovering()
-        } else {
-            hinted().or_else(|| hardly_read_since(measured, load_ends))
+
+    let faults = Vec::from_iter(end.faults.iter().filter(|fault| fault.from < load_ends && fault.hits > 0));
+    for fault in &faults {
+        let is_meant_to_end = fault.to.is_some() || config.steps[fault.step as usize].lasts.is_some();
+        if is_meant_to_end && is_on(fault.to) {
+            return Some(step_name(config, fault.step));
         }
+    }
+    for change in end.moves.iter().filter(|change| !end.failed_joins.contains(&change.step)) {
+        if change.from < load_ends && is_on(change.to) {
+            return Some(step_name(config, change.step));
+        }
+    }
+
+    let lagging = if config.after_recovery.is_some() {
+        end.recoveries.iter().find(|recovery| is_on(recovery.to)).map(|recovery| recovery.step)
+    } else {
+        step_with_pending_hints(measured, &faults, load_ends).or_else(|| hardly_read_since(measured, load_ends))
     };
-    not_over.or_else(moving).or_else(lagging).map(|step| step_name(config, step))
+    lagging.map(|step| step_name(config, step))
+}
+
+fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_ends: SimTime) -> Option<u32> {
+    // Hints may be for a node that stays down, or for one that was only slow long after the fault.
+    let (last, over) =
+        faults.iter().map(|fault| (fault, fault.to.unwrap_or(SimTime(u64::MAX)))).max_by_key(|(_, to)| *to)?;
+    let after = |to: SimTime| over < to && to <= load_ends;
+    let were_delivered = measured.timeline().iter().any(|row| after(row.to) && row.hints_pending == 0);
+    let was_whole =
+        matches!(measured.recovery_from(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
+    let are_pending = measured.stats(&Scope::default()).hints_held > 0;
+    (last.to.is_some() && are_pending && !were_delivered && !was_whole).then_some(last.step)
 }
 
 /// A fault whose copies were still missing when the load ended, if reads can be stale and the load went on for less than
@@ -76,10 +85,14 @@ pub(crate) fn notice(fault: &str) -> String {
 /// Whether the run ended with copies still missing after a fault, while a mechanism that may restore them was still
 /// active.
 pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> bool {
-    let (end, storage) = (measured.end(), &config.node.storage);
-    let Some(over) = fault.to.filter(|_| measured.recovery_from(fault) == Some(MetricValue::Never)) else {
+    let end = measured.end();
+    let storage = &config.node.storage;
+    let Some(over) = fault.to else {
         return false;
     };
+    if measured.recovery_from(fault) != Some(MetricValue::Never) {
+        return false;
+    }
     let is_moving = end.moves.iter().any(|change| change.to.is_none() && !end.failed_joins.contains(&change.step));
     let has_active_fault = end.faults.iter().any(|other| other.to.is_none());
     let is_repairing = end.hints_pending > 0 || config.has_anti_entropy() || is_moving;

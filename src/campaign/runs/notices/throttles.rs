@@ -19,21 +19,25 @@ pub(crate) fn escaped(config: &RunConfig, measured: &Measured) -> Vec<String> {
     if config.bulk.is_some() || !measured.has_full_load() {
         return Vec::new();
     }
-    let most = |of: fn(&Stats) -> u64| measured.end().nodes.iter().map(of).max().unwrap_or(0) as f64;
     let time = |metric| measured.value(&metric, &Scope::default()).number().unwrap_or(f64::INFINITY);
     let transfer = config.node.transfer.throttle.and_then(|rate| {
-        let batch_ms = most(|stats| stats.transfer_charge_max) / 1e6;
+        let batch_ms = most(measured, |stats| stats.transfer_charge_max) / 1e6;
         let is_overfull = batch_ms / 1e3 * rate > 2.0 * config.node.transfer.batch as f64;
         notice("transfer", if is_overfull { VALUES } else { "`batch` is" }, batch_ms, time(Metric::MovementTime))
     });
-    let oversized = |of| Some(most(of) / 1e6).filter(|ms| *ms > OVERSIZED_MS);
+    let oversized = |of| Some(most(measured, of) / 1e6).filter(|ms| *ms > OVERSIZED_MS);
     let hints = oversized(|stats| stats.hints_charge_max)
         .and_then(|batch_ms| notice("hints", VALUES, batch_ms, time(Metric::HintsDrainTime)));
     let repair = oversized(|stats| stats.exchange_charge_max).and_then(|batch_ms| {
-        let whole_ms = 1e3 * most(|stats| stats.exchange_bytes) / config.node.anti_entropy?.throttle?;
+        let whole_ms = 1e3 * most(measured, |stats| stats.exchange_bytes) / config.node.anti_entropy?.throttle?;
         notice("anti_entropy", VALUES, batch_ms, whole_ms)
     });
     [transfer, hints, repair].into_iter().flatten().collect()
+}
+
+/// The greatest value of a counter on any node.
+fn most(measured: &Measured, of: fn(&Stats) -> u64) -> f64 {
+    measured.end().nodes.iter().map(of).max().unwrap_or(0) as f64
 }
 
 fn notice(mechanism: &str, cause: &str, batch_ms: f64, whole_ms: f64) -> Option<String> {

@@ -10,7 +10,7 @@ use crate::campaign::{Campaign, Replication};
 use crate::protocol::plugin;
 use crate::results::files::is_provisional;
 #[cfg(feature = "cli")]
-use crate::results::folders::place::{FolderRequest, NewRuns, Place, has_journal_of};
+use crate::results::folders::place::{ChosenFolder, FolderRequest, NewRuns, has_journal_of};
 use crate::results::folders::replacement::{FORCE, Permission, replacement_note};
 use crate::results::provenance::{DataHashes, Provenance};
 #[cfg(feature = "cli")]
@@ -138,7 +138,7 @@ impl Plan {
 
     /// The folder to which a command writes these runs.
     #[cfg(feature = "cli")]
-    pub(crate) fn place(&self, request: &FolderRequest<'_>) -> Place {
+    pub(crate) fn place(&self, request: &FolderRequest<'_>) -> ChosenFolder {
         request.place(&NewRuns {
             scenario: self.name(),
             provenance: &Provenance::of(&self.campaign, None),

@@ -272,10 +272,12 @@ impl Counterexample {
         {
             text += &format!("{limit}\n");
         }
-        let end = match () {
-            () if self.is_interrupted => "the smallest so far",
-            () if *is_smallest => "nothing more could be removed",
-            () => "the budget is used up",
+        let end = if self.is_interrupted {
+            "the smallest so far"
+        } else if *is_smallest {
+            "nothing more could be removed"
+        } else {
+            "the budget is used up"
         };
         format!("{text}{}, {end}", counted(*runs, "run"))
     }

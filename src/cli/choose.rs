@@ -43,6 +43,10 @@ pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, Stop> {
     let ChooseArguments { file, bounds, budget, seeds, jobs, results, format, details, dry_run, resume } = arguments;
     let common = Common { seed: None, seeds, jobs, results, format, details, folder: None };
     let scenario = bounds.apply(common.scenario(&file)?)?;
-    let plan = budget.into_iter().fold(scenario, crate::Scenario::budget).plan_choice()?;
+    let scenario = match budget {
+        Some(budget) => scenario.budget(budget),
+        None => scenario,
+    };
+    let plan = scenario.plan_choice()?;
     sweep::simulate_as(FolderKind::Choice, plan, &common, &SweepOptions { dry_run, resume, ..SweepOptions::default() })
 }

@@ -3,7 +3,7 @@
 use super::host::{Display, Terminal};
 use super::out::say_omissions;
 use super::out::{Stop, print_data, print_file, print_results, refuse, terminal_width};
-use super::suite::{Part, Suite};
+use super::suite::{Suite, SuiteShard};
 use super::sweep::{self, SweepOptions};
 use super::{Common, Format, HELD, RunArguments, VerdictFormat, load};
 use crate::{Error, FolderKind, Plan, Results, Run, Scenario, ScenarioReport, SuiteFolder, Sweep};
@@ -43,7 +43,7 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
     };
     let out = common.results.out.as_deref().map(SuiteFolder);
     if let Some(out) = out
-        && Part::of_this_process().is_none()
+        && SuiteShard::of_this_process().is_none()
     {
         out.begin(common.results.force).map_err(Error::from)?;
     }

@@ -21,7 +21,7 @@ pub(super) struct Suite<'a> {
 }
 
 /// The part of a suite that one process does.
-pub(super) struct Part {
+pub(super) struct SuiteShard {
     /// The index of this part's file among the arguments.
     number: usize,
     /// The width of the suite's output.
@@ -30,11 +30,11 @@ pub(super) struct Part {
     taken: Vec<String>,
 }
 
-impl Part {
-    pub fn of_this_process() -> Option<Part> {
+impl SuiteShard {
+    pub fn of_this_process() -> Option<SuiteShard> {
         let task = apart::task()?;
         let mut words = task.split('/');
-        Some(Part {
+        Some(SuiteShard {
             number: words.next()?.parse().ok()?,
             width: words.next()?.parse().ok()?,
             taken: words.map(String::from).collect(),
@@ -59,7 +59,7 @@ impl Part {
 }
 
 pub(super) fn width_of_the_suite() -> Option<usize> {
-    Part::of_this_process().map(|part| part.width)
+    SuiteShard::of_this_process().map(|part| part.width)
 }
 
 fn answer(answer: &ScenarioMessage) {
@@ -69,7 +69,7 @@ fn answer(answer: &ScenarioMessage) {
 
 /// Forwards an error to the suite. Returns false if this process is not part of a suite.
 pub(super) fn forward_error(stop: &Stop) -> bool {
-    let is_part = Part::of_this_process().is_some();
+    let is_part = SuiteShard::of_this_process().is_some();
     if is_part {
         answer(&ScenarioMessage {
             exit_status: stop.status,
@@ -83,8 +83,8 @@ pub(super) fn forward_error(stop: &Stop) -> bool {
 impl Suite<'_> {
     /// Runs all scenarios. An error ends only its own scenario. An interruption ends the suite, which reports the
     /// finished scenarios.
-    pub fn run(&self, each: impl FnOnce(&str, &Part) -> Result<ScenarioReport, Stop>) -> Result<u8, Stop> {
-        if let Some(part) = Part::of_this_process().filter(|part| part.number < self.files.len()) {
+    pub fn run(&self, each: impl FnOnce(&str, &SuiteShard) -> Result<ScenarioReport, Stop>) -> Result<u8, Stop> {
+        if let Some(part) = SuiteShard::of_this_process().filter(|part| part.number < self.files.len()) {
             let report = Some(each(&self.files[part.number], &part)?);
             answer(&ScenarioMessage { report, ..ScenarioMessage::default() });
             return Ok(HELD);
@@ -97,7 +97,7 @@ impl Suite<'_> {
     }
 
     fn all(&self) -> SuiteReport {
-        let mut part = Part { number: 0, width: terminal_width(), taken: Vec::new() };
+        let mut part = SuiteShard { number: 0, width: terminal_width(), taken: Vec::new() };
         let mut reports = Vec::new();
         let mut is_interrupted = false;
         meter::stop();
@@ -137,7 +137,7 @@ pub(super) fn print(report: &SuiteReport, format: VerdictFormat, details: bool) 
 }
 
 /// Runs a scenario in a child process, and records the folder that the child has reserved.
-fn run_in_child(file: &str, part: &mut Part) -> Result<ScenarioReport, Stop> {
+fn run_in_child(file: &str, part: &mut SuiteShard) -> Result<ScenarioReport, Stop> {
     let output = apart::run(&part.task(), Stdio::piped());
     let printed = output.as_ref().map(|output| String::from_utf8_lossy(&output.stdout)).unwrap_or_default();
     let mut folder = None;

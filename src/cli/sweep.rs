@@ -120,7 +120,10 @@ pub(super) fn simulate_as(kind: FolderKind, plan: Plan, common: &Common, how: &S
         let clock = cpu_clock();
         let planned =
             if how.shard.is_some() { plan.dry_run(how.shard, &clock) } else { plan.dry_run_into(destination, &clock) }?;
-        let planned = how.cost_of_drills.into_iter().fold(planned, DryRun::of_drills);
+        let planned = match how.cost_of_drills {
+            Some(cost) => DryRun::of_drills(planned, cost),
+            None => planned,
+        };
         return match common.format {
             Format::Json => print_data(planned.json(&path).as_bytes()),
             _ => print_styled(&planned.text(&path)),

@@ -142,14 +142,20 @@ impl RunSelector {
             Some(_) if self.chaos || !self.set.is_empty() => {
                 return refuse("--set and --chaos would change the stored run; give them with a scenario file");
             }
-            Some(stored) => self.seed.into_iter().fold(stored, Scenario::seed),
+            Some(stored) => match self.seed {
+                Some(seed) => stored.seed(seed),
+                None => stored,
+            },
             None => {
                 load::open(&self.file, &self.set, self.seed.map(|seed| Seeds::Range(seed, seed)))?.chaos(self.chaos)
             }
         };
         load::warn_if_stored(&self.file, &scenario);
         let scenario = self.place.iter().fold(scenario, |scenario, (axis, value)| scenario.setting_with(axis, value));
-        let scenario = self.setting.into_iter().fold(scenario, Scenario::setting);
+        let scenario = match self.setting {
+            Some(setting) => scenario.setting(setting),
+            None => scenario,
+        };
         Ok(scenario.host(Terminal::new(None, Display::Time)))
     }
 

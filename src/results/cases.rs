@@ -342,7 +342,24 @@ fn target(action: &Action) -> Option<String> {
         Action::Pause(pause) => &pause.nodes,
         Action::Slow(slow) => &slow.nodes,
         Action::Cut(cut) => cut.between.iter().flatten().next()?,
-        _ => return None,
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Restart(_)
+        | Action::Wipe(_)
+        | Action::DiskError(_)
+        | Action::Skew(_)
+        | Action::Link(_)
+        | Action::Join(_)
+        | Action::Leave(_)
+        | Action::Replace(_)
+        | Action::Run(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => return None,
     };
     let name = |part: &Select| match part {
         Select::Rack(name) | Select::Region(name) => name.to_string(),

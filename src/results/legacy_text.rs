@@ -18,12 +18,16 @@ pub(crate) fn rankings_from_legacy_text(order: &str) -> impl Iterator<Item = &st
 pub(crate) fn kinds_from_legacy_text<'a>(notices: impl IntoIterator<Item = &'a String>) -> NoticeKinds {
     let mut kinds = NoticeKinds::default();
     for text in notices {
-        let kind = match () {
-            () if text.starts_with("skipped ") => NoticeKind::Skipped,
-            () if text.contains("the load ends before the cluster has recovered") => NoticeKind::Unrecovered,
-            () if text.ends_with("of the time: latencies are those of its queue") => NoticeKind::Saturated,
-            () if text.contains("had no effect: ") => NoticeKind::IneffectiveFaults,
-            () => NoticeKind::Other,
+        let kind = if text.starts_with("skipped ") {
+            NoticeKind::Skipped
+        } else if text.contains("the load ends before the cluster has recovered") {
+            NoticeKind::Unrecovered
+        } else if text.ends_with("of the time: latencies are those of its queue") {
+            NoticeKind::Saturated
+        } else if text.contains("had no effect: ") {
+            NoticeKind::IneffectiveFaults
+        } else {
+            NoticeKind::Other
         };
         kinds.tag(kind, text.clone());
     }

@@ -38,7 +38,7 @@ pub struct MergedRuns {
 }
 
 /// The journal in one directory.
-struct Part<'a> {
+struct ShardJournal<'a> {
     directory: &'a Path,
     path: PathBuf,
     is_complete: bool,
@@ -55,7 +55,7 @@ pub(crate) fn join(
     directories: &[PathBuf],
     coverage: Coverage,
 ) -> Result<MergedRuns, StoredError> {
-    let parts: Result<Vec<Part<'_>>, StoredError> =
+    let parts: Result<Vec<ShardJournal<'_>>, StoredError> =
         directories.iter().map(|directory| part(campaign, directory, coverage)).collect();
     let parts = parts?;
     let first = parts.first().ok_or_else(|| Cause::NoDirectory.at(""))?;
@@ -112,7 +112,7 @@ pub(crate) fn join(
     Ok(MergedRuns { aggregate, provenance, notices })
 }
 
-fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<Part<'a>, StoredError> {
+fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<ShardJournal<'a>, StoredError> {
     let complete = directory.join(journal::COMPLETE);
     let interrupted = directory.join(journal::NAME);
     let (path, is_complete) = match (complete.is_file(), interrupted.is_file(), coverage) {
@@ -133,10 +133,10 @@ fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Res
     if u128::from_str_radix(hash, 16).is_ok_and(|stored| campaign.loaded.has_hash(stored)) {
         *hash = format!("{:032x}", campaign.loaded.hash);
     }
-    Ok(Part { directory, path, is_complete, provenance })
+    Ok(ShardJournal { directory, path, is_complete, provenance })
 }
 
-impl Part<'_> {
+impl ShardJournal<'_> {
     /// Adds the journal's runs to `aggregate`. Returns a notice if damaged lines were dropped.
     fn read(
         &self,
@@ -173,7 +173,7 @@ impl Part<'_> {
     }
 }
 
-fn common_build(parts: &[Part<'_>]) -> Result<Build, StoredError> {
+fn common_build(parts: &[ShardJournal<'_>]) -> Result<Build, StoredError> {
     let build = parts[0].provenance.build();
     match parts.iter().find(|part| part.provenance.build() != build) {
         Some(other) => {
@@ -186,8 +186,8 @@ fn common_build(parts: &[Part<'_>]) -> Result<Build, StoredError> {
 }
 
 /// Checks that all parts hold the wanted runs, and are distinct shards with the same shard count.
-fn check_compatible(parts: &[Part<'_>], wanted: &Provenance) -> Result<(), StoredError> {
-    let division = |part: &Part<'_>| part.provenance.header.shard.map(|(_, of)| of);
+fn check_compatible(parts: &[ShardJournal<'_>], wanted: &Provenance) -> Result<(), StoredError> {
+    let division = |part: &ShardJournal<'_>| part.provenance.header.shard.map(|(_, of)| of);
     for (at, part) in parts.iter().enumerate() {
         let path = &part.path;
         let shard = part.provenance.header.shard;
@@ -208,7 +208,7 @@ fn check_compatible(parts: &[Part<'_>], wanted: &Provenance) -> Result<(), Store
     Ok(())
 }
 
-fn check_all_shards_present(parts: &[Part<'_>]) -> Result<(), StoredError> {
+fn check_all_shards_present(parts: &[ShardJournal<'_>]) -> Result<(), StoredError> {
     let there: BTreeSet<(u32, u32)> = parts.iter().filter_map(|part| part.provenance.header.shard).collect();
     let of = there.first().map_or(0, |(_, of)| *of);
     let missing = (1..=of).filter(|number| !there.contains(&(*number, of))).take(MAX_RUNS as usize);

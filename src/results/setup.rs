@@ -62,9 +62,8 @@ impl Setup {
 
     /// `specs` are those of the settings that ran.
     pub(in crate::results) fn new(loaded: &Loaded, specs: &[&Spec], seeds: &[u64]) -> Setup {
-        let (mut all, Some(first)) = (specs.iter().map(|spec| phrases(spec)), specs.first()) else {
-            return Setup::default();
-        };
+        let Some(first) = specs.first() else { return Setup::default() };
+        let mut all = specs.iter().map(|spec| phrases(spec));
         let mut shared = all.next().unwrap_or_default();
         for other in all {
             for (part, _) in shared.iter_mut().zip(other).filter(|(part, other)| **part != *other) {

@@ -61,7 +61,7 @@ pub(crate) struct NewRuns<'a> {
 }
 
 /// The chosen folder.
-pub(crate) struct Place {
+pub(crate) struct ChosenFolder {
     pub path: PathBuf,
     /// The usual folder, if its results were in the way.
     pub occupied: Option<PathBuf>,
@@ -70,10 +70,10 @@ pub(crate) struct Place {
 }
 
 impl FolderRequest<'_> {
-    pub fn place(&self, runs: &NewRuns<'_>) -> Place {
+    pub fn place(&self, runs: &NewRuns<'_>) -> ChosenFolder {
         match (self.out, self.name_in_suite) {
-            (Some(out), None) => Place { path: out.into(), occupied: None, force_advice: FORCE.into() },
-            (Some(out), Some(name)) => Place {
+            (Some(out), None) => ChosenFolder { path: out.into(), occupied: None, force_advice: FORCE.into() },
+            (Some(out), Some(name)) => ChosenFolder {
                 path: out.join(name),
                 occupied: None,
                 force_advice: format!("{FORCE}, which renews all of this suite in {},", out.display()),
@@ -82,7 +82,7 @@ impl FolderRequest<'_> {
         }
     }
 
-    fn place_in(&self, parent: &Path, runs: &NewRuns<'_>) -> Place {
+    fn place_in(&self, parent: &Path, runs: &NewRuns<'_>) -> ChosenFolder {
         let usual = parent.join(self.kind.name());
         let path = match self.kind {
             _ if self.force => usual.clone(),
@@ -103,7 +103,7 @@ impl FolderRequest<'_> {
         };
 
         let has_given_way = path != usual && !matches!(self.kind, FolderKind::RunWithChaos { .. });
-        Place { path, occupied: has_given_way.then_some(usual), force_advice }
+        ChosenFolder { path, occupied: has_given_way.then_some(usual), force_advice }
     }
 
     /// The first of `NAME`, `NAME-2`, … without other results.

@@ -12,7 +12,7 @@ use crate::results::tables::POOLED;
 const ALL: &str = "all";
 
 /// A column with the ends of its interval, by their places in a table.
-struct Place {
+struct ColumnIndices {
     value: Option<usize>,
     ends: [Option<usize>; 2],
     seeds: Option<usize>,
@@ -21,8 +21,8 @@ struct Place {
     latency: Option<(Metric, Option<usize>)>,
 }
 
-impl Place {
-    fn new(table: &Table, column: &str) -> Place {
+impl ColumnIndices {
+    fn new(table: &Table, column: &str) -> ColumnIndices {
         let (name, is_pooled) = column.strip_prefix(POOLED).map_or((column, false), |name| (name, true));
         let latency = name.contains(".latency").then(|| Metric::from_column(name)).flatten().and_then(|metric| {
             let class = metric.distribution()?.operations()?;
@@ -30,7 +30,7 @@ impl Place {
                 if is_pooled { format!("{POOLED}{}.failed.fraction", class.word()) } else { class.success().column() };
             Some((metric, table.index(&share)))
         });
-        Place {
+        ColumnIndices {
             value: table.index(column),
             ends: [".low", ".high"].map(|end| table.index(&format!("{column}{end}"))),
             seeds: table.index("seeds"),
@@ -97,7 +97,7 @@ impl<'a> Numbers<'a> {
 
     fn read_column(&self, column: &str, window: &str) -> Rc<[Cell]> {
         let Files::Sweep(sweep) = self.files else { return Rc::default() };
-        let place = Place::new(if window == ALL { &sweep.settings } else { &sweep.windows }, column);
+        let place = ColumnIndices::new(if window == ALL { &sweep.settings } else { &sweep.windows }, column);
         let cells = self.rows.iter().map(|rows| match rows.iter().find(|(name, _)| *name == window) {
             Some((_, row)) => place.cell(*row),
             None => Cell::gap(Gap::NoData, place.statistic),

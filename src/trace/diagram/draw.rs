@@ -1,7 +1,7 @@
 //! Draws a sequence diagram for paper or screen. It needs no colour: requests are solid lines, and responses are
 //! dashed.
 
-use super::{Arrow, BracketKind, Diagram, Fate, Row};
+use super::{Arrow, BracketKind, Diagram, DiagramRow, Fate};
 use crate::kernel::time::SimTime;
 use crate::plot::{self, Align, At, BLACK, Canvas, GRAY, GRID, PAPER, SMALL, Sheet, TITLE, WHOLE};
 use crate::scenario::input_error::InputError;
@@ -63,7 +63,7 @@ impl Diagram {
     /// The diagram's preferred width on a screen, in pixels.
     pub fn width(&self) -> f64 {
         // The text of a violation that spans all columns is wrapped, so it does not widen the diagram.
-        let rows = self.rows.iter().filter(|row| !matches!(row, Row::Violation(None, _)));
+        let rows = self.rows.iter().filter(|row| !matches!(row, DiagramRow::Violation(None, _)));
         let longest = rows.map(|row| plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
         // With only two participants, the labels must fit between their two columns.
         let apart = if self.participants.len() == 2 { longest + 30.0 } else { 130.0 };
@@ -71,13 +71,13 @@ impl Diagram {
     }
 }
 
-impl Row {
+impl DiagramRow {
     fn text(&self) -> String {
         match self {
-            Row::Time(at) => length(at.since(SimTime::ZERO)),
-            Row::Rule(text) | Row::Note(_, text) | Row::Violation(_, text) => text.clone(),
-            Row::Message(arrow) => arrow.text.clone(),
-            Row::Arrival(..) => String::new(),
+            DiagramRow::Time(at) => length(at.since(SimTime::ZERO)),
+            DiagramRow::Rule(text) | DiagramRow::Note(_, text) | DiagramRow::Violation(_, text) => text.clone(),
+            DiagramRow::Message(arrow) => arrow.text.clone(),
+            DiagramRow::Arrival(..) => String::new(),
         }
     }
 }
@@ -97,16 +97,16 @@ impl<'a> Layout<'a> {
         let columns = (0..diagram.participants.len()).map(|number| left + apart * (number as f64 + 0.5)).collect();
         let title = sheet.has_title.then_some(title).filter(|title| !title.is_empty());
         let mut top = MARGIN + if title.is_some() { TITLE + 8.0 } else { 0.0 } + HEAD + 4.0;
-        let row_layout = |row: &Row| {
+        let row_layout = |row: &DiagramRow| {
             let lines = plot::wrapped(&row.text(), SMALL, right - left - 12.0);
             let text = LINE * lines.len() as f64;
             let (at, height) = match row {
-                Row::Time(_) => (8.0, 16.0),
-                Row::Rule(_) => (text / 2.0 + 3.0, text + 6.0),
-                Row::Note(..) => (text / 2.0 + 4.0, text + 8.0),
-                Row::Violation(..) => (text / 2.0 + 7.0, text + 14.0),
-                Row::Message(_) => (text + 3.0, text + 6.0),
-                Row::Arrival(..) => (5.0, 10.0),
+                DiagramRow::Time(_) => (8.0, 16.0),
+                DiagramRow::Rule(_) => (text / 2.0 + 3.0, text + 6.0),
+                DiagramRow::Note(..) => (text / 2.0 + 4.0, text + 8.0),
+                DiagramRow::Violation(..) => (text / 2.0 + 7.0, text + 14.0),
+                DiagramRow::Message(_) => (text + 3.0, text + 6.0),
+                DiagramRow::Arrival(..) => (5.0, 10.0),
             };
             let row_layout = RowLayout { lines, top, at: top + at, bottom: top + height };
             top += height;
@@ -126,13 +126,15 @@ impl<'a> Layout<'a> {
         // Texts are drawn after all lines, so that no line covers a text.
         for (row, row_layout) in self.diagram.rows.iter().zip(&self.rows) {
             match row {
-                Row::Rule(_) => {
+                DiagramRow::Rule(_) => {
                     canvas.line(&[(MARGIN, row_layout.at), (self.width - MARGIN, row_layout.at)], GRAY, 1.0, DASHED)
                 }
-                Row::Message(arrow) if arrow.fate != Fate::ArrivesLater => {
+                DiagramRow::Message(arrow) if arrow.fate != Fate::ArrivesLater => {
                     self.draw_arrow(arrow, row_layout.at, row_layout.at, canvas)
                 }
-                Row::Arrival(sent_in, arrow) => self.draw_arrow(arrow, self.rows[*sent_in].at, row_layout.at, canvas),
+                DiagramRow::Arrival(sent_in, arrow) => {
+                    self.draw_arrow(arrow, self.rows[*sent_in].at, row_layout.at, canvas)
+                }
                 _ => {}
             }
         }
@@ -154,7 +156,7 @@ impl<'a> Layout<'a> {
             canvas.text(&shown, (MARGIN, MARGIN + TITLE * 0.8), Align::Left, TITLE, BLACK);
         }
         let rows = self.diagram.rows.iter().zip(&self.rows);
-        let pauses = rows.filter(|(row, _)| matches!(row, Row::Time(_))).map(|(_, row_layout)| row_layout);
+        let pauses = rows.filter(|(row, _)| matches!(row, DiagramRow::Time(_))).map(|(_, row_layout)| row_layout);
         let apart = self.columns.get(1).map_or(self.width, |next| next - self.columns[0]);
         for (participant, x) in self.diagram.participants.iter().zip(&self.columns) {
             let mut line = |from: f64, to: f64, dashes| canvas.line(&[(*x, from), (*x, to)], GRAY, 0.8, dashes);
@@ -196,21 +198,21 @@ impl<'a> Layout<'a> {
         canvas.area(&[to, side(3.6), side(-3.6)], BLACK);
     }
 
-    fn draw_text(&self, row: &Row, row_layout: &RowLayout, canvas: &mut dyn Canvas) {
+    fn draw_text(&self, row: &DiagramRow, row_layout: &RowLayout, canvas: &mut dyn Canvas) {
         let wide = row_layout.lines.iter().map(|line| plot::width(line, SMALL)).fold(0.0, f64::max);
         let half = wide / 2.0 + 4.0;
         let high = LINE * row_layout.lines.len() as f64;
         let right = self.width - MARGIN - BRACKET * self.diagram.brackets.len() as f64;
         let within = |x: f64| x.min(right - half).max(MARGIN + half);
         let (middle, top, color) = match row {
-            Row::Time(_) => (MARGIN + half, row_layout.at - high / 2.0, GRAY),
-            Row::Rule(_) => (self.width / 2.0, row_layout.at - high / 2.0, GRAY),
-            Row::Note(at, _) => {
+            DiagramRow::Time(_) => (MARGIN + half, row_layout.at - high / 2.0, GRAY),
+            DiagramRow::Rule(_) => (self.width / 2.0, row_layout.at - high / 2.0, GRAY),
+            DiagramRow::Note(at, _) => {
                 let middle = within(self.columns[*at]);
                 boxed((middle, row_layout.at), (half, high / 2.0 + 1.5), PAPER, GRAY, canvas);
                 (middle, row_layout.at - high / 2.0, BLACK)
             }
-            Row::Violation(at, _) => {
+            DiagramRow::Violation(at, _) => {
                 let across = ((MARGIN + right) / 2.0, (right - MARGIN) / 2.0);
                 let (middle, half) = at.map_or(across, |at| (within(self.columns[at]), half));
                 let corners = corners((middle, row_layout.at), (half, high / 2.0 + 3.0));
@@ -218,16 +220,16 @@ impl<'a> Layout<'a> {
                 canvas.line(&corners, ALARM, 2.0, WHOLE);
                 (middle, row_layout.at - high / 2.0, BLACK)
             }
-            Row::Message(arrow) => {
+            DiagramRow::Message(arrow) => {
                 let (from, to) = (self.columns[arrow.from], self.columns[arrow.to]);
                 // A slanted arrow is labelled at its start.
                 let beside = if to > from { from + half + 2.0 } else { from - half - 2.0 };
                 let middle = if arrow.fate == Fate::ArrivesLater { beside } else { (from + to) / 2.0 };
                 (within(middle), row_layout.at - high - 3.0, BLACK)
             }
-            Row::Arrival(..) => return,
+            DiagramRow::Arrival(..) => return,
         };
-        if !matches!(row, Row::Note(..) | Row::Violation(..)) {
+        if !matches!(row, DiagramRow::Note(..) | DiagramRow::Violation(..)) {
             // The label's background stops short of the arrow below it.
             boxed((middle, top + high / 2.0 - 1.0), (half - 2.0, high / 2.0 - 1.0), PAPER, PAPER, canvas);
         }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{Diagram, Fate, Row};
+use super::{Diagram, DiagramRow, Fate};
 use crate::kernel::time::SimTime;
 use dynamo_sim_data::narration::words::length;
 
@@ -36,19 +36,19 @@ impl Diagram {
         };
         for row in &self.rows {
             match row {
-                Row::Time(at) => line(format!("Note over {all}: {}", length(at.since(SimTime::ZERO)))),
-                Row::Rule(said) => line(format!("Note over {all}: {}", escaped(said))),
-                Row::Note(at, said) => line(format!("Note over p{at}: {}", escaped(said))),
-                Row::Violation(at, said) => {
+                DiagramRow::Time(at) => line(format!("Note over {all}: {}", length(at.since(SimTime::ZERO)))),
+                DiagramRow::Rule(said) => line(format!("Note over {all}: {}", escaped(said))),
+                DiagramRow::Note(at, said) => line(format!("Note over p{at}: {}", escaped(said))),
+                DiagramRow::Violation(at, said) => {
                     let over = at.map_or(all.clone(), |at| format!("p{at}"));
                     line("rect rgba(213, 94, 0, 0.3)".into());
                     line(format!("Note over {over}: {}", escaped(said)));
                     line("end".into());
                 }
-                Row::Message(arrow) if arrow.fate == Fate::ArrivesLater => {
+                DiagramRow::Message(arrow) if arrow.fate == Fate::ArrivesLater => {
                     line(format!("Note over p{}: sends {}", arrow.from, escaped(&arrow.text)));
                 }
-                Row::Arrival(_, arrow) | Row::Message(arrow) => {
+                DiagramRow::Arrival(_, arrow) | DiagramRow::Message(arrow) => {
                     let head = match (arrow.fate, arrow.is_answer) {
                         (Fate::Lost, false) => "-x",
                         (Fate::Lost, true) => "--x",

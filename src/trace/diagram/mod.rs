@@ -41,7 +41,7 @@ pub(crate) struct Diagram {
     /// Columns in the order of their first messages.
     participants: Vec<Participant>,
     /// From the top down.
-    rows: Vec<Row>,
+    rows: Vec<DiagramRow>,
     brackets: Vec<Bracket>,
     outages: Vec<Outage>,
 }
@@ -62,7 +62,7 @@ struct Participant {
 }
 
 #[derive(Clone, PartialEq, Debug)]
-enum Row {
+enum DiagramRow {
     /// A marker that time has advanced to this instant without any event to show.
     Time(SimTime),
     /// A horizontal rule for an event that concerns the whole cluster.
@@ -371,7 +371,9 @@ impl<'a> Draft<'a> {
             diagram.brackets.push(Bracket { rows: (row_of[from], row_of[to]), why: *why });
         }
         for (from, to) in &self.outages {
-            let Row::Note(column, _) = diagram.rows[row_of[from]] else { unreachable!("an outage begins at a note") };
+            let DiagramRow::Note(column, _) = diagram.rows[row_of[from]] else {
+                unreachable!("an outage begins at a note")
+            };
             diagram.outages.push(Outage { column, from: row_of[from], to: to.map(|to| row_of[&to]) });
         }
         if self.flights.is_empty() {
@@ -380,9 +382,10 @@ impl<'a> Draft<'a> {
             }
         }
         if self.scope.omitted_count > 0 {
-            diagram
-                .rows
-                .push(Row::Rule(format!("not shown: {}", counted(self.scope.omitted_count, "background message"))));
+            diagram.rows.push(DiagramRow::Rule(format!(
+                "not shown: {}",
+                counted(self.scope.omitted_count, "background message")
+            )));
         }
         diagram
     }
@@ -418,21 +421,25 @@ impl<'a> Draft<'a> {
                 _ => steps.unmarked,
             };
             if before.is_none_or(|before| begin.since(before) > longest) {
-                diagram.rows.push(Row::Time(begin));
+                diagram.rows.push(DiagramRow::Time(begin));
             }
 
             let is_same_instant = before.replace(slot.0) == Some(begin);
             row_of.insert(*slot, diagram.rows.len());
             let row = match item {
-                Item::Rule(text) => Row::Rule(text.clone()),
-                Item::Note(at, text) => Row::Note(diagram.column(*at, self.names), text.clone()),
-                Item::Violation(at, text) => Row::Violation(at.map(|at| diagram.column(at, self.names)), text.clone()),
-                Item::Arrival(number) => Row::Arrival(sent_in[*number], self.arrow(&self.flights[*number], diagram)),
+                Item::Rule(text) => DiagramRow::Rule(text.clone()),
+                Item::Note(at, text) => DiagramRow::Note(diagram.column(*at, self.names), text.clone()),
+                Item::Violation(at, text) => {
+                    DiagramRow::Violation(at.map(|at| diagram.column(at, self.names)), text.clone())
+                }
+                Item::Arrival(number) => {
+                    DiagramRow::Arrival(sent_in[*number], self.arrow(&self.flights[*number], diagram))
+                }
                 Item::Sending(number) => {
                     let arrow = self.arrow(&self.flights[*number], diagram);
                     sent_in[*number] = diagram.rows.len();
                     // A message that goes to several receivers at the same time is labelled only once.
-                    if let Some(Row::Message(last)) = diagram.rows.last()
+                    if let Some(DiagramRow::Message(last)) = diagram.rows.last()
                         && (last.fate, last.from, &last.text) == (Fate::ArrivesLater, arrow.from, &arrow.text)
                         && arrow.fate == Fate::ArrivesLater
                         && is_same_instant
@@ -440,7 +447,7 @@ impl<'a> Draft<'a> {
                         sent_in[*number] -= 1;
                         continue;
                     }
-                    Row::Message(arrow)
+                    DiagramRow::Message(arrow)
                 }
             };
             diagram.rows.push(row);

@@ -1,7 +1,7 @@
 //! The reports of a comparison.
 
 use super::markdown::sign;
-use super::{Case, Markdown, Suite};
+use super::{Markdown, Suite, TestCase};
 use crate::measure::wording::counted;
 use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::view::compare_wording::{answer, cells, changed_and_unchanged_rows, heading, in_setting, replays};
@@ -35,11 +35,11 @@ pub(crate) fn suite(changes: &Changes) -> Suite {
         let [_, old, new, verdict] = cells(row);
         let lost = row.lost_guarantee.as_ref().map_or(String::new(), |what| format!(": {what}"));
         let text = format!("{old} → {new}: {verdict}{lost}\n{}", row.replay.as_deref().unwrap_or(""));
-        Case::new(&in_setting(row, &row.measure), row.verdict.status(), text.trim_end())
+        TestCase::new(&in_setting(row, &row.measure), row.verdict.status(), text.trim_end())
     };
-    let mut cases: Vec<Case> = changes.rows.iter().map(case).collect();
+    let mut cases: Vec<TestCase> = changes.rows.iter().map(case).collect();
     if cases.is_empty() {
-        cases.push(Case::new("compare", changes.status(), &changes.statement()));
+        cases.push(TestCase::new("compare", changes.status(), &changes.statement()));
     }
     let others =
         changes.also_changed.iter().map(cells).map(|[name, old, new, _]| format!("also changed: {name} {old} → {new}"));

@@ -4,7 +4,7 @@
 use crate::campaign::nines::is_about_nines;
 use std::collections::BTreeMap;
 
-use super::{Case, Markdown, Suite};
+use super::{Markdown, Suite, TestCase};
 use crate::campaign::Status;
 use crate::campaign::check::{ADDED_FAULTS, CheckHarm, Outcome, Seeds, is_over_seeds};
 use crate::campaign::verdicts::ruling::Ruling;
@@ -44,7 +44,7 @@ pub(crate) fn suite(report: &Report<'_>) -> Suite {
     let mut cases = cases(report.seeds, report.expectations, report.outcome, report.replay);
     cases.extend(report.harms.iter().map(|harm| {
         let setting = if harm.setting.is_empty() { String::new() } else { format!(" ({})", harm.setting) };
-        Case::harm(&format!("{}{setting}", harm.kind.words()), &harm_lines(harm).join("\n"))
+        TestCase::harm(&format!("{}{setting}", harm.kind.words()), &harm_lines(harm).join("\n"))
     }));
     let property = |CheckHarm { kind, setting, runs_with, runs, .. }: &CheckHarm| {
         let setting = if setting.is_empty() { String::new() } else { format!(" ({setting})") };
@@ -82,22 +82,27 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
 }
 
 impl Findings {
-    fn case(mut self, name: &str) -> Case {
+    fn case(mut self, name: &str) -> TestCase {
         if let more @ 1.. = self.broken.len().saturating_sub(SHOWN) {
             self.broken.splice(SHOWN.., [format!("and {more} more")]);
         }
         match self.open {
-            _ if !self.broken.is_empty() => Case::new(name, Status::Violated, &(self.broken.join("\n") + "\n")),
-            Some(because) => Case::new(name, Status::Inconclusive, &because),
+            _ if !self.broken.is_empty() => TestCase::new(name, Status::Violated, &(self.broken.join("\n") + "\n")),
+            Some(because) => TestCase::new(name, Status::Inconclusive, &because),
             None => match self.qualified {
-                Some(ruling) => Case::judged(name, Some(ruling.decision), &ruling.because),
-                None => Case::new(name, Status::Passed, ""),
+                Some(ruling) => TestCase::judged(name, Some(ruling.decision), &ruling.because),
+                None => TestCase::new(name, Status::Passed, ""),
             },
         }
     }
 }
 
-fn cases(seeds: &Seeds, expectations: &[Expectation], outcome: &Outcome, replay: impl Fn(u64) -> String) -> Vec<Case> {
+fn cases(
+    seeds: &Seeds,
+    expectations: &[Expectation],
+    outcome: &Outcome,
+    replay: impl Fn(u64) -> String,
+) -> Vec<TestCase> {
     let mut cases: BTreeMap<String, Findings> = BTreeMap::new();
     for (property, _) in seeds.rows.iter().filter(|(_, row)| row.asserted > 0) {
         cases.entry(property.name().into()).or_default();

@@ -15,7 +15,7 @@ use crate::results::provenance::program;
 record! {
     pub(crate) struct Suite {
         pub(super) name: String,
-        pub(super) cases: Vec<Case>,
+        pub(super) cases: Vec<TestCase>,
         /// Metadata for scripts, like `output`. CI systems display neither field.
         pub(super) properties: Vec<(String, String)>,
         pub(super) output: String,
@@ -23,7 +23,7 @@ record! {
 }
 
 record! {
-    pub(super) struct Case {
+    pub(super) struct TestCase {
         pub name: String,
         /// `None` for a harm, and for a property that was not tested.
         pub status: Option<Status>,
@@ -32,27 +32,27 @@ record! {
     }
 }
 
-impl Case {
+impl TestCase {
     /// The name must stay the same from build to build, so that a CI system can say since when the case fails.
-    pub fn new(name: &str, status: Status, text: &str) -> Case {
-        Case { name: name.into(), status: Some(status), text: text.into() }
+    pub fn new(name: &str, status: Status, text: &str) -> TestCase {
+        TestCase { name: name.into(), status: Some(status), text: text.into() }
     }
 
     /// Makes a test case from a verdict. An untested verdict becomes a skipped case.
-    pub fn judged(name: &str, decision: Option<Decision>, text: &str) -> Case {
+    pub fn judged(name: &str, decision: Option<Decision>, text: &str) -> TestCase {
         let status = decision.and_then(Decision::status);
-        Case { name: name.into(), status, text: text.into() }
+        TestCase { name: name.into(), status, text: text.into() }
     }
 
     /// A harm neither passes nor fails, so it is a skipped case. Its name, too, must not change with its count.
-    pub fn harm(name: &str, text: &str) -> Case {
-        Case { name: format!("harm: {name}"), status: None, text: text.into() }
+    pub fn harm(name: &str, text: &str) -> TestCase {
+        TestCase { name: format!("harm: {name}"), status: None, text: text.into() }
     }
 
     /// What has no verdict is a skipped case, or an error if it makes the result inconclusive.
-    pub fn omitted(omission: &Omission) -> Case {
+    pub fn omitted(omission: &Omission) -> TestCase {
         let status = (omission.excuse == Excuse::None).then_some(Status::Inconclusive);
-        Case { name: format!("not judged: {}", omission.what), status, text: omission.predicate() }
+        TestCase { name: format!("not judged: {}", omission.what), status, text: omission.predicate() }
     }
 
     fn element(&self) -> Option<&'static str> {
@@ -66,7 +66,7 @@ impl Case {
 }
 
 impl Suite {
-    pub(super) fn new(name: &str, cases: Vec<Case>) -> Suite {
+    pub(super) fn new(name: &str, cases: Vec<TestCase>) -> Suite {
         Suite { name: name.into(), cases, properties: Vec::new(), output: String::new() }
     }
 
@@ -74,8 +74,8 @@ impl Suite {
     pub(super) fn with_omissions(mut self, omissions: &[Omission], status: Status) -> Suite {
         let is_the_cause = status == Status::Inconclusive && self.count("error") == 0;
         self.cases.extend(omissions.iter().map(|omission| match omission.excuse {
-            Excuse::Design if is_the_cause => Case { status: Some(status), ..Case::omitted(omission) },
-            _ => Case::omitted(omission),
+            Excuse::Design if is_the_cause => TestCase { status: Some(status), ..TestCase::omitted(omission) },
+            _ => TestCase::omitted(omission),
         }));
         self
     }

@@ -1,6 +1,6 @@
 //! The writer of Markdown, in the dialect of GitHub and GitLab. All text is escaped, so it never becomes markup.
 
-use super::junit::Case;
+use super::junit::TestCase;
 use crate::campaign::Status;
 use crate::measure::wording::counted;
 use crate::results::provenance::program;
@@ -48,11 +48,11 @@ impl Markdown {
     }
 
     /// A table of the cases that did not pass, the violated ones first.
-    pub fn problems(&mut self, cases: &[Case]) {
+    pub fn problems(&mut self, cases: &[TestCase]) {
         let mut open = Vec::from_iter(cases.iter().filter_map(|case| Some((case.status?, case))));
         open.retain(|(status, _)| *status != Status::Passed);
         open.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
-        let row = |(status, case): (Status, &Case)| {
+        let row = |(status, case): (Status, &TestCase)| {
             [format!("{} {status}", sign(status)), case.name.clone(), case.text.lines().next().unwrap_or("").into()]
         };
         self.table(["verdict", "of", "why"], open.into_iter().map(row));

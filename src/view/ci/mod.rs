@@ -11,12 +11,12 @@ pub(crate) mod scenarios;
 pub(crate) mod stories;
 
 use crate::campaign::Status;
-use junit::{Case, Suite};
+use junit::{Suite, TestCase};
 use markdown::Markdown;
 
 /// The JUnit report of a command that could not be carried out.
 pub(crate) fn junit_of_error(name: &str, command: &str, why: &str) -> String {
-    Suite::new(name, vec![Case::new(command, Status::Inconclusive, why)]).xml()
+    Suite::new(name, vec![TestCase::new(command, Status::Inconclusive, why)]).xml()
 }
 
 /// The Markdown report of a command that could not be carried out.

@@ -1,6 +1,6 @@
 //! The reports of a run, a sweep, a choice or drills. A test case is an expectation in a setting, or a step.
 
-use super::{Case, Markdown, Suite};
+use super::{Markdown, Suite, TestCase};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::measure::wording::{count, counted};
@@ -37,9 +37,9 @@ impl Report<'_> {
     pub fn suite(&self) -> Suite {
         let mut cases = self.cases();
         if cases.is_empty() && self.open_omissions().is_none() {
-            cases.push(Case::new("runs", self.status, &self.verdict(&[])));
+            cases.push(TestCase::new("runs", self.status, &self.verdict(&[])));
         }
-        cases.extend(self.harms().iter().map(|(name, text)| Case::harm(name, text)));
+        cases.extend(self.harms().iter().map(|(name, text)| TestCase::harm(name, text)));
         Suite { output: self.screen.clone(), ..Suite::new(self.name, cases) }
             .with_omissions(&self.summary.omissions(), self.status)
     }
@@ -99,7 +99,7 @@ impl Report<'_> {
     }
 
     /// Whether the exit status is 0 although there were no expectations, or a property was not tested.
-    pub(super) fn is_untested(&self, cases: &[Case]) -> bool {
+    pub(super) fn is_untested(&self, cases: &[TestCase]) -> bool {
         self.status == Status::Passed && (cases.is_empty() || cases.iter().any(|case| case.status.is_none()))
     }
 
@@ -118,7 +118,7 @@ impl Report<'_> {
         omissions::inconclusive(&self.summary.omissions())
     }
 
-    pub(super) fn verdict(&self, cases: &[Case]) -> String {
+    pub(super) fn verdict(&self, cases: &[TestCase]) -> String {
         let is_explained_by_a_case = cases.iter().any(|case| case.status == Some(self.status));
         match self.open_omissions() {
             Some(why) if !is_explained_by_a_case => why.into(),
@@ -129,7 +129,7 @@ impl Report<'_> {
         }
     }
 
-    fn of_cases(&self, cases: &[Case]) -> String {
+    fn of_cases(&self, cases: &[TestCase]) -> String {
         let with_status = cases.iter().filter(|case| case.status == Some(self.status)).count();
         match self.status {
             Status::Failed => "the program or a policy failed in a run".into(),
@@ -155,7 +155,7 @@ impl Report<'_> {
         }
     }
 
-    pub(super) fn cases(&self) -> Vec<Case> {
+    pub(super) fn cases(&self) -> Vec<TestCase> {
         let mut cases = match self.summary {
             Summary::Run(run) => of_run(run),
             Summary::Sweep(sweep) => of_sweep(sweep, self.is_choice, &self.replay),
@@ -163,7 +163,7 @@ impl Report<'_> {
         // Earlier result formats do not name the violated steps of a sweep, so a generic case carries the status.
         let is_explained = self.status == Status::Passed || self.open_omissions().is_some();
         if !is_explained && cases.iter().all(|case| case.status != Some(self.status)) {
-            cases.push(Case::new("runs", self.status, &self.status.to_string()));
+            cases.push(TestCase::new("runs", self.status, &self.status.to_string()));
         }
         cases
     }
@@ -202,28 +202,28 @@ impl Report<'_> {
     }
 }
 
-fn of_run(run: &SummaryOfRun) -> Vec<Case> {
+fn of_run(run: &SummaryOfRun) -> Vec<TestCase> {
     let steps = run.steps.iter().filter_map(|step| {
         let status = if step.held? { Status::Passed } else { Status::Violated };
-        Some(Case::new(&format!("step {}", step.step), status, &step.broken.join("; ")))
+        Some(TestCase::new(&format!("step {}", step.step), status, &step.broken.join("; ")))
     });
     steps
-        .chain(run.expect.iter().map(|verdict| Case::judged(&verdict.text, verdict.decision, &verdict.because)))
+        .chain(run.expect.iter().map(|verdict| TestCase::judged(&verdict.text, verdict.decision, &verdict.because)))
         .collect()
 }
 
-fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64) -> Option<String>) -> Vec<Case> {
+fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64) -> Option<String>) -> Vec<TestCase> {
     let failed = sweep.failed.iter().map(|run| {
         let name = in_setting(&format!("seed {}", run.seed), sweep, run.setting as usize);
-        Case::new(&name, Status::Failed, &format!("{}\n{}", run.because, run.replay))
+        TestCase::new(&name, Status::Failed, &format!("{}\n{}", run.because, run.replay))
     });
-    let mut cases: Vec<Case> = failed.collect();
+    let mut cases: Vec<TestCase> = failed.collect();
     if is_choice {
         cases.extend(
             sweep
                 .answer
                 .iter()
-                .map(|answer| Case::new("a setting meets the bounds", answer.status(), &answer.statement)),
+                .map(|answer| TestCase::new("a setting meets the bounds", answer.status(), &answer.statement)),
         );
         return cases;
     }
@@ -234,7 +234,11 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64)
             }
             None => verdict.because.clone(),
         };
-        cases.push(Case::judged(&in_setting(&verdict.text, sweep, verdict.setting), verdict.decision, text.trim_end()));
+        cases.push(TestCase::judged(
+            &in_setting(&verdict.text, sweep, verdict.setting),
+            verdict.decision,
+            text.trim_end(),
+        ));
     }
     if sweep.has_step_expectations {
         let lines = sweep.violated_steps.iter().map(|violation| {
@@ -248,7 +252,7 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64)
                 + &command
         });
         let status = if sweep.violated_steps.is_empty() { Status::Passed } else { Status::Violated };
-        cases.push(Case::new("steps", status, &lines.collect::<String>()));
+        cases.push(TestCase::new("steps", status, &lines.collect::<String>()));
     }
     cases
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use super::markdown::sign;
-use super::{Case, Markdown, Suite, changes, check, junit, markdown_of_error, results, stories};
+use super::{Markdown, Suite, TestCase, changes, check, junit, markdown_of_error, results, stories};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::encoding::{Encoded, record};
@@ -140,7 +140,7 @@ impl ScenarioReport {
 
     /// A directory of results that has no verdict.
     pub fn of_omission(omission: &Omission) -> ScenarioReport {
-        let case = Case::omitted(omission);
+        let case = TestCase::omitted(omission);
         let is_open = omission.excuse == Excuse::None;
         let status = case.status.unwrap_or(Status::Passed);
         let verdict = case.text.clone();
@@ -157,7 +157,7 @@ impl ScenarioReport {
         } else {
             (Status::Passed, "only in new", "only in new, so nothing was compared")
         };
-        let case = Case { status: is_missing.then_some(status), ..Case::new("compare", status, verdict) };
+        let case = TestCase { status: is_missing.then_some(status), ..TestCase::new("compare", status, verdict) };
         let report = Self::new(name, status, verdict, Suite::new(name, vec![case]), String::new());
         ScenarioReport { counted_as: counted_as.into(), is_untested: !is_missing, ..report }
     }
@@ -173,7 +173,7 @@ impl ScenarioReport {
 
         let mut page = Markdown::new(status, &format!("{name} has several results"));
         page.code(&advice.join("\n"));
-        let suite = Suite::new(name, vec![Case::new("compare", status, &explanation)]);
+        let suite = Suite::new(name, vec![TestCase::new("compare", status, &explanation)]);
         let because = format!("it has {explanation}");
         let omission = Omission::new(name, &because, Excuse::None);
         ScenarioReport {
@@ -201,7 +201,7 @@ impl ScenarioReport {
     }
 
     pub fn of_error(file: &str, command: &str, exit_status: u8, why: &str) -> ScenarioReport {
-        let suite = Suite::new(file, vec![Case::new(command, Status::Inconclusive, why)]);
+        let suite = Suite::new(file, vec![TestCase::new(command, Status::Inconclusive, why)]);
         let verdict = why.lines().next().unwrap_or("");
         let markdown = markdown_of_error(file, command, why);
         let verdict = verdict.strip_prefix(&format!("{file}: ")).unwrap_or(verdict);
@@ -214,7 +214,8 @@ impl ScenarioReport {
 
     fn new(file: &str, status: Status, verdict: &str, suite: Suite, markdown: String) -> ScenarioReport {
         // A scenario that passes may still lose writes.
-        let is_seen = |harm: &&str| suite.cases.iter().any(|case| case.name.starts_with(&Case::harm(harm, "").name));
+        let is_seen =
+            |harm: &&str| suite.cases.iter().any(|case| case.name.starts_with(&TestCase::harm(harm, "").name));
         let harms = Vec::from_iter(CheckHarmKind::ALL.into_iter().map(CheckHarmKind::words).filter(is_seen));
         let verdict = match status {
             Status::Passed if !harms.is_empty() => format!("{verdict}; seen: {}", list(harms.iter().copied(), 2)),
@@ -252,7 +253,7 @@ impl SuiteReport {
             for report in &mut reports {
                 report.status = Status::Inconclusive;
                 report.exit_status = Status::Inconclusive.exit_code();
-                report.junit.cases = vec![Case::new("check", Status::Inconclusive, &report.verdict)];
+                report.junit.cases = vec![TestCase::new("check", Status::Inconclusive, &report.verdict)];
             }
         }
         SuiteReport(reports)

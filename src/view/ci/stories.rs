@@ -1,10 +1,10 @@
 //! The reports of an exhaustive check. A test case is a property in a setting, and the text of its failure is the story.
 
-use super::{Case, Markdown, Suite};
+use super::{Markdown, Suite, TestCase};
 use crate::campaign::Status;
 use crate::view::stories::{Report, StoryFinding};
 
-fn cases(report: &Report) -> Vec<Case> {
+fn cases(report: &Report) -> Vec<TestCase> {
     let case = |finding: &StoryFinding| {
         let end = match finding.status {
             Status::Inconclusive if finding.not_tested.is_some() => "",
@@ -17,14 +17,14 @@ fn cases(report: &Report) -> Vec<Case> {
             && !finding.is_named
             && finding.survives.is_none_or(|_| finding.faults.is_some());
         match finding.faults {
-            Some(_) if is_skipped => Case::harm(&finding.subject(), &text),
-            _ if is_skipped => Case::judged(&finding.subject(), None, &text),
-            _ => Case::new(&finding.subject(), finding.status, &text),
+            Some(_) if is_skipped => TestCase::harm(&finding.subject(), &text),
+            _ if is_skipped => TestCase::judged(&finding.subject(), None, &text),
+            _ => TestCase::new(&finding.subject(), finding.status, &text),
         }
     };
-    let mut cases: Vec<Case> = report.findings.iter().map(case).collect();
+    let mut cases: Vec<TestCase> = report.findings.iter().map(case).collect();
     if let Some(error) = &report.output_error {
-        cases.push(Case::new("check", Status::Inconclusive, error));
+        cases.push(TestCase::new("check", Status::Inconclusive, error));
     }
     cases
 }

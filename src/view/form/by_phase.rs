@@ -2,7 +2,7 @@
 
 use super::clients::ClientRows;
 use super::labels::window_label;
-use super::measure::{self, Measure, Row};
+use super::measure::{self, Measure, RowSource};
 use super::{Contents, Sheet, SheetRow, findings, legend};
 use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, of_setting, windows};
 use crate::results::setup::Setup;
@@ -69,7 +69,7 @@ fn phase_rows(table: &[Outcome], setting: Option<&SettingOfSweep>, setup: Option
     let mut sheet = Sheet { labels: vec![String::new()], ..Sheet::default() };
     let mut rows = Vec::new();
     for outcome in &shown {
-        rows.push(setting.map_or(Row::OfRun(outcome), |setting| Row::OfSetting(outcome, setting)));
+        rows.push(setting.map_or(RowSource::OfRun(outcome), |setting| RowSource::OfSetting(outcome, setting)));
         sheet.rows.push(SheetRow { labels: vec![row_label(outcome, setup)], setting: None });
     }
     sheet.columns = measures.iter().map(|measure| measure.column("", &rows)).collect();

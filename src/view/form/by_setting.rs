@@ -2,7 +2,7 @@
 
 use super::clients::ClientRows;
 use super::labels::{RowKey, labelled_sheet, window_label};
-use super::measure::{self, Measure, Row};
+use super::measure::{self, Measure, RowSource};
 use super::selection::shown_settings;
 use super::{Contents, Sheet, findings, legend, run_harms};
 use crate::measure::metrics::OpClass;
@@ -64,18 +64,18 @@ impl<'a> Layout<'a> {
         Layout { sweep, contents, windows, clients, keys }
     }
 
-    fn rows(&self, window: Window) -> Vec<Row<'a>> {
+    fn rows(&self, window: Window) -> Vec<RowSource<'a>> {
         let listed = self.clients.names(&[window]);
         let row = |key: &RowKey<'_>| match find(&self.sweep.outcomes, key.setting, window, key.clients) {
-            _ if !listed.contains(&key.clients) => Row::Blank,
-            Some(outcome) => Row::OfSetting(outcome, &self.sweep.settings[key.setting]),
-            None => Row::NoOperations,
+            _ if !listed.contains(&key.clients) => RowSource::Blank,
+            Some(outcome) => RowSource::OfSetting(outcome, &self.sweep.settings[key.setting]),
+            None => RowSource::NoOperations,
         };
         self.keys.iter().map(row).collect()
     }
 
     fn outcomes(&self, window: Window) -> Vec<&'a Outcome> {
-        self.rows(window).iter().filter_map(Row::outcome).collect()
+        self.rows(window).iter().filter_map(RowSource::outcome).collect()
     }
 
     /// Adds the columns of each window, and the legend for them.

@@ -18,7 +18,7 @@ const SHARE_MIN: f64 = 0.001;
 
 /// What a row of a table has in one window.
 #[derive(Clone, Copy)]
-pub(super) enum Row<'a> {
+pub(super) enum RowSource<'a> {
     /// Its clients are not listed in this window.
     Blank,
     NoOperations,
@@ -35,16 +35,16 @@ pub(in crate::view) enum Measure {
     Latency(OpClass, Stat),
 }
 
-impl<'a> Row<'a> {
+impl<'a> RowSource<'a> {
     pub fn outcome(&self) -> Option<&'a Outcome> {
         match *self {
-            Row::OfRun(outcome) | Row::OfSetting(outcome, _) => Some(outcome),
-            Row::Blank | Row::NoOperations => None,
+            RowSource::OfRun(outcome) | RowSource::OfSetting(outcome, _) => Some(outcome),
+            RowSource::Blank | RowSource::NoOperations => None,
         }
     }
 
     fn runs(&self) -> usize {
-        if let Row::OfSetting(_, setting) = self { setting.runs } else { 1 }
+        if let RowSource::OfSetting(_, setting) = self { setting.runs } else { 1 }
     }
 }
 
@@ -88,14 +88,14 @@ fn milliseconds(ms: f64) -> String {
 }
 
 /// Whether the rows are those of a single run with very few failures.
-fn counts_failures(rows: &[Row<'_>]) -> bool {
+fn counts_failures(rows: &[RowSource<'_>]) -> bool {
     rows.iter().all(|row| match row {
-        Row::OfRun(outcome) => {
+        RowSource::OfRun(outcome) => {
             (outcome.failed as f64) < SHARE_MIN * outcome.count as f64
                 && outcome.operations.iter().all(|operations| operations.failed_share() < SHARE_MIN)
         }
-        Row::OfSetting(..) => false,
-        Row::Blank | Row::NoOperations => true,
+        RowSource::OfSetting(..) => false,
+        RowSource::Blank | RowSource::NoOperations => true,
     })
 }
 
@@ -126,7 +126,7 @@ impl Measure {
         SomeRuns::new(harmed as usize, runs)
     }
 
-    pub(super) fn column(self, phase: &str, rows: &[Row<'_>]) -> SheetColumn {
+    pub(super) fn column(self, phase: &str, rows: &[RowSource<'_>]) -> SheetColumn {
         let (subject, name) = match self {
             Measure::Count if rows.iter().any(|row| row.runs() > 1) => (String::new(), "ops per run".into()),
             Measure::Count => (String::new(), "ops".into()),
@@ -144,12 +144,12 @@ impl Measure {
         column
     }
 
-    fn push_cell(self, column: &mut SheetColumn, row: &Row<'_>, counts_failures: bool) {
+    fn push_cell(self, column: &mut SheetColumn, row: &RowSource<'_>, counts_failures: bool) {
         let (outcome, cell) = match *row {
-            Row::Blank => return column.cells.push(String::new()),
-            Row::NoOperations => return column.cells.push(NO_DATA.into()),
-            Row::OfRun(outcome) => (outcome, self.cell(outcome)),
-            Row::OfSetting(outcome, setting) => (outcome, self.cell_in(outcome, setting)),
+            RowSource::Blank => return column.cells.push(String::new()),
+            RowSource::NoOperations => return column.cells.push(NO_DATA.into()),
+            RowSource::OfRun(outcome) => (outcome, self.cell(outcome)),
+            RowSource::OfSetting(outcome, setting) => (outcome, self.cell_in(outcome, setting)),
         };
         match (self, cell.value) {
             // The legend gives the reason.
@@ -166,8 +166,8 @@ impl Measure {
         }
     }
 
-    fn queries(self, rows: &[Row<'_>]) -> Vec<Query> {
-        let outcomes = Vec::from_iter(rows.iter().filter_map(Row::outcome));
+    fn queries(self, rows: &[RowSource<'_>]) -> Vec<Query> {
+        let outcomes = Vec::from_iter(rows.iter().filter_map(RowSource::outcome));
         let mut queries = Vec::new();
         for outcome in &outcomes {
             for metric in self.metrics(outcome.window, &outcomes) {

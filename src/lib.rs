@@ -5,7 +5,6 @@
 pub use api::*;
 pub use dynamo_sim_core::{ring, store, version};
 
-#[warn(clippy::match_bool)]
 mod api;
 mod encoding;
 pub mod history;
@@ -16,20 +15,16 @@ mod import;
 pub mod campaign;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
-#[warn(clippy::match_bool)]
 pub mod cli;
 #[doc(hidden)]
 mod released;
 #[doc(hidden)]
-#[warn(clippy::match_bool)]
 pub mod results;
 #[doc(hidden)]
 pub mod scenario;
 #[doc(hidden)]
-#[warn(clippy::match_bool)]
 pub mod trace;
 #[doc(hidden)]
-#[warn(clippy::match_bool)]
 pub mod view;
 #[doc(hidden)]
 pub use crate::released::root::*;

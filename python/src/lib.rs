@@ -1,7 +1,6 @@
 //! The simulator for Python: a scenario in, files of results out. They are those of the command line, byte for byte, and
 //! what has a form of its own in Python is made from them there.
 
-#![warn(clippy::match_bool)]
 // The macros of pyo3 make functions without comments of their own.
 #![allow(missing_docs)]
 #![expect(clippy::disallowed_macros, reason = "the policies of a run find each other by its thread")]

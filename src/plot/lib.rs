@@ -4,8 +4,6 @@
 //! have no place for zeros and compute ticks with the platform's `ln` and `powf`, so that machines could disagree; it
 //! places no labels; and its SVG has neither fractions of a pixel nor groups, which the script of a page needs.
 
-#![warn(clippy::match_bool)]
-
 mod axis;
 mod bars;
 mod canvas;

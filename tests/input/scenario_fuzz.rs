@@ -167,9 +167,10 @@ impl<'a> Walk<'a> {
                 path.pop();
             }
         } else if schema["items"].is_object() || schema["additionalProperties"].is_object() {
-            let (step, inside) = match schema["items"].is_object() {
-                true => ("0", &schema["items"]),
-                false => ("some", &schema["additionalProperties"]),
+            let (step, inside) = if schema["items"].is_object() {
+                ("0", &schema["items"])
+            } else {
+                ("some", &schema["additionalProperties"])
             };
             path.push(step.into());
             self.walk(inside, path, above);
@@ -362,10 +363,7 @@ fn pieces(text: &str) -> Vec<&str> {
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
         let is_word = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-        let end = match is_word(first) {
-            true => rest.find(|c| !is_word(c)).unwrap_or(rest.len()),
-            false => first.len_utf8(),
-        };
+        let end = if is_word(first) { rest.find(|c| !is_word(c)).unwrap_or(rest.len()) } else { first.len_utf8() };
         all.push(&rest[..end]);
         rest = &rest[end..];
     }

@@ -3,7 +3,6 @@
 //! The module has one way in, [`exports::answer`]: a request in JSON gets an answer in JSON. What files hold is what the
 //! command line writes, byte for byte.
 
-#![warn(clippy::match_bool)]
 // Clippy takes this for `thread_local!` only at the root of a crate.
 #![expect(clippy::disallowed_macros, reason = "the last results outlive their request, and no run sees them")]
 

@@ -32,9 +32,10 @@ impl Campaign {
 
     /// The campaign with the changes that the caller has made to `wanted`.
     pub(super) fn as_wanted(&self) -> Cow<'_, Campaign> {
-        match self.wanted.today() == self.checks {
-            true => Cow::Borrowed(self),
-            false => Cow::Owned(Campaign::with_wanted(self.wanted.clone(), self.clone())),
+        if self.wanted.today() == self.checks {
+            Cow::Borrowed(self)
+        } else {
+            Cow::Owned(Campaign::with_wanted(self.wanted.clone(), self.clone()))
         }
     }
 

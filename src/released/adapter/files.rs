@@ -59,7 +59,9 @@ impl<'a> Single<'a> {
 pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &Played) -> Json {
     let mut summary = of_run(about, config, &run.today());
     // Without the expectations, only its reason tells that a property was not tested.
-    summary.expect.iter_mut().for_each(|one| one.decision = Some(decision_from_legacy_text(one.held, &one.because)));
+    for one in &mut summary.expect {
+        one.decision = Some(decision_from_legacy_text(one.held, &one.because));
+    }
     let mut json = summary.encode();
     json["status"] = about.status.into();
     json

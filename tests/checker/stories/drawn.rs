@@ -95,9 +95,10 @@ fn with_regional_levels(file: &mut Json, dice: &mut Dice) {
 }
 
 fn cluster(dice: &mut Dice, has_store: bool, is_tiny: bool) -> Json {
-    let levels: &[[u32; 3]] = match is_tiny {
-        true => &[[2, 1, 2], [2, 2, 1], [2, 2, 2], [2, 1, 1]],
-        false => &[[3, 2, 2], [3, 2, 2], [3, 2, 2], [3, 1, 3], [3, 3, 1], [3, 2, 3], [2, 1, 2], [3, 1, 1]],
+    let levels: &[[u32; 3]] = if is_tiny {
+        &[[2, 1, 2], [2, 2, 1], [2, 2, 2], [2, 1, 1]]
+    } else {
+        &[[3, 2, 2], [3, 2, 2], [3, 2, 2], [3, 1, 3], [3, 3, 1], [3, 2, 3], [2, 1, 2], [3, 1, 1]]
     };
     let [n, r, w] = dice.pick(levels);
     let nodes = if is_tiny { dice.between(2, 3) } else { dice.between(3, 5) };

@@ -76,9 +76,10 @@ fn needed(own: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64>>
 fn has(screen: &[Entry], [setting, window, group]: &[String; 3], (heading, least, most): &(String, f64, f64)) -> bool {
     screen.iter().filter(|one| one.heading == *heading).any(|one| {
         let is_of_a_group = ["a", "b", "c"].contains(&&one.row[0][..]);
-        let is_there = match setting.is_empty() {
-            true => phase(&one.row[1]) == window,
-            false => one.row[1] == *setting && phase(&one.phase) == window,
+        let is_there = if setting.is_empty() {
+            phase(&one.row[1]) == window
+        } else {
+            one.row[1] == *setting && phase(&one.phase) == window
         };
         // A few failures of a single run are given as a count.
         let is_count = heading.starts_with("failed") && !one.text.contains('%');

@@ -175,9 +175,12 @@ fn an_io_error_is_reported_and_leaves_no_partial_file() {
         let whole = read(&path);
         assert!(whole.contains(from), "{file} has `{from}`");
         // A table is parsed only if the manifest has its hash.
-        let store = |text: &str| match file.ends_with(".csv") {
-            true => common::forge(path.parent().unwrap(), file, text),
-            false => fs::write(&path, text).expect("it can be written"),
+        let store = |text: &str| {
+            if file.ends_with(".csv") {
+                common::forge(path.parent().unwrap(), file, text)
+            } else {
+                fs::write(&path, text).expect("it can be written")
+            }
         };
         store(&whole.replacen(from, to, 1));
         refused(2, says, &["results/choice"]);

@@ -1,6 +1,6 @@
 //! One seed of `check` as a scenario that gives the same run without it.
 
-use super::drills::Derived;
+use super::derived_source::Derived;
 use super::{Error, Scenario, Status};
 use crate::campaign::shrink::faults::without_chaos;
 use crate::scenario::build::run_config;

@@ -1,5 +1,6 @@
 //! Generates a scenario of drills: standard outages and maintenance operations for a cluster.
 
+use super::derived_source::Derived;
 use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use crate::campaign::verdicts::expect::expectations;
 use std::path::Path;
@@ -7,7 +8,7 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 
-use super::{Error, Policies, Scenario, Source};
+use super::{Error, Scenario};
 use crate::campaign::Campaign;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::GroupId;
@@ -197,30 +198,5 @@ impl Drills {
             crate::campaign::runs::simulate::rehearse(&config, &campaign.checks, |_| clock() - since > REHEARSAL);
         let seen = seen.min(config.duration.unwrap_or(seen)).as_ms() / 1e3;
         Ok((clock() - since) * self.operations / (self.rate * seen).max(1.0))
-    }
-}
-
-/// A generated scenario text that shares the data files and policies of the scenario it was derived from.
-pub(super) struct Derived {
-    pub name: String,
-    pub text: String,
-    pub of: Arc<dyn Source + Send>,
-}
-
-impl Source for Derived {
-    fn name(&self) -> &str {
-        &self.name
-    }
-    fn text(&self) -> &str {
-        &self.text
-    }
-    fn policies(&self) -> Policies {
-        self.of.policies()
-    }
-    fn parsed_files(&self) -> Option<&crate::scenario::source::ParsedFiles> {
-        self.of.parsed_files()
-    }
-    fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        self.of.file(name)
     }
 }

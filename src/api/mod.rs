@@ -10,6 +10,7 @@ mod compare;
 #[cfg(feature = "cli")]
 mod cost;
 mod derived_files;
+mod derived_source;
 mod drills;
 #[cfg(feature = "cli")]
 mod dry_run;

@@ -4,7 +4,7 @@ use std::path::{Component, Path, PathBuf};
 
 use serde_json::{Value as Json, json};
 
-use super::drills::Derived;
+use super::derived_source::Derived;
 use super::inputs::is_same_path;
 use super::{Error, Scenario, Status};
 use crate::campaign::stories::PROBING_CLIENT;

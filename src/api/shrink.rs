@@ -5,7 +5,7 @@ use core::time::Duration;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-use super::drills::Derived;
+use super::derived_source::Derived;
 use super::plan::may_write;
 use super::{Error, Layout, Progress, Property, Scenario, TraceFormat};
 use crate::campaign::shrink::search::{Verdict, judge_by};

@@ -1,40 +1,14 @@
 //! What ran, in words: the cluster, its load and its faults. Of a sweep it has only what all settings share.
 
-use std::collections::BTreeMap;
-
+use super::drawn_faults::{drawn, is_random};
 use crate::campaign::ClientLevels;
-use crate::cluster::config::{Action as Built, Step};
 use crate::encoding::record;
-use crate::measure::wording::{brief, count, counted, length};
-use crate::protocol::admin::Admin;
+use crate::measure::wording::{brief, counted, length};
 use crate::protocol::config::Quorum;
-use crate::scenario::build::run_config;
 use crate::scenario::effects::Timeline;
-use crate::scenario::files::Files;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Arrival, DistSpec, Spec, Store};
 use crate::scenario::{Loaded, step_words};
-
-/// Random faults are counted in at most this many seeds, since each count configures a run.
-const COUNTED_SEEDS_MAX: usize = 100;
-
-/// The nouns of random faults: the classes of `chaos`, and the causes in `failures`.
-const NOUNS: [(&str, &str, &str); 14] = [
-    ("crash", "crash", "crashes"),
-    ("pause", "pause", "pauses"),
-    ("slow", "slowdown", "slowdowns"),
-    ("cut", "partition", "partitions"),
-    ("link", "bad link", "bad links"),
-    ("skew", "clock skew", "clock skews"),
-    ("wipe", "wipe", "wipes"),
-    ("join", "join", "joins"),
-    ("leave", "leave", "leaves"),
-    ("disk", "disk failure", "disk failures"),
-    ("machine", "machine failure", "machine failures"),
-    ("rack", "node down with its rack", "nodes down with their rack"),
-    ("region", "node down with its region", "nodes down with their region"),
-    ("burst", "node down in a burst", "nodes down in bursts"),
-];
 
 record! {
     /// What ran, as phrases for people. Programs find the same facts in the scenario.
@@ -104,10 +78,6 @@ fn sentences(spec: &Spec) -> Vec<String> {
 fn has_several_faults(spec: &Spec) -> bool {
     let faults = || spec.script.iter().filter(|step| step.action.disturbs());
     is_random(spec) || faults().count() > 1 || faults().any(|step| step.repeat.is_some() || step.in_turn.is_some())
-}
-
-fn is_random(spec: &Spec) -> bool {
-    spec.duration.is_some() && (spec.chaos.is_some() || spec.failures.is_some())
 }
 
 /// The phrases of one setting; those that do not apply are empty.
@@ -202,79 +172,4 @@ fn fan_out(spec: &Spec) -> String {
         Some(most) if widths().all(|keys| keys == most) => format!(" ({} per read)", counted(most, "key")),
         Some(most) => format!(" (up to {} per read)", counted(most, "key")),
     }
-}
-
-/// The kind of a step that was drawn, as [`NOUNS`] has it. `failures` names its steps by their cause.
-fn kind(step: &Step, is_of_chaos: bool) -> Option<&str> {
-    match &step.action {
-        Built::Fault(fault) if is_of_chaos => Some(fault.name()),
-        Built::Fault(_) if step.turn.is_none() => Some(step.name.as_ref()?.rsplit_once('-')?.0),
-        Built::Admin { command: Admin::Join(_), .. } if is_of_chaos => Some("join"),
-        Built::Admin { command: Admin::Leave(_), .. } if is_of_chaos => Some("leave"),
-        _ => None,
-    }
-}
-
-/// `random faults per run: 0–2 crashes (none in 2 of 3 seeds), …`. A class that is on is named even if it drew nothing.
-fn drawn(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<String> {
-    let spec = *specs.iter().find(|spec| is_random(spec))?;
-    let counted_seeds = &seeds[..seeds.len().min(COUNTED_SEEDS_MAX)];
-    let counts = drawn_counts(spec, counted_seeds, files)?;
-    let mut faults = Vec::new();
-    for (kind, singular, plural) in NOUNS {
-        if let Some(by_seed) = counts.get(kind) {
-            faults.extend(count_words(by_seed, singular, plural));
-        }
-    }
-    if faults.is_empty() {
-        faults.push("none".into());
-    }
-
-    let mut subject = String::from("random faults");
-    if seeds.len() > 1 {
-        subject += " per run";
-    }
-    if counted_seeds.len() < seeds.len() {
-        subject += &format!(" in the first {COUNTED_SEEDS_MAX} seeds");
-    }
-    if !specs.iter().all(|other| draw_alike(spec, other)) {
-        subject += ", of the first setting that has any";
-    }
-    Some(format!("{subject}: {}", faults.join(", ")))
-}
-
-/// How many faults of each kind each seed draws.
-fn drawn_counts(spec: &Spec, seeds: &[u64], files: &Files) -> Option<BTreeMap<String, Vec<u64>>> {
-    let classes = spec.chaos.iter().flat_map(|chaos| chaos.classes());
-    let mut counts = BTreeMap::from_iter(classes.map(|(class, ..)| (class.to_string(), vec![0; seeds.len()])));
-    for (index, seed) in seeds.iter().enumerate() {
-        let built = run_config(spec, *seed, files).ok()?;
-        for (number, step) in built.config.steps.iter().enumerate().skip(spec.script.len()) {
-            if let Some(kind) = kind(step, number >= built.script_steps as usize) {
-                counts.entry(kind.into()).or_insert_with(|| vec![0; seeds.len()])[index] += 1;
-            }
-        }
-    }
-    Some(counts)
-}
-
-/// Such as `0–3 crashes (in 4 of 10 seeds)`.
-fn count_words(by_seed: &[u64], singular: &str, plural: &str) -> Option<String> {
-    let least = *by_seed.iter().min()?;
-    let most = *by_seed.iter().max()?;
-    let seeds_with = by_seed.iter().filter(|count| **count > 0).count();
-    Some(match (least, most) {
-        (0, 0) => format!("no {plural}"),
-        (1, 1) => format!("1 {singular}"),
-        (0, _) => format!("0–{} {plural} (in {seeds_with} of {} seeds)", count(most), by_seed.len()),
-        _ if least == most => format!("{} {plural}", count(most)),
-        _ => format!("{}–{} {plural}", count(least), count(most)),
-    })
-}
-
-fn draw_alike(spec: &Spec, other: &Spec) -> bool {
-    spec.chaos == other.chaos
-        && spec.failures == other.failures
-        && spec.duration == other.duration
-        && spec.cluster.nodes == other.cluster.nodes
 }

@@ -8,6 +8,7 @@ pub mod buckets;
 mod cohorts;
 pub(crate) mod detection;
 mod draining;
+mod durations;
 mod entry;
 mod formulas;
 pub mod freshness;

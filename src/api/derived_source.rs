@@ -1,0 +1,30 @@
+//! The source of a scenario that the program has made from another.
+
+use std::sync::Arc;
+
+use super::{Policies, Source};
+
+/// A generated scenario text that shares the data files and policies of the scenario it was derived from.
+pub(super) struct Derived {
+    pub name: String,
+    pub text: String,
+    pub of: Arc<dyn Source + Send>,
+}
+
+impl Source for Derived {
+    fn name(&self) -> &str {
+        &self.name
+    }
+    fn text(&self) -> &str {
+        &self.text
+    }
+    fn policies(&self) -> Policies {
+        self.of.policies()
+    }
+    fn parsed_files(&self) -> Option<&crate::scenario::source::ParsedFiles> {
+        self.of.parsed_files()
+    }
+    fn file(&self, name: &str) -> Result<Vec<u8>, String> {
+        self.of.file(name)
+    }
+}

@@ -1,0 +1,95 @@
+//! Distributions of durations, with their exact mean and maximum.
+
+#![allow(missing_docs, reason = "a method whose name says it has no comment")]
+
+use super::histogram::{Histogram, LARGEST};
+
+/// A distribution of durations in nanoseconds, or of other whole numbers. Quantiles are as fine as the cells of
+/// `Histogram`; mean and maximum are exact. `MOST` limits nothing: it is part of the names of released types.
+#[derive(Clone, Debug, Default)]
+pub struct DurationStats<const B: u32 = 11, const MOST: u64 = LARGEST> {
+    histogram: Histogram<B>,
+    sum: u128,
+    max: u64,
+    count: u64,
+}
+
+/// A distribution of counts, exact up to 2047 and to three digits beyond.
+pub type Small = DurationStats<11, 1023>;
+
+impl<const B: u32, const MOST: u64> DurationStats<B, MOST> {
+    #[inline(always)]
+    pub fn record(&mut self, value: u64) {
+        self.sum += u128::from(value);
+        self.max = self.max.max(value);
+        self.count += 1;
+        self.histogram.record(value);
+    }
+
+    /// Adds all values of another.
+    pub fn add(&mut self, other: &DurationStats<B, MOST>) {
+        self.sum += other.sum;
+        self.max = self.max.max(other.max);
+        self.count += other.count;
+        self.histogram.add(&other.histogram);
+    }
+
+    pub fn clear(&mut self) {
+        self.histogram.clear();
+        self.sum = 0;
+        self.max = 0;
+        self.count = 0;
+    }
+
+    pub fn count(&self) -> u64 {
+        self.count
+    }
+
+    pub fn sum(&self) -> u128 {
+        self.sum
+    }
+
+    /// The exact mean; 0 without values.
+    pub fn mean(&self) -> f64 {
+        if self.count == 0 { 0.0 } else { self.sum as f64 / self.count as f64 }
+    }
+
+    /// The exact maximum; 0 without values.
+    pub fn max(&self) -> u64 {
+        self.max
+    }
+
+    /// The quantile `q`; 0 without values.
+    pub fn quantile(&self, q: f64) -> u64 {
+        self.histogram.quantile(q, self.count).min(self.max)
+    }
+
+    /// How many values are at or above this one.
+    pub fn count_from(&self, value: u64) -> u64 {
+        self.histogram.count_from(value)
+    }
+
+    /// The cells, to be written to a file.
+    pub fn histogram(&self) -> &Histogram<B> {
+        &self.histogram
+    }
+}
+
+/// Times that the end of a run can cut off, in nanoseconds.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Durations<const B: u32> {
+    pub ended: DurationStats<B>,
+    /// How long the others had lasted when the run ended.
+    pub unfinished: DurationStats<B>,
+}
+
+impl<const B: u32> Durations<B> {
+    pub fn both(&self) -> [&DurationStats<B>; 2] {
+        [&self.ended, &self.unfinished]
+    }
+
+    pub fn add(&mut self, other: &Durations<B>) {
+        self.ended.add(&other.ended);
+        self.unfinished.add(&other.unfinished);
+    }
+}

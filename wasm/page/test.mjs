@@ -239,7 +239,7 @@ const tests = {
     await picture("opened");
     program("run", "grid.json", "-o", "grid");
     const title = await page.frameLocator("#results iframe").locator("#figure-trade-off h3").textContent();
-    for (const [label, format, file, ...options] of [[title, "SVG", "own.svg", "--figure", "trade-off"], ["Table", "LaTeX", "own.tex"], ["Table", "CSV", "own.csv", "--kind", "table"]]) {
+    for (const [label, format, file, ...options] of [[title, "SVG", "own.svg", "--figure", "trade-off"], ["Table", "LaTeX", "table.tex"], ["Table", "CSV", "own.csv", "--kind", "table"]]) {
       program("plot", "grid", "-o", file, ...options);
       assert.equal(await saved(page, label, format), read(file), label);
     }

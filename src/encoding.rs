@@ -195,7 +195,8 @@ pub(crate) struct FieldSchema {
 }
 
 pub(crate) fn object_schema(fields: &[FieldSchema]) -> Json {
-    let (mut properties, mut required) = (Map::new(), Vec::new());
+    let mut properties = Map::new();
+    let mut required = Vec::new();
     for field in fields {
         let mut schema = (field.schema)();
         if !field.doc.is_empty() {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{Existing, Scenario, parse};
+use dynamo_sim::{Existing, parse};
 
 use crate::figures::Drawing;
 use crate::stop::Stop;
@@ -27,8 +27,13 @@ pub fn estimate(
 ) -> PyResult<Option<Estimates>> {
     stop.work(py, jobs, |host| {
         let precision = goal.0.as_deref().map(parse::share).transpose()?;
-        let scenario = precision.into_iter().fold(what.scenario()?.host(host), Scenario::precision);
-        let scenario = goal.1.into_iter().fold(scenario, Scenario::budget);
+        let mut scenario = what.scenario()?.host(host);
+        if let Some(precision) = precision {
+            scenario = scenario.precision(precision);
+        }
+        if let Some(budget) = goal.1 {
+            scenario = scenario.budget(budget);
+        }
         let nines = match out {
             Some((path, true)) => scenario.nines_into(Some(&path), Existing::Overwrite)?.0,
             Some((path, false)) => scenario.nines_into(Some(&path), Existing::Refuse)?.0,

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{Destination, Error, Existing, Job, Scenario, SweepWriter, Worker, parse};
+use dynamo_sim::{Destination, Error, Existing, Job, SweepWriter, Worker, parse};
 
 use crate::error::{detached, exception};
 use crate::stop::Stop;
@@ -73,10 +73,13 @@ impl Plan {
         let Goal(chooses, bounds, by, precision, budget) = goal.unwrap_or_default();
         detached(py, || {
             let scenario = bounds.iter().try_fold(what.scenario()?, |scenario, bound| scenario.require(bound))?;
-            let scenario = by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?;
-            let precision = precision.as_deref().map(parse::share).transpose()?;
-            let scenario =
-                budget.into_iter().fold(precision.into_iter().fold(scenario, Scenario::precision), Scenario::budget);
+            let mut scenario = by.iter().try_fold(scenario, |scenario, metric| scenario.rank_by(metric))?;
+            if let Some(precision) = &precision {
+                scenario = scenario.precision(parse::share(precision)?);
+            }
+            if let Some(budget) = budget {
+                scenario = scenario.budget(budget);
+            }
             let plan = if chooses { scenario.plan_choice() } else { scenario.validate() }?;
             Ok(Plan { worker: plan.worker(), plan })
         })

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{Policies, Results, Scenario};
+use dynamo_sim::{Policies, Results};
 
 use crate::policy::Code;
 use crate::stop::Stop;
@@ -28,9 +28,16 @@ pub fn replayed(
     let (seed, setting, values) = choice;
     stop.work(py, 1, |host| {
         let policies = code.as_ref().map_or_else(Policies::default, Code::policies);
-        let scenario = Results::open(directory)?.scenario(&policies)?.host(host).max_memory(max_memory);
-        let scenario = setting.into_iter().fold(seed.into_iter().fold(scenario, Scenario::seed), Scenario::setting);
-        let scenario = values.iter().fold(scenario, |scenario, (axis, value)| scenario.setting_with(axis, value));
+        let mut scenario = Results::open(directory)?.scenario(&policies)?.host(host).max_memory(max_memory);
+        if let Some(seed) = seed {
+            scenario = scenario.seed(seed);
+        }
+        if let Some(setting) = setting {
+            scenario = scenario.setting(setting);
+        }
+        for (axis, value) in &values {
+            scenario = scenario.setting_with(axis, value);
+        }
         let replay = scenario.replay()?;
         let hex = |digest: u128| format!("{digest:032x}");
         Ok((hex(replay.digest()), replay.stored_digest().map(hex), replay.caveats().to_vec(), replay.text(100)))

@@ -37,12 +37,20 @@ impl What {
         };
         let scenario = code.iter().fold(scenario, |scenario, code| scenario.policies(&code.policies()));
         let seeds = seeds.as_deref().map(parse::seeds).transpose()?;
-        Ok(seeds.into_iter().fold(scenario, Scenario::seeds).overrides(set.clone()).max_memory(*max_memory))
+        let scenario = match seeds {
+            Some(seeds) => scenario.seeds(seeds),
+            None => scenario,
+        };
+        Ok(scenario.overrides(set.clone()).max_memory(*max_memory))
     }
 
     /// The scenario narrowed to one run: the chosen setting, with or without random faults.
     pub fn one(&self, (chaos, setting): Which) -> Result<Scenario, Error> {
-        Ok(setting.into_iter().fold(self.scenario()?.chaos(chaos), Scenario::setting))
+        let mut scenario = self.scenario()?.chaos(chaos);
+        if let Some(setting) = setting {
+            scenario = scenario.setting(setting);
+        }
+        Ok(scenario)
     }
 
     pub fn directory(&self) -> &Path {

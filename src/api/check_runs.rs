@@ -22,24 +22,27 @@ impl Scenario {
     pub fn run_of_check(&self) -> Result<String, Error> {
         let selection = self.clone().chaos(true).select(usize::MAX)?;
         let text_of = |spec: &Spec| layout::text(&spec.encode());
-        let fails = |text: &str| {
-            let source = Derived { name: self.source.name().into(), text: text.into(), of: self.source.clone() };
-            Scenario::from_source(source).max_memory(self.max_memory).run().map(|run| run.status() == Status::Violated)
-        };
         let mut first = None;
         for setting in &selection.campaign.loaded.settings {
             let spec = setting.spec.single(selection.seed);
             let drawn = text_of(&spec);
-            let has_failed = fails(&drawn)?;
+            let has_failed = self.fails_with_text(&drawn)?;
             // Steps cannot express every drawn fault exactly. If that changes the verdict, the faults stay in `chaos`.
             let built = run_config(&spec, selection.seed, &selection.campaign.loaded.files).ok();
             let steps = built.map(|built| text_of(&without_chaos(&spec, &built)));
-            let text = steps.filter(|steps| fails(steps).is_ok_and(|fails| fails == has_failed)).unwrap_or(drawn);
+            let text = steps
+                .filter(|steps| self.fails_with_text(steps).is_ok_and(|fails| fails == has_failed))
+                .unwrap_or(drawn);
             if has_failed {
                 return Ok(text);
             }
             first.get_or_insert(text);
         }
         Ok(first.expect("a scenario has a setting"))
+    }
+
+    fn fails_with_text(&self, text: &str) -> Result<bool, Error> {
+        let source = Derived { name: self.source.name().into(), text: text.into(), of: self.source.clone() };
+        Scenario::from_source(source).max_memory(self.max_memory).run().map(|run| run.status() == Status::Violated)
     }
 }

@@ -297,10 +297,13 @@ fn kept_quorums(loaded: &Loaded) -> Vec<String> {
 /// Formats a candidate as `3/one/quorum`. A level without a name is called `own`, since it can only come from the
 /// scenario itself.
 fn label(values: &[Json]) -> String {
-    let text = |value: &Json| match value {
+    values.iter().map(quorum_label).collect::<Vec<_>>().join("/")
+}
+
+fn quorum_label(value: &Json) -> String {
+    match value {
         Json::String(name) => name.clone(),
         Json::Number(count) => count.to_string(),
         _ => "own".into(),
-    };
-    values.iter().map(text).collect::<Vec<_>>().join("/")
+    }
 }

@@ -78,7 +78,10 @@ impl Import {
         } else {
             format!(" --free {}", self.unknown_delays().join(","))
         };
-        (!measured.is_empty()).then(|| format!("dynamo-sim fit {}{measured}{free}", quoted(&saved.to_string_lossy())))
+        if measured.is_empty() {
+            return None;
+        }
+        Some(format!("dynamo-sim fit {}{measured}{free}", quoted(&saved.to_string_lossy())))
     }
 
     /// The report of the import as the command line prints it, `width` columns wide, with ANSI styles.

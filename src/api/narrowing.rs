@@ -117,7 +117,11 @@ impl Scenario {
             [written, left].map(|all| all.iter().filter(|expectation| !expectation.is_null()).count());
         let file = self.argument();
         let what = counted(written - left, "expectation");
-        (left < written).then(|| format!("{file}: note: {option} leaves out {what} about other settings"))
+        if left < written {
+            Some(format!("{file}: note: {option} leaves out {what} about other settings"))
+        } else {
+            None
+        }
     }
 }
 

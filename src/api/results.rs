@@ -170,23 +170,9 @@ impl Results {
 
     /// The verdict on each expectation in each setting.
     pub fn expectations(&self) -> Vec<Expectation> {
-        let of_run = |stored: &ExpectationOfRun| Expectation {
-            text: stored.text.clone(),
-            setting: 0,
-            status: Status::of_verdict(stored.held),
-            value: stored.value.and_then(Value::number),
-            reason: stored.because.clone(),
-        };
-        let of_sweep = |stored: &ExpectationOfSweep| Expectation {
-            text: stored.text.clone(),
-            setting: stored.setting,
-            status: Status::of_verdict(stored.held),
-            value: stored.value.number(),
-            reason: stored.because.clone(),
-        };
         match &self.summary {
-            Summary::Run(run) => run.expect.iter().map(of_run).collect(),
-            Summary::Sweep(sweep) => sweep.expect.iter().map(of_sweep).collect(),
+            Summary::Run(run) => run.expect.iter().map(run_expectation).collect(),
+            Summary::Sweep(sweep) => sweep.expect.iter().map(sweep_expectation).collect(),
         }
     }
 
@@ -350,6 +336,26 @@ impl Results {
         self.verify([])?;
         let tables = files::Results::made(&self.store, self.manifest.clone(), self.is_sweep())?;
         Ok(self.tables.get_or_init(|| tables))
+    }
+}
+
+fn sweep_expectation(stored: &ExpectationOfSweep) -> Expectation {
+    Expectation {
+        text: stored.text.clone(),
+        setting: stored.setting,
+        status: Status::of_verdict(stored.held),
+        value: stored.value.number(),
+        reason: stored.because.clone(),
+    }
+}
+
+fn run_expectation(stored: &ExpectationOfRun) -> Expectation {
+    Expectation {
+        text: stored.text.clone(),
+        setting: 0,
+        status: Status::of_verdict(stored.held),
+        value: stored.value.and_then(Value::number),
+        reason: stored.because.clone(),
     }
 }
 

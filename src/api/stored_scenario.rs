@@ -87,7 +87,11 @@ impl Results {
     fn changed_code(&self, loaded: &Loaded) -> Vec<String> {
         let stored = self.manifest.provenance().build();
         let current = Build::current();
-        let build = (stored != current).then(|| format!("The results are from {stored}, and this is {current}."));
+        let build = if stored != current {
+            Some(format!("The results are from {stored}, and this is {current}."))
+        } else {
+            None
+        };
         let changed = self.changed_policies(loaded).into_iter();
         build.into_iter().chain(changed.map(|name| format!("The code of policy {name} has changed."))).collect()
     }

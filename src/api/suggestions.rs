@@ -58,7 +58,7 @@ impl Results {
         }
         let mut commands = Vec::new();
         for run in sweep.runs_to_repeat() {
-            let setting = (sweep.settings.len() > 1).then_some(run.setting);
+            let setting = if sweep.settings.len() > 1 { Some(run.setting) } else { None };
             commands.push(replay(path, &self.manifest, setting, run.seed));
         }
         commands

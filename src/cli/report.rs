@@ -54,7 +54,7 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
     for (results, directory) in found.iter().zip(directories) {
         let path = arguments.out.clone().unwrap_or_else(|| default_page_path(directory));
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-        let link = (arguments.playback && !results.is_sweep()).then(|| format!("{stem}-playback.html"));
+        let link = if arguments.playback && !results.is_sweep() { Some(format!("{stem}-playback.html")) } else { None };
         pages.push((path.clone(), results.report_beside(link.as_deref())?));
         if let Some(link) = link {
             pages.push((path.with_file_name(link), results.playback_with(load::memory_limit(), load::policies())?));

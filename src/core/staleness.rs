@@ -261,12 +261,14 @@ impl Staleness {
             flags |= TOMBSTONE;
             self.deletes.acked(at, key, operation_of(version.write()));
             let says_what_it_had_seen = !matches!(self.scheme, Scheme::LastWriteWins);
-            deleted = says_what_it_had_seen.then(|| {
-                Box::new(Deleted {
+            deleted = if says_what_it_had_seen {
+                Some(Box::new(Deleted {
                     past: Past::of(std::slice::from_ref(version), self.scheme),
                     kept: version.kept().into(),
-                })
-            });
+                }))
+            } else {
+                None
+            };
         }
         *self.newest.get_or_insert_with(key, || NEVER) = Ack {
             at,
@@ -302,7 +304,7 @@ impl Staleness {
     }
 
     fn remembered(&self, number: u32) -> Option<&Ack> {
-        (self.next - number <= self.capacity).then(|| &self.older[self.place(number)])
+        if self.next - number <= self.capacity { Some(&self.older[self.place(number)]) } else { None }
     }
 
     /// The preceding acknowledgement of the same key; `Err` if it is forgotten.
@@ -472,7 +474,7 @@ impl Staleness {
                     || Some(ack.at) <= deleted_until
                     || self.deletes.explain(now, key, read, ack);
                 if is_newest {
-                    verdict.newest_ack = (ack.flags & FIRST == 0).then_some(ack.at);
+                    verdict.newest_ack = if ack.flags & FIRST == 0 { Some(ack.at) } else { None };
                     verdict.shows_newest = shown;
                     is_newest = false;
                 }

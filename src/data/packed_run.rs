@@ -213,14 +213,15 @@ pub fn pack_series(to: &mut Packer, values: &[BucketValue]) {
 /// Journals before format 13 have no weights and no failures.
 pub fn unpack_series(text: &str, has_weights: bool) -> Option<Vec<BucketValue>> {
     let mut from = Unpacker::new(text);
-    let bucket = |from: &mut Unpacker| {
-        let mut bucket = BucketValue::new(from.value()?, from.whole()?);
-        if has_weights {
-            bucket.weight = from.value()?.number()?;
-            bucket.failed = from.whole()?;
-            bucket.with_failures_last = if bucket.failed > 0 { from.value()?.number() } else { None };
-        }
-        Some(bucket)
-    };
-    std::iter::from_fn(|| (!from.is_over()).then(|| bucket(&mut from))).collect()
+    std::iter::from_fn(|| (!from.is_over()).then(|| unpack_bucket(has_weights, &mut from))).collect()
+}
+
+fn unpack_bucket(has_weights: bool, from: &mut Unpacker) -> Option<BucketValue> {
+    let mut bucket = BucketValue::new(from.value()?, from.whole()?);
+    if has_weights {
+        bucket.weight = from.value()?.number()?;
+        bucket.failed = from.whole()?;
+        bucket.with_failures_last = if bucket.failed > 0 { from.value()?.number() } else { None };
+    }
+    Some(bucket)
 }

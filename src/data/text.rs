@@ -144,12 +144,15 @@ fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<Text, InputError> {
         let reason = format!("line {line} is not UTF-8, though other parts are");
         return Err(InputError::new(reason).hint("save the file as UTF-8"));
     }
-    let character = |byte: &u8| match byte {
+    let notice = format!("line {line} is not UTF-8, so the file is read as Windows-1252");
+    Ok(Text { text: bytes.iter().map(windows_1252_character).collect(), notice: Some(notice) })
+}
+
+fn windows_1252_character(byte: &u8) -> char {
+    match byte {
         0x80..0xa0 => WINDOWS_1252[usize::from(byte - 0x80)],
         _ => char::from(*byte),
-    };
-    let notice = format!("line {line} is not UTF-8, so the file is read as Windows-1252");
-    Ok(Text { text: bytes.iter().map(character).collect(), notice: Some(notice) })
+    }
 }
 
 /// The text as [`str::lines`] needs it: without lone CRs, and without byte-order marks, which joined files have in

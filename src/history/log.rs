@@ -130,7 +130,8 @@ impl<W: Write> Observer for HistoryLog<'_, W> {
                 self.started(now, op, kind, &client, key);
             }
             Observation::Node { note: NodeEvent::Coordinated { op, version, context, .. }, .. } => {
-                let (op, context) = (self.operation(*op), self.versions(context));
+                let op = self.operation(*op);
+                let context = self.versions(context);
                 let known = self.versions.len();
                 let write = self.version(version);
                 if self.versions.len() == known {

@@ -433,5 +433,5 @@ fn delay(text: &str) -> Option<Json> {
 
 fn percentile(text: &str) -> Option<f64> {
     let percent: f64 = text.strip_suffix("percentile").or(text.strip_suffix('p'))?.parse().ok()?;
-    (percent > 0.0 && percent < 100.0).then(|| from_percent(percent))
+    if percent > 0.0 && percent < 100.0 { Some(from_percent(percent)) } else { None }
 }

@@ -157,15 +157,16 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
 
 /// Applies the overrides, and returns the scenario both as text and loaded.
 fn written(writer: &Writer, options: &ImportOptions) -> Result<(String, Loaded), InputError> {
-    let reasons = |errors: Errors| {
-        let lines = errors.problems().iter().map(|problem| format!("\n  {}: {}", problem.path, problem.message));
-        let lines: String = lines.take(10).collect();
-        InputError::new(format!("these files and options make no valid scenario:{lines}"))
-    };
     let source = Memory::new("cluster.json", &layout::text(&writer.scenario()));
-    let text = rewritten(&source, &options.set, None).map_err(reasons)?;
-    let loaded = load(&Memory::new("cluster.json", &text), &[]).map_err(reasons)?;
+    let text = rewritten(&source, &options.set, None).map_err(invalid_scenario)?;
+    let loaded = load(&Memory::new("cluster.json", &text), &[]).map_err(invalid_scenario)?;
     Ok((text, loaded))
+}
+
+fn invalid_scenario(errors: Errors) -> InputError {
+    let lines = errors.problems().iter().map(|problem| format!("\n  {}: {}", problem.path, problem.message));
+    let lines: String = lines.take(10).collect();
+    InputError::new(format!("these files and options make no valid scenario:{lines}"))
 }
 
 /// Reports the content that the readers have skipped or not understood.

@@ -121,23 +121,26 @@ impl<'a> Topology<'a> {
     /// Infers the replication factor from effective ownership, which sums to it in each data centre, or across the
     /// cluster under SimpleStrategy.
     pub fn copies_by_shares(&self) -> Option<(Copies, &'a Place)> {
-        let whole = |name: Option<&str>| {
-            let nodes = self.members().filter(|node| name.is_none_or(|name| node.row.data_centre == name));
-            let shares: Vec<f64> = nodes.map(|node| node.row.owns).collect::<Option<_>>()?;
-            let sum: f64 = shares.iter().sum();
-            let copies = (sum / 100.0).round();
-            ((sum - 100.0 * copies).abs() <= ROUNDING * shares.len() as f64).then_some(copies as u32)
-        };
         let table = self.nodes.first()?.table;
         // Shares that are not effective add up to one copy, whatever the keyspace.
-        let in_all = whole(None).filter(|copies| *copies > 1 || *copies == 1 && table.is_effective)?;
-        let named = self.data_centres().into_iter().map(|name| Some((name.to_string(), whole(Some(name))?)));
+        let in_all =
+            self.copies_by_ownership(None).filter(|copies| *copies > 1 || *copies == 1 && table.is_effective)?;
+        let named =
+            self.data_centres().into_iter().map(|name| Some((name.to_string(), self.copies_by_ownership(Some(name))?)));
         let copies = match named.collect::<Option<Vec<_>>>() {
             Some(named) if named.iter().all(|(_, count)| *count == named[0].1) => Copies::PerDataCentre(named[0].1),
             Some(named) => Copies::Named(named.into_iter().filter(|(_, count)| *count > 0).collect()),
             None => Copies::Simple(in_all),
         };
         Some((copies, &table.place))
+    }
+
+    fn copies_by_ownership(&self, name: Option<&str>) -> Option<u32> {
+        let nodes = self.members().filter(|node| name.is_none_or(|name| node.row.data_centre == name));
+        let shares: Vec<f64> = nodes.map(|node| node.row.owns).collect::<Option<_>>()?;
+        let sum: f64 = shares.iter().sum();
+        let copies = (sum / 100.0).round();
+        if (sum - 100.0 * copies).abs() <= ROUNDING * shares.len() as f64 { Some(copies as u32) } else { None }
     }
 
     /// Whether the shares may be those of `system_traces`. If there is no user keyspace, nodetool shows that keyspace,

@@ -94,19 +94,22 @@ pub fn bar(from: At, to: At, series: &Series, canvas: &mut dyn Canvas) {
         for along in (-(reach as i32)..=reach as i32).map(|number| (f64::from(number) + 0.5) * HATCH) {
             // Lines are counted from the base, so that those of neighbouring bars are level.
             let start = if direction.0 == 0.0 { (from.0 + along, to.1) } else { (from.0, to.1 - along) };
-            let span = |start: f64, step: f64, (low, high): At| match step {
-                0.0 if (low..=high).contains(&start) => (f64::NEG_INFINITY, f64::INFINITY),
-                0.0 => (0.0, 0.0),
-                _ if step > 0.0 => (low - start, high - start),
-                _ => (start - high, start - low),
-            };
-            let across = span(start.0, direction.0, (from.0, to.0));
-            let down = span(start.1, direction.1, (from.1, to.1));
+            let across = stretch_within(start.0, direction.0, (from.0, to.0));
+            let down = stretch_within(start.1, direction.1, (from.1, to.1));
             let ends = [across.0.max(down.0), across.1.min(down.1)];
             if ends[0] < ends[1] {
                 let line = ends.map(|far| (start.0 + far * direction.0, start.1 + far * direction.1));
                 canvas.line(&line, PAPER, 0.9, WHOLE);
             }
         }
+    }
+}
+
+fn stretch_within(start: f64, step: f64, (low, high): At) -> (f64, f64) {
+    match step {
+        0.0 if (low..=high).contains(&start) => (f64::NEG_INFINITY, f64::INFINITY),
+        0.0 => (0.0, 0.0),
+        _ if step > 0.0 => (low - start, high - start),
+        _ => (start - high, start - low),
     }
 }

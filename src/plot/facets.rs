@@ -138,16 +138,16 @@ impl Facets {
 
     /// Whether it has a legend for its lines, or a line ends on another. On a shelf, the names have room beside their line.
     pub(crate) fn needs_legend(&self) -> bool {
-        let is_ambiguous = |panel: &Facet| {
-            let lines =
-                panel.named_lines().map(|line| (&line.name[..], line.dots.iter().map(|dot| &dot.point).collect()));
-            have_ends_that_meet([&self.x[panel.x], &self.y], &Vec::from_iter(lines))
-        };
         match self.naming {
             Naming::Legend => self.line_keys().len() > 1,
-            Naming::End => self.shelves.is_empty() && self.panels().any(is_ambiguous),
+            Naming::End => self.shelves.is_empty() && self.panels().any(|panel| self.has_ambiguous_line_ends(panel)),
             Naming::Start | Naming::Along => false,
         }
+    }
+
+    fn has_ambiguous_line_ends(&self, panel: &Facet) -> bool {
+        let lines = panel.named_lines().map(|line| (&line.name[..], line.dots.iter().map(|dot| &dot.point).collect()));
+        have_ends_that_meet([&self.x[panel.x], &self.y], &Vec::from_iter(lines))
     }
 
     /// The figure with a legend in place of the names at the ends of its lines.

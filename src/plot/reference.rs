@@ -39,7 +39,7 @@ impl Drawing {
             }
             Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Table(_) => return None,
         };
-        (is_numeric(x) && is_numeric(y)).then(|| ReferenceArea { x: x.clone(), y: y.clone(), panels })
+        if is_numeric(x) && is_numeric(y) { Some(ReferenceArea { x: x.clone(), y: y.clone(), panels }) } else { None }
     }
 
     /// Adds a curve to each panel of the [`ReferenceArea`]. Returns whether the drawing has such an area.

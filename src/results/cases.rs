@@ -325,14 +325,15 @@ impl CaseRow {
     }
 
     pub(crate) fn compare_harm(&self, other: &CaseRow) -> Ordering {
-        let harms = |row: &CaseRow| {
-            let stale = [row.stale_during, row.stale_in_recovery].map(|stale| stale.map(|stale| stale.fraction()));
-            let [stale, p99] =
-                [stale, [row.read_p99_ms, row.write_p99_ms]].map(|two| two.into_iter().flatten().fold(0.0, f64::max));
-            (row.failures().saturating_mul(row.sample), stale, p99)
-        };
-        harms(self).partial_cmp(&harms(other)).unwrap_or(Ordering::Equal)
+        harm_rank(self).partial_cmp(&harm_rank(other)).unwrap_or(Ordering::Equal)
     }
+}
+
+fn harm_rank(row: &CaseRow) -> (u64, f64, f64) {
+    let stale = [row.stale_during, row.stale_in_recovery].map(|stale| stale.map(|stale| stale.fraction()));
+    let [stale, p99] =
+        [stale, [row.read_p99_ms, row.write_p99_ms]].map(|two| two.into_iter().flatten().fold(0.0, f64::max));
+    (row.failures().saturating_mul(row.sample), stale, p99)
 }
 
 /// Names the nodes, racks or regions that a fault hits.
@@ -361,13 +362,16 @@ fn target(action: &Action) -> Option<String> {
         | Action::Replicate(_)
         | Action::Load(_) => return None,
     };
-    let name = |part: &Select| match part {
+    Some(match &parts[..] {
+        few @ ([_] | [_, _]) => few.iter().map(target_name).collect::<Vec<_>>().join(" and "),
+        many if many.iter().all(|part| matches!(part, Select::Node(_))) => counted(many.len(), "node"),
+        many => list(many.iter().map(target_name).collect::<Vec<_>>().iter().map(String::as_str), 2),
+    })
+}
+
+fn target_name(part: &Select) -> String {
+    match part {
         Select::Rack(name) | Select::Region(name) => name.to_string(),
         part => part.to_string(),
-    };
-    Some(match &parts[..] {
-        few @ ([_] | [_, _]) => few.iter().map(name).collect::<Vec<_>>().join(" and "),
-        many if many.iter().all(|part| matches!(part, Select::Node(_))) => counted(many.len(), "node"),
-        many => list(many.iter().map(name).collect::<Vec<_>>().iter().map(String::as_str), 2),
-    })
+    }
 }

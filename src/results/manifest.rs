@@ -215,7 +215,7 @@ impl ManifestFile {
     pub(super) fn record(&mut self, runs: &Provenance) {
         self.program = runs.header.program.clone();
         self.build = Some(runs.mark.clone());
-        self.merged_by = (runs.build() != Build::current()).then(|| Build::current().to_string());
+        self.merged_by = if runs.build() != Build::current() { Some(Build::current().to_string()) } else { None };
         let mut data = DataHashes::new();
         for (name, hash) in runs.data.iter().flatten() {
             match name.strip_prefix(HASH_PREFIX) {

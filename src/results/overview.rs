@@ -304,17 +304,21 @@ fn siblings(measured: &Measured) -> Option<SiblingCounts> {
 fn hints(measured: &Measured) -> Option<HintAccount> {
     let stats = measured.stats(&Scope::default());
     let all = stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost + stats.hints_held;
-    (all + stats.hints_dropped > 0).then(|| HintAccount {
-        stored: stats.hints_created,
-        from_warmup: all.saturating_sub(stats.hints_created),
-        delivered: stats.hints_delivered,
-        replaced: stats.hints_replaced,
-        expired: stats.hints_expired,
-        lost: stats.hints_lost,
-        pending: stats.hints_held,
-        pending_at_end: measured.end().hints_pending,
-        dropped: stats.hints_dropped,
-    })
+    if all + stats.hints_dropped > 0 {
+        Some(HintAccount {
+            stored: stats.hints_created,
+            from_warmup: all.saturating_sub(stats.hints_created),
+            delivered: stats.hints_delivered,
+            replaced: stats.hints_replaced,
+            expired: stats.hints_expired,
+            lost: stats.hints_lost,
+            pending: stats.hints_held,
+            pending_at_end: measured.end().hints_pending,
+            dropped: stats.hints_dropped,
+        })
+    } else {
+        None
+    }
 }
 
 fn moved(measured: &Measured) -> Option<MovedCopies> {

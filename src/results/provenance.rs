@@ -192,7 +192,10 @@ pub(super) fn changed_files(first: Option<&DataHashes>, other: Option<&DataHashe
     let names = first.keys().chain(other.keys().filter(|name| !first.contains_key(*name)));
     let changed: Vec<&str> = names.filter(|name| first.get(*name) != other.get(*name)).map(String::as_str).collect();
     let what = if changed.iter().all(|name| name.starts_with(HASH_PREFIX)) { "code" } else { "data" };
-    (!changed.is_empty()).then(|| printable(&format!("other {what} in {}", changed.join(", "))))
+    if changed.is_empty() {
+        return None;
+    }
+    Some(printable(&format!("other {what} in {}", changed.join(", "))))
 }
 
 /// Describes a sampling rule for messages.

@@ -65,11 +65,7 @@ impl Table {
     /// The numbers of a table of settings: the columns that have an interval, and the totals of all runs.
     pub(crate) fn metrics(&self) -> Vec<String> {
         let pairs = self.header.windows(2).filter(|pair| pair[1].strip_suffix(".low") == Some(&pair[0]));
-        let is_total = |name: &&String| {
-            name.starts_with("harms.") && !name.ends_with(".low") && !name.ends_with(".high")
-                || name.ends_with(".failed.fraction")
-        };
-        pairs.map(|pair| &pair[0]).chain(self.header.iter().filter(is_total)).cloned().collect()
+        pairs.map(|pair| &pair[0]).chain(self.header.iter().filter(|name| is_total_column(name))).cloned().collect()
     }
 
     /// The place of a column.
@@ -81,6 +77,11 @@ impl Table {
     pub fn has(&self, column: &str) -> bool {
         self.columns.position(column).is_some()
     }
+}
+
+fn is_total_column(name: &str) -> bool {
+    name.starts_with("harms.") && !name.ends_with(".low") && !name.ends_with(".high")
+        || name.ends_with(".failed.fraction")
 }
 
 /// One row of a table.
@@ -226,7 +227,10 @@ impl Results {
             Results::Sweep(_) => "a valid interval of P(fresh), the levels of intervals in tables, and recovery times",
         };
         let build = self.build();
-        (self.manifest().format() == 1).then(|| format!("Left out, because results of {build} lack them: {missing}."))
+        if self.manifest().format() != 1 {
+            return None;
+        }
+        Some(format!("Left out, because results of {build} lack them: {missing}."))
     }
 
     /// Reads one directory: of a run or of a sweep.

@@ -466,20 +466,22 @@ impl Columns<'_> {
 
     /// A column for each query. The runs are read only for what the advice has not pooled already.
     fn columns_of(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
-        let pooled = |query: &Query| {
-            let wanted = Percentile::from_query(query)?;
-            let all = self
-                .results
-                .advice
-                .pooled
-                .iter()
-                .map(|latencies| latencies.iter().find(|latency| latency.percentile == wanted));
-            let all = all.map(|latency| latency.map(|latency| latency.cell));
-            Some(Column::from_cells(query, &all.collect::<Option<Vec<_>>>()?))
-        };
-        let others = Vec::from_iter(queries.iter().filter(|query| pooled(query).is_none()).cloned());
+        let others =
+            Vec::from_iter(queries.iter().filter(|query| self.pooled_percentile_column(query).is_none()).cloned());
         let mut others = asked::of_sweep(self.loaded, &others, &self.results.folded)?.into_iter();
-        Ok(queries.iter().filter_map(|query| pooled(query).or_else(|| others.next())).collect())
+        Ok(queries.iter().filter_map(|query| self.pooled_percentile_column(query).or_else(|| others.next())).collect())
+    }
+
+    fn pooled_percentile_column(&self, query: &Query) -> Option<Column> {
+        let wanted = Percentile::from_query(query)?;
+        let all = self
+            .results
+            .advice
+            .pooled
+            .iter()
+            .map(|latencies| latencies.iter().find(|latency| latency.percentile == wanted));
+        let all = all.map(|latency| latency.map(|latency| latency.cell));
+        Some(Column::from_cells(query, &all.collect::<Option<Vec<_>>>()?))
     }
 
     /// Adds the metrics that the settings change, and puts all columns after the first `fixed` into the order in which they

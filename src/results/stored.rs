@@ -94,13 +94,7 @@ impl StoredResults {
 
     /// The complete, unchanged results of these runs in a directory, if the data files match too.
     pub(crate) fn of_runs(path: &Path, runs: &Provenance) -> Option<StoredResults> {
-        let is_whole = |written: &StoredResults| {
-            let manifest = &written.declared;
-            manifest.other_runs(runs).is_none()
-                && runs.recorded.iter().all(|name| manifest.recorded.contains(name))
-                && manifest.files.names().all(|name| written.check(name).is_ok())
-        };
-        StoredResults::read(path).ok().filter(is_whole)
+        StoredResults::read(path).ok().filter(|written| has_all_runs(runs, written))
     }
 
     /// Makes sure that a file is the one that was written.
@@ -138,4 +132,11 @@ impl StoredResults {
             }
         }
     }
+}
+
+fn has_all_runs(runs: &Provenance, written: &StoredResults) -> bool {
+    let manifest = &written.declared;
+    manifest.other_runs(runs).is_none()
+        && runs.recorded.iter().all(|name| manifest.recorded.contains(name))
+        && manifest.files.names().all(|name| written.check(name).is_ok())
 }

@@ -390,11 +390,14 @@ impl Sweep<'_> {
 
 /// The names by which notices refer to the settings. If only the case varies, the case's name is enough.
 fn short_names(contenders: &[Contender]) -> Vec<String> {
-    let name = |contender: &Contender| match &contender.case {
+    contenders.iter().map(short_name).collect()
+}
+
+fn short_name(contender: &Contender) -> String {
+    match &contender.case {
         Some(case) if case.choice.is_empty() => cases::name(&case.label).into(),
         _ => contender.name.clone(),
-    };
-    contenders.iter().map(name).collect()
+    }
 }
 
 pub(super) fn has_step_expectations(loaded: &Loaded) -> bool {

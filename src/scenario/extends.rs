@@ -268,7 +268,8 @@ fn forget_replaced_origins(base: &mut Node, written: &mut Written, layer: &Node)
             _ => all.push(path.trim_start_matches('.').into()),
         }
     }
-    let (Value::Map(entries), mut paths) = (&base.value, Vec::new()) else { return };
+    let Value::Map(entries) = &base.value else { return };
+    let mut paths = Vec::new();
     let Some(at) = entries.iter().position(|entry| entry.name == "origins") else { return };
     leaves(layer, "", &mut paths);
     for path in &paths {

@@ -34,13 +34,14 @@ impl FileAxes {
 
     /// The points that these axes lack although the file's axes of their names have them, as in `r=1`.
     pub fn dropped_points(&self, axes: &[Axis]) -> Vec<String> {
-        let dropped = |written: &Axis| {
-            let kept = points_of(axes.iter().find(|axis| axis.name == written.name)?);
-            let labels = points_of(written).into_iter().map(|point| point.label());
-            let gone = labels
-                .filter(|label| !kept.iter().any(|value| value.label() == *label || same_label(&value.label(), label)));
-            Some(Vec::from_iter(gone.map(|label| format!("{}={label}", written.name))))
-        };
-        self.0.iter().flatten().filter_map(dropped).flatten().collect()
+        self.0.iter().flatten().filter_map(|written| points_dropped_from(axes, written)).flatten().collect()
     }
+}
+
+fn points_dropped_from(axes: &[Axis], written: &Axis) -> Option<Vec<String>> {
+    let kept = points_of(axes.iter().find(|axis| axis.name == written.name)?);
+    let labels = points_of(written).into_iter().map(|point| point.label());
+    let gone =
+        labels.filter(|label| !kept.iter().any(|value| value.label() == *label || same_label(&value.label(), label)));
+    Some(Vec::from_iter(gone.map(|label| format!("{}={label}", written.name))))
 }

@@ -14,7 +14,8 @@ impl Spec {
         healthy.network.loss.0 = 0.0;
         healthy.network.duplicate.0 = 0.0;
         for link in &mut healthy.network.links {
-            (link.loss, link.duplicate) = (None, None);
+            link.loss = None;
+            link.duplicate = None;
         }
         healthy
     }

@@ -166,7 +166,9 @@ fn keeps_contexts(group: &ClientGroup) -> bool {
 /// The memory that the client groups and their keys need.
 fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contribution> {
     let pace = Pace::from_spec(spec, files, name_table);
-    let (mut parts, mut key_sets, mut by_group) = (Vec::new(), BTreeMap::<_, KeySet>::new(), Vec::new());
+    let mut parts = Vec::new();
+    let mut key_sets = BTreeMap::<_, KeySet>::new();
+    let mut by_group = Vec::new();
     for group in &spec.clients {
         let path = |field: &str| format!("clients.{}.{field}", group.name);
         let sessions = f64::from(group.count);

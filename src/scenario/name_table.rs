@@ -188,7 +188,10 @@ impl NameTable {
     /// Two nodes, if they differ in rack or region.
     pub(crate) fn in_different_racks(&self, left: &str, right: &str) -> Option<[&NodeInfo; 2]> {
         let [left, right] = [&self.nodes[self.node(left)?], &self.nodes[self.node(right)?]];
-        ((&left.rack, &left.region) != (&right.rack, &right.region)).then_some([left, right])
+        if (&left.rack, &left.region) == (&right.rack, &right.region) {
+            return None;
+        }
+        Some([left, right])
     }
 
     /// Names of all nodes.

@@ -53,7 +53,8 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
     }
     let of_store = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
     // In version 1, `*` stands for the schema's default form even where a store has another.
-    let with_defaults = (steps.contains(&"*") && version::is_second(tree)).then(|| version::with_defaults(tree));
+    let with_defaults =
+        if steps.contains(&"*") && version::is_second(tree) { Some(version::with_defaults(tree)) } else { None };
     // A field that only the schema's default form has still chooses that form.
     let has_rest = |form: &Node, at: usize| {
         form.as_text()

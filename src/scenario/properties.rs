@@ -108,13 +108,11 @@ impl<'a> Facts<'a> {
     /// clients' keys. Any single owner is then a quorum.
     fn has_constant_keys(&self) -> bool {
         let is_written = self.groups().any(ClientGroup::writes) || self.operations().any(|step| is_write(&step.action));
-        let has_gaps = || {
-            self.loses_data()
-                || self.changes_membership()
-                || self.spec.failures.is_some()
-                || self.has(Threat::CopiesChange)
-        };
-        !is_written && has_writes(self.spec) && !has_gaps()
+        !is_written && has_writes(self.spec) && !self.may_lack_copies()
+    }
+
+    fn may_lack_copies(&self) -> bool {
+        self.loses_data() || self.changes_membership() || self.spec.failures.is_some() || self.has(Threat::CopiesChange)
     }
 
     /// The operations of the script, if they are on these keys.

@@ -50,7 +50,10 @@ impl<'a> Shapes<'a> {
     /// The field that a name means, unless names are free here.
     pub fn field_name(&self, name: &str) -> Option<&'a str> {
         let known = self.fields().map(|(known, _)| known.as_str()).find(|known| known.eq_ignore_ascii_case(name))?;
-        (!self.with("additionalProperties").any(Json::is_object)).then_some(known)
+        if self.with("additionalProperties").any(Json::is_object) {
+            return None;
+        }
+        Some(known)
     }
 
     pub fn field(&self, name: &str) -> Shapes<'a> {
@@ -96,11 +99,12 @@ impl<'a> Shapes<'a> {
 
     /// Whether a text may be a name that the user has chosen.
     pub fn takes_names(&self) -> bool {
-        let is_free = |shape: &&Json| {
-            let is_listed = shape.get("enum").is_some() || shape.get("anyOf").is_some();
-            let begins_with_letter = shape["pattern"].as_str().is_none_or(|pattern| pattern.starts_with("^[A-Za-z]"));
-            shape["type"] == "string" && !is_listed && begins_with_letter
-        };
-        self.all.iter().any(is_free)
+        self.all.iter().any(|shape| accepts_any_name(shape))
     }
+}
+
+fn accepts_any_name(shape: &Json) -> bool {
+    let is_listed = shape.get("enum").is_some() || shape.get("anyOf").is_some();
+    let begins_with_letter = shape["pattern"].as_str().is_none_or(|pattern| pattern.starts_with("^[A-Za-z]"));
+    shape["type"] == "string" && !is_listed && begins_with_letter
 }

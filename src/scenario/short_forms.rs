@@ -160,16 +160,16 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
 
 /// The fields of `chaos` that switch the listed classes of faults on, and all others off.
 fn only_classes(listed: &[Node], origin: &Origin) -> Vec<Entry> {
-    let entry = |name: &str, word: &str, origin: &Origin| Entry {
-        name: name.into(),
-        origin: origin.clone(),
-        node: Node::new(Value::Text(word.into()), origin.clone()),
-    };
     let mut entries =
-        Vec::from_iter(listed.iter().filter_map(|class| Some(entry(class.as_text()?, "on", &class.origin))));
+        Vec::from_iter(listed.iter().filter_map(|class| Some(text_entry(class.as_text()?, "on", &class.origin))));
     let is_listed = |name: &str| listed.iter().filter_map(Node::as_text).any(|class| class.eq_ignore_ascii_case(name));
-    entries.extend(Chaos::USUAL.into_iter().filter(|name| !is_listed(name)).map(|name| entry(name, "off", origin)));
     entries
+        .extend(Chaos::USUAL.into_iter().filter(|name| !is_listed(name)).map(|name| text_entry(name, "off", origin)));
+    entries
+}
+
+fn text_entry(name: &str, word: &str, origin: &Origin) -> Entry {
+    Entry { name: name.into(), origin: origin.clone(), node: Node::new(Value::Text(word.into()), origin.clone()) }
 }
 
 /// A class that has fields although `faults` leaves it out. Expanding the list would lose them, which a later list

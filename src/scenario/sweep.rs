@@ -257,7 +257,7 @@ fn overridden_by_axis(axis: &Axis, path: &str, present: &Node) -> Option<Origin>
     let Origin::Command(text) = given else { return None };
     let is_this = text.split_once('=').is_some_and(|(set, _)| long_path(set).eq_ignore_ascii_case(path));
     let in_all = axis.points.iter().flatten().all(|point| point.set.iter().any(|(set, _)| set == path));
-    (is_this && in_all).then(|| given.clone())
+    if is_this && in_all { Some(given.clone()) } else { None }
 }
 
 /// The paths and values that one point of an axis sets.

@@ -66,7 +66,7 @@ pub(crate) fn keys_of(message: &Message) -> SmallVec<[KeyId; 2]> {
 impl Trace<'_> {
     /// The filter tags of a line about a message.
     fn about_message(&self, event: &'static str, header: Header, message: &Message) -> LineTags {
-        let op = (!header.op.is_background()).then_some(header.op);
+        let op = if !header.op.is_background() { Some(header.op) } else { None };
         let mut about = LineTags::new(kind_of(header.leg), event).op(op);
         about.keys = keys_of(message);
         if self.filter.selects_nodes() {

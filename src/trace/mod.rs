@@ -318,7 +318,8 @@ impl<'a> Trace<'a> {
     fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
         let ok = finished.outcome == Outcome::Ok;
         let reads = finished.kind == OpKind::Get;
-        let verdict = (ok && reads).then(|| self.judge.read(finished.key, finished.sent_at, finished.read));
+        let verdict =
+            if ok && reads { Some(self.judge.read(finished.key, finished.sent_at, finished.read)) } else { None };
         if ok
             && matches!(finished.kind, OpKind::Put | OpKind::Delete)
             && let Some(version) = finished.written

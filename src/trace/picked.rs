@@ -103,7 +103,10 @@ fn describe_finds(finds: &[Find], recording: &Recording, names: Names<'_>) -> St
         let of_kind: Vec<&Find> = finds.iter().filter(|find| find.kind == *kind).collect();
         let operations = of_kind.iter().map(|find| &recording.operations[find.operation as usize]);
         let operations = operations.map(|operation| names.op(operation.id, operation.step));
-        (!of_kind.is_empty()).then(|| format!("{}: {}", counted(of_kind.len(), what), listed(operations, ", ")))
+        if of_kind.is_empty() {
+            return None;
+        }
+        Some(format!("{}: {}", counted(of_kind.len(), what), listed(operations, ", ")))
     });
     each.collect::<Vec<_>>().join("; ")
 }

@@ -144,8 +144,11 @@ impl Report<'_> {
     /// Says so if the simulator has tested itself in only some of the runs.
     fn audit_line(&self) -> Option<String> {
         let Seeds { audited_runs, runs, .. } = *self.seeds;
-        (audited_runs < runs && self.outcome.verdict != Status::Failed)
-            .then(|| format!("The simulator audited itself in {} of {}.", count(audited_runs), counted(runs, "run")))
+        if audited_runs < runs && self.outcome.verdict != Status::Failed {
+            Some(format!("The simulator audited itself in {} of {}.", count(audited_runs), counted(runs, "run")))
+        } else {
+            None
+        }
     }
 
     fn further_violations(&self) -> Vec<String> {

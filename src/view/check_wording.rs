@@ -15,14 +15,15 @@ use crate::scenario::json::Node;
 /// A line for each failing run of the seed that was added last. `replay` is the command that repeats the run.
 pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {
     let first = seeds.failures.partition_point(|failure| failure.seed != seeds.last_seed);
-    let line = |failure: &Failure| {
-        let more = match failure.broken.len() {
-            1 => String::new(),
-            many => format!(" (and {} more)", many - 1),
-        };
-        line_of(failure, &failure.broken[0], &more, replay) + "\n"
+    seeds.failures[first..].iter().map(|failure| failure_line(replay, failure)).collect()
+}
+
+fn failure_line(replay: &str, failure: &Failure) -> String {
+    let more = match failure.broken.len() {
+        1 => String::new(),
+        many => format!(" (and {} more)", many - 1),
     };
-    seeds.failures[first..].iter().map(line).collect()
+    line_of(failure, &failure.broken[0], &more, replay) + "\n"
 }
 
 /// What an interrupted check has found: the first failing runs, and the seeds up to `last` that are left. `replay` gives

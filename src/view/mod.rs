@@ -37,7 +37,10 @@ pub use crate::released::view::*;
 /// The sentence that says which assumed delays the latencies depend on, naming at most `named`; `None` without any.
 fn assumed_delays(paths: &[String], named: usize) -> Option<String> {
     let some = crate::measure::wording::list(paths.iter().map(String::as_str), named);
-    (!paths.is_empty()).then(|| format!("Latencies rest on assumed delays: {some}"))
+    if paths.is_empty() {
+        return None;
+    }
+    Some(format!("Latencies rest on assumed delays: {some}"))
 }
 
 /// The notice for results with `assumes_one_worker`. That default can change the share of stale reads tenfold.

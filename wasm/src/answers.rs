@@ -140,7 +140,10 @@ fn scenario(request: &Json) -> Scenario {
     let scenario =
         Scenario::from_source(TypedScenario { name, text, files: files.collect(), paths: Default::default() })
             .max_memory(MEMORY);
-    seed(0).zip(seed(1)).into_iter().fold(scenario, |scenario, (first, last)| scenario.seeds(first..=last))
+    match (seed(0), seed(1)) {
+        (Some(first), Some(last)) => scenario.seeds(first..=last),
+        _ => scenario,
+    }
 }
 
 /// Each problem with its place, and with the first all of them as the command line prints them.

@@ -259,11 +259,13 @@ fn failing_groups(answer: &Answer, trial: &Trial<'_>, contenders: &[Contender], 
     let best = cases::candidates(contenders).into_iter().filter(|cases| answer.best.contains(&cases[0]));
     let warning = |setting: usize| {
         let groups = trial.failing_groups(&evidence.settings[setting], &evidence.latencies[setting]);
-        (!groups.is_empty()).then(|| {
-            let name = &contenders[setting].name;
-            let groups = groups.join("; ");
-            format!("with {name}, {groups}. To bound one group alone, write an expectation with `client`")
-        })
+        if groups.is_empty() {
+            return None;
+        }
+
+        let name = &contenders[setting].name;
+        let groups = groups.join("; ");
+        Some(format!("with {name}, {groups}. To bound one group alone, write an expectation with `client`"))
     };
     best.filter_map(|cases| cases.into_iter().find_map(warning)).collect()
 }

@@ -67,14 +67,17 @@ pub struct AxisRole {
 impl AxisRole {
     /// One for each axis.
     pub fn all(axes: &[Axis]) -> Vec<AxisRole> {
-        let role = |axis: &Axis| AxisRole {
-            name: written_name(&axis.name).into(),
-            role: Role::of(axis),
-            sets_only_quorums: sets_only_quorums(axis) && !axis.cases,
-            is_given: Role::of(axis) == Role::Load || is_of_fits(axis),
-            has_cases: axis.cases,
-        };
-        axes.iter().map(role).collect()
+        axes.iter().map(axis_role).collect()
+    }
+}
+
+fn axis_role(axis: &Axis) -> AxisRole {
+    AxisRole {
+        name: written_name(&axis.name).into(),
+        role: Role::of(axis),
+        sets_only_quorums: sets_only_quorums(axis) && !axis.cases,
+        is_given: Role::of(axis) == Role::Load || is_of_fits(axis),
+        has_cases: axis.cases,
     }
 }
 
@@ -125,11 +128,15 @@ impl Contender {
         let name = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums)).trim().to_string();
         let candidate = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums && !axis.has_cases));
         let cases = axes.iter().zip(labels).filter(|(axis, _)| axis.has_cases).map(|(_, label)| label.as_str());
-        let case = axes.iter().any(|axis| axis.has_cases).then(|| Case {
-            label: cases.collect::<Vec<_>>().join(" "),
-            choice: described(&|axis| !axis.has_cases),
-            name: if candidate.trim().is_empty() { format!("N={n} R={r} W={w}") } else { candidate.trim().into() },
-        });
+        let case = if axes.iter().any(|axis| axis.has_cases) {
+            Some(Case {
+                label: cases.collect::<Vec<_>>().join(" "),
+                choice: described(&|axis| !axis.has_cases),
+                name: if candidate.trim().is_empty() { format!("N={n} R={r} W={w}") } else { candidate.trim().into() },
+            })
+        } else {
+            None
+        };
         let varies_replication = axes.iter().any(|axis| axis.role == Role::Replication);
         Contender {
             name: if name.is_empty() { format!("N={n} R={r} W={w}") } else { name },

@@ -95,7 +95,11 @@ impl Contest {
             let ratios =
                 criterion.logs[other].iter().zip(&criterion.logs[leader]).map(|(other, of_leader)| other - of_leader);
             let ratios: Vec<f64> = ratios.filter(|ratio| !ratio.is_nan()).collect();
-            let paired = (ratios.len() >= SEEDS_MIN).then(|| (mean_and_error(&ratios), self.thresholds(ratios.len())));
+            let paired = if ratios.len() >= SEEDS_MIN {
+                Some((mean_and_error(&ratios), self.thresholds(ratios.len())))
+            } else {
+                None
+            };
             let is_not_worse = paired.is_some_and(|((mean, error), [t, _])| mean - t * error >= -margin);
             if criterion.is_latency && !is_not_worse {
                 return Vec::new();

@@ -145,17 +145,20 @@ impl ClientLevels {
 
     /// The weakest overlap of any group's reads with any group's writes.
     pub fn overlap(&self) -> Overlap {
-        let of_pair = |read: Answers, write: Answers| {
-            let counts = QuorumSettings::new((self.n, read.count as u8, write.count as u8), self.quorum, None);
-            Overlap::from_quorums(
-                &QuorumSettings { read_level: read.level, write_level: write.level, ..counts },
-                &self.per_region,
-            )
-        };
         let [reads, writes] = &self.sides;
         let occurs = |overlap: &Overlap| {
-            reads.iter().any(|read| writes.iter().any(|write| of_pair(read.answers, write.answers) == *overlap))
+            reads
+                .iter()
+                .any(|read| writes.iter().any(|write| self.overlap_of_pair(read.answers, write.answers) == *overlap))
         };
         [Overlap::None, Overlap::WithinRegion].into_iter().find(occurs).unwrap_or(Overlap::Always)
+    }
+
+    fn overlap_of_pair(&self, read: Answers, write: Answers) -> Overlap {
+        let counts = QuorumSettings::new((self.n, read.count as u8, write.count as u8), self.quorum, None);
+        Overlap::from_quorums(
+            &QuorumSettings { read_level: read.level, write_level: write.level, ..counts },
+            &self.per_region,
+        )
     }
 }

@@ -219,11 +219,14 @@ fn listed<'a>(
 
 /// Looks up the entry for a number, in whichever order its name lists nodes.
 fn named<'a, T: 'a>(all: impl IntoIterator<Item = &'a (Query, T)>, metric: &Metric, narrow: &Narrow) -> Option<&'a T> {
-    let is_it = |stored: &Narrow| {
-        (window_of(stored), &stored.client, &stored.step) == (window_of(narrow), &narrow.client, &narrow.step)
-            && stored.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
-    };
-    all.into_iter().find(|(query, _)| query.metric == *metric && is_it(&query.narrow)).map(|(_, entry)| entry)
+    all.into_iter()
+        .find(|(query, _)| query.metric == *metric && selects_the_same(narrow, &query.narrow))
+        .map(|(_, entry)| entry)
+}
+
+fn selects_the_same(narrow: &Narrow, stored: &Narrow) -> bool {
+    (window_of(stored), &stored.client, &stored.step) == (window_of(narrow), &narrow.client, &narrow.step)
+        && stored.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
 }
 
 /// A run that has just finished.

@@ -118,10 +118,6 @@ impl Run<'_> {
     /// Whether a replica could lack a value: a write that it has missed, or an initial value that it has lost.
     fn may_have_old_copies(&self) -> bool {
         let Some(judged) = self.measured.judged() else { return false };
-        let leaves_gaps = |step: &Step| match step {
-            Step::Fault(fault) => FaultKind::of(fault) == Some(FaultKind::LostDisk),
-            other => matches!(other, Step::Admin { .. } | Step::Replicate { .. }),
-        };
         let mut steps = self.config.steps.iter();
         judged.acked > 0 || judged.lost_initial_values.is_some() && steps.any(|step| leaves_gaps(&step.action))
     }
@@ -131,6 +127,13 @@ impl Run<'_> {
         self.spec.clients.iter().any(|group| group.shares().remove > 0.0)
             || self.spec.script.iter().any(|step| removes(&step.action))
             || self.number(Metric::Count(MetricOp::Delete)) > 0.0
+    }
+}
+
+fn leaves_gaps(step: &Step) -> bool {
+    match step {
+        Step::Fault(fault) => FaultKind::of(fault) == Some(FaultKind::LostDisk),
+        other => matches!(other, Step::Admin { .. } | Step::Replicate { .. }),
     }
 }
 

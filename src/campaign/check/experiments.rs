@@ -185,17 +185,20 @@ fn worst_runs<'a>(
 /// Disables the faults of the kind `only`, or all faults and membership changes if it is `None`. The steps remain as
 /// no-ops, since other steps and windows may wait for them.
 fn disable_faults(config: &mut RunConfig, only: Option<FaultKind>) {
-    let kind = |action: &Action| match action {
-        Action::Fault(fault) => FaultKind::of(fault),
-        Action::Admin { .. } => Some(FaultKind::MembershipChange),
-        _ => None,
-    };
-    let is_selected = |action: &Action| is_fault(action) && (only.is_none() || only == kind(action));
+    let is_selected = |action: &Action| is_fault(action) && (only.is_none() || only == fault_kind(action));
     for step in config.steps.iter_mut().filter(|step| is_selected(&step.action)) {
         if matches!(step.action, Action::Admin { .. } | Action::Fault(Fault::Wipe { .. })) {
             step.lasts = Some(Dist::Constant(1));
         }
         step.action = Action::Fault(Fault::Skew { nodes: Vec::new(), clients: Vec::new(), by: 0 });
+    }
+}
+
+fn fault_kind(action: &Action) -> Option<FaultKind> {
+    match action {
+        Action::Fault(fault) => FaultKind::of(fault),
+        Action::Admin { .. } => Some(FaultKind::MembershipChange),
+        _ => None,
     }
 }
 
@@ -354,7 +357,7 @@ impl Experiments<'_> {
 
     /// Removes all candidates together and, if that helps, restores each candidate whose removal is not needed.
     fn smallest_combination(&mut self, case: &HarmUnderTest<'_>, mut needed: Vec<Candidate>) -> SearchResult {
-        let all = (needed.len() > 1).then(|| Candidate::joined(&needed));
+        let all = if needed.len() > 1 { Some(Candidate::joined(&needed)) } else { None };
         let Some(mut found) = self.best(case, all.into_iter().collect())? else { return Ok(None) };
         for at in (0..needed.len()).rev() {
             let mut others = needed.clone();

@@ -182,10 +182,6 @@ fn could_harm(
     measured: &Measured,
     work_ends: Option<SimTime>,
 ) -> bool {
-    let is_used = |node: &NodeId| {
-        let stats = &end.nodes[node.index()];
-        stats.reads + stats.writes + stats.gets_coordinated + stats.puts_coordinated + end.stored_keys[node.index()] > 0
-    };
     match (fault, work_ends) {
         // For these faults, a hit is a changed timestamp or a lost key, which is an effect in itself.
         (Fault::Skew { .. } | Fault::Wipe { .. }, _) | (_, None) => result.hits > 0,
@@ -195,10 +191,17 @@ fn could_harm(
             let has_effect = result.hits > 0 || is_outage && measured.failures_during(result) > 0;
             let is_client_visible = has_effect && (result.from < work_ends || result.to.is_none());
             // A node that is down until the end may have had no chance to serve anybody.
-            let matters = fault.nodes().is_empty() || fault.nodes().iter().any(is_used) || result.to.is_none();
+            let matters = fault.nodes().is_empty()
+                || fault.nodes().iter().any(|node| is_node_used(end, node))
+                || result.to.is_none();
             matters && (is_client_visible || kind.loses_data())
         }
     }
+}
+
+fn is_node_used(end: &RunEnd, node: &NodeId) -> bool {
+    let stats = &end.nodes[node.index()];
+    stats.reads + stats.writes + stats.gets_coordinated + stats.puts_coordinated + end.stored_keys[node.index()] > 0
 }
 
 /// The total time before `until` in which any fault was active. `faults` must be sorted by start time.

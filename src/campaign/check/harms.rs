@@ -52,7 +52,7 @@ impl CheckHarm {
 
     /// Whether the harm occurred in a run without faults; `None` if there was no such run.
     pub fn occurs_without_faults(&self) -> Option<bool> {
-        (self.without_faults.runs > 0).then_some(self.without_faults.amount.events > 0)
+        if self.without_faults.runs > 0 { Some(self.without_faults.amount.events > 0) } else { None }
     }
 
     /// The sort key that ranks settings with the same kind of harm.

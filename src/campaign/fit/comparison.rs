@@ -39,7 +39,7 @@ impl Problem<'_> {
             let medians: Vec<f64> = dists.iter().map(|dist| dist.quantile(0.5) / 1e6).collect();
             let p50_ms = medians[0];
             let p99_ms = dists[0].quantile(0.99) / 1e6;
-            let p50_range_ms = (fits.len() > 1).then(|| range(&medians));
+            let p50_range_ms = if fits.len() > 1 { Some(range(&medians)) } else { None };
             let uncertainty = p50_range_ms.map_or(f64::INFINITY, |range| spread_factor(p50_ms, range));
             let path = delay.to_string();
             let matters = found.depends_on(self.parameter_ranges()[number].clone());
@@ -91,19 +91,20 @@ impl Problem<'_> {
     }
 
     pub(super) fn name(&self, series: usize) -> String {
-        let plain = |series: usize| {
-            let measurement = &self.measured[series];
-            let kind = self.kind(series);
-            let setup: Vec<&str> =
-                measurement.setup.level_of(kind).into_iter().chain(measurement.setup.rate.as_deref()).collect();
-            let client = measurement.client.as_ref().map_or(String::new(), |client| format!(" of {client}"));
-            format!("{}{client}{}{}", word(kind), if setup.is_empty() { "" } else { " at " }, setup.join(" and "))
-        };
-        let name = plain(series);
-        match (0..series).filter(|earlier| plain(*earlier) == name).count() {
+        let name = self.unnumbered_name(series);
+        match (0..series).filter(|earlier| self.unnumbered_name(*earlier) == name).count() {
             0 => name,
             earlier => format!("{name} #{}", earlier + 1),
         }
+    }
+
+    fn unnumbered_name(&self, series: usize) -> String {
+        let measurement = &self.measured[series];
+        let kind = self.kind(series);
+        let setup: Vec<&str> =
+            measurement.setup.level_of(kind).into_iter().chain(measurement.setup.rate.as_deref()).collect();
+        let client = measurement.client.as_ref().map_or(String::new(), |client| format!(" of {client}"));
+        format!("{}{client}{}{}", word(kind), if setup.is_empty() { "" } else { " at " }, setup.join(" and "))
     }
 
     fn series(&self, series: usize, latencies: &[Latencies]) -> ComparedSeries {

@@ -59,8 +59,11 @@ impl Descent {
         let mut steps =
             (0..40).map(|doublings| NormalEquations::new(&rows, (1_u64 << doublings) as f64).solve(&downhill));
         let step = steps.find(|step| max_abs(step) <= self.radius)?;
-        (dot(&step, &downhill) > GAIN_MIN)
-            .then(|| from.parameters.iter().zip(step).map(|(parameter, step)| parameter + step).collect())
+        if dot(&step, &downhill) > GAIN_MIN {
+            Some(from.parameters.iter().zip(step).map(|(parameter, step)| parameter + step).collect())
+        } else {
+            None
+        }
     }
 
     /// Updates the derivatives and the step size with the errors that a proposal gave.
@@ -90,7 +93,7 @@ impl Descent {
             self.uphill = Some(next);
         } else {
             self.radius = 0.6 * max_abs(&step);
-            self.uphill = (self.uphill.is_none() && !is_overloaded).then_some(next);
+            self.uphill = if self.uphill.is_none() && !is_overloaded { Some(next) } else { None };
         }
     }
 }

@@ -72,12 +72,6 @@ pub(super) fn forecasts(
 /// The kinds of request to forecast in the scenario `level`: each measured kind, unless it was already measured with
 /// the same R and W.
 fn unmeasured(problem: &Problem<'_>, level: &Spec) -> Vec<Selection> {
-    // Whether each selected client group waits for as many responses in `spec` as in `level`.
-    let is_at_level = |spec: &Spec, selection: &Selection| {
-        let mut groups =
-            (0..spec.clients.len()).filter(|group| selection.group.is_none_or(|selected| selected == *group));
-        groups.all(|group| answers(spec, group, selection.kind) == answers(level, group, selection.kind))
-    };
     let all = || {
         problem
             .conditions
@@ -86,12 +80,19 @@ fn unmeasured(problem: &Problem<'_>, level: &Spec) -> Vec<Selection> {
     };
     let mut selections: Vec<Selection> = Vec::new();
     for (_, selection) in all() {
-        let is_measured = all().any(|(spec, measured)| measured.kind == selection.kind && is_at_level(spec, measured));
+        let is_measured =
+            all().any(|(spec, measured)| measured.kind == selection.kind && is_at_level(level, spec, measured));
         if !is_measured && selections.iter().all(|known| known.kind != selection.kind) {
             selections.push(Selection { group: None, ..*selection });
         }
     }
     selections
+}
+
+/// Whether each selected client group waits for as many responses in `spec` as in `level`.
+fn is_at_level(level: &Spec, spec: &Spec, selection: &Selection) -> bool {
+    let mut groups = (0..spec.clients.len()).filter(|group| selection.group.is_none_or(|selected| selected == *group));
+    groups.all(|group| answers(spec, group, selection.kind) == answers(level, group, selection.kind))
 }
 
 /// The numbers of read and write responses that a group's requests of this kind wait for.

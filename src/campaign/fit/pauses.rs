@@ -5,12 +5,15 @@ use crate::scenario::spec::{Action, Spec, Step};
 
 /// The pauses of a script, and its slowdowns that repeat or last throughout.
 pub fn known_pauses(spec: &Spec) -> Vec<Step> {
-    let is_normal = |step: &&Step| match step.action {
+    spec.script.iter().filter(|step| is_routine_pause(spec, step)).cloned().collect()
+}
+
+fn is_routine_pause(spec: &Spec, step: &Step) -> bool {
+    match step.action {
         Action::Pause(_) => step.at.is_some() && step.for_.is_some(),
         Action::Slow(_) => step.at.is_some() && step.repeat.is_some() || is_lasting(step, spec),
         _ => false,
-    };
-    spec.script.iter().filter(is_normal).cloned().collect()
+    }
 }
 
 fn is_lasting(step: &Step, spec: &Spec) -> bool {

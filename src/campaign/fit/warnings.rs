@@ -129,7 +129,10 @@ fn measured_failures(problem: &Problem<'_>) -> Option<Warning> {
         "measured requests failed, or waited behind failed ones: up to {shares}. The percentiles that they may decide are \
          left out, and the others may be off too"
     );
-    (!shares.is_empty()).then(|| warning(WarningKind::MeasuredFailures, text))
+    if shares.is_empty() {
+        return None;
+    }
+    Some(warning(WarningKind::MeasuredFailures, text))
 }
 
 fn unfinished(problem: &Problem<'_>, found: &SearchResult) -> Option<Warning> {
@@ -171,20 +174,21 @@ fn mismatch(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Opt
 }
 
 fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
-    /// A quantile above this multiple of the median is attributed to pauses.
-    const TAIL: f64 = 5.0;
-    let has_pauses = |series: &ComparedSeries| {
-        let median = series.curve.iter().find(|(fraction, _)| *fraction >= 0.5).map_or(0.0, |(_, ms)| *ms);
-        series.quantiles.iter().any(|quantile| quantile.measured_ms.min(quantile.simulated_ms) > TAIL * median)
-    };
     let are_given = problem.spec.script.iter().any(|step| step.for_.is_some());
     let text = "forecasts with hedges (speculative retry) are unknown: the slowest requests wait for pauses, which the fit \
                 takes for those of single accesses or messages. If whole nodes pause, as a GC log shows, add `pause` steps \
                 to the script and fit again";
-    if are_given || problem.free.is_empty() || !fitted.series.iter().any(has_pauses) {
+    if are_given || problem.free.is_empty() || !fitted.series.iter().any(has_long_tail) {
         return None;
     }
     Some(warning(WarningKind::Pauses, text.into()))
+}
+
+fn has_long_tail(series: &ComparedSeries) -> bool {
+    /// A quantile above this multiple of the median is attributed to pauses.
+    const TAIL: f64 = 5.0;
+    let median = series.curve.iter().find(|(fraction, _)| *fraction >= 0.5).map_or(0.0, |(_, ms)| *ms);
+    series.quantiles.iter().any(|quantile| quantile.measured_ms.min(quantile.simulated_ms) > TAIL * median)
 }
 
 fn undetermined_delays(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Vec<Warning> {

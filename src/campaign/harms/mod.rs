@@ -278,7 +278,7 @@ impl CheckHarmKind {
 /// The properties whose guarantees together meet a bound of zero on a metric; none if no guarantee does.
 pub(crate) fn guarantees_of_zero(metric: &Metric) -> Vec<Property> {
     // Whoever forbids lost items also means those of lost writes, which the metric omits.
-    let of_writes = (*metric == Metric::LostItems).then_some(Property::NoLostAcknowledgedWrites);
+    let of_writes = if *metric == Metric::LostItems { Some(Property::NoLostAcknowledgedWrites) } else { None };
     ruled_out_by(metric).into_iter().chain(of_writes).collect()
 }
 
@@ -306,5 +306,5 @@ pub(crate) fn uncounted_losses(metric: &Metric, total: &dyn Fn(CheckHarmKind) ->
     };
     let writes = counted(omitted, "lost write");
     let property = Property::NoLostAcknowledgedWrites.name();
-    (omitted > 0).then(|| format!("`{metric}` {why} {writes}; the property `{property}` sees all"))
+    if omitted > 0 { Some(format!("`{metric}` {why} {writes}; the property `{property}` sees all")) } else { None }
 }

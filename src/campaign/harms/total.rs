@@ -55,7 +55,7 @@ impl Harm {
 
     /// Its share. A zero has no interval, since its upper limit is a share of runs and not of operations.
     pub(crate) fn cell(&self, is_ruled_out: bool) -> Cell {
-        let interval = (self.total > 0 && self.runs > 1).then_some((self.low, self.high));
+        let interval = if self.total > 0 && self.runs > 1 { Some((self.low, self.high)) } else { None };
         let zero = if is_ruled_out { Zero::Guaranteed } else { Zero::Unseen { runs: self.runs } };
         Cell {
             if_zero: if self.total == 0 { Some(zero) } else { None },
@@ -96,7 +96,10 @@ pub fn unseen(runs: usize) -> f64 {
 
 /// A warning that rare problems may be missed, if a verdict rests on fewer than 20 runs.
 pub(crate) fn few_seeds(runs: usize) -> Option<String> {
-    (runs < 20).then(|| format!("Only {}: rare problems may be missed", counted(runs, "seed")))
+    if runs >= 20 {
+        return None;
+    }
+    Some(format!("Only {}: rare problems may be missed", counted(runs, "seed")))
 }
 
 /// A sentence that says how rare a problem must be for `runs` runs to have missed it.

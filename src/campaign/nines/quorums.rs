@@ -94,16 +94,19 @@ impl QuorumCase {
 }
 
 fn unmet(group: Option<&ClientGroup>, of_writes: bool) -> InputError {
-    let has_own = |group: &&ClientGroup| {
-        if of_writes {
-            group.w.is_some() || group.write_level.is_some()
-        } else {
-            group.r.is_some() || group.read_level.is_some()
-        }
-    };
-    let owner = group.filter(has_own).map_or("cluster.replication".into(), |group| format!("clients.{}", group.name));
+    let owner = group
+        .filter(|group| has_own_quorum(of_writes, group))
+        .map_or("cluster.replication".into(), |group| format!("clients.{}", group.name));
     let reason = "some keys have too few owners for this level even while all nodes run, so `nines` cannot estimate its availability";
     InputError::new(reason).field(format!("{owner}.{}", if of_writes { "w" } else { "r" }))
+}
+
+fn has_own_quorum(of_writes: bool, group: &ClientGroup) -> bool {
+    if of_writes {
+        group.w.is_some() || group.write_level.is_some()
+    } else {
+        group.r.is_some() || group.read_level.is_some()
+    }
 }
 
 fn sends(group: &ClientGroup, of_writes: bool) -> bool {

@@ -75,7 +75,8 @@ impl Ranges {
         let largest_piece = (1.0 / (PIECES_PER_MEMBER * members.len() as f64)).min(2.0 / f64::from(layout.segments()));
         let mut all = Vec::new();
         let mut samples = Vec::new();
-        let (mut sets, mut numbers) = (Vec::new(), Map::<Vec<usize>, usize>::default());
+        let mut sets = Vec::new();
+        let mut numbers = Map::<Vec<usize>, usize>::default();
         let mut owned = vec![Vec::new(); layout.config().nodes.len()];
         for segment in (0..layout.segments()).map(SegmentId) {
             let range = all.len();
@@ -144,7 +145,8 @@ impl Ranges {
     /// The keys of a run, and the texts that are their values. The keys of a range share one position, so that the tokens
     /// of spares do not part them and they travel in order.
     pub fn keys(&self) -> (KnownKeys, Vec<String>) {
-        let (mut keys, mut by_size) = (KnownKeys::default(), BTreeMap::<usize, Vec<KeyId>>::new());
+        let mut keys = KnownKeys::default();
+        let mut by_size = BTreeMap::<usize, Vec<KeyId>>::new();
         keys.add_counted("k", self.samples.len() as u32);
         for (sample, key) in self.samples.iter().zip((0..).map(KeyId)) {
             keys.put(key, Place::At(self.all[sample.range].position));

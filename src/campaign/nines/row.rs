@@ -186,7 +186,10 @@ pub fn independence(rows: &[Row]) -> Option<String> {
     let racks = nines_lost(rows, &[(1, RiskKind::Reads), (2, RiskKind::Writes)])
         .map(|cost| format!("an hour's outage of each rack in ten years would cost {cost} nines of availability"));
     let costs: Vec<String> = burst.into_iter().chain(racks).collect();
-    (!costs.is_empty()).then(|| format!("failures are taken as independent: {}", costs.join(", and ")))
+    if costs.is_empty() {
+        return None;
+    }
+    Some(format!("failures are taken as independent: {}", costs.join(", and ")))
 }
 
 /// The distinct `texts` of all rows, each prefixed with the numbers of its settings unless all settings have it.

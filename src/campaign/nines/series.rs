@@ -102,7 +102,11 @@ impl Series {
         let Sums { total, squares, products } = self.sums[harm];
         let value = total / self.cycles.total;
         let residuals = (squares - 2.0 * value * products + value * value * self.cycles.squares).max(0.0);
-        (squares > 0.0).then(|| Rate { value, error: Z * residuals.sqrt() / total, effective: total * total / squares })
+        if squares > 0.0 {
+            Some(Rate { value, error: Z * residuals.sqrt() / total, effective: total * total / squares })
+        } else {
+            None
+        }
     }
 
     /// The mean of the weights, which is 1 in expectation, and its standard error.

@@ -216,13 +216,8 @@ impl Acceptance<'_> {
 /// equally many of them are returned once, with their multiplicity.
 fn subsets(form: &Form, among: &[bool]) -> Vec<(Vec<bool>, f64)> {
     let indices: Vec<usize> = (0..among.len()).filter(|&at| among[at]).collect();
-    let are_alike = |left: &usize, right: &usize| {
-        form.parts[*left] == form.parts[*right]
-            && form.parts[*left].0 == Width::Node
-            && form.owners.iter().all(|owners| owners[*left] == owners[*right])
-    };
     let mut all = vec![(vec![false; among.len()], 1.0)];
-    for alike in indices.chunk_by(are_alike) {
+    for alike in indices.chunk_by(|left, right| are_interchangeable(form, left, right)) {
         let with = |(chosen, ways): &(Vec<bool>, f64), count: usize| {
             let mut chosen = chosen.clone();
             for &at in &alike[..count] {
@@ -233,6 +228,12 @@ fn subsets(form: &Form, among: &[bool]) -> Vec<(Vec<bool>, f64)> {
         all = all.iter().flat_map(|begun| (0..=alike.len()).map(move |count| with(begun, count))).collect();
     }
     all
+}
+
+fn are_interchangeable(form: &Form, left: &usize, right: &usize) -> bool {
+    form.parts[*left] == form.parts[*right]
+        && form.parts[*left].0 == Width::Node
+        && form.owners.iter().all(|owners| owners[*left] == owners[*right])
 }
 
 fn width(class: &FailureClass) -> Width {

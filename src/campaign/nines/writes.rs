@@ -86,7 +86,7 @@ impl Writes {
     /// A note on the estimate's assumption of prompt repairs, if that assumption matters.
     pub fn note(&self) -> Option<&'static str> {
         let has_short_writes = self.short.as_ref().is_some_and(ShortWrites::can_happen);
-        (has_short_writes && !self.has_repairs && self.lag.is_some()).then_some(PROMPT_REPAIRS)
+        if has_short_writes && !self.has_repairs && self.lag.is_some() { Some(PROMPT_REPAIRS) } else { None }
     }
 
     /// Estimates the risk of a lost write. `whole` is the estimate for `losses` alone, which covers data that all
@@ -143,13 +143,14 @@ impl Writes {
 
 /// The bytes that clients with a known rate write in a second.
 fn written(spec: &Spec, files: &Files) -> f64 {
-    let of_group = |group: &ClientGroup| {
-        let Arrival::Open(open) = &group.arrival else { return 0.0 };
-        let Mix { get, update, remove, put, delete, write_then_read } = group.shares();
-        let values = update + remove + put + write_then_read;
-        open.rate.per_second() * values / (values + get + delete) * value_size(group, files)
-    };
-    spec.clients.iter().map(of_group).sum()
+    spec.clients.iter().map(|group| bytes_per_second(files, group)).sum()
+}
+
+fn bytes_per_second(files: &Files, group: &ClientGroup) -> f64 {
+    let Arrival::Open(open) = &group.arrival else { return 0.0 };
+    let Mix { get, update, remove, put, delete, write_then_read } = group.shares();
+    let values = update + remove + put + write_then_read;
+    open.rate.per_second() * values / (values + get + delete) * value_size(group, files)
 }
 
 /// The smallest number of owners that have a write when it is acknowledged to any client.

@@ -77,7 +77,7 @@ fn requests_per_operation(config: &RunConfig, at: SimTime) -> Option<f64> {
         }
         Arrival::Trace(_) => false,
     };
-    (rate > 0.0 && config.groups.iter().all(keeps_the_mean)).then_some(mean)
+    if rate > 0.0 && config.groups.iter().all(keeps_the_mean) { Some(mean) } else { None }
 }
 
 /// The mean numbers of requests and of operations that one arrival brings.

@@ -133,12 +133,13 @@ impl RegionTimeline {
 
     /// Whether the lists of each region are equally long, which those of a damaged file may not be.
     pub(crate) fn is_sound(&self) -> bool {
-        let is_even = |region: &RegionSeries| {
-            let others = [region.failed.len(), region.reads.len(), region.stale.len(), region.read_p99.len()];
-            others == [region.operations.len(); 4]
-        };
-        self.regions.iter().all(is_even)
+        self.regions.iter().all(has_equal_lengths)
     }
+}
+
+fn has_equal_lengths(region: &RegionSeries) -> bool {
+    let others = [region.failed.len(), region.reads.len(), region.stale.len(), region.read_p99.len()];
+    others == [region.operations.len(); 4]
 }
 
 impl RegionSeries {
@@ -150,7 +151,7 @@ impl RegionSeries {
             // Bypass the metric, which needs 1000 operations and would miss a short stall.
             let [read_p99, write_p99] = [MetricOp::Get, MetricOp::Put].map(|op| {
                 let latency = tally.latency(op as usize, Some(0), false);
-                (latency.count() > 0 && measured.has_full_load()).then(|| latency.quantile(0.99))
+                if latency.count() > 0 && measured.has_full_load() { Some(latency.quantile(0.99)) } else { None }
             });
             let [operations, ok] = tally.started_and_ok(MetricOp::Ops as usize);
             let window = window.name.clone();

@@ -41,11 +41,17 @@ fn written(config: &RunConfig, step: &config::Step, chaos: &Chaos) -> Vec<Step> 
         }
         other => unreachable!("chaos does no {other:?}"),
     };
-    let lasts = |action: &Action| match step.lasts {
+    actions
+        .into_iter()
+        .map(|action| Step { for_: written_length(step, &action), ..Step::at(Span(at.0), action) })
+        .collect()
+}
+
+fn written_length(step: &config::Step, action: &Action) -> Option<Span> {
+    match step.lasts {
         Some(Dist::Constant(ns)) if action.may_last() => Some(Span(ns)),
         _ => None,
-    };
-    actions.into_iter().map(|action| Step { for_: lasts(&action), ..Step::at(Span(at.0), action) }).collect()
+    }
 }
 
 fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
@@ -131,12 +137,15 @@ fn ends(config: &RunConfig, spec: &CutSpec) -> (Option<Vec<Selector>>, Option<Se
 
 /// A set of nodes and clients by name.
 fn selector(config: &RunConfig, ends: &EndpointSet) -> Selector {
-    let group = |group: usize| match config.groups.get(group) {
-        Some(group) => group.name.clone(),
-        None => config.scripted[group - config.groups.len()].clone(),
-    };
     let nodes = ends.nodes.iter().map(|node| Select::Node(Name(config.node_names[node.index()].clone())));
-    let groups = ends.groups.iter().map(|id| Select::Client(Name(group(id.index()))));
+    let groups = ends.groups.iter().map(|id| Select::Client(Name(group_name(config, id.index()))));
     let regions = ends.regions.iter().map(|region| Select::Region(Name(config.region_names[*region as usize].clone())));
     Selector(nodes.chain(groups).chain(regions).collect())
+}
+
+fn group_name(config: &RunConfig, group: usize) -> String {
+    match config.groups.get(group) {
+        Some(group) => group.name.clone(),
+        None => config.scripted[group - config.groups.len()].clone(),
+    }
 }

@@ -45,17 +45,14 @@ pub(super) fn fewer_keys(search: &mut Search<'_>) {
 /// Removes retries, hedges and client-driven coordination from the client groups, since script steps cannot express
 /// them.
 pub(super) fn plain_clients(search: &mut Search<'_>) {
-    let with = |spec: &Spec, change: &dyn Fn(&mut ClientGroup)| {
-        let mut spec = spec.clone();
-        spec.clients.iter_mut().for_each(change);
-        spec
-    };
-    search.take(with(&search.best, &|group| (group.retries, group.retry_rule) = (0, RetryRule::default())));
-    search.take(with(&search.best, &|group| group.hedge = Hedge::Never));
-    search.take(with(&search.best, &|group| group.failures_known = FailuresKnown::AtOnce));
+    search.take(with_all_groups_changed(&search.best, &|group| {
+        (group.retries, group.retry_rule) = (0, RetryRule::default())
+    }));
+    search.take(with_all_groups_changed(&search.best, &|group| group.hedge = Hedge::Never));
+    search.take(with_all_groups_changed(&search.best, &|group| group.failures_known = FailuresKnown::AtOnce));
     let best = search.best.clone();
     search.take_first([true, false].map(|is_ring_aware| {
-        with(&best, &|group| {
+        with_all_groups_changed(&best, &|group| {
             if let Routing::ClientDriven(polling) = &group.routing {
                 group.routing = if is_ring_aware {
                     Routing::RingAware(polling.clone())
@@ -65,6 +62,12 @@ pub(super) fn plain_clients(search: &mut Search<'_>) {
             }
         })
     }));
+}
+
+fn with_all_groups_changed(spec: &Spec, change: &dyn Fn(&mut ClientGroup)) -> Spec {
+    let mut spec = spec.clone();
+    spec.clients.iter_mut().for_each(change);
+    spec
 }
 
 /// Removes client groups, and scripted clients with all their steps.
@@ -125,17 +128,12 @@ const COUNTS: [Count; 3] = [
 
 /// Smaller groups of clients: fewer sessions, operations and keys.
 pub(super) fn smaller_groups(search: &mut Search<'_>) {
-    let with = |spec: &Spec, group: usize, set: fn(&mut ClientGroup, u64), count: u64| {
-        let mut spec = spec.clone();
-        set(&mut spec.clients[group], count);
-        spec
-    };
     for group in 0..search.best.clients.len() {
         for (get, set) in COUNTS {
             while let Some(count) = get(&search.best.clients[group]).filter(|count| *count > 1) {
                 let best = search.best.clone();
                 let smaller = [1, 2, count / 4, count / 2, count - 1].into_iter().filter(|n| *n > 0 && *n < count);
-                if search.take_first(smaller.map(|count| with(&best, group, set, count))).is_none() {
+                if search.take_first(smaller.map(|count| with_group_count(&best, group, set, count))).is_none() {
                     break;
                 }
             }
@@ -144,18 +142,20 @@ pub(super) fn smaller_groups(search: &mut Search<'_>) {
         if search.best.clients[group].operations.0.is_none() {
             let best = search.best.clone();
             let limits = [1, 2, 5, 10, 20, 50, 100, 200];
-            search.take_first(limits.map(|count| with(&best, group, COUNTS[1].1, count)));
+            search.take_first(limits.map(|count| with_group_count(&best, group, COUNTS[1].1, count)));
         }
     }
 }
 
+fn with_group_count(spec: &Spec, group: usize, set: fn(&mut ClientGroup, u64), count: u64) -> Spec {
+    let mut spec = spec.clone();
+    set(&mut spec.clients[group], count);
+    spec
+}
+
 /// Removes nodes, first from the ring as it is, and then from a ring on which a busy key keeps its preference list.
 pub(super) fn fewer_nodes(search: &mut Search<'_>, case: &Case<'_>) {
-    let is_listed = |spec: &Spec| match &spec.cluster.nodes {
-        Nodes::List(nodes) => spec.cluster.spares == 0 && nodes.iter().all(|NodeEntry(node)| node.count == 1),
-        Nodes::Count(_) => false,
-    };
-    if !is_listed(&search.best) && !search.take(NameTable::of(&search.best).listed(&search.best)) {
+    if !lists_each_node(&search.best) && !search.take(NameTable::of(&search.best).listed(&search.best)) {
         return;
     }
     one_rack(search);
@@ -175,6 +175,13 @@ pub(super) fn fewer_nodes(search: &mut Search<'_>, case: &Case<'_>) {
     if search.take_first(rings).is_some() {
         one_rack(search);
         drop_nodes(search);
+    }
+}
+
+fn lists_each_node(spec: &Spec) -> bool {
+    match &spec.cluster.nodes {
+        Nodes::List(nodes) => spec.cluster.spares == 0 && nodes.iter().all(|NodeEntry(node)| node.count == 1),
+        Nodes::Count(_) => false,
     }
 }
 
@@ -381,7 +388,7 @@ pub(super) fn shorter_gaps(search: &mut Search<'_>) {
         let gap = now.0 - last.0;
         let smaller = [0, 1_000_000, 10_000_000, 100_000_000, 1_000_000_000, gap / 2];
         let smaller: Vec<u64> = smaller.into_iter().filter(|left| *left < gap && gap - left >= 1_000_000).collect();
-        let best = (!smaller.is_empty()).then(|| search.best.clone());
+        let best = if !smaller.is_empty() { Some(search.best.clone()) } else { None };
         let taken = search.take_first(smaller.iter().map(|left| {
             let by = gap - left;
             let mut spec = best.clone()?;

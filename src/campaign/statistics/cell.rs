@@ -179,8 +179,11 @@ pub(crate) fn absence(
         return Some(Gap::Off);
     }
     let events = metric.events()?;
-    (of_part(&events) == Some(0.0) || of_run(&events) == Some(0.0) && metric.is_of_the_whole_run())
-        .then_some(Gap::NoEvent)
+    if of_part(&events) == Some(0.0) || of_run(&events) == Some(0.0) && metric.is_of_the_whole_run() {
+        Some(Gap::NoEvent)
+    } else {
+        None
+    }
 }
 
 /// Whether so many operations failed that a latency has no value. A mean counts as the median does.

@@ -65,7 +65,7 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
         _ if values.contains(&f64::INFINITY) => (f64::INFINITY, 0.0),
         _ => mean_and_error(values),
     };
-    let half_width = (values.len() > 1).then(|| student(tail, values.len() - 1) * error);
+    let half_width = if values.len() > 1 { Some(student(tail, values.len() - 1) * error) } else { None };
     Estimate { value, interval: half_width.map(|half_width| (value - half_width, value + half_width)) }
 }
 

@@ -76,8 +76,11 @@ impl<'a> PooledQuantile<'a> {
         let least = lower_limit(1.0 - self.q, above.min(near), tail);
         let most = upper_limit(1.0 - self.q, above, tail);
         let is_bounded = pow(self.q, above.min(near)) <= tail;
-        (self.q < 1.0)
-            .then(|| (self.value(1.0 - most), if is_bounded { self.value(1.0 - least) } else { f64::INFINITY }))
+        if self.q < 1.0 {
+            Some((self.value(1.0 - most), if is_bounded { self.value(1.0 - least) } else { f64::INFINITY }))
+        } else {
+            None
+        }
     }
 
     /// The cell of a percentile of latency, which is withheld without enough operations.

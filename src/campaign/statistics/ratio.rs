@@ -44,13 +44,9 @@ pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[Ru
 
 /// The median of the ratios of equal seeds. The jackknife does not work for medians.
 fn of_pairs([subject, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> Cell {
-    let value = |run: &RunPart| match reduce(std::slice::from_ref(run)).value {
-        Ok(value) => Some(value),
-        Err(Gap::Never | Gap::Failures) => Some(f64::INFINITY),
-        Err(_) => None,
-    };
     let baseline = std::collections::BTreeMap::from_iter(baseline.iter().map(|run| (run.seed, run)));
-    let pairs = subject.iter().filter_map(|run| value(run).zip(value(baseline.get(&run.seed)?)));
+    let pairs =
+        subject.iter().filter_map(|run| run_value(reduce, run).zip(run_value(reduce, baseline.get(&run.seed)?)));
     let ratios = Vec::from_iter(pairs.map(|(subject, baseline)| subject / baseline).filter(|ratio| !ratio.is_nan()));
     match median_interval(&ratios).filter(|found| found.median.is_finite()) {
         Some(found) => Cell {
@@ -58,6 +54,14 @@ fn of_pairs([subject, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) ->
             ..Cell::new((found.median, (found.seeds > 1).then_some((found.low, found.high))), Statistic::Median)
         },
         None => Cell::gap(Gap::NoData, Statistic::Median),
+    }
+}
+
+fn run_value(reduce: &dyn Fn(&[RunPart]) -> Cell, run: &RunPart) -> Option<f64> {
+    match reduce(std::slice::from_ref(run)).value {
+        Ok(value) => Some(value),
+        Err(Gap::Never | Gap::Failures) => Some(f64::INFINITY),
+        Err(_) => None,
     }
 }
 

@@ -98,18 +98,19 @@ impl<'a> Agenda<'a> {
 
     fn renew(&mut self) {
         self.outlooks.clear();
-        let checks = |number: usize| {
-            let judged = Judged { at_rest: number & 1 != 0, rings: number & 2 != 0, mechanisms: number & 4 != 0 };
-            let goals = || self.open().map(|(_, goal)| goal).filter(|goal| judged.has(goal));
-            Arc::new(Checks {
-                properties: goals().map(|goal| goal.property).collect(),
-                queries: goals().filter_map(|goal| goal.metric.clone()).collect(),
-                facts: BTreeSet::from([Fact::LateWrite, Fact::Opportunities]),
-                omits_notices: true,
-                ..Checks::default()
-            })
-        };
-        self.checks = std::array::from_fn(checks);
+        self.checks = std::array::from_fn(|number| self.checks_of_open_goals(number));
+    }
+
+    fn checks_of_open_goals(&self, number: usize) -> Arc<Checks> {
+        let judged = Judged { at_rest: number & 1 != 0, rings: number & 2 != 0, mechanisms: number & 4 != 0 };
+        let goals = || self.open().map(|(_, goal)| goal).filter(|goal| judged.has(goal));
+        Arc::new(Checks {
+            properties: goals().map(|goal| goal.property).collect(),
+            queries: goals().filter_map(|goal| goal.metric.clone()).collect(),
+            facts: BTreeSet::from([Fact::LateWrite, Fact::Opportunities]),
+            omits_notices: true,
+            ..Checks::default()
+        })
     }
 
     pub fn checks(&self, judged: Judged) -> &Arc<Checks> {

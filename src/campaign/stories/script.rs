@@ -275,7 +275,8 @@ impl Writer<'_> {
         let is_passed_on = operation.kind != OpKind::Get && (is_forwarded || traits.relays);
         let forwards_to =
             if is_passed_on { names(&[preferred, !preferred & !hit, !preferred & hit]) } else { Vec::new() };
-        let read_repair = (reads && traits.repair_is_a_choice).then(|| !choices.contains(&Choice::NoRepair));
+        let read_repair =
+            if reads && traits.repair_is_a_choice { Some(!choices.contains(&Choice::NoRepair)) } else { None };
         if asks.is_empty() && forwards_to.is_empty() && read_repair.is_none() {
             return None;
         }

@@ -47,7 +47,7 @@ pub(super) fn bounded(expectation: &Expectation) -> Option<&Query> {
             | Metric::WithinVersions(_)
             | Metric::WithinVersionsAt(..)
     );
-    (is_of_each_operation && bounds.iter().all(|bound| good_side.contains(&bound.kind))).then_some(query)
+    if is_of_each_operation && bounds.iter().all(|bound| good_side.contains(&bound.kind)) { Some(query) } else { None }
 }
 
 /// A region or a client group for which a bound is also measured separately.
@@ -64,10 +64,6 @@ pub(crate) struct ClientSubset {
 /// The regions and the groups of clients that a bound is also measured for.
 pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSubset> {
     let Some(query) = bounded(expectation).filter(|query| query.narrow.client.is_none()) else { return Vec::new() };
-    let part = |client: String, words: String, is_binding: bool| {
-        let narrow = Narrow { client: Some(client), ..query.narrow.clone() };
-        ClientSubset { query: Query { narrow, ..query.clone() }, words, is_binding }
-    };
     let mut regions: Vec<String> = Vec::new();
     if loaded.base.has_cases() {
         for setting in &loaded.settings {
@@ -78,14 +74,23 @@ pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSub
     }
     let mut parts = Vec::new();
     if regions.len() > 1 {
-        parts.extend(regions.iter().map(|name| part(format!("{REGION}{name}"), format!("in region {name}"), true)));
-        parts.push(part(REGION.into(), "of clients in no region".into(), true));
+        parts.extend(
+            regions
+                .iter()
+                .map(|name| client_subset(query, format!("{REGION}{name}"), format!("in region {name}"), true)),
+        );
+        parts.push(client_subset(query, REGION.into(), "of clients in no region".into(), true));
     }
     if loaded.base.clients.len() > 1 {
         let groups = loaded.base.clients.iter().map(|group| &group.name);
-        parts.extend(groups.map(|name| part(name.to_string(), format!("of clients {name}"), false)));
+        parts.extend(groups.map(|name| client_subset(query, name.to_string(), format!("of clients {name}"), false)));
     }
     parts
+}
+
+fn client_subset(query: &Query, client: String, words: String, is_binding: bool) -> ClientSubset {
+    let narrow = Narrow { client: Some(client), ..query.narrow.clone() };
+    ClientSubset { query: Query { narrow, ..query.clone() }, words, is_binding }
 }
 
 /// The kind of operation whose counts make a share, or whose failures rank last in a percentile.
@@ -268,7 +273,7 @@ impl Clients<'_> {
             ((1.0 / (1.0 - limit).max(0.0)).round() as u64).clamp(self.own.metric.samples_needed(), READS_AROUND);
         let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.own)?;
         let is_within = self.answer(setting, seed, &self.own.metric).number().is_none_or(|fresh| fresh >= limit);
-        ((1..needed).contains(&reads) && is_within).then_some([reads, needed])
+        if (1..needed).contains(&reads) && is_within { Some([reads, needed]) } else { None }
     }
 
     /// Whether these clients begin none of the bounded operations in a setting, as in a region that has no clients.

@@ -130,7 +130,9 @@ impl Checklist {
 
     fn add(&mut self, entries: &Entries<'_>, handling: &dyn Fn(u32) -> Handling) {
         let Entries { loaded, written, .. } = entries;
-        let (mut judged, mut omitted, mut unasked) = (0, BTreeMap::<_, Vec<&Setting>>::new(), None);
+        let mut judged = 0;
+        let mut omitted = BTreeMap::<_, Vec<&Setting>>::new();
+        let mut unasked = None;
         for setting in loaded.settings.iter().filter(|setting| matches(&setting.values, written.where_.as_ref())) {
             let handled = handling(setting.number);
             let why = entries.why_not_asked(setting);

@@ -191,15 +191,18 @@ fn nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<Stri
             }
         }
     }
-    let word = |part: &Select| match part {
+    Ok(Some(if names.iter().any(|name| others.contains(name)) {
+        selector.0.iter().filter_map(selector_word).collect()
+    } else {
+        names
+    }))
+}
+
+fn selector_word(part: &Select) -> Option<String> {
+    match part {
         Select::Node(name) => Some(name.to_string()),
         Select::Rack(name) => Some(format!("rack:{name}")),
         Select::Region(name) => Some(format!("{REGION}{name}")),
         _ => None,
-    };
-    Ok(Some(if names.iter().any(|name| others.contains(name)) {
-        selector.0.iter().filter_map(word).collect()
-    } else {
-        names
-    }))
+    }
 }

@@ -38,7 +38,10 @@ impl Decision {
 
     /// `None` if nothing was tested.
     pub fn status(self) -> Option<Status> {
-        (self != Decision::NotTested).then(|| Status::of_verdict(self.verdict()))
+        if self == Decision::NotTested {
+            return None;
+        }
+        Some(Status::of_verdict(self.verdict()))
     }
 }
 

@@ -26,7 +26,7 @@ pub(super) fn with_those_under_way(loaded: &Loaded, expectation: &Expectation) -
     let is_alone = faults.next().is_none() && spec.chaos.is_none() && spec.failures.is_none();
     let is_its_window = fault.name.is_some() && fault.name.as_deref() == query.narrow.window.as_deref();
     let narrow = Narrow { window: Some("during".into()), ..query.narrow.clone() };
-    (is_alone && is_its_window && fault.repeat.is_none()).then(|| Query { narrow, ..query.clone() })
+    if is_alone && is_its_window && fault.repeat.is_none() { Some(Query { narrow, ..query.clone() }) } else { None }
 }
 
 /// Warns of each bound that holds for the operations that arrive in a fault, but not with those that it interrupted.

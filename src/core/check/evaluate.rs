@@ -299,7 +299,7 @@ impl Evaluation<'_> {
         let count = all.len() as f64;
         let mean = all.iter().sum::<f64>() / count;
         let squares = all.iter().map(|value| (value - mean) * (value - mean)).sum::<f64>();
-        let error = (all.len() > 1).then(|| sqrt(squares / (count - 1.0) / count));
+        let error = if all.len() > 1 { Some(sqrt(squares / (count - 1.0) / count)) } else { None };
         Ok((mean, error))
     }
 

@@ -114,14 +114,17 @@ impl Observed {
     /// A hash of the nodes' `rows` in any order, with who suspects whom, and who holds hints for whom.
     #[inline(never)]
     pub fn hash_of_state(&self, rows: &[u64]) -> u64 {
-        let of = |places: Places| {
-            let members = rows.iter().enumerate().filter(|(place, _)| places >> place & 1 == 1);
-            members.fold(0, |sum: u64, (_, row)| sum.wrapping_add(derive(*row, 4)))
+        let with_relations = |(row, node): (&u64, &NodeState)| {
+            hash(&[*row, hash_of_places(rows, node.related[0]), hash_of_places(rows, node.related[1])])
         };
-        let with_relations = |(row, node): (&u64, &NodeState)| hash(&[*row, of(node.related[0]), of(node.related[1])]);
         let all: SmallVec<[u64; 16]> = rows.iter().zip(&self.nodes).map(with_relations).collect();
         hash(&[self.history, hash_of_bag(&all)])
     }
+}
+
+fn hash_of_places(rows: &[u64], places: Places) -> u64 {
+    let members = rows.iter().enumerate().filter(|(place, _)| places >> place & 1 == 1);
+    members.fold(0, |sum: u64, (_, row)| sum.wrapping_add(derive(*row, 4)))
 }
 
 /// Watches one key.

@@ -351,11 +351,13 @@ fn lists_are_distinct(layout: &Layout, ring: &Ring) -> Vec<String> {
         let list = ring.replicas_of(end, n);
         let distinct = (0..list.len()).filter(|&at| !list[..at].contains(&list[at])).count();
         let length = list.len();
-        (distinct != length || length < wanted).then(|| {
-            format!(
+        if distinct != length || length < wanted {
+            Some(format!(
                 "the preference list of segment {end} has {distinct} distinct of {length} entries; it needs {wanted}"
-            )
-        })
+            ))
+        } else {
+            None
+        }
     });
     ends.collect()
 }

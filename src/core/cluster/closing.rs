@@ -15,7 +15,11 @@ type Attempt = (OpId, u16);
 
 fn request_of_client(delivery: &Delivery) -> Option<Attempt> {
     let is_request = matches!(delivery.message, Message::Get { .. } | Message::Put { .. });
-    (is_request && delivery.header.from.as_client().is_some()).then_some((delivery.header.op, delivery.header.attempt))
+    if is_request && delivery.header.from.as_client().is_some() {
+        Some((delivery.header.op, delivery.header.attempt))
+    } else {
+        None
+    }
 }
 
 impl Environment<'_> {

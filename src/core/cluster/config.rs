@@ -595,11 +595,7 @@ impl RunConfig {
 
     /// Whether any client merges siblings in a way that depends on their timestamps, and writes the result back.
     pub(super) fn merges_by_age(&self) -> bool {
-        let updates = |group: &&GroupConfig| {
-            matches!(group.arrival, Arrival::Trace(_))
-                || group.mix.iter().any(|(kind, _)| matches!(kind, OperationKind::Update | OperationKind::Remove))
-        };
-        let of_groups = self.groups.iter().filter(updates).filter_map(|group| match group.data {
+        let of_groups = self.groups.iter().filter(|group| may_update(group)).filter_map(|group| match group.data {
             // A policy receives the siblings sorted by timestamp, so its result may depend on timestamps.
             _ if group.merge.is_some() => Some(MergeRule::SetNewest),
             Data::Set(rule) | Data::Counter(rule) => Some(rule),
@@ -666,4 +662,9 @@ impl RunConfig {
             },
         }
     }
+}
+
+fn may_update(group: &GroupConfig) -> bool {
+    matches!(group.arrival, Arrival::Trace(_))
+        || group.mix.iter().any(|(kind, _)| matches!(kind, OperationKind::Update | OperationKind::Remove))
 }

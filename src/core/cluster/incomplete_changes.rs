@@ -78,17 +78,18 @@ fn obstacle(env: &Environment<'_>, step: &Step) -> String {
 
 pub(super) fn listed(env: &Environment<'_>, nodes: &BTreeSet<NodeId>) -> String {
     const SHOWN: usize = 5;
-    let named = |node: &NodeId| {
-        let state = match env.processes.state(*node) {
-            State::Up => "",
-            State::Down => " (down)",
-            State::Paused => " (paused)",
-        };
-        format!("{}{state}", env.config.node_names[node.index()])
-    };
-    let names: Vec<String> = nodes.iter().take(SHOWN).map(named).collect();
+    let names: Vec<String> = nodes.iter().take(SHOWN).map(|node| name_with_state(env, node)).collect();
     match nodes.len().saturating_sub(SHOWN) {
         0 => names.join(", "),
         more => format!("{} and {more} more", names.join(", ")),
     }
+}
+
+fn name_with_state(env: &Environment<'_>, node: &NodeId) -> String {
+    let state = match env.processes.state(*node) {
+        State::Up => "",
+        State::Down => " (down)",
+        State::Paused => " (paused)",
+    };
+    format!("{}{state}", env.config.node_names[node.index()])
 }

@@ -66,7 +66,7 @@ pub(super) fn clock_of(versions: &[Version], scheme: Scheme) -> BTreeMap<NodeId,
     for version in versions {
         let past = version.clock().entries().iter().map(|entry| (entry.actor, entry.counter));
         // The clock of a dotted version holds only its causal past, so the dot must be added.
-        let dot = (scheme == Scheme::Dotted).then(|| (version.dot().actor, version.dot().counter));
+        let dot = if scheme == Scheme::Dotted { Some((version.dot().actor, version.dot().counter)) } else { None };
         for (actor, counter) in past.chain(dot) {
             let known = clock.entry(actor.node()).or_insert(0);
             *known = counter.max(*known);

@@ -215,7 +215,7 @@ fn counted(prefix: &str, count: u32, name: &str) -> Option<u32> {
     let digits = name.strip_prefix(prefix)?;
     let number = digits.parse::<u32>().ok()?;
     let plain = !digits.starts_with(['0', '+']);
-    (plain && number >= 1 && number <= count).then_some(number)
+    if plain && number >= 1 && number <= count { Some(number) } else { None }
 }
 
 #[cfg(test)]

@@ -267,14 +267,10 @@ impl Script {
         if !self.reaches(env, number, node) {
             return;
         }
-        let rounds = |env: &Environment<'_>| {
-            let stats = &env.nodes[node.index()].stats;
-            stats.exchanges + stats.gossip_rounds
-        };
-        let before = rounds(env);
+        let before = rounds_begun(node, env);
         env.dispatch(self, node, Input::Run { task, with });
         let why = match (task, with) {
-            _ if rounds(env) > before => return,
+            _ if rounds_begun(node, env) > before => return,
             (Task::Hints, _) => return,
             (Task::Gossip, _) => "knows no peer to gossip with",
             (Task::AntiEntropy, None) => "finds no peer to compare a range with",
@@ -392,6 +388,11 @@ impl Script {
             }));
         }
     }
+}
+
+fn rounds_begun(node: NodeId, env: &Environment<'_>) -> u64 {
+    let stats = &env.nodes[node.index()].stats;
+    stats.exchanges + stats.gossip_rounds
 }
 
 impl Listener for Script {

@@ -66,7 +66,8 @@ impl Transcript {
                 _ => format!("{} {}", text_of(config, version.value()), identity(config, version)),
             };
             const VERSIONS_MAX: usize = 4;
-            let more = (answer.len() > VERSIONS_MAX).then(|| format!("{} more", answer.len() - VERSIONS_MAX));
+            let more =
+                if answer.len() > VERSIONS_MAX { Some(format!("{} more", answer.len() - VERSIONS_MAX)) } else { None };
             entry.seen = Vec::from_iter(answer.iter().take(VERSIONS_MAX).map(described).chain(more)).join(" | ");
         }
     }

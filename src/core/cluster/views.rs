@@ -133,7 +133,9 @@ impl Views {
         let is_informed =
             self.nodes[node.index()].is_informed || self.announced.iter().rev().all(|change| view.contains(*change));
         self.update_at(now, node, |state| {
-            (state.hash, state.is_counted, state.is_informed) = (view.hash(), true, is_informed)
+            state.hash = view.hash();
+            state.is_counted = true;
+            state.is_informed = is_informed;
         });
     }
 

@@ -103,26 +103,22 @@ impl Dist {
 
     /// Checks the parameters. The error names the wrong one and its valid range.
     pub fn check(&self) -> Result<(), String> {
-        let positive = |name: &str, value: f64| {
-            let is_right = value > 0.0 && value.is_finite();
-            if is_right { Ok(()) } else { Err(format!("{name} is {value}, not a number above 0")) }
-        };
         match self {
             Dist::Constant(_) => Ok(()),
             Dist::Uniform { min, max } if min > max => Err(format!("min is {min}, above max, which is {max}")),
             Dist::Uniform { .. } => Ok(()),
-            Dist::Exponential { mean } => positive("mean", *mean),
+            Dist::Exponential { mean } => check_positive("mean", *mean),
             Dist::Normal { mean, sd } => {
                 if !(*mean >= 0.0 && mean.is_finite()) {
                     return Err(format!("mean is {mean}, not a number of at least 0"));
                 }
-                positive("sd", *sd)
+                check_positive("sd", *sd)
             }
-            Dist::Lognormal { median, sigma } => positive("median", *median).and(positive("sigma", *sigma)),
+            Dist::Lognormal { median, sigma } => check_positive("median", *median).and(check_positive("sigma", *sigma)),
             Dist::Pareto { scale, shape } | Dist::Weibull { scale, shape } => {
-                positive("scale", *scale).and(positive("shape", *shape))
+                check_positive("scale", *scale).and(check_positive("shape", *shape))
             }
-            Dist::Gamma { shape, mean } => positive("shape", *shape).and(positive("mean", *mean)),
+            Dist::Gamma { shape, mean } => check_positive("shape", *shape).and(check_positive("mean", *mean)),
             Dist::Mixture(parts) => {
                 for (weight, part) in parts {
                     if !(*weight >= 0.0 && weight.is_finite()) {
@@ -130,7 +126,7 @@ impl Dist {
                     }
                     part.check()?;
                 }
-                positive("the sum of the weights", total_weight(parts))
+                check_positive("the sum of the weights", total_weight(parts))
             }
             Dist::Quantiles(points) => check_quantiles(points),
             Dist::Samples(values) if values.is_empty() => Err("there are no samples".to_string()),
@@ -289,6 +285,11 @@ impl Dist {
         }
         Sampler::new(self)
     }
+}
+
+fn check_positive(name: &str, value: f64) -> Result<(), String> {
+    let is_right = value > 0.0 && value.is_finite();
+    if is_right { Ok(()) } else { Err(format!("{name} is {value}, not a number above 0")) }
 }
 
 /// Published fits of one-way delays at LinkedIn and Yammer, in nanoseconds.

@@ -29,8 +29,11 @@ impl Buckets {
     pub(super) fn refined<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>) -> Buckets {
         let mut cells = Vec::new();
         for (least, greatest, count) in spread.histogram().cells() {
-            let spike =
-                (count > 1 && least < greatest).then(|| spread.histogram().spike_in(Histogram::<B>::cell(least)));
+            let spike = if count > 1 && least < greatest {
+                Some(spread.histogram().spike_in(Histogram::<B>::cell(least)))
+            } else {
+                None
+            };
             let ends = spike.flatten().map_or([least, greatest.min(LARGEST)], |value| [value; 2]);
             let [first, last] = ends.map(Histogram::<11>::cell);
             let parts = (last + 1 - first) as u64;

@@ -535,7 +535,7 @@ impl<'a> At<'a> {
     fn latency(&self, op: MetricOp, kind: LatencyKind) -> Ref<'a, DurationStats> {
         let is_there = matches!(&*self.latencies.borrow(), Some((of, known, _)) if (*of, *known) == (op, kind));
         if !is_there {
-            let outcome = (kind == LatencyKind::OfSuccesses).then_some(0);
+            let outcome = if kind == LatencyKind::OfSuccesses { Some(0) } else { None };
             let from_sent = kind == LatencyKind::FromSent;
             let latency = self.tally.latency(op as usize, outcome, from_sent);
             self.latencies.replace(Some((op, kind, latency)));

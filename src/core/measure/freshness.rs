@@ -116,7 +116,7 @@ impl Freshness {
             let rows = [(at, rest), (range.1, last)];
             rows.into_iter().filter(|(_, pairs)| *pairs > 0).map(|(ns, pairs)| (Threshold::From(Span(ns)), pairs))
         });
-        let never = (self.never > 0).then_some((Threshold::Never, self.never));
+        let never = if self.never > 0 { Some((Threshold::Never, self.never)) } else { None };
         let known = if self.has_unpaired { None } else { Some(some_day.chain(never)) };
         known.into_iter().flatten()
     }

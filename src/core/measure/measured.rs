@@ -360,7 +360,10 @@ impl Measured {
         let (Metric::FreshAt(after), freshness) = (metric, &self.tally(scope.window, scope.client).freshness) else {
             return None;
         };
-        (!self.setup.is_surely_fresh(freshness)).then(|| freshness.around(after.0)[1])
+        if self.setup.is_surely_fresh(freshness) {
+            return None;
+        }
+        Some(freshness.around(after.0)[1])
     }
 
     /// The samples of a distribution; `None` if the run has none, or has not measured it.

@@ -129,7 +129,7 @@ impl Timeline {
             if failures.count() + pool.count() < SAMPLES {
                 continue;
             }
-            let p99_ok = (pool.count() >= LEAST_SUCCESSES).then(|| pool.quantile(0.99));
+            let p99_ok = if pool.count() >= LEAST_SUCCESSES { Some(pool.quantile(0.99)) } else { None };
             let mut p99 = p99_ok;
             if failures.count() > 0 {
                 pool.add(failures);

@@ -113,15 +113,7 @@ impl Trials {
         {
             return None;
         }
-        let makes_pairs = |group: &GroupConfig| {
-            let mut kinds = group.mix.iter().filter(|(_, weight)| *weight > 0.0).map(|(kind, _)| *kind);
-            let only = kinds.clone().all(|kind| matches!(kind, OperationKind::WriteThenRead | OperationKind::Get));
-            only && kinds.any(|kind| kind == OperationKind::WriteThenRead)
-                && matches!(group.keys, KeyChoice::New)
-                && group.retries == 0
-                && !group.driver.paces_requests()
-        };
-        let groups: Vec<bool> = config.groups.iter().map(makes_pairs).collect();
+        let groups: Vec<bool> = config.groups.iter().map(makes_only_trials).collect();
         groups.contains(&true).then(|| Trials { groups, open: BTreeMap::new() })
     }
 
@@ -226,6 +218,15 @@ impl Trials {
     pub fn finish(self) -> impl Iterator<Item = Decided> {
         self.open.into_values().filter_map(|trial| decided(&trial))
     }
+}
+
+fn makes_only_trials(group: &GroupConfig) -> bool {
+    let mut kinds = group.mix.iter().filter(|(_, weight)| *weight > 0.0).map(|(kind, _)| *kind);
+    let only = kinds.clone().all(|kind| matches!(kind, OperationKind::WriteThenRead | OperationKind::Get));
+    only && kinds.any(|kind| kind == OperationKind::WriteThenRead)
+        && matches!(group.keys, KeyChoice::New)
+        && group.retries == 0
+        && !group.driver.paces_requests()
 }
 
 fn decided(trial: &Trial) -> Option<Decided> {

@@ -128,13 +128,6 @@ pub fn beside(value: f64, limit: f64, unit: Unit) -> String {
 pub const UNFINISHED: &str = "unfinished";
 
 fn with_digits(value: f64, unit: Unit, digits: usize) -> String {
-    let number = |value: f64| {
-        let whole_digits = format!("{:.0}", value.abs()).len();
-        // Like `brief`, and unlike `significant`, this rounds half of a count up.
-        let rounded = if whole_digits >= digits { value.round() } else { significant(value, digits) };
-        // Adding 0 takes the sign from -0, which is the sum of no numbers.
-        apart(&(rounded + 0.0).to_string())
-    };
     match unit {
         Unit::Ms | Unit::Count if value == f64::INFINITY => UNFINISHED.into(),
         _ if value == f64::INFINITY => "∞".into(),
@@ -142,13 +135,21 @@ fn with_digits(value: f64, unit: Unit, digits: usize) -> String {
         Unit::Fraction if value > 0.99 && value < 1.0 => {
             format!("{}%", significant(100.0 - significant(100.0 * (1.0 - value), digits - 1), 12))
         }
-        Unit::Fraction => format!("{}%", number(100.0 * value)),
-        Unit::Ms => format!("{} ms", number(value)),
-        Unit::Bytes => format!("{} B", number(value)),
-        Unit::PerSecond => format!("{}/s", number(value)),
+        Unit::Fraction => format!("{}%", rounded_number(digits, 100.0 * value)),
+        Unit::Ms => format!("{} ms", rounded_number(digits, value)),
+        Unit::Bytes => format!("{} B", rounded_number(digits, value)),
+        Unit::PerSecond => format!("{}/s", rounded_number(digits, value)),
         Unit::Risk if value != 0.0 && value.abs() < 0.01 => format!("{:e}", significant(value, digits)),
-        Unit::Count | Unit::PerOp | Unit::Ratio | Unit::Risk => number(value),
+        Unit::Count | Unit::PerOp | Unit::Ratio | Unit::Risk => rounded_number(digits, value),
     }
+}
+
+fn rounded_number(digits: usize, value: f64) -> String {
+    let whole_digits = format!("{:.0}", value.abs()).len();
+    // Like `brief`, and unlike `significant`, this rounds half of a count up.
+    let rounded = if whole_digits >= digits { value.round() } else { significant(value, digits) };
+    // Adding 0 takes the sign from -0, which is the sum of no numbers.
+    apart(&(rounded + 0.0).to_string())
 }
 
 /// The ends of an interval around a value. One event in a few runs gives a lower end with a dozen zeros, which says nothing.

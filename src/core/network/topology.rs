@@ -137,13 +137,7 @@ impl Topology {
     /// The greatest quantile of the one-way delays between nodes, in nanoseconds. For a route over several wires it is
     /// the sum of their quantiles.
     pub fn slowest_between_nodes(&self, config: &Config, quantile: f64) -> f64 {
-        let of = |delay: &Delay| {
-            let legs = Leg::ALL.into_iter().filter(|leg| !matches!(leg, Leg::ClientRequest | Leg::ClientResponse));
-            let mut dists = Vec::from_iter(legs.map(|leg| &delay.legs[leg.index()]));
-            dists.dedup();
-            dists.into_iter().map(|dist| dist.quantile(quantile)).fold(0.0, f64::max)
-        };
-        let quantiles = Vec::from_iter(self.delays.iter().map(of));
+        let quantiles = Vec::from_iter(self.delays.iter().map(|delay| slowest_leg_between_nodes(quantile, delay)));
         let regions = BTreeSet::from_iter(config.nodes.iter().map(|place| place.region));
         let racks = BTreeSet::from_iter(config.nodes.iter().map(|place| (place.region, place.rack)));
         let mut all = Vec::new();
@@ -163,7 +157,11 @@ impl Topology {
         let has_nodes =
             |end: &EndpointSet| !end.nodes.is_empty() || end.regions.iter().any(|region| regions.contains(region));
         let links = config.links.iter().filter(|link| !is_wire(link) && has_nodes(&link.from) && has_nodes(&link.to));
-        links.filter_map(|link| link.delay.as_ref()).map(of).chain(all).fold(0.0, f64::max)
+        links
+            .filter_map(|link| link.delay.as_ref())
+            .map(|delay| slowest_leg_between_nodes(quantile, delay))
+            .chain(all)
+            .fold(0.0, f64::max)
     }
 
     /// Links between regions that take longer than the way over a third region: from, that region, to.
@@ -238,6 +236,13 @@ impl Topology {
         }
         route
     }
+}
+
+fn slowest_leg_between_nodes(quantile: f64, delay: &Delay) -> f64 {
+    let legs = Leg::ALL.into_iter().filter(|leg| !matches!(leg, Leg::ClientRequest | Leg::ClientResponse));
+    let mut dists = Vec::from_iter(legs.map(|leg| &delay.legs[leg.index()]));
+    dists.dedup();
+    dists.into_iter().map(|dist| dist.quantile(quantile)).fold(0.0, f64::max)
 }
 
 /// The cost of a wire: its mean delay in the high bits, a count of 1 in the low ones.

@@ -61,14 +61,8 @@ fn mean(loads: &[f64]) -> f64 {
 /// if lists span regions. If all nodes share one rack, distinct nodes are enough.
 pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
     let nodes = &layout.config().nodes;
-    let distinct = |list: &[NodeId], place: fn(&super::NodeSpec) -> u32| {
-        let mut places: Vec<u32> = list.iter().map(|node| place(&nodes[node.index()])).collect();
-        places.sort_unstable();
-        places.dedup();
-        places.len() as u32
-    };
-    let racks = distinct(ring.holders(), |node| node.rack);
-    let regions = distinct(ring.holders(), |node| node.region);
+    let racks = distinct_places(nodes, ring.holders(), |node| node.rack);
+    let regions = distinct_places(nodes, ring.holders(), |node| node.region);
     let spread = layout.config().spread;
     let violates = |list: &[NodeId]| {
         if (list.len() as u32) < n {
@@ -79,10 +73,17 @@ pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
         }
         let too_few_regions = spread == Spread::Regions
             && layout.per_region().is_empty()
-            && distinct(list, |node| node.region) < n.min(regions);
-        too_few_regions || distinct(list, |node| node.rack) < n
+            && distinct_places(nodes, list, |node| node.region) < n.min(regions);
+        too_few_regions || distinct_places(nodes, list, |node| node.rack) < n
     };
     ring.range_ends().iter().filter(|&&segment| violates(ring.replicas_of(segment, n))).count() as u32
+}
+
+fn distinct_places(nodes: &[super::NodeSpec], list: &[NodeId], place: fn(&super::NodeSpec) -> u32) -> u32 {
+    let mut places: Vec<u32> = list.iter().map(|node| place(&nodes[node.index()])).collect();
+    places.sort_unstable();
+    places.dedup();
+    places.len() as u32
 }
 
 /// An exact sum of range lengths. Whole circles are counted apart, because 2^128 positions overflow a `u128`.

@@ -359,12 +359,6 @@ impl Rings {
             (Some(before), Some(after)) => movement(before, after, before.replicas()),
             _ => Vec::new(),
         };
-        let sorted = |nodes: &mut dyn Iterator<Item = NodeId>| {
-            let mut nodes: Vec<NodeId> = nodes.collect();
-            nodes.sort_unstable();
-            nodes.dedup();
-            nodes
-        };
         let mut step = Step {
             change: numbers[0],
             changes: numbers.to_vec(),
@@ -373,8 +367,8 @@ impl Rings {
             to: if numbers.len() == 1 { with.name } else { with.name ^ !from.name.rotate_left(1) },
             before,
             after,
-            gainers: sorted(&mut moves.iter().flat_map(|m| m.gainers.iter().copied())),
-            losers: sorted(&mut moves.iter().flat_map(|m| m.losers.iter().copied())),
+            gainers: sorted_distinct(&mut moves.iter().flat_map(|m| m.gainers.iter().copied())),
+            losers: sorted_distinct(&mut moves.iter().flat_map(|m| m.losers.iter().copied())),
             moves,
             copies: 0,
         };
@@ -399,7 +393,10 @@ impl Rings {
             if from == 0 {
                 let known = self.initial.clone().filter(|ring| ring.members() == &in_force.initial[..]);
                 let ring = known.or_else(|| {
-                    (!in_force.initial.is_empty()).then(|| Rc::new(layout.initial_ring(&in_force.initial)))
+                    if in_force.initial.is_empty() {
+                        return None;
+                    }
+                    Some(Rc::new(layout.initial_ring(&in_force.initial)))
                 });
                 self.cache_ring(name, &ring);
                 break ring;
@@ -432,6 +429,13 @@ impl Rings {
     }
 }
 
+fn sorted_distinct(nodes: &mut dyn Iterator<Item = NodeId>) -> Vec<NodeId> {
+    let mut nodes: Vec<NodeId> = nodes.collect();
+    nodes.sort_unstable();
+    nodes.dedup();
+    nodes
+}
+
 /// The layout with the replication factor that applies after the changes `numbers`.
 fn layout_after<'a>(layout: &'a Layout, changes: &ChangeLog, numbers: &[u32]) -> &'a Layout {
     let era = |&number: &u32| match changes.get(number).kind {
@@ -452,7 +456,10 @@ fn waits_for_any(changes: &ChangeLog, number: u32, mut earlier: impl Iterator<It
 fn withdrawing_leave(changes: &ChangeLog, pending: &[u32], kind: ChangeKind) -> Option<usize> {
     let ChangeKind::Join(node) = kind else { return None };
     let next = (1..pending.len()).find(|&i| changes.get(pending[i]).kind.nodes().contains(&node))?;
-    (changes.get(pending[next]).kind == ChangeKind::Leave(node)).then_some(next)
+    if changes.get(pending[next]).kind != ChangeKind::Leave(node) {
+        return None;
+    }
+    Some(next)
 }
 
 fn holds_data(layout: &Layout, node: NodeId) -> bool {
@@ -463,7 +470,7 @@ impl Layout {
     /// Applies membership changes in order to the initial ring. Returns `None` if no member stores data.
     pub(crate) fn ring_after(&self, changes: impl Iterator<Item = ChangeKind>) -> Option<Rc<Ring>> {
         let members = &self.config().initial_members;
-        let first = (!members.is_empty()).then(|| Rc::new(self.initial_ring(members)));
+        let first = if !members.is_empty() { Some(Rc::new(self.initial_ring(members))) } else { None };
         changes.fold(first, |ring, kind| apply(self, ring, kind))
     }
 }

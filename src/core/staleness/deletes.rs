@@ -40,7 +40,7 @@ impl SentDeletes {
         if deletes.len() == REMEMBERED {
             deletes.remove(0);
         }
-        let seen = (scheme != Scheme::LastWriteWins).then(|| Past::of(context, scheme));
+        let seen = if scheme != Scheme::LastWriteWins { Some(Past::of(context, scheme)) } else { None };
         deletes.push(Delete { op, sent_at: now, acked_at: None, seen });
     }
 

@@ -165,12 +165,13 @@ impl Arrivals {
 
     /// Whether the group has used up its `operations` or its trace.
     pub(crate) fn is_exhausted(&self) -> bool {
-        let ends_early = |trace: &Trace| {
-            let last = trace.rows.last().and_then(|row| trace.time(row, 0));
-            trace.period.is_none() && last.is_none_or(|at| at < self.stop)
-        };
         self.quota.open == 0
-            || matches!(&self.source, Source::Trace { trace, next, .. } if *next == trace.rows.len() && ends_early(trace))
+            || matches!(&self.source, Source::Trace { trace, next, .. } if *next == trace.rows.len() && self.trace_ends_early(trace))
+    }
+
+    fn trace_ends_early(&self, trace: &Trace) -> bool {
+        let last = trace.rows.last().and_then(|row| trace.time(row, 0));
+        trace.period.is_none() && last.is_none_or(|at| at < self.stop)
     }
 
     fn closed(&mut self) -> &mut Closed {
@@ -181,7 +182,7 @@ impl Arrivals {
     }
 
     fn begin(&mut self, session_index: u32, at: SimTime) -> Option<SimTime> {
-        (at < self.stop && self.quota.take(session_index)).then_some(at)
+        if at < self.stop && self.quota.take(session_index) { Some(at) } else { None }
     }
 }
 

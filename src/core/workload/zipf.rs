@@ -56,10 +56,12 @@ impl Zipf {
             sum += weight(rank);
             sums.push(sum);
         }
-        let tail = (head < count).then(|| {
+        let tail = if head < count {
             let begin = head as f64 + 0.5;
-            Tail { exponent, count, begin, whole: integral(exponent, (count as f64 + 0.5) / begin) }
-        });
+            Some(Tail { exponent, count, begin, whole: integral(exponent, (count as f64 + 0.5) / begin) })
+        } else {
+            None
+        };
         let total = sum + if head < count { sum_between(exponent, head + 1, count) } else { 0.0 };
         let mut last: Vec<u64> =
             sums.iter().map(|sum| ((sum / total * ALL) as u128).saturating_sub(1)).map(cut).collect();

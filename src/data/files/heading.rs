@@ -108,19 +108,17 @@ pub fn is_unit(word: &str) -> bool {
 fn split(text: &str) -> Vec<&str> {
     let words = text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '%' | '\'')).filter(|word| !word.is_empty());
     let mut words: Vec<&str> = words.collect();
-    if let Some(last) = words.last().copied().filter(|last| !is_unit(last)) {
-        let is_hump = |at: &usize| {
-            matches!(
-                last.as_bytes()[at - 1..],
-                [b'a'..=b'z', b'A'..=b'Z', ..] | [b'0'..=b'9', b'A'..=b'Z', b'a'..=b'z', ..]
-            )
-        };
-        if let Some(hump) = (1..last.len()).filter(is_hump).find(|at| is_unit(&last[*at..])) {
-            words.pop();
-            words.extend([&last[..hump], &last[hump..]]);
-        }
+    if let Some(last) = words.last().copied().filter(|last| !is_unit(last))
+        && let Some(hump) = (1..last.len()).filter(|at| is_camel_hump(last, at)).find(|at| is_unit(&last[*at..]))
+    {
+        words.pop();
+        words.extend([&last[..hump], &last[hump..]]);
     }
     words
+}
+
+fn is_camel_hump(last: &str, at: &usize) -> bool {
+    matches!(last.as_bytes()[at - 1..], [b'a'..=b'z', b'A'..=b'Z', ..] | [b'0'..=b'9', b'A'..=b'Z', b'a'..=b'z', ..])
 }
 
 /// Removes the unit from the words of a name and returns it. A unit that is also an ordinary word or letter counts only

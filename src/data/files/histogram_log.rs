@@ -211,7 +211,7 @@ impl<'a> Encoded<'a> {
             }
             bytes = bytes.get(..usize::try_from(length).ok()?)?;
         }
-        let word_size = (version < 2).then_some((cookie & WORD_SIZE_BITS) as usize >> 4);
+        let word_size = if version < 2 { Some((cookie & WORD_SIZE_BITS) as usize >> 4) } else { None };
         matches!(word_size, None | Some(2 | 4 | 8)).then_some(Encoded { buckets, word_size, rest: bytes, index: 0 })
     }
 

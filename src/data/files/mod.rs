@@ -63,7 +63,7 @@ impl FileErrors {
 
     /// A line for each error, which begins with the name of the file.
     pub fn text(self, file: &str) -> String {
-        let more = (self.more > 0).then(|| InputError::new(format!("and {} more", self.more)));
+        let more = if self.more > 0 { Some(InputError::new(format!("and {} more", self.more))) } else { None };
         let lines = self.errors.into_iter().chain(more).map(|error| error.in_file(file).to_string());
         lines.collect::<Vec<_>>().join("\n")
     }

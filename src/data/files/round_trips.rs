@@ -82,7 +82,10 @@ fn says_one_way(text: &str) -> Option<bool> {
     if words.iter().any(|word| ["rtt", "ping", "halve"].contains(word)) || letters.contains("roundtrip") {
         return Some(text.contains("rtt/2") || letters.contains("halfrtt"));
     }
-    (words.contains(&"owd") || letters.contains("oneway") || letters.contains("1way")).then_some(true)
+    if !words.contains(&"owd") && !letters.contains("oneway") && !letters.contains("1way") {
+        return None;
+    }
+    Some(true)
 }
 
 fn too_many() -> InputError {
@@ -294,9 +297,11 @@ impl RoundTrips {
         });
         let is_tiny = self.lacks_unit
             && all.iter().map(|(.., span)| span.0).max().is_some_and(|most| (1..500_000).contains(&most));
-        let tiny = is_tiny.then(|| {
-            "all round trips are below 1 ms; if they are seconds, write `s` in the corner of the table".into()
-        });
+        let tiny = if is_tiny {
+            Some("all round trips are below 1 ms; if they are seconds, write `s` in the corner of the table".into())
+        } else {
+            None
+        };
         errors.or(OneWayDelays { all, notices: notices.into_iter().chain(mirrored).chain(tiny).collect() })
     }
 }

@@ -231,7 +231,10 @@ pub(super) fn mixed_metrics(
         let shown = Vec::from_iter(names.iter().take(SHOWN).map(|name| excerpt(name))).join(", ");
         let column = excerpt(&sheet.headings[at].text);
         let more = if names.len() > SHOWN { ", …" } else { "" };
-        (names.len() > 1).then(|| format!("by the column {column}, the rows measure different things: {shown}{more}"))
+        if names.len() <= 1 {
+            return None;
+        }
+        Some(format!("by the column {column}, the rows measure different things: {shown}{more}"))
     })
 }
 
@@ -248,11 +251,11 @@ pub fn likely_columns(headings: &[Heading], first: &Row<'_>, dimension: Dimensio
         // A column with a matching name but no unit is chosen and then fails. That is better than silently reading the
         // timestamps next to it.
         let is_other = heading.unit.is_some() && !has_unit;
-        (is_number && !is_other && (has_unit || !is_position)).then_some((
-            is_named,
-            has_unit && !is_position,
-            !is_position,
-        ))
+        if is_number && !is_other && (has_unit || !is_position) {
+            Some((is_named, has_unit && !is_position, !is_position))
+        } else {
+            None
+        }
     };
     let ranks: Vec<_> = headings.iter().zip(0..).map(rank).collect();
     let best = ranks.iter().flatten().max();

@@ -326,15 +326,16 @@ impl Reader {
                 return Err(InputError::new("is empty").field(&self.names[column]));
             }
         }
-        let count = |cell: &str| {
-            let error = || InputError::new("not a count").field("op_count").got(excerpt(cell)).allowed("1 or more");
-            quantity::unambiguous_count(cell).filter(|count| *count > 0).ok_or_else(error)
-        };
-        let repeats = self.op_count.map_or(Ok(1), |column| count(row.cell(column)))?;
+        let repeats = self.op_count.map_or(Ok(1), |column| operation_count(row.cell(column)))?;
         let key = self.keys.number(&key_of(row.cell(self.key)));
         let client = self.client.map(|client| self.clients.number(row.cell(client)));
         Ok((TraceRow { at, key, client, size, operation }, repeats))
     }
+}
+
+fn operation_count(cell: &str) -> Result<usize, InputError> {
+    let error = || InputError::new("not a count").field("op_count").got(excerpt(cell)).allowed("1 or more");
+    quantity::unambiguous_count(cell).filter(|count| *count > 0).ok_or_else(error)
 }
 
 /// Assigns numbers to names in order of first appearance.

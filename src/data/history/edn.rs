@@ -155,12 +155,7 @@ impl<'a> Reader<'a> {
                     .trim_start_matches(|c: char| c.is_whitespace() || c == ',' || c == ':' && self.is_json)
                     .len();
             self.take(space);
-            let is_foreign = || {
-                ["# ", "#\t", "#\n", "#\r", "## ", "###", "//", "```", "#{:"]
-                    .iter()
-                    .any(|marker| self.rest.starts_with(marker))
-            };
-            if self.rest.starts_with(';') || is_between_events && is_foreign() {
+            if self.rest.starts_with(';') || is_between_events && self.is_at_foreign_comment() {
                 self.take(self.rest.find('\n').unwrap_or(self.rest.len()));
             } else if self.rest.starts_with("#_") {
                 self.take(2);
@@ -169,6 +164,10 @@ impl<'a> Reader<'a> {
                 return Ok(());
             }
         }
+    }
+
+    fn is_at_foreign_comment(&self) -> bool {
+        ["# ", "#\t", "#\n", "#\r", "## ", "###", "//", "```", "#{:"].iter().any(|marker| self.rest.starts_with(marker))
     }
 
     fn value(&mut self, depth: u32) -> Result<Node<'a>, Malformed> {

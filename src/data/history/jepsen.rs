@@ -242,14 +242,17 @@ impl Values {
 /// Whether clients write or read a value that is no number.
 fn has_texts(nodes: &[Node]) -> bool {
     let is_text = |value: &Edn| !matches!(value, Edn::Nil | Edn::Int(_) | Edn::List(_) | Edn::Map(_));
-    let tells = |node: &&Node| {
-        matches!(node.value.get("process"), Some(Edn::Int(_)))
-            && matches!(keyword(&node.value, "type"), Some("invoke" | "ok"))
-    };
-    nodes.iter().filter(tells).filter_map(|node| node.value.get("value")).any(|value| match value {
-        Edn::List(parts) => parts.iter().any(|part| is_text(&part.value)),
-        value => is_text(value),
-    })
+    nodes.iter().filter(|node| is_client_call_or_success(node)).filter_map(|node| node.value.get("value")).any(
+        |value| match value {
+            Edn::List(parts) => parts.iter().any(|part| is_text(&part.value)),
+            value => is_text(value),
+        },
+    )
+}
+
+fn is_client_call_or_success(node: &Node) -> bool {
+    matches!(node.value.get("process"), Some(Edn::Int(_)))
+        && matches!(keyword(&node.value, "type"), Some("invoke" | "ok"))
 }
 
 fn keyword<'a>(value: &Edn<'a>, name: &str) -> Option<&'a str> {
@@ -276,27 +279,25 @@ fn wrong_value<T>(wanted: &str) -> Result<T, FieldError> {
 
 fn numbers(value: Option<&Edn>) -> Result<Vec<u64>, FieldError> {
     let Some(Edn::List(nodes)) = value else { return wrong_value("a vector of write numbers") };
-    let number = |node: &Node| match node.value {
-        Edn::Int(number) if number >= 0 => Ok(number as u64),
-        _ => wrong_value("a vector of write numbers"),
-    };
-    let mut numbers: Vec<u64> = nodes.iter().map(number).collect::<Result<_, _>>()?;
+    let mut numbers: Vec<u64> = nodes.iter().map(write_number).collect::<Result<_, _>>()?;
     numbers.sort_unstable();
     numbers.dedup();
     Ok(numbers)
 }
 
+fn write_number(node: &Node) -> Result<u64, FieldError> {
+    match node.value {
+        Edn::Int(number) if number >= 0 => Ok(number as u64),
+        _ => wrong_value("a vector of write numbers"),
+    }
+}
+
 /// Parses an event's `:f` and `:value` into a call. A read's value matters only in its completion.
 fn call(object: Object, f: &str, value: &Edn, values: &mut Values) -> Result<Call, FieldError> {
-    let text = || match value {
-        Edn::Text(text) => Ok(text.clone()),
-        Edn::Nil => Ok(String::new()),
-        _ => wrong_value("a text"),
-    };
     Ok(match (object, f) {
-        (Object::Text, "get") => Call::Text(TextCall::Get(text()?)),
-        (Object::Text, "put") => Call::Text(TextCall::Put(text()?)),
-        (Object::Text, "append") => Call::Text(TextCall::Append(text()?)),
+        (Object::Text, "get") => Call::Text(TextCall::Get(text_value(value)?)),
+        (Object::Text, "put") => Call::Text(TextCall::Put(text_value(value)?)),
+        (Object::Text, "append") => Call::Text(TextCall::Append(text_value(value)?)),
         (Object::Siblings, "read") if *value == Edn::Nil => Call::Siblings(MultiValueCall::Read(Vec::new())),
         (Object::Siblings, "read") => Call::Siblings(MultiValueCall::Read(numbers(Some(value))?)),
         (Object::Siblings, "write") => {
@@ -315,6 +316,14 @@ fn call(object: Object, f: &str, value: &Edn, values: &mut Values) -> Result<Cal
         }
         _ => return Err((":f", format!("`:{f}` is nothing that a {} can do", object.name()))),
     })
+}
+
+fn text_value(value: &Edn) -> Result<String, FieldError> {
+    match value {
+        Edn::Text(text) => Ok(text.clone()),
+        Edn::Nil => Ok(String::new()),
+        _ => wrong_value("a text"),
+    }
 }
 
 /// Interprets the completion of an operation. `returned` is the call as the completion event states it.

@@ -11,7 +11,10 @@ pub fn split(line: &str) -> Option<(&str, &str)> {
     let (before, after) = LOGGERS.iter().find_map(|logger| line.split_once(logger))?;
     let message = after.strip_prefix(':').or_else(|| after.trim_start().strip_prefix("- ")).unwrap_or(after);
     // An EDN map may name the logger in a stack trace.
-    (!before.contains('{') || before.contains("INFO")).then_some((before, message.trim_start()))
+    if before.contains('{') && !before.contains("INFO") {
+        return None;
+    }
+    Some((before, message.trim_start()))
 }
 
 /// The row of a line that logs an event.
@@ -43,5 +46,5 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
 }
 
 pub fn skipped_lines(count: u32) -> Option<String> {
-    (count > 0).then(|| format!("lines of the log that are not events are skipped ({count})"))
+    if count > 0 { Some(format!("lines of the log that are not events are skipped ({count})")) } else { None }
 }

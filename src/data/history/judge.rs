@@ -46,13 +46,16 @@ pub fn judge_from_any_value(history: &History, budget: u64) -> Vec<KeyReport> {
             }
             reports.push(report);
         }
-        let reach = |report: &KeyReport| match report.verdict {
-            HistoryVerdict::Illegal { witness, .. } => witness,
-            _ => usize::MAX,
-        };
-        reports.into_iter().rev().max_by_key(reach).expect("a register may begin empty")
+        reports.into_iter().rev().max_by_key(legal_prefix).expect("a register may begin empty")
     };
     keys(history).into_iter().map(best).collect()
+}
+
+fn legal_prefix(report: &KeyReport) -> usize {
+    match report.verdict {
+        HistoryVerdict::Illegal { witness, .. } => witness,
+        _ => usize::MAX,
+    }
 }
 
 /// Each key with the indices of its operations.
@@ -144,7 +147,7 @@ fn infer_initial_value(history: &History, key: &str, calls: &[Operation<Register
     let observed_value = calls.iter().filter_map(|call| Some((call.returned?, observed_value(call.input)?)));
     let (at, value) = observed_value.filter(|(_, value)| !written.contains(value)).min()?;
     let is_initial = failed_write(history, key, value, at).is_none();
-    (is_initial && check(&Register { initial: Some(value) }, calls, budget).is_legal()).then_some(value)
+    if is_initial && check(&Register { initial: Some(value) }, calls, budget).is_legal() { Some(value) } else { None }
 }
 
 /// The value that a call wrote to its register, or may have.
@@ -169,12 +172,17 @@ pub(super) fn failed_write<'a>(history: &'a History, key: &str, value: i64, by: 
         matches!(record.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }))
     };
     let failed = history.void.iter().chain(history.operations.iter().filter(is_mismatch));
-    let has_value = |record: &&OperationRecord| match register(&record.operation.input) {
+    let earlier = failed
+        .filter(|record| writes_value(value, record))
+        .filter(|record| record.operation.invoked < by && record.key == key);
+    earlier.max_by_key(|record| record.operation.invoked)
+}
+
+fn writes_value(value: i64, record: &OperationRecord) -> bool {
+    match register(&record.operation.input) {
         Some(RegisterCall::Write(sent) | RegisterCall::Cas { to: sent, .. }) => sent == Some(value),
         Some(RegisterCall::Read(_)) | None => false,
-    };
-    let earlier = failed.filter(has_value).filter(|record| record.operation.invoked < by && record.key == key);
-    earlier.max_by_key(|record| record.operation.invoked)
+    }
 }
 
 fn with<I, J>(operation: &Operation<I>, input: J) -> Operation<J> {

@@ -139,13 +139,8 @@ impl History {
         if !self.has_answers() {
             return Some("no operation succeeded");
         }
-        let has_observed = |record: &OperationRecord| {
-            let call = &record.operation.input;
-            let is_swap = matches!(call, Call::Register(RegisterCall::Cas { done: true, .. }));
-            record.operation.returned.is_some() && (call.is_read() || is_swap)
-        };
         let has_reads = self.void.iter().chain(&self.operations).any(|record| record.operation.input.is_read());
-        (has_reads && !self.operations.iter().any(has_observed)).then_some("no read succeeded")
+        if has_reads && !self.operations.iter().any(has_observed_a_value) { Some("no read succeeded") } else { None }
     }
 
     /// A value of a register as the file writes it.
@@ -164,6 +159,12 @@ impl History {
         // A value that never occurs in the history gets an unused number.
         Some(self.texts.iter().position(is_it).unwrap_or(self.texts.len()) as i64)
     }
+}
+
+fn has_observed_a_value(record: &OperationRecord) -> bool {
+    let call = &record.operation.input;
+    let is_swap = matches!(call, Call::Register(RegisterCall::Cas { done: true, .. }));
+    record.operation.returned.is_some() && (call.is_read() || is_swap)
 }
 
 /// A field, and what is wrong with it.
@@ -232,7 +233,7 @@ pub fn detect(text: &str) -> Option<Format> {
         Some(Format::Edn)
     } else {
         // The setup of a test may fill thousands of lines before the first operation.
-        (first.contains("jepsen.util") || lines.any(jepsen_log::is_logged)).then_some(Format::Etcd)
+        if first.contains("jepsen.util") || lines.any(jepsen_log::is_logged) { Some(Format::Etcd) } else { None }
     }
 }
 

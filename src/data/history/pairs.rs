@@ -120,11 +120,7 @@ impl Pairs {
     }
 
     pub fn finish(mut self, object: Object, mut notices: Vec<String>) -> History {
-        let runs_backwards = |record: &&OperationRecord| {
-            let failed_at = record.failure.as_ref().and_then(|failure| failure.at_ns);
-            record.at_ns.is_some_and(|(from, to)| to.or(failed_at).is_some_and(|to| to < from))
-        };
-        if let Some(first) = self.operations.iter().flatten().chain(&self.void).find(runs_backwards) {
+        if let Some(first) = self.operations.iter().flatten().chain(&self.void).find(|record| runs_backwards(record)) {
             notices.push(format!(
                 "times are ignored, because the operation of line {} ends before it begins; the order of lines counts",
                 first.lines.0
@@ -141,4 +137,9 @@ impl Pairs {
         void.extend(self.void);
         History { object, operations, void, notices, texts: Vec::new() }
     }
+}
+
+fn runs_backwards(record: &OperationRecord) -> bool {
+    let failed_at = record.failure.as_ref().and_then(|failure| failure.at_ns);
+    record.at_ns.is_some_and(|(from, to)| to.or(failed_at).is_some_and(|to| to < from))
 }

@@ -17,10 +17,6 @@ const KEYS_SHOWN: usize = 20;
 /// What an operation did, in a few words.
 fn describe(history: &History, call: &Call) -> String {
     let value = |value: Option<i64>| value.map_or("nothing".into(), |value| history.written(value));
-    let list = |ids: &[u64]| match ids {
-        [] => "nothing".to_string(),
-        ids => ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", "),
-    };
     match call {
         Call::Register(RegisterCall::Read(read)) => format!("read {}", value(*read)),
         Call::Register(RegisterCall::Write(written)) => format!("wrote {}", value(*written)),
@@ -31,9 +27,18 @@ fn describe(history: &History, call: &Call) -> String {
         Call::Text(TextCall::Get(text)) => format!("read {}", shortened(text)),
         Call::Text(TextCall::Put(text)) => format!("wrote {}", shortened(text)),
         Call::Text(TextCall::Append(text)) => format!("appended {}", shortened(text)),
-        Call::Siblings(MultiValueCall::Read(ids)) => format!("read {}", list(ids)),
-        Call::Siblings(MultiValueCall::Write { replaces, deletes: true, .. }) => format!("deleted {}", list(replaces)),
-        Call::Siblings(MultiValueCall::Write { id, replaces, .. }) => format!("wrote {id} over {}", list(replaces)),
+        Call::Siblings(MultiValueCall::Read(ids)) => format!("read {}", id_list(ids)),
+        Call::Siblings(MultiValueCall::Write { replaces, deletes: true, .. }) => {
+            format!("deleted {}", id_list(replaces))
+        }
+        Call::Siblings(MultiValueCall::Write { id, replaces, .. }) => format!("wrote {id} over {}", id_list(replaces)),
+    }
+}
+
+fn id_list(ids: &[u64]) -> String {
+    match ids {
+        [] => "nothing".to_string(),
+        ids => ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", "),
     }
 }
 

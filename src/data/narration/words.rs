@@ -418,11 +418,7 @@ impl Names<'_> {
             }
             Fault::Pause { nodes } => format!("pause of {}", all(nodes)),
             Fault::Slow { nodes, storage, network } => {
-                let times = |what: &str, times: f64| match times {
-                    1.0 => String::new(),
-                    times => format!(", {what} {times} times slower"),
-                };
-                format!("{} slow{}{}", all(nodes), times("storage", *storage), times("network", *network))
+                format!("{} slow{}{}", all(nodes), slowdown("storage", *storage), slowdown("network", *network))
             }
             Fault::DiskError { nodes, on, chance } => {
                 let on = match on {
@@ -483,5 +479,12 @@ impl Names<'_> {
         let nodes = set.nodes.iter().map(|node| self.node(*node));
         let all: Vec<String> = regions.chain(nodes).chain(clients).collect();
         listed(all.into_iter(), ", ")
+    }
+}
+
+fn slowdown(what: &str, times: f64) -> String {
+    match times {
+        1.0 => String::new(),
+        times => format!(", {what} {times} times slower"),
     }
 }

@@ -92,7 +92,11 @@ pub fn ascii(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
         return text.into();
     }
-    let plain = |c: char| match c {
+    text.chars().map(plain_character).collect::<String>().into()
+}
+
+fn plain_character(c: char) -> char {
+    match c {
         '\u{ff01}'..='\u{ff5e}' => char::from((u32::from(c) - 0xfee0) as u8),
         // The micro sign, and the Greek mu in both cases.
         '\u{b5}' | '\u{3bc}' | '\u{39c}' => 'u',
@@ -100,8 +104,7 @@ pub fn ascii(text: &str) -> Cow<'_, str> {
         '’' => '\'',
         c if c.is_whitespace() => ' ',
         c => c,
-    };
-    text.chars().map(plain).collect::<String>().into()
+    }
 }
 
 /// The leading number of a text, and the rest.
@@ -208,7 +211,10 @@ fn clock(text: &str) -> Option<Decimal> {
     let mark = if seconds.contains(',') { DecimalMark::Comma } else { DecimalMark::Point };
     let (seconds, _) =
         leading(seconds, Context { mark, ..Context::default() }).ok().filter(|(_, rest)| rest.is_empty())?;
-    (seconds.floor() < 60).then(|| Decimal::whole(minutes * 60).sum(seconds).shifted(9))
+    if seconds.floor() >= 60 {
+        return None;
+    }
+    Some(Decimal::whole(minutes * 60).sum(seconds).shifted(9))
 }
 
 /// Splits `10MB/s` and `10 MB per second` into the amount and the unit of time in nanoseconds.

@@ -140,7 +140,10 @@ fn split_exponent(text: &str) -> Option<(i32, &str)> {
     let (digits, rest) = unsigned.split_at(unsigned.bytes().take_while(u8::is_ascii_digit).count());
     // Beyond the range of floats, all exponents have the same effect.
     let size = digits.parse::<i32>().map_or(999, |size| size.min(999));
-    (!digits.is_empty()).then_some((if signed.starts_with('-') { -size } else { size }, rest))
+    if digits.is_empty() {
+        return None;
+    }
+    Some((if signed.starts_with('-') { -size } else { size }, rest))
 }
 
 /// `None` for what only looks like a number, such as a date or an address.

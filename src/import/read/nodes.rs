@@ -157,7 +157,7 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
 fn heading(line: &str) -> Option<&str> {
     let (before, name) = line.split_once("Datacenter:")?;
     let is_comment = before.trim_start().starts_with('#');
-    (before.chars().next_back().is_none_or(char::is_whitespace) && !is_comment).then_some(name)
+    if before.chars().next_back().is_none_or(char::is_whitespace) && !is_comment { Some(name) } else { None }
 }
 
 /// The command that prints rows like this line.

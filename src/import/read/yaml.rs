@@ -107,13 +107,7 @@ fn extent(block: &[Line], is_wanted: &dyn Fn(&str) -> bool) -> Option<(Range<usi
     let is_top = |line: &Line| key(line).is_some_and(|(_, depth)| depth == indent);
     let first = block.iter().position(is_top)?;
     let last = block.iter().rposition(is_top)?;
-    let is_inner = |line: &&Line| {
-        let content = line.text.trim_start();
-        content.is_empty()
-            || line.text.len() - content.len() > indent
-            || content.starts_with(['-', '#']) && !content.starts_with("--")
-    };
-    let end = last + 1 + block[last + 1..].iter().take_while(is_inner).count();
+    let end = last + 1 + block[last + 1..].iter().take_while(|line| continues_block(indent, line)).count();
     let lines = block[first..end].iter().map(|line| match line.text.trim_start() {
         "..." | "…" => "",
         content => line.text.get(indent.min(line.text.len() - content.len())..).unwrap_or(content),
@@ -121,11 +115,20 @@ fn extent(block: &[Line], is_wanted: &dyn Fn(&str) -> bool) -> Option<(Range<usi
     Some((first..end, lines.collect::<Vec<_>>().join("\n")))
 }
 
+fn continues_block(indent: usize, line: &Line) -> bool {
+    let content = line.text.trim_start();
+    content.is_empty()
+        || line.text.len() - content.len() > indent
+        || content.starts_with(['-', '#']) && !content.starts_with("--")
+}
+
 /// The documents of a text.
 pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> Place) -> Result<Vec<Rc<Node>>, InputError> {
     // The line, the anchor and the nodes so far of each collection that is open.
     let mut open: Vec<(usize, usize, Vec<Rc<Node>>)> = Vec::new();
-    let (mut documents, mut anchors, mut merged) = (Vec::new(), BTreeMap::<usize, Rc<Node>>::new(), 0);
+    let mut documents = Vec::new();
+    let mut anchors = BTreeMap::<usize, Rc<Node>>::new();
+    let mut merged = 0;
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| {
             let error =

@@ -34,14 +34,9 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
     }
     let segments: Vec<Segment> = from_below.into_iter().flat_map(|line| stroke(place, line, canvas)).collect();
     let mut marks = Vec::from_iter(lines.iter().flat_map(|line| (0..line.dots.len()).map(move |at| (line, at))));
-    // A series has marks only for the points that no line reaches.
-    let is_alone = |line: &Line, at: usize| {
-        line.dots[at].point.x_interval.is_none()
-            && [at.wrapping_sub(1), at + 1].iter().all(|at| line.dots.get(*at).is_none_or(|dot| dot.point.y.is_nan()))
-    };
     marks.retain(|&(line, at)| {
         place.shows(&line.dots[at])
-            && (line.stroke != Stroke::Series || !line.dots[at].point.y.is_nan() && is_alone(line, at))
+            && (line.stroke != Stroke::Series || !line.dots[at].point.y.is_nan() && is_isolated_dot(line, at))
     });
     marks.sort_by_key(|&(line, at)| at == 0 || !stays_at_zero(&line.dots[at - 1..=at]));
     for (line, at) in marks {
@@ -53,6 +48,12 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
         Naming::Start | Naming::End => names_in_a_column(place, remarks, canvas),
     };
     label_stray_marks(place, &[remarks, &names].concat(), &segments, canvas);
+}
+
+/// A series has marks only for the points that no line reaches.
+fn is_isolated_dot(line: &Line, at: usize) -> bool {
+    line.dots[at].point.x_interval.is_none()
+        && [at.wrapping_sub(1), at + 1].iter().all(|at| line.dots.get(*at).is_none_or(|dot| dot.point.y.is_nan()))
 }
 
 /// Whether a line stays on a shelf up to the next guide. Many lines would overlap there, so the segment is not drawn,
@@ -140,7 +141,7 @@ fn join(place: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dyn Canvas)
     let touches_a_shelf = pair.iter().any(|dot| dot.shelf.is_some());
     // A value below the axis must not seem to lie on a shelf.
     let is_too_low = pair.iter().any(|dot| dot.shelf.is_none() && place.at(dot).1 > place.y.span().1);
-    let floor = (touches_a_shelf && !is_too_low).then_some(f64::INFINITY);
+    let floor = if touches_a_shelf && !is_too_low { Some(f64::INFINITY) } else { None };
     let parts = place.plane().line(&ends, floor);
     for part in &parts {
         // A logarithmic axis never reaches zero, so the slope of this drop means nothing.

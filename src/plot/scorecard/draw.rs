@@ -118,7 +118,10 @@ fn text_color(verdict: Verdict) -> Color {
 /// The x coordinate of a value along a column's bars, clamped to the end of a full bar.
 fn along(value: f64, column: &Column, place: &ColumnLayout) -> Option<f64> {
     let share = value / column.most.filter(|most| *most > 0.0)?;
-    (!share.is_nan()).then(|| place.bar.0 + place.bar.1 * share.clamp(0.0, 1.0))
+    if share.is_nan() {
+        return None;
+    }
+    Some(place.bar.0 + place.bar.1 * share.clamp(0.0, 1.0))
 }
 
 /// The bar of a cell between two heights, and its interval.

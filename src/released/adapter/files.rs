@@ -35,7 +35,8 @@ impl<'a> Single<'a> {
 
     fn with_today<T>(&self, then: impl FnOnce(SingleRun<'_>) -> T) -> T {
         let Single { campaign, notices, config, .. } = *self;
-        let (run, judgements) = (&self.run.today(), self.judgements.clone());
+        let run = &self.run.today();
+        let judgements = self.judgements.clone();
         then(SingleRun { campaign, notices, config, run, kept: self.kept.clone(), judgements })
     }
 

@@ -58,7 +58,8 @@ fn joined<'a>(
 fn separated<'a>(
     all: impl Iterator<Item = (&'a Query, &'a MetricValue)>,
 ) -> (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>) {
-    let (mut answers, mut facts) = (BTreeMap::new(), BTreeMap::new());
+    let mut answers = BTreeMap::new();
+    let mut facts = BTreeMap::new();
     for (query, value) in all {
         match carried_by(query) {
             Some(fact) => _ = facts.insert(fact.clone(), from_answer(&fact, *value)),
@@ -106,7 +107,8 @@ impl Played {
 
     pub(super) fn into_today(self) -> RunResult {
         let Played { setting, seed, end, answers, findings, marks, measured, broken_step } = self;
-        let (queries, properties) = (answers.keys().cloned().collect(), findings.keys().copied().collect());
+        let queries = answers.keys().cloned().collect();
+        let properties = findings.keys().copied().collect();
         let checks = Wanted { queries, properties, marks: marks.is_some() }.today();
         let (answers, facts) = separated(answers.iter());
         RunResult {
@@ -163,7 +165,8 @@ impl Kept {
     /// `checks` is today's form of `wanted`.
     pub(super) fn today(&self, wanted: &Wanted, checks: &Arc<Checks>) -> RunSummary {
         let (answers, facts) = separated(wanted.queries.iter().zip(&self.answers));
-        let (answers, facts) = (answers.into_values().collect(), facts.into_values().collect());
+        let answers = answers.into_values().collect();
+        let facts = facts.into_values().collect();
         RunSummary { checks: Arc::clone(checks), answers, facts, ..self.clone().unasked() }
     }
 }

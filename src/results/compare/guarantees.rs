@@ -141,13 +141,16 @@ pub(super) fn long_run_threats(old: &Spec, new: &Spec) -> Vec<String> {
 
 /// Whether the new scenario has a lower lifetime or count at which this threat acts.
 fn has_lower_limit(threat: Threat, specs: [&Spec; 2]) -> bool {
-    let limits = |spec: &Spec| match (threat, spec.cluster.deletes, spec.cluster.hints.as_on()) {
+    let [old, new] = specs.map(|spec| limits_against(threat, spec).map(|limit| limit.unwrap_or(u64::MAX)));
+    old.iter().zip(&new).any(|(old, new)| new < old)
+}
+
+fn limits_against(threat: Threat, spec: &Spec) -> [Option<u64>; 2] {
+    match (threat, spec.cluster.deletes, spec.cluster.hints.as_on()) {
         (Threat::TombstonesExpire, Deletes::Tombstone { keep, .. }, _) => [keep.map(|keep| keep.0), None],
         (Threat::HintsLimited, _, Some(hints)) => [hints.ttl.map(|ttl| ttl.0), hints.max_per_node],
         _ => [None; 2],
-    };
-    let [old, new] = specs.map(|spec| limits(spec).map(|limit| limit.unwrap_or(u64::MAX)));
-    old.iter().zip(&new).any(|(old, new)| new < old)
+    }
 }
 
 /// The old and the new W of the client group with the lowest W among those whose W fell. Only a run that loses a disk

@@ -143,7 +143,7 @@ impl Change {
             if pooled.is_some() && value.is_some_and(f64::is_finite) {
                 *value = pooled;
             }
-            *stored = (*value != pooled).then(|| StoredCell::from_cell(&cell));
+            *stored = if *value != pooled { Some(StoredCell::from_cell(&cell)) } else { None };
         }
     }
 }
@@ -238,7 +238,7 @@ impl Changes {
             }
             seeds => few_seeds(seeds).map_or(more.trim_start().into(), |few| format!("{few}.{more}")),
         };
-        (!self.rows.is_empty() && !caveat.is_empty()).then_some(caveat)
+        if !self.rows.is_empty() && !caveat.is_empty() { Some(caveat) } else { None }
     }
 
     /// Compares the old results with the new.

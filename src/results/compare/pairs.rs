@@ -285,7 +285,7 @@ impl<'a> Pairs<'a> {
         found.add_outlier(outlier, |ms| format!("{}, worst old {}", duration(ms), duration(longest_old)));
         // Where few runs have a fault or recover, more seeds would hardly give this row a verdict.
         let has_enough_seeds = found.row.seeds >= SEEDS_MIN.min(self.pairs.len());
-        (found.has_outlier || has_enough_seeds).then_some(found)
+        if found.has_outlier || has_enough_seeds { Some(found) } else { None }
     }
 
     /// A row for successful operations per second. Closed-loop clients send less to a slower cluster, which latencies
@@ -463,7 +463,7 @@ pub(super) fn percentile_name(op: usize, q: f64) -> String {
 
 /// A quantile in milliseconds; `None` if too few operations lie beyond it.
 pub(super) fn quantile_ms(all: &Buckets, q: f64) -> Option<f64> {
-    (all.count as f64 * (1.0 - q) >= BEYOND_MIN).then(|| all.quantile(q) as f64 / 1e6)
+    if all.count as f64 * (1.0 - q) >= BEYOND_MIN { Some(all.quantile(q) as f64 / 1e6) } else { None }
 }
 
 /// The item with the greatest value, or the first such item if there is a tie.

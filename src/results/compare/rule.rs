@@ -98,7 +98,10 @@ pub(super) fn by_share(old: f64, new: f64) -> String {
 pub(super) fn agreeing_values(means: [f64; 2], cells: [Cell; 2]) -> Option<[f64; 2]> {
     let [old, new] = cells.map(|cell| cell.size().filter(|size| size.is_finite()));
     let values = [old?, new?];
-    (values[0].total_cmp(&values[1]) == means[0].total_cmp(&means[1])).then_some(values)
+    if values[0].total_cmp(&values[1]) != means[0].total_cmp(&means[1]) {
+        return None;
+    }
+    Some(values)
 }
 
 /// The values of which a reason gives the change, with the words that it then needs. The `means` of the runs were tested,
@@ -154,7 +157,7 @@ impl Measurement {
         let degrees_of_freedom = self.differences.len() - 1;
         let critical = student(tail, degrees_of_freedom);
         let margin = critical * error;
-        self.row.t = (error > 0.0).then(|| mean / error);
+        self.row.t = if error > 0.0 { Some(mean / error) } else { None };
         self.row.t_critical = Some(critical);
 
         let mut trend = self.trend_of_values([old, new], tolerance);

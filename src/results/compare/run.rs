@@ -119,7 +119,8 @@ impl StoredRun {
             counted_to = counted_to.max(to);
         }
         let succeeded: u64 = during.iter().map(|phase| phase.operations.saturating_sub(phase.failed)).sum();
-        self.throughput = (faulty_ns > 0).then(|| succeeded as f64 * sample as f64 * 1e9 / faulty_ns as f64);
+        self.throughput =
+            if faulty_ns > 0 { Some(succeeded as f64 * sample as f64 * 1e9 / faulty_ns as f64) } else { None };
     }
 
     /// The part of this run that one client group saw. `succeeded` counts the successes of all groups.

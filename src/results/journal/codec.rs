@@ -301,13 +301,15 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
 /// The row with its parts, further numbers and series.
 pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
     let mut row = row_of(json, layout)?.row;
-    let part = |json: &Json| {
-        let [window, clients] = [0, 1].map(|at| json[at].as_str().map(String::from));
-        Some((Part { window, clients }, split(unpack_values(json[2].as_str()?, &layout.columns)?).0))
-    };
-    row.parts = json["parts"].as_array().into_iter().flatten().map(part).collect::<Option<_>>()?;
+    row.parts =
+        json["parts"].as_array().into_iter().flatten().map(|json| decode_part(layout, json)).collect::<Option<_>>()?;
     row.asked = named(&json["asked"], |text| Unpacker::new(text).value())?;
-    row.weights = json["weights"].as_array().into_iter().flatten().map(part).collect::<Option<_>>()?;
+    row.weights = json["weights"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|json| decode_part(layout, json))
+        .collect::<Option<_>>()?;
     row.single_weights = named(&json["single_weights"], |text| Unpacker::new(text).value())?;
     row.samples = named(&json["samples"], |text| Some(text.into()))?;
     let visibility = Query { metric: Distribution::Visibility.p99(), narrow: Default::default() };
@@ -323,6 +325,11 @@ pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
         row.series = Some(Box::new(RunSeries { bucket_ns, until_ns, faults, values }));
     }
     Some(row)
+}
+
+fn decode_part(layout: &Layout, json: &Json) -> Option<(Part, Values)> {
+    let [window, clients] = [0, 1].map(|at| json[at].as_str().map(String::from));
+    Some((Part { window, clients }, split(unpack_values(json[2].as_str()?, &layout.columns)?).0))
 }
 
 /// Reads pairs of a name and packed values. It skips the names that this build does not know.

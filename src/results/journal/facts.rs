@@ -21,22 +21,23 @@ const WORDS: [(FactValue, &str); 7] = [
 ];
 
 pub(super) fn encode(value: &FactValue) -> Json {
-    // Packing keeps every bit of a float, and the list tells the packed text from a word.
-    let packed = |value: MetricValue| {
-        let mut packer = Packer::default();
-        packer.value(value);
-        json!([packer.text()])
-    };
     match *value {
         FactValue::Opportunities(had) => had.to_bits().into(),
-        FactValue::Backlog(Backlog::Grew(requests)) => packed(MetricValue::Number(requests)),
+        FactValue::Backlog(Backlog::Grew(requests)) => packed_value(MetricValue::Number(requests)),
         FactValue::IsRough(is_rough) => is_rough.into(),
-        FactValue::ForBound(value) => packed(value),
+        FactValue::ForBound(value) => packed_value(value),
         FactValue::Reads(reads) => reads.into(),
         FactValue::LateWrite(_) | FactValue::Backlog(_) | FactValue::Absent | FactValue::NotStored => {
             WORDS.iter().find(|(known, _)| known == value).map(|(_, word)| *word).into()
         }
     }
+}
+
+/// Packing keeps every bit of a float, and the list tells the packed text from a word.
+fn packed_value(value: MetricValue) -> Json {
+    let mut packer = Packer::default();
+    packer.value(value);
+    json!([packer.text()])
 }
 
 /// `None` if it is no value of that fact.

@@ -129,7 +129,10 @@ pub(super) fn parse_query_name(name: &str) -> Option<Query> {
     let words = [(" window=", " in "), (" client=", " of "), (" nodes=", " at "), (" step=", " of "), (",", " ")];
     let query: Query =
         words.into_iter().fold(name.to_string(), |text, (old, new)| text.replace(old, new)).parse().ok()?;
-    (query_name(&query) == name.replace(" window=all", "")).then_some(query)
+    if query_name(&query) != name.replace(" window=all", "") {
+        return None;
+    }
+    Some(query)
 }
 
 /// The contents of a journal's first line.

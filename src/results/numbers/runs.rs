@@ -119,35 +119,38 @@ fn of_table(sweep: &SweepFiles, columns: &BTreeMap<String, Metric>) -> BTreeMap<
 }
 
 fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
-    let values = |all: &Named<Value>| {
-        sorted(all.0.iter().filter_map(|(column, value)| {
-            let metric = columns.get(column)?.clone();
-            // The file has null both for a time that was never reached and for too few samples.
-            let none = if metric.samples_needed() == 1 && metric.is_of_the_whole_run() {
-                MetricValue::Never
-            } else {
-                MetricValue::TooFewSamples
-            };
-            Some((metric, value.number().map_or(none, MetricValue::Number)))
-        }))
-    };
     let during =
         run.overview.iter().flat_map(|all| &all.clients_during.0).map(|client| (Some("during".into()), client));
     let of_clients = run.clients.0.iter().map(|client| (None, client)).chain(during);
     let of_nodes = run.nodes.0.iter().flat_map(|(node, all)| {
         let narrow = Narrow { nodes: Some(vec![node.clone()]), ..Narrow::default() };
-        values(all).into_iter().map(move |(metric, value)| (Query { metric, narrow: narrow.clone() }, value))
+        summary_values(columns, all)
+            .into_iter()
+            .map(move |(metric, value)| (Query { metric, narrow: narrow.clone() }, value))
     });
     Row {
-        columns: values(&run.metrics),
-        windows: run.windows.0.iter().map(|(name, all)| (name.clone(), values(all))).collect(),
+        columns: summary_values(columns, &run.metrics),
+        windows: run.windows.0.iter().map(|(name, all)| (name.clone(), summary_values(columns, all))).collect(),
         parts: of_clients
-            .map(|(window, (name, all))| (Part { window, clients: Some(name.clone()) }, values(all)))
+            .map(|(window, (name, all))| (Part { window, clients: Some(name.clone()) }, summary_values(columns, all)))
             .collect(),
         asked: of_nodes.collect(),
         unfinished_times: run.unfinished_times.clone(),
         ..Row::default()
     }
+}
+
+fn summary_values(columns: &BTreeMap<String, Metric>, all: &Named<Value>) -> Values {
+    sorted(all.0.iter().filter_map(|(column, value)| {
+        let metric = columns.get(column)?.clone();
+        // The file has null both for a time that was never reached and for too few samples.
+        let none = if metric.samples_needed() == 1 && metric.is_of_the_whole_run() {
+            MetricValue::Never
+        } else {
+            MetricValue::TooFewSamples
+        };
+        Some((metric, value.number().map_or(none, MetricValue::Number)))
+    }))
 }
 
 /// Results before format 12 omit hints and gossip that were still under way when a run ended.

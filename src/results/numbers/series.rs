@@ -45,15 +45,20 @@ impl SeriesPoint {
 
     /// Reduces one bucket of the runs of a setting.
     pub(crate) fn cell(runs: &[SeriesPoint], metric: &Metric, rule: Rule) -> Cell {
-        let part = |run: &SeriesPoint| {
-            let none = if run.samples > 0 { MetricValue::TooFewSamples } else { MetricValue::NothingToMeasure };
-            RunPart {
-                weight: run.weight,
-                failures: Some(Events { count: run.failed, operations: run.operations(metric) }),
-                ..RunPart::new(run.seed, run.with_failures_last.or(run.value).map_or(none, MetricValue::Number))
-            }
-        };
-        reduce(metric, &Vec::from_iter(runs.iter().map(part)), Rule { skips_intervals: true, ..rule })
+        reduce(
+            metric,
+            &Vec::from_iter(runs.iter().map(|run| run_part(metric, run))),
+            Rule { skips_intervals: true, ..rule },
+        )
+    }
+}
+
+fn run_part(metric: &Metric, run: &SeriesPoint) -> RunPart {
+    let none = if run.samples > 0 { MetricValue::TooFewSamples } else { MetricValue::NothingToMeasure };
+    RunPart {
+        weight: run.weight,
+        failures: Some(Events { count: run.failed, operations: run.operations(metric) }),
+        ..RunPart::new(run.seed, run.with_failures_last.or(run.value).map_or(none, MetricValue::Number))
     }
 }
 

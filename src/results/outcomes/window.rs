@@ -30,8 +30,8 @@ impl Window {
 
     /// How a query names this window and these clients.
     pub fn narrow(self, clients: &str) -> Narrow {
-        let window = (self != Window::Whole).then(|| self.key().into());
-        let client = (clients != super::ALL_CLIENTS).then(|| clients.into());
+        let window = if self != Window::Whole { Some(self.key().into()) } else { None };
+        let client = if clients != super::ALL_CLIENTS { Some(clients.into()) } else { None };
         Narrow { window, client, ..Narrow::default() }
     }
 }

@@ -591,13 +591,14 @@ impl SummaryOfSweep {
 
     /// Sets the frontier with its sentences.
     pub(super) fn set_frontier(&mut self, frontier: Option<Frontier>) {
-        let sentences = |frontier: &Frontier| {
-            let dominated = frontier.dominated.iter().map(|entry| &entry.text);
-            frontier.statements.iter().chain(dominated).chain(&frontier.notes).cloned().collect()
-        };
-        self.statements = frontier.as_ref().map_or_else(Vec::new, sentences);
+        self.statements = frontier.as_ref().map_or_else(Vec::new, frontier_sentences);
         self.frontier = frontier;
     }
+}
+
+fn frontier_sentences(frontier: &Frontier) -> Vec<String> {
+    let dominated = frontier.dominated.iter().map(|entry| &entry.text);
+    frontier.statements.iter().chain(dominated).chain(&frontier.notes).cloned().collect()
 }
 
 /// A measured number.

@@ -71,13 +71,7 @@ impl FailureClass {
     /// # Errors
     /// The path of a distribution that is invalid, and the reason.
     pub fn all(failures: &Failures, files: &Files) -> Result<Vec<FailureClass>, InputError> {
-        let class = |entry: FailureEntry<'_>| {
-            let down_for = checked(&entry.wait_path(), entry.wait, None, files)?;
-            let FailureEntry { name, failure_domain, loses_disks, mtbf, afr, .. } = entry;
-            let rate = mtbf.map_or(afr.map_or(0.0, |afr| afr.0) / YEAR.0 as f64, |mtbf| 1.0 / mtbf.0 as f64);
-            Ok(FailureClass { name, failure_domain, loses_disks, rate, down_for })
-        };
-        failures.entries().into_iter().map(class).collect()
+        failures.entries().into_iter().map(|entry| failure_class(files, entry)).collect()
     }
 
     /// The name for the steps of this class, and the random stream of the domain that begins with `first_node`. Each
@@ -94,6 +88,13 @@ impl FailureClass {
         };
         (cause, (STREAMS * (number + 8 * entry_index)) | first_node as u64)
     }
+}
+
+fn failure_class(files: &Files, entry: FailureEntry<'_>) -> Result<FailureClass, InputError> {
+    let down_for = checked(&entry.wait_path(), entry.wait, None, files)?;
+    let FailureEntry { name, failure_domain, loses_disks, mtbf, afr, .. } = entry;
+    let rate = mtbf.map_or(afr.map_or(0.0, |afr| afr.0) / YEAR.0 as f64, |mtbf| 1.0 / mtbf.0 as f64);
+    Ok(FailureClass { name, failure_domain, loses_disks, rate, down_for })
 }
 
 /// Groups the initial members into domains that fail independently. For bursts, the whole cluster is one domain.
@@ -235,7 +236,7 @@ impl Timeline {
             let node = self.occupants[failure.node];
             if self.up_after[node].is_some_and(|up_after| at > up_after) {
                 nodes.push(Select::Node(self.name(node)));
-                self.up_after[node] = (!is_for_good).then_some(until);
+                self.up_after[node] = if !is_for_good { Some(until) } else { None };
                 // No step begins at the end itself.
                 if is_for_good {
                     self.due.push((until.min(self.end - Span(1)), failure.node));

@@ -31,7 +31,16 @@ impl Builder<'_> {
 
     /// Where each group and each scripted client is.
     pub(super) fn sites(&mut self) -> Vec<Site> {
-        let site = |group: &ClientGroup| match &group.location {
+        let mut groups: Vec<Site> = self.spec.clients.iter().map(|group| self.site_of(group)).collect();
+        groups.extend(self.name_table.scripted.iter().map(|_| Site::Nowhere));
+        if groups.len() > usize::from(u16::MAX) {
+            self.fail("clients", format!("{} groups and scripted clients (allowed at most 65 535)", groups.len()));
+        }
+        groups
+    }
+
+    fn site_of(&self, group: &ClientGroup) -> Site {
+        match &group.location {
             Location::Spread => Site::Spread,
             Location::Nowhere => Site::Nowhere,
             Location::Region(name) => Site::Region(self.region(name).expect("the region is known")),
@@ -40,13 +49,7 @@ impl Builder<'_> {
                     self.name_table.racks.iter().find(|(rack, _)| *rack == name.0).expect("the rack is known");
                 Site::Rack(self.place(region, rack))
             }
-        };
-        let mut groups: Vec<Site> = self.spec.clients.iter().map(site).collect();
-        groups.extend(self.name_table.scripted.iter().map(|_| Site::Nowhere));
-        if groups.len() > usize::from(u16::MAX) {
-            self.fail("clients", format!("{} groups and scripted clients (allowed at most 65 535)", groups.len()));
         }
-        groups
     }
 
     /// The locations and delays; [`Builder::links`] adds the links of the file.

@@ -61,11 +61,7 @@ impl Builder<'_> {
 
     /// `"off"` means no rounds. A step still runs an exchange, as an operator runs a repair.
     pub(super) fn scripted_anti_entropy(&self) -> Option<AntiEntropy> {
-        let runs = |step: &from::Step| match &step.action {
-            from::Action::Run(run) => run.task == Task::AntiEntropy,
-            other => matches!(other, from::Action::Repair(_)),
-        };
-        self.spec.script.iter().any(runs).then(|| AntiEntropy { every: None, ..defaults() })
+        self.spec.script.iter().any(starts_anti_entropy).then(|| AntiEntropy { every: None, ..defaults() })
     }
 
     fn repairs_all(&self) -> bool {
@@ -193,5 +189,12 @@ impl Builder<'_> {
     /// The id of a key that the script names. Every such key has an id.
     pub(super) fn key(&self, name: &str) -> crate::kernel::ids::KeyId {
         self.keys.id(name).expect("every key of the script was numbered")
+    }
+}
+
+fn starts_anti_entropy(step: &from::Step) -> bool {
+    match &step.action {
+        from::Action::Run(run) => run.task == Task::AntiEntropy,
+        other => matches!(other, from::Action::Repair(_)),
     }
 }

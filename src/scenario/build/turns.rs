@@ -43,8 +43,11 @@ impl Builder<'_> {
             |node: NodeId| (&self.name_table.nodes[node.index()].region, &self.name_table.nodes[node.index()].rack);
         let mut turns: Vec<Vec<NodeId>> = Vec::new();
         for &node in fault.nodes() {
-            let rack =
-                (in_turn.by == TurnBy::Rack).then(|| turns.iter().position(|turn| location(turn[0]) == location(node)));
+            let rack = if in_turn.by == TurnBy::Rack {
+                Some(turns.iter().position(|turn| location(turn[0]) == location(node)))
+            } else {
+                None
+            };
             match rack.flatten() {
                 Some(turn) => turns[turn].push(node),
                 None => turns.push(vec![node]),

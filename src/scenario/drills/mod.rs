@@ -189,30 +189,31 @@ pub(crate) fn write(
 
 /// Reduces a file to the cluster under its steady load, and to the expectations that `keeps` marks.
 pub(crate) fn remove_faults(file: &mut Json, keeps: &[bool]) {
-    let without = |object: &mut Json, fields: &[&str]| {
-        if let Some(object) = object.as_object_mut() {
-            object.retain(|name, _| !fields.contains(&name.as_str()));
-        }
-    };
-    without(file, &[&REPLACED[..], &["name", "claims", "digest", "series", "show"]].concat());
+    remove_fields(file, &[&REPLACED[..], &["name", "claims", "digest", "series", "show"]].concat());
     for group in file.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
-        without(group, &["start", "stop", "operations"]);
+        remove_fields(group, &["start", "stop", "operations"]);
         if let Some(open) = group.pointer_mut("/arrival/open") {
-            without(open, &["phases"]);
+            remove_fields(open, &["phases"]);
         }
     }
     if let Some(expect) = file.get_mut("expect").and_then(Json::as_array_mut) {
         let mut keeps = keeps.iter();
         expect.retain(|expectation| !expectation.is_null() && keeps.next() == Some(&true));
         for expectation in expect.iter_mut() {
-            without(expectation, &["claim"]);
+            remove_fields(expectation, &["claim"]);
         }
     }
     if let Some(measure) = file.get_mut("measure") {
-        without(measure, &["bucket", "history"]);
+        remove_fields(measure, &["bucket", "history"]);
     }
     file["warmup"] = span(WARMUP);
     file["duration"] = span(START);
+}
+
+fn remove_fields(object: &mut Json, fields: &[&str]) {
+    if let Some(object) = object.as_object_mut() {
+        object.retain(|name, _| !fields.contains(&name.as_str()));
+    }
 }
 
 /// A duration in the largest unit that keeps it whole.

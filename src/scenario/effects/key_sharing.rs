@@ -34,7 +34,7 @@ impl<'a> KeySharingClients<'a> {
             Some(keys) => families(keys.iter().map(String::as_str), &prefixes),
             None => Vec::from_iter(counted_keys(group).map(|(prefix, _)| prefix)),
         });
-        let of_script = (!scripted.is_empty()).then(|| families(scripted.into_iter(), &prefixes));
+        let of_script = if !scripted.is_empty() { Some(families(scripted.into_iter(), &prefixes)) } else { None };
         let mut parts: BTreeMap<usize, KeySharingClients<'a>> = BTreeMap::new();
         for (at, part) in components(of_groups.chain(of_script)).into_iter().enumerate() {
             let part = parts.entry(part).or_default();

@@ -26,7 +26,7 @@ pub(super) fn contents(trace: &Trace) -> TraceContents {
             OperationKind::WriteThenRead => &mut operations.write_then_read,
         } += 1.0;
     }
-    let keys = (trace.keys.len() <= LISTED_KEYS_MAX).then(|| trace.keys.clone());
+    let keys = if trace.keys.len() <= LISTED_KEYS_MAX { Some(trace.keys.clone()) } else { None };
     TraceContents { rows: trace.rows.len(), operations, names_clients: trace.clients.is_some(), keys }
 }
 

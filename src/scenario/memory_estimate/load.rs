@@ -62,13 +62,7 @@ impl<'a> Pace<'a> {
                 (None, Some(delay)) => vec![mean(delay)],
                 (None, None) => network.links.iter().filter_map(|link| link.delay.as_ref()).map(mean).collect(),
             };
-        let phase = |step: &Step| {
-            let Action::Load(load) = &step.action else { return None };
-            let from = step.at.unwrap_or_default();
-            let every = step.repeat.as_ref().map(|repeat| repeat.every);
-            Some(Phase { from, for_: step.for_.unwrap_or(Span::MAX), every, factor: load.factor })
-        };
-        let steps: Vec<Phase> = spec.script.iter().filter_map(phase).collect();
+        let steps: Vec<Phase> = spec.script.iter().filter_map(load_phase).collect();
         Pace {
             spec,
             files,
@@ -196,6 +190,13 @@ impl<'a> Pace<'a> {
         let writes = some().filter(|row| row.operation != OperationKind::Get).count();
         Some((rows, writes as f64 / some().count().max(1) as f64))
     }
+}
+
+fn load_phase(step: &Step) -> Option<Phase> {
+    let Action::Load(load) = &step.action else { return None };
+    let from = step.at.unwrap_or_default();
+    let every = step.repeat.as_ref().map(|repeat| repeat.every);
+    Some(Phase { from, for_: step.for_.unwrap_or(Span::MAX), every, factor: load.factor })
 }
 
 /// By how much phases multiply a rate, if they do not overlap.

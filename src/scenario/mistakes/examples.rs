@@ -106,10 +106,11 @@ fn example(shapes: &Shapes<'_>, name: &str) -> Json {
         (Some("object"), _) => {
             let mut names = Vec::from_iter(required(shapes).map(|group| group[0]));
             if names.is_empty() {
-                let free = shapes
-                    .with("additionalProperties")
-                    .any(Json::is_object)
-                    .then_some(if name.contains("leg") { "write_request" } else { "a" });
+                let free = if shapes.with("additionalProperties").any(Json::is_object) {
+                    Some(if name.contains("leg") { "write_request" } else { "a" })
+                } else {
+                    None
+                };
                 names.extend(shapes.fields().map(|(field, _)| field.as_str()).next().or(free));
             }
             names.into_iter().map(|field| (field, example(&shapes.field(field), field))).collect()

@@ -37,7 +37,7 @@ const WINDOWS: &str = r#"a window is a named fault, or one of `"windows": { "lat
 
 /// Records the errors of a tree that does not decode. Returns the mended tree if it keeps all that the user wrote.
 pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Node> {
-    let mistakes = (tree.value_count() < WORK_MAX / 10).then(|| mistakes_of(tree));
+    let mistakes = if tree.value_count() < WORK_MAX / 10 { Some(mistakes_of(tree)) } else { None };
     let Some(mistakes) = mistakes.filter(|all| all.len() <= 5 * SHOWN_AT_MOST) else {
         Spec::decode(&version::with_defaults(tree), cx);
         return None;
@@ -81,7 +81,7 @@ pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Nod
             cx.mistake_at(steps, kind, &problem.origin, message);
         }
     }
-    (mender.mistakes.is_empty() && !examples::occur_in(&mender.tree)).then_some(mender.tree)
+    if mender.mistakes.is_empty() && !examples::occur_in(&mender.tree) { Some(mender.tree) } else { None }
 }
 
 /// The mistakes in the combinations of a sweep, most of which many combinations have in common.
@@ -313,13 +313,9 @@ impl Mender<'_> {
 
     /// Whether a field is missing from an object that has an unknown one, which was probably meant as that field.
     fn follows_from_another(&self, mistake: &Mistake) -> bool {
-        let is_beside = |other: &Mistake| {
-            other.kind == MistakeKind::UnknownField
-                && other.steps.split_last().is_some_and(|(_, above)| above == mistake.steps)
-        };
         matches!(mistake.kind, MistakeKind::MissingField(_))
             && !mistake.steps.is_empty()
-            && self.mistakes.iter().any(is_beside)
+            && self.mistakes.iter().any(|other| is_unknown_field_within(mistake, other))
     }
 
     /// Why a value that looks like a short form is none.
@@ -392,6 +388,10 @@ impl Mender<'_> {
             example.map(|example| format!("{message}{} {example}", if message.ends_with('?') { " –" } else { ";" }));
         self.about_short_form(mistake).or(whole).unwrap_or_else(|| message.clone())
     }
+}
+
+fn is_unknown_field_within(mistake: &Mistake, other: &Mistake) -> bool {
+    other.kind == MistakeKind::UnknownField && other.steps.split_last().is_some_and(|(_, above)| above == mistake.steps)
 }
 
 fn is_same(old: &Mistake, new: &Mistake) -> bool {

@@ -15,24 +15,20 @@ const CLOSED: [&str; 5] = ["script", "chaos", "failures", "expect", "show"];
 pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<String>> {
     let is_closed = above.first().is_some_and(|section| CLOSED.contains(&section.as_str()));
     let (absolute, relative): (Vec<&str>, Vec<&str>) = synonyms(name).partition(|synonym| synonym.starts_with('/'));
-    let search = |start: &[String], names: &[&str], depth| {
-        let found = below(root.at(start), names, depth);
-        Vec::from_iter(found.into_iter().map(|rest| [start, &rest].concat()))
-    };
-    let mut places = search(above, &[&[name], &relative[..]].concat(), 1);
+    let mut places = paths_below(root, above, &[&[name], &relative[..]].concat(), 1);
     if !is_closed {
         places.extend(absolute.iter().map(|path| path[1..].split('.').map(String::from).collect()));
     }
-    places.extend(search(above, &[name], 5));
+    places.extend(paths_below(root, above, &[name], 5));
     if let Some((_, outer)) = above.split_last() {
-        places.extend(search(above, &relative, 2));
-        places.extend(search(outer, &relative, usize::from(!outer.is_empty())));
+        places.extend(paths_below(root, above, &relative, 2));
+        places.extend(paths_below(root, outer, &relative, usize::from(!outer.is_empty())));
     }
     // What is said of one node is not meant for all.
     let is_of_a_node = above.len() > 2 && above[1] == "nodes";
     if !is_of_a_node {
         for length in (usize::from(is_closed)..above.len()).rev() {
-            let found = search(&above[..length], &[name], if is_closed { 1 } else { 3 });
+            let found = paths_below(root, &above[..length], &[name], if is_closed { 1 } else { 3 });
             // A name that many mechanisms have belongs to the one in which it stands.
             let is_common = ["every", "mode", "window", "wait", "throttle", "count", "name"].contains(&name);
             if !is_common {
@@ -49,6 +45,11 @@ pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<
     let mut seen = std::collections::BTreeSet::new();
     places.retain(|place| seen.insert(place.clone()));
     places
+}
+
+fn paths_below(root: &Shapes<'_>, start: &[String], names: &[&str], depth: usize) -> Vec<Vec<String>> {
+    let found = below(root.at(start), names, depth);
+    Vec::from_iter(found.into_iter().map(|rest| [start, &rest].concat()))
 }
 
 /// The relative paths of the fields with one of these names, down to `depth` steps, the shortest first.

@@ -115,7 +115,10 @@ impl Policies {
         uses.check("cluster.reads.order", &self.selections, &cluster.order_policy, |_| None);
         uses.check("cluster.detector", &self.detectors, &cluster.detector_policy, |detector| {
             let is_valid = (1..=u128::from(Span::MAX.0)).contains(&detector.period().as_nanos());
-            (!is_valid).then_some("its period must be longer than 0s, and at most 292 years")
+            if is_valid {
+                return None;
+            }
+            Some("its period must be longer than 0s, and at most 292 years")
         });
         for group in &spec.clients {
             uses.check(&format!("clients.{}.data.set.merge", group.name), &self.merges, &group.merge_policy, |_| None);

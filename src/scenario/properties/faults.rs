@@ -30,13 +30,8 @@ impl Facts<'_> {
     }
 
     pub(super) fn loses_data(&self) -> bool {
-        let scripted = |action: &Action| match action {
-            Action::Wipe(_) => true,
-            Action::Crash(crash) => crash.disk == DiskFate::Lost,
-            _ => false,
-        };
         let is_lost = |chaos: &Chaos| chaos.crash.as_on().is_some_and(|crash| crash.disk.lost > 0.0);
-        self.script_or_chaos_does(scripted, |chaos| chaos.wipe != Mechanism::Off)
+        self.script_or_chaos_does(destroys_data, |chaos| chaos.wipe != Mechanism::Off)
             || self.spec.chaos.as_ref().is_some_and(is_lost)
     }
 
@@ -94,5 +89,32 @@ impl Facts<'_> {
             && self
                 .script_or_chaos_does(|action| matches!(action, Action::Join(_)), |chaos| chaos.join != Mechanism::Off)
             && (self.has_topology_aware_lists() || self.name_table().nodes.windows(2).any(differ))
+    }
+}
+
+fn destroys_data(action: &Action) -> bool {
+    match action {
+        Action::Wipe(_) => true,
+        Action::Crash(crash) => crash.disk == DiskFate::Lost,
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Restart(_)
+        | Action::Pause(_)
+        | Action::Slow(_)
+        | Action::DiskError(_)
+        | Action::Skew(_)
+        | Action::Cut(_)
+        | Action::Link(_)
+        | Action::Join(_)
+        | Action::Leave(_)
+        | Action::Replace(_)
+        | Action::Run(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => false,
     }
 }

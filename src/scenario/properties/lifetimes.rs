@@ -29,14 +29,8 @@ impl Facts<'_> {
 
     /// The nanoseconds by which any two clocks differ at most.
     fn greatest_skew(&self) -> u64 {
-        let by = |step: &Step| match &step.action {
-            Action::Skew(skew) => {
-                skew.by.0.unsigned_abs().saturating_mul(step.repeat.as_ref().map_or(1, |repeat| repeat.times.into()))
-            }
-            _ => 0,
-        };
         let is_drawn = self.spec.chaos.as_ref().is_some_and(|chaos| chaos.skew != Mechanism::Off);
-        self.spec.script.iter().map(by).fold(if is_drawn { u64::MAX } else { 0 }, u64::saturating_add)
+        self.spec.script.iter().map(total_skew).fold(if is_drawn { u64::MAX } else { 0 }, u64::saturating_add)
     }
 
     /// Whether a node may accumulate this many hints.
@@ -53,5 +47,14 @@ impl Facts<'_> {
             Deletes::Remove => true,
         };
         expires && self.deletes()
+    }
+}
+
+fn total_skew(step: &Step) -> u64 {
+    match &step.action {
+        Action::Skew(skew) => {
+            skew.by.0.unsigned_abs().saturating_mul(step.repeat.as_ref().map_or(1, |repeat| repeat.times.into()))
+        }
+        _ => 0,
     }
 }

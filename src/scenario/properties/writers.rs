@@ -68,15 +68,8 @@ impl Facts<'_> {
 
     /// Whether some client merges by keeping one sibling, or as if the values were of another type.
     pub(super) fn merges_drop_items(&self) -> bool {
-        let of_step = |step: &Step| match &step.action {
-            Action::Update(update) => Some(match update.merge {
-                Some(UpdateMerge::Newest | UpdateMerge::First | UpdateMerge::Sum) => Data::Set(MergeRule::SetNewest),
-                _ => Data::Set(MergeRule::SetUnion),
-            }),
-            _ => None,
-        };
         let of_groups = self.groups().filter(|group| group.writes()).map(|group| group.data);
-        let all = Vec::from_iter(of_groups.chain(self.operations().filter_map(of_step)));
+        let all = Vec::from_iter(of_groups.chain(self.operations().filter_map(updated_data)));
         all.iter().any(|data| matches!(data.merge(), MergeRule::SetNewest | MergeRule::CounterNewest))
             || all.windows(2).any(|pair| std::mem::discriminant(&pair[0]) != std::mem::discriminant(&pair[1]))
     }
@@ -106,5 +99,15 @@ impl Facts<'_> {
         of_groups
             .chain(scripted.map(|operation| operation.timeout.as_ref().is_none_or(|timeout| timeout.0.is_some())))
             .any(|gives_up| gives_up || may_fail)
+    }
+}
+
+fn updated_data(step: &Step) -> Option<Data> {
+    match &step.action {
+        Action::Update(update) => Some(match update.merge {
+            Some(UpdateMerge::Newest | UpdateMerge::First | UpdateMerge::Sum) => Data::Set(MergeRule::SetNewest),
+            _ => Data::Set(MergeRule::SetUnion),
+        }),
+        _ => None,
     }
 }

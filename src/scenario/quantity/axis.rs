@@ -57,21 +57,22 @@ pub fn same_label(left: &str, right: &str) -> bool {
     fn equal<T: PartialEq, E>(labels: [&str; 2], parse: impl Fn(&str) -> Result<T, E>) -> Option<bool> {
         Some(parse(labels[0]).ok()? == parse(labels[1]).ok()?)
     }
-    let number = |label: &str| {
-        let number = if label.ends_with('%') { parse_number(label).ok() } else { AxisUnit::None.number(label) };
-        number.ok_or(())
-    };
     let labels = [left, right];
     // Whole numbers come first: seeds and tokens have more digits than a float.
     left == right
         || equal(labels, str::parse::<u128>)
             .or_else(|| equal(labels, str::parse::<i128>))
-            .or_else(|| equal(labels, number))
+            .or_else(|| equal(labels, label_number))
             .or_else(|| equal(labels, parse_duration))
             .or_else(|| equal(labels, parse_rate))
             .or_else(|| equal(labels, parse_size))
             .or_else(|| equal(labels, parse_throughput))
             .unwrap_or(false)
+}
+
+fn label_number(label: &str) -> Result<f64, ()> {
+    let number = if label.ends_with('%') { parse_number(label).ok() } else { AxisUnit::None.number(label) };
+    number.ok_or(())
 }
 
 /// The label of an axis that `wanted` names: the one with that spelling, or else the first equal quantity.

@@ -215,7 +215,7 @@ fn hints(rules: &mut Rules<'_>) {
         return;
     }
     if !has_stand_ins && are_given {
-        rules.notice(
+        rules.idle_field(
             "cluster.hints",
             "has no effect: a strict quorum has no stand-ins, so no hints are stored; the value \
              {\"holder\":\"coordinator\"} lets coordinators store them",
@@ -249,8 +249,10 @@ fn admission(rules: &mut Rules<'_>) {
     let admission = rules.spec.cluster.coordination.admission.config();
     match admission.limit {
         Some(limit) => rules.positive("cluster.coordination.admission.limit", limit),
-        None if admission.queue.is_some() => rules
-            .notice("cluster.coordination.admission.queue", "has no effect without a `limit`, since no request waits"),
+        None if admission.queue.is_some() => rules.idle_field(
+            "cluster.coordination.admission.queue",
+            "has no effect without a `limit`, since no request waits",
+        ),
         None => {}
     }
     if let Some(timeout) = admission.timeout {
@@ -279,7 +281,7 @@ fn mechanisms(rules: &mut Rules<'_>) {
     }
     let expires_for_cpu = cluster.storage.queue.limit.is_none() && cluster.cpu != Span::ZERO;
     if cluster.storage.queue.sheds() && cluster.storage.workers_by_side() == [None; 2] && !expires_for_cpu {
-        rules.notice("cluster.storage.queue", "has no effect with unlimited `workers`, since no request waits");
+        rules.idle_field("cluster.storage.queue", "has no effect with unlimited `workers`, since no request waits");
     }
     match &cluster.storage.background {
         Background::Slices { count } => rules.positive("cluster.storage.background.slices.count", *count),
@@ -340,7 +342,7 @@ fn periods_and_limits(rules: &mut Rules<'_>) {
         && network.connections.as_on().is_none()
         && rules.spec.expanded_store.is_none()
     {
-        rules.notice("network.reconnect_every", "has no effect without `connections`");
+        rules.idle_field("network.reconnect_every", "has no effect without `connections`");
     }
     if cluster.anti_entropy.as_on().is_some_and(|repair| repair.depth > 24) {
         rules.fail("cluster.anti_entropy.depth", "too deep (allowed at most 24)");
@@ -427,11 +429,14 @@ fn ends(link: &Link) -> impl Iterator<Item = &Selector> {
 
 /// The regions of a selector that selects only whole regions.
 fn whole_regions(name_table: &NameTable, selector: &Selector) -> Option<Vec<usize>> {
-    let region = |part: &Select| match part {
+    selector.0.iter().map(|part| region_index(name_table, part)).collect()
+}
+
+fn region_index(name_table: &NameTable, part: &Select) -> Option<usize> {
+    match part {
         Select::Region(name) => name_table.regions.iter().position(|region| *region == name.0),
         _ => None,
-    };
-    selector.0.iter().map(region).collect()
+    }
 }
 
 /// A pair of regions with no route of links from the first to the second, if there is one.

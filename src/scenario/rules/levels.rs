@@ -46,12 +46,13 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     }
     reads(rules);
     if spec.cluster.deletes == (Deletes::Tombstone { keep: None, from: KeptFrom::AllHaveIt }) {
-        rules.notice("cluster.deletes.tombstone.from", "has no effect while tombstones are kept forever");
+        rules.idle_field("cluster.deletes.tombstone.from", "has no effect while tombstones are kept forever");
     }
 }
 
 fn known_regions(rules: &mut Rules<'_>, path: &str, copies: &PerRegion) {
-    let (PerRegion::Named(named), name_table) = (copies, rules.name_table) else { return };
+    let PerRegion::Named(named) = copies else { return };
+    let name_table = rules.name_table;
     for name in named.names().filter(|name| name_table.regions.iter().all(|region| region != name)) {
         let hint = suggestion(name, name_table.regions.iter().map(String::as_str));
         rules.fail(format!("{path}.{name}"), format!("unknown region {name:?}{hint}"));
@@ -166,7 +167,10 @@ fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
     let n = group.n.unwrap_or(rules.spec.cluster.replication.n);
     for (field, list, fixed) in [("r", &choice.r, overrides.r), ("w", &choice.w, overrides.w)] {
         if list.is_some() && fixed != (None, None) {
-            rules.notice(&format!("clients.{}.{field}", group.name), format!("has no effect beside `levels.{field}`"));
+            rules.idle_field(
+                &format!("clients.{}.{field}", group.name),
+                format!("has no effect beside `levels.{field}`"),
+            );
         }
         for &ListedLevel(count, level) in list.iter().flatten() {
             let alone = QuorumOverride { n: overrides.n, ..QuorumOverride::default() };
@@ -261,10 +265,16 @@ fn reads(rules: &mut Rules<'_>) {
     match reads.ask {
         Fanout::AtLeast(count) => rules.positive("cluster.reads.ask", count),
         Fanout::All if reads.hedge != Hedge::Never => {
-            rules.notice("cluster.reads.hedge", "has no effect while reads ask all replicas: set `ask` to \"needed\"");
+            rules.idle_field(
+                "cluster.reads.hedge",
+                "has no effect while reads ask all replicas: set `ask` to \"needed\"",
+            );
         }
         Fanout::All if reads.order != ReadOrder::List && !reads.digests => {
-            rules.notice("cluster.reads.order", "has no effect while reads ask all replicas: set `ask` to \"needed\"");
+            rules.idle_field(
+                "cluster.reads.order",
+                "has no effect while reads ask all replicas: set `ask` to \"needed\"",
+            );
         }
         Fanout::All | Fanout::Needed => {}
     }

@@ -266,16 +266,12 @@ impl CustomFigure {
                 let free = axes.iter().rev().map(|(name, count)| (Dimension::Axis(name.to_string()), *count));
                 let longest =
                     free.filter(|(axis, count)| *count > 1 && Some(axis) != by.as_ref()).max_by_key(|entry| entry.1);
-                let none = || {
-                    InputError::new("no axis is left to draw against")
-                        .hint("give `time`, `region`, `client`, `node` or `window`")
-                };
                 Abscissa::Dimension(
                     longest
                         .map(|(axis, _)| axis)
                         .or_else(|| by.take())
                         .or_else(|| Some(Dimension::Axis(names.first()?.to_string())))
-                        .ok_or_else(|| ("x", none()))?,
+                        .ok_or_else(|| ("x", no_axis_left()))?,
                 )
             }
         };
@@ -366,12 +362,7 @@ impl CustomFigure {
         if values.is_empty() {
             return Err(InputError::new(format!("the scenario has no {none}")));
         }
-        let is_taken = |query: &Query| match dimension {
-            Dimension::Window => query.narrow.window.is_some(),
-            Dimension::Node => query.narrow.nodes.is_some(),
-            _ => query.narrow.client.is_some(),
-        };
-        if let Some(taken) = self.queries().into_iter().find(is_taken) {
+        if let Some(taken) = self.queries().into_iter().find(|query| is_narrowed_by(dimension, query)) {
             return Err(InputError::new(format!("`{taken}` cannot also be split by {}", dimension.name())));
         }
         let longer = |split: &Split, value: &String| [split.clone(), vec![(dimension.clone(), value.clone())]].concat();
@@ -388,6 +379,18 @@ impl CustomFigure {
     pub fn queries(&self) -> Vec<Query> {
         self.numbers().flat_map(|number| self.splits.iter().filter_map(|split| number.within(split))).collect()
     }
+}
+
+fn is_narrowed_by(dimension: &Dimension, query: &Query) -> bool {
+    match dimension {
+        Dimension::Window => query.narrow.window.is_some(),
+        Dimension::Node => query.narrow.nodes.is_some(),
+        _ => query.narrow.client.is_some(),
+    }
+}
+
+fn no_axis_left() -> InputError {
+    InputError::new("no axis is left to draw against").hint("give `time`, `region`, `client`, `node` or `window`")
 }
 
 /// The topic that an entry of `y` names. There, `siblings` is the distribution.

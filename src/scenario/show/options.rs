@@ -240,10 +240,6 @@ pub(crate) struct AxisChange {
 
 impl AxisChange {
     pub fn parse(text: &str) -> Result<AxisChange, InputError> {
-        let wrong = || {
-            InputError::new("write `log`, `linear`, limits in the unit of the axis, or both, like log,0.01%..100%")
-                .got(format!("{text:?}"))
-        };
         let lower = text.trim().to_lowercase();
         let scaled = ["log", "linear"].into_iter().find_map(|word| {
             Some((Some(word == "log"), lower.strip_prefix(word).or(lower.strip_suffix(word))?.trim_matches([',', ' '])))
@@ -252,9 +248,10 @@ impl AxisChange {
         if is_log.is_some() && limits.is_empty() {
             return Ok(AxisChange { is_log, ..AxisChange::default() });
         }
-        let (least, most) = limits.split_once("..").ok_or_else(wrong)?;
-        let limit =
-            |text: &str| if text.is_empty() { Ok(None) } else { parse_number(text).map(Some).map_err(|_| wrong()) };
+        let (least, most) = limits.split_once("..").ok_or_else(|| invalid_axis_change(text))?;
+        let limit = |text: &str| {
+            if text.is_empty() { Ok(None) } else { parse_number(text).map(Some).map_err(|_| invalid_axis_change(text)) }
+        };
         match (limit(least.trim())?, limit(most.trim())?) {
             (least, Some(most)) if least.unwrap_or(0.0) >= most => {
                 Err(InputError::new("the limits must rise").got(format!("{text:?}")))
@@ -262,6 +259,11 @@ impl AxisChange {
             (least, most) => Ok(AxisChange { is_log, least, most }),
         }
     }
+}
+
+fn invalid_axis_change(text: &str) -> InputError {
+    InputError::new("write `log`, `linear`, limits in the unit of the axis, or both, like log,0.01%..100%")
+        .got(format!("{text:?}"))
 }
 
 /// Why a built-in figure cannot be drawn for a window.

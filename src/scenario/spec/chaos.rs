@@ -56,15 +56,12 @@ impl Chaos {
     /// A notice for a file that switches classes on which are on anyway: its author expects the others to be off.
     pub(crate) fn unnamed_classes(tree: &Node) -> Option<String> {
         let chaos = tree.get("chaos")?;
-        let is_switched_on = |class: &&str| {
-            chaos.get(class).is_some_and(|node| {
-                (node.as_text() == Some("on") || matches!(node.value, Value::Map(_)))
-                    && matches!(node.origin, Origin::File { .. })
-            })
-        };
-        Chaos::USUAL.iter().find(|class| is_switched_on(class))?;
+        Chaos::USUAL.iter().find(|class| is_switched_on_in_file(chaos, class))?;
         let unnamed = Vec::from_iter(Chaos::USUAL.into_iter().filter(|class| chaos.get(class).is_none()));
-        let named = [&Chaos::USUAL[..], &Chaos::ON_REQUEST].concat().into_iter().filter(is_switched_on);
+        let named = [&Chaos::USUAL[..], &Chaos::ON_REQUEST]
+            .concat()
+            .into_iter()
+            .filter(|class| is_switched_on_in_file(chaos, class));
         let named = Vec::from_iter(named.map(|class| format!("{class:?}"))).join(", ");
         // Whoever gives a class its fields may take them for a model of real failures.
         let has_fields =
@@ -103,6 +100,13 @@ impl Chaos {
         }
         classes
     }
+}
+
+fn is_switched_on_in_file(chaos: &Node, class: &str) -> bool {
+    chaos.get(class).is_some_and(|node| {
+        (node.as_text() == Some("on") || matches!(node.value, Value::Map(_)))
+            && matches!(node.origin, Origin::File { .. })
+    })
 }
 
 /// A class of faults: its name, the selector of its targets, and its durations by field name.

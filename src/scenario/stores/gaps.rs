@@ -341,19 +341,23 @@ fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
 /// `riak_kv_get_fsm`, which ends after `waiting_read_repair`.
 fn late_replicas_fill_slots(config: &RunConfig, run: &Measured) -> bool {
     let Some(limit) = config.node.coordination.admission.limit else { return false };
-    let delays = |step: u32| match config.steps[step as usize].action {
-        RunAction::Fault(Fault::Crash { silent, .. }) => silent,
-        RunAction::Fault(Fault::Pause { .. } | Fault::Slow { .. } | Fault::Cut(_) | Fault::Link { .. }) => true,
-        _ => false,
-    };
     let end = run.end();
-    let faults = end.faults.iter().filter(|fault| delays(fault.step));
+    let faults = end.faults.iter().filter(|fault| delays_answers(config, fault.step));
     let load_end = end.load_ended_at.or(config.duration).unwrap_or(end.ended_at);
     let lengths = faults.map(|fault| fault.to.map_or(load_end, |to| to.min(load_end)).0.saturating_sub(fault.from.0));
     let longest = Span(lengths.max().unwrap_or(0));
     let timeout = config.node.profiles[0].timeout.unwrap_or(Span::MAX);
     let wait_s = longest.min(timeout).as_secs().max(2.0 * config.network.delay_exceeded(0.5) / 1e9);
     number(run, Metric::Rate(MetricOp::Get)) / config.node_names.len() as f64 * wait_s >= f64::from(limit) / 2.0
+}
+
+fn delays_answers(config: &RunConfig, step: u32) -> bool {
+    let RunAction::Fault(fault) = &config.steps[step as usize].action else { return false };
+    match fault {
+        Fault::Crash { silent, .. } => *silent,
+        Fault::Pause { .. } | Fault::Slow { .. } | Fault::Cut(_) | Fault::Link { .. } => true,
+        Fault::Wipe { .. } | Fault::DiskError { .. } | Fault::Skew { .. } | Fault::Load(_) => false,
+    }
 }
 
 /// Whether a crash began during a membership change that did not fail.
@@ -399,13 +403,16 @@ fn any_disk_error(config: &RunConfig) -> bool {
 
 /// Whether a cut names clients, and requests have timed out.
 fn cuts_off_clients(config: &RunConfig, run: &Measured) -> bool {
-    let names_clients = |cut: &CutSpec| match cut {
-        CutSpec::OneWay { from, to } => !from.groups.is_empty() || !to.groups.is_empty(),
-        CutSpec::Between(sides) => sides.iter().any(|side| !side.groups.is_empty()),
-    };
     let is_it =
         |action: &RunAction| matches!(action, RunAction::Fault(Fault::Cut(cuts)) if cuts.iter().any(names_clients));
     config.steps.iter().any(|step| is_it(&step.action)) && timeouts(run, MetricOp::Ops) > 0.0
+}
+
+fn names_clients(cut: &CutSpec) -> bool {
+    match cut {
+        CutSpec::OneWay { from, to } => !from.groups.is_empty() || !to.groups.is_empty(),
+        CutSpec::Between(sides) => sides.iter().any(|side| !side.groups.is_empty()),
+    }
 }
 
 /// Whether a node may restart after a scripted crash whose effect on the disk satisfies `is_it`.
@@ -423,11 +430,14 @@ fn restarts_without_disk(spec: &Spec) -> bool {
 }
 
 fn repairs(spec: &Spec) -> bool {
-    let starts = |action: &Action| match action {
+    any_action(spec, starts_repair) || spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some())
+}
+
+fn starts_repair(action: &Action) -> bool {
+    match action {
         Action::Run(run) => run.task == Task::AntiEntropy,
         other => matches!(other, Action::Repair(_)),
-    };
-    any_action(spec, starts) || spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some())
+    }
 }
 
 fn tombstones_expire(spec: &Spec) -> bool {

@@ -90,11 +90,12 @@ pub(super) fn draw_cluster(draws: &mut Draws) {
 
 /// A list of `nodes` nodes, each with its own drawn capacity.
 fn capacities(draws: &Draws, nodes: u32) -> Nodes {
-    let node = |number: u32| {
-        let capacity = [0.5, 1.0, 1.0, 2.0][draws.stream(&format!("capacity.n{number}")).below(4) as usize];
-        NodeEntry(NodeSpec { capacity, ..NodeSpec::new(Name(format!("n{number}"))) })
-    };
-    Nodes::List((1..=nodes).map(node).collect())
+    Nodes::List((1..=nodes).map(|number| node_with_drawn_capacity(draws, number)).collect())
+}
+
+fn node_with_drawn_capacity(draws: &Draws, number: u32) -> NodeEntry {
+    let capacity = [0.5, 1.0, 1.0, 2.0][draws.stream(&format!("capacity.n{number}")).below(4) as usize];
+    NodeEntry(NodeSpec { capacity, ..NodeSpec::new(Name(format!("n{number}"))) })
 }
 
 /// Draws which node coordinates, and how requests that cannot succeed are handled.

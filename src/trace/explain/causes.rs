@@ -53,7 +53,7 @@ impl WriteTracker<'_> {
         };
         let bound = self.of_key(Some(read.key)).rev().filter(|earlier| binds(earlier)).flat_map(|earlier| {
             let is_read = earlier.kind == OpKind::Get;
-            let written = (!is_read && property != Property::MonotonicReads).then_some((earlier, None));
+            let written = if !is_read && property != Property::MonotonicReads { Some((earlier, None)) } else { None };
             let follows_reads = matches!(property, Property::MonotonicReads | Property::Linearizable);
             let versions: &[_] = if follows_reads { &earlier.read } else { &[] };
             let returned = versions.iter().filter_map(|version| self.write_of(version));

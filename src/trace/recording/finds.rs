@@ -57,7 +57,7 @@ impl Recording {
     /// Fills in the missed and the lost writes, and the list of finds.
     pub(super) fn collect_finds(&mut self, config: &RunConfig, stale: &[(u32, ReadVerdict)], overwrites: &Overwrites) {
         self.find_missed(stale);
-        let overwrites = (config.node.versioning.scheme == Scheme::LastWriteWins).then_some(overwrites);
+        let overwrites = if config.node.versioning.scheme == Scheme::LastWriteWins { Some(overwrites) } else { None };
         self.find_lost(config.node.deletes.are_forgotten(), overwrites);
         let stale = stale.iter().map(|(operation, _)| (FindKind::StaleRead, *operation));
         let failed =
@@ -124,22 +124,17 @@ impl Recording {
     /// are not consulted, since they may claim ancestry that does not exist.
     fn find_lost(&mut self, tombstones_go: bool, overwrites: Option<&Overwrites>) {
         let mut until = self.held_until();
-        // The versions of one put are equivalent, so the first represents them all.
-        let first_of = |recording: &Recording, index: u32| {
-            let operation = recording.versions[index as usize].operation;
-            operation.map_or(index, |of| recording.operations[of as usize].made[0])
-        };
         // A version is created after its ancestors, so in reverse order all its descendants have already been visited.
         for index in (0..self.versions.len() as u32).rev() {
             let made = &self.versions[index as usize];
-            let first = first_of(self, index) as usize;
+            let first = first_version_of_operation(self, index) as usize;
             // A delete is not lost when its tombstone has been garbage-collected.
             let is_done = tombstones_go && made.version.is_tombstone() && made.acked.is_some() && overwrites.is_none();
             let last = if is_done { SimTime::MAX } else { until[index as usize].max(until[first]) };
             until[first] = last;
             let seen = made.parents.iter().filter_map(|write| self.index_of_write(*write));
             for before in seen {
-                let before = first_of(self, before) as usize;
+                let before = first_version_of_operation(self, before) as usize;
                 until[before] = until[before].max(last);
             }
         }
@@ -147,9 +142,9 @@ impl Recording {
             overwrites.prolong(self, &mut until);
         }
         for index in 0..self.versions.len() as u32 {
-            let last = until[first_of(self, index) as usize];
+            let last = until[first_version_of_operation(self, index) as usize];
             let made = &mut self.versions[index as usize];
-            made.lost = (made.acked.is_some() && last != SimTime::MAX).then_some(last);
+            made.lost = if made.acked.is_some() && last != SimTime::MAX { Some(last) } else { None };
         }
     }
 
@@ -174,4 +169,10 @@ impl Recording {
         }
         finds
     }
+}
+
+/// The versions of one put are equivalent, so the first represents them all.
+fn first_version_of_operation(recording: &Recording, index: u32) -> u32 {
+    let operation = recording.versions[index as usize].operation;
+    operation.map_or(index, |of| recording.operations[of as usize].made[0])
 }

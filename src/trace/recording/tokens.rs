@@ -82,5 +82,8 @@ fn primaries(ring: &Ring) -> Option<Vec<Option<NodeId>>> {
     for &end in ring.range_ends() {
         owners[end.index()] = Some(ring.primary(end));
     }
-    (owners.iter().flatten().collect::<BTreeSet<_>>().len() == ring.holders().len()).then_some(owners)
+    if owners.iter().flatten().collect::<BTreeSet<_>>().len() != ring.holders().len() {
+        return None;
+    }
+    Some(owners)
 }

@@ -14,7 +14,10 @@ pub(super) fn amount(number: u64, row: &CaseRow) -> String {
 }
 
 fn list_sentence(beginning: &str, items: &[String]) -> Option<String> {
-    (!items.is_empty()).then(|| format!("{beginning}: {}", list(items.iter().map(String::as_str), NAMED_MAX)))
+    if items.is_empty() {
+        return None;
+    }
+    Some(format!("{beginning}: {}", list(items.iter().map(String::as_str), NAMED_MAX)))
 }
 
 pub(super) fn losses(tables: &[&CaseTable], causes: &str) -> Option<String> {
@@ -54,7 +57,11 @@ fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
         Some((left, keep)) => format!(" within {} (tombstones last {keep})", time(left)),
     };
     let writes = two_digits(row.unhinted_writes as f64);
-    (row.unhinted_writes > 0).then(|| format!("{name}: {writes} writes got no hint and need a repair{deadline}"))
+    if row.unhinted_writes > 0 {
+        Some(format!("{name}: {writes} writes got no hint and need a repair{deadline}"))
+    } else {
+        None
+    }
 }
 
 /// Reports stale reads that missed writes from another region, which no region-local consistency level prevents.

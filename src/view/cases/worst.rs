@@ -141,5 +141,9 @@ fn slowdown(table: &CaseTable, row: &CaseRow) -> Option<String> {
     let both = [("write", baseline.write_p99_ms, row.write_p99_ms), ("read", baseline.read_p99_ms, row.read_p99_ms)];
     let known = both.into_iter().filter_map(|(kind, from, to)| Some((kind, from?, to?)));
     let (kind, from, to) = known.max_by(|a, b| (a.2 / a.1).total_cmp(&(b.2 / b.1)))?;
-    (to > RISE_MIN * from).then(|| format!("{kind} P99 rises from {} to {} ms", two_digits(from), two_digits(to)))
+    if to > RISE_MIN * from {
+        Some(format!("{kind} P99 rises from {} to {} ms", two_digits(from), two_digits(to)))
+    } else {
+        None
+    }
 }

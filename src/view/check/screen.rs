@@ -132,16 +132,9 @@ impl Report<'_> {
 
     /// While all disks survive, even a single copy loses no write.
     fn no_disk_was_lost(&self) -> Option<String> {
-        let is_about_losses = |expectation: &Expectation| match &expectation.subject {
-            Subject::Metric { query, .. } => CheckHarmKind::of_metric(&query.metric) == Some(CheckHarmKind::LostWrites),
-            Subject::Property { properties, must_break, .. } => {
-                !must_break
-                    && properties.iter().flatten().any(|property| *property == Property::NoLostAcknowledgedWrites)
-            }
-        };
         let untried = self.untried.iter().find(|fault| fault.key == FaultKind::LostDisk.key())?;
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_untested() && !self.is_built_in;
-        if !has_passed || !self.expectations.iter().take(self.own_expectations).any(is_about_losses) {
+        if !has_passed || !self.expectations.iter().take(self.own_expectations).any(is_about_lost_writes) {
             return None;
         }
         Some(format!("No disk was lost, so durability is not tested ({}).", super::remedy(&untried.remedy)))
@@ -252,6 +245,15 @@ impl Report<'_> {
         }
         lines.push(last_line(self.seeds));
         lines
+    }
+}
+
+fn is_about_lost_writes(expectation: &Expectation) -> bool {
+    match &expectation.subject {
+        Subject::Metric { query, .. } => CheckHarmKind::of_metric(&query.metric) == Some(CheckHarmKind::LostWrites),
+        Subject::Property { properties, must_break, .. } => {
+            !must_break && properties.iter().flatten().any(|property| *property == Property::NoLostAcknowledgedWrites)
+        }
     }
 }
 

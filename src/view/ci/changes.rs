@@ -13,13 +13,7 @@ pub(crate) fn markdown(changes: &Changes) -> String {
     let mut page = Markdown::new(changes.status(), &answer(changes));
     page.paragraph(&heading(changes, 6));
     let (notable, quiet) = changed_and_unchanged_rows(changes);
-    let signed = |row: &&Change| {
-        let [name, old, new, verdict] = cells(row);
-        // A row that has merely changed gets no check mark, which would seem to approve of a higher cost.
-        let is_judged = row.verdict != ChangeVerdict::Changed;
-        [name, old, new, if is_judged { format!("{} {verdict}", sign(row.verdict.status())) } else { verdict }]
-    };
-    page.table(HEADER, notable.iter().map(signed));
+    page.table(HEADER, notable.iter().map(|row| cells_with_sign(row)));
     page.code(&Vec::from_iter(replays(&notable).take(3)).join("\n"));
     changes.caveat().inspect(|text| page.paragraph(text));
     page.list(sentences(&changes.left_out).iter().chain(&changes.notes));
@@ -30,14 +24,15 @@ pub(crate) fn markdown(changes: &Changes) -> String {
     page.finish()
 }
 
+fn cells_with_sign(row: &Change) -> [String; 4] {
+    let [name, old, new, verdict] = cells(row);
+    // A row that has merely changed gets no check mark, which would seem to approve of a higher cost.
+    let is_judged = row.verdict != ChangeVerdict::Changed;
+    [name, old, new, if is_judged { format!("{} {verdict}", sign(row.verdict.status())) } else { verdict }]
+}
+
 pub(crate) fn suite(changes: &Changes) -> Suite {
-    let case = |row: &Change| {
-        let [_, old, new, verdict] = cells(row);
-        let lost = row.lost_guarantee.as_ref().map_or(String::new(), |what| format!(": {what}"));
-        let text = format!("{old} → {new}: {verdict}{lost}\n{}", row.replay.as_deref().unwrap_or(""));
-        TestCase::new(&in_setting(row, &row.measure), row.verdict.status(), text.trim_end())
-    };
-    let mut cases: Vec<TestCase> = changes.rows.iter().map(case).collect();
+    let mut cases: Vec<TestCase> = changes.rows.iter().map(test_case).collect();
     if cases.is_empty() {
         cases.push(TestCase::new("compare", changes.status(), &changes.statement()));
     }
@@ -48,4 +43,11 @@ pub(crate) fn suite(changes: &Changes) -> Suite {
     let suite =
         Suite::new(&format!("compare {}", changes.new), cases).with_omissions(&changes.left_out, changes.status());
     Suite { output: Vec::from_iter(lines).join("\n"), ..suite }
+}
+
+fn test_case(row: &Change) -> TestCase {
+    let [_, old, new, verdict] = cells(row);
+    let lost = row.lost_guarantee.as_ref().map_or(String::new(), |what| format!(": {what}"));
+    let text = format!("{old} → {new}: {verdict}{lost}\n{}", row.replay.as_deref().unwrap_or(""));
+    TestCase::new(&in_setting(row, &row.measure), row.verdict.status(), text.trim_end())
 }

@@ -51,7 +51,7 @@ impl TestCase {
 
     /// What has no verdict is a skipped case, or an error if it makes the result inconclusive.
     pub fn omitted(omission: &Omission) -> TestCase {
-        let status = (omission.excuse == Excuse::None).then_some(Status::Inconclusive);
+        let status = if omission.excuse == Excuse::None { Some(Status::Inconclusive) } else { None };
         TestCase { name: format!("not judged: {}", omission.what), status, text: omission.predicate() }
     }
 

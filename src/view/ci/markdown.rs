@@ -119,19 +119,21 @@ pub(in crate::view) fn line(text: &str) -> String {
 
 /// Escapes all markup in a text. `pipe` replaces `|` within code spans, since tables need it escaped.
 pub(in crate::view) fn literal(text: &str, pipe: &str) -> String {
-    let word = |word: &str| {
-        // GitHub recognizes mentions, references, URLs, emoji and formulas even if they are escaped, but never in code
-        // spans.
-        let bare = word.trim_end_matches([':', '!']);
-        if bare.contains(['@', '#', '$', ':', '!']) || bare.to_lowercase().contains("www.") {
-            let fence = fence(bare, 1);
-            return format!("{fence} {} {fence}{}", bare.replace('|', pipe), &word[bare.len()..]);
-        }
-        word.chars().flat_map(|c| "\\`*_[]<>&~|{".contains(c).then_some('\\').into_iter().chain([c])).collect()
-    };
     let text = printable(text);
     let (kept, rest) = text.split_at(text.char_indices().nth(TEXT_MAX).map_or(text.len(), |(end, _)| end));
-    Vec::from_iter(kept.split_whitespace().map(word)).join(" ") + if rest.is_empty() { "" } else { " …" }
+    Vec::from_iter(kept.split_whitespace().map(|word| literal_word(pipe, word))).join(" ")
+        + if rest.is_empty() { "" } else { " …" }
+}
+
+fn literal_word(pipe: &str, word: &str) -> String {
+    // GitHub recognizes mentions, references, URLs, emoji and formulas even if they are escaped, but never in code
+    // spans.
+    let bare = word.trim_end_matches([':', '!']);
+    if bare.contains(['@', '#', '$', ':', '!']) || bare.to_lowercase().contains("www.") {
+        let fence = fence(bare, 1);
+        return format!("{fence} {} {fence}{}", bare.replace('|', pipe), &word[bare.len()..]);
+    }
+    word.chars().flat_map(|c| "\\`*_[]<>&~|{".contains(c).then_some('\\').into_iter().chain([c])).collect()
 }
 
 #[cfg(test)]

@@ -146,21 +146,24 @@ pub fn with_unit((words, unit): (String, &str)) -> String {
 /// What a column measures, and its unit.
 pub fn metric_name(column: &str) -> (String, &'static str) {
     let (name, unit) = split_unit(column.strip_prefix(POOLED).unwrap_or(column));
-    let ops = |word: &str| match word {
-        "ops" => "all operations".to_string(),
-        word if OPERATIONS.contains(&word) => plural(word),
-        other => other.to_string(),
-    };
     if let Some(percentile) = Percentile::in_file(column)
         && unit == "ms"
     {
-        return (percentile.label(&format!(" of {}", ops(percentile.op))), unit);
+        return (percentile.label(&format!(" of {}", operations_name(percentile.op))), unit);
     }
     let metric = metric_of(column);
     let unit = if metric.as_ref().is_some_and(|metric| metric.unit() == Unit::PerOp) { "per operation" } else { unit };
     let words = metric.map_or(name.into(), |metric| metric.figure_label());
     // An unknown column, as a later version may write, keeps its raw name.
     (if words == name { words } else { capital(&words) }, unit)
+}
+
+fn operations_name(word: &str) -> String {
+    match word {
+        "ops" => "all operations".to_string(),
+        word if OPERATIONS.contains(&word) => plural(word),
+        other => other.to_string(),
+    }
 }
 
 /// The name of a metric for use within a sentence, without its unit.
@@ -204,21 +207,18 @@ pub fn listed(items: &[String]) -> String {
 
 /// A note that names the items after the first `most`, which are not drawn.
 pub fn not_drawn_note(all: &[String], most: usize) -> Option<String> {
-    (all.len() > most).then(|| format!("Not drawn: {}.", listed(&all[most..])))
+    if all.len() <= most {
+        return None;
+    }
+    Some(format!("Not drawn: {}.", listed(&all[most..])))
 }
-
-const NOT_REACHED: &str = "Not reached by the end of the run";
-const LOWER_BOUND: &str = "Only a lower bound";
 
 /// How a note on the values of a metric that have no end begins.
 pub fn open_ended(metric: Option<&Metric>) -> String {
-    metric
-        .and_then(Metric::cause_of_lower_bound)
-        .map_or(NOT_REACHED.into(), |why| format!("{LOWER_BOUND}, because {why}"))
-}
-
-pub fn is_open_ended(note: &str) -> bool {
-    note.starts_with(NOT_REACHED) || note.starts_with(LOWER_BOUND)
+    match metric.and_then(Metric::cause_of_lower_bound) {
+        Some(why) => format!("Only a lower bound, because {why}"),
+        None => "Not reached by the end of the run".into(),
+    }
 }
 
 /// The distinct values, in the order of their first occurrence.

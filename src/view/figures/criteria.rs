@@ -282,19 +282,19 @@ fn harm_criterion(drawn: &[&Setting], kind: HarmKind, window: &str) -> Option<Cr
         .iter()
         .filter_map(|setting| setting.harm(kind))
         .find(|harm| harm.total > 0 || kind != HarmKind::LostWrites)?;
-    let cell = |setting: &&Setting| {
-        let harm = setting.harm(kind)?;
-        let is_rare = (1..harm.runs).contains(&harm.runs_with);
-        let note =
-            format!("{} in {} of {}", count(harm.total), count(harm.runs_with as u64), counted(harm.runs, "run"));
-        let note = if is_rare { note } else { String::new() };
-        Some(Bar { note, ..bar(&setting.stored.harm_cell(harm), &share_text) })
-    };
-    let cells: Vec<Bar> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(empty_cell)).collect();
+    let cells: Vec<Bar> = drawn.iter().map(|setting| harm_bar(kind, setting).unwrap_or_else(empty_cell)).collect();
     let title = Concern::Harm(kind).title();
     let details = vec![window_words(window)];
     let column = Column { title, details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Fraction) };
     Some(Criterion { column, cells, source: Source::Harm(kind), is_latency: false, complaint: String::new() })
+}
+
+fn harm_bar(kind: HarmKind, setting: &Setting) -> Option<Bar> {
+    let harm = setting.harm(kind)?;
+    let is_rare = (1..harm.runs).contains(&harm.runs_with);
+    let note = format!("{} in {} of {}", count(harm.total), count(harm.runs_with as u64), counted(harm.runs, "run"));
+    let note = if is_rare { note } else { String::new() };
+    Some(Bar { note, ..bar(&setting.stored.harm_cell(harm), &share_text) })
 }
 
 /// How the values of a bound are shown.

@@ -57,7 +57,7 @@ fn load_axis(settings: &Settings) -> Option<NumericAxis> {
     let numeric = settings.files.values.axes.iter().filter_map(|described| {
         let axis = NumericAxis::from_settings(settings, &described.name)?;
         let is_load = described.load || axis.unit == AxisUnit::PerSecond && described.unit.is_none();
-        (is_load && settings.axes.contains(&axis.name)).then_some(axis)
+        if is_load && settings.axes.contains(&axis.name) { Some(axis) } else { None }
     });
     numeric.max_by_key(|axis| settings.values(&axis.name).len())
 }
@@ -140,7 +140,7 @@ fn statistics_note(settings: &Settings, are_pooled: bool, has_bands: bool) -> St
 
 fn panel(label: String, series: Vec<Series>) -> Panel {
     let scale = scale_of(series.iter().flat_map(|series| &series.points).map(|point| point.y));
-    let least = (scale == Scale::Linear).then_some(0.0);
+    let least = if scale == Scale::Linear { Some(0.0) } else { None };
     Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
 }
 
@@ -189,7 +189,10 @@ fn failing_bound_note(settings: &Settings, at: usize, bound: &Bound) -> Option<S
         Some(format!("{} ({})", settings.label(setting), share(setting.fit.as_ref()?.bounds.get(at)?.failed?)))
     };
     let failing: Vec<String> = settings.list.iter().filter_map(failing).collect();
-    (!failing.is_empty()).then(|| format!("Not drawn, because failures violate {}: {}.", bound.text, listed(&failing)))
+    if failing.is_empty() {
+        return None;
+    }
+    Some(format!("Not drawn, because failures violate {}: {}.", bound.text, listed(&failing)))
 }
 
 /// The panel of a bounded latency, which plots the same values that the verdicts are based on.

@@ -34,7 +34,7 @@ fn part_at(label: &str, at: usize, old: &str) -> Option<usize> {
     let begins =
         before.is_empty() || ["=", "/", ", ", ": ", "; ", &RELATIVE[2..]].iter().any(|mark| before.ends_with(mark));
     let ends = after.is_empty() || ["=", "/", ", ", ": ", "†"].iter().any(|mark| after.starts_with(mark));
-    (begins && ends && !old.is_empty()).then_some(old.len())
+    if begins && ends && !old.is_empty() { Some(old.len()) } else { None }
 }
 
 /// Splits `OLD=NEW`. Labels may contain `=`, so OLD is the longest prefix that occurs in any label. The name of a

@@ -24,7 +24,10 @@ fn figure(name: &str, title: String, about: String, panels: Vec<Panel>, notes: V
 pub fn of_run(run: &RunFiles) -> Option<Figure> {
     let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
         let points = Vec::from_iter(run.tail(op).into_iter().map(|[x, y]| Point { x, y, ..Point::default() }));
-        (!points.is_empty()).then(|| series(plural(op), color, SeriesStyle::Line, points))
+        if points.is_empty() {
+            return None;
+        }
+        Some(series(plural(op), color, SeriesStyle::Line, points))
     });
     let lines: Vec<_> = lines.collect();
     if lines.is_empty() {

@@ -97,7 +97,7 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
     if let Some(p99) = panels.iter_mut().find(|panel| panel.y.scale == Scale::Log) {
         // An axis that spans only the values would make their noise look like events.
         p99.y.scale = scale_of(p99.series.iter().flat_map(|series| &series.points).map(|point| point.y));
-        p99.y.least = (p99.y.scale == Scale::Linear).then_some(0.0);
+        p99.y.least = if p99.y.scale == Scale::Linear { Some(0.0) } else { None };
         notes.push(
             "Each P99 pools the buckets of 1,000 operations, or of the last ones, so a step can be wider than a fault."
                 .into(),
@@ -129,7 +129,7 @@ fn drain_bucket_start(rows: &[Row<'_>], end: Option<f64>) -> Option<f64> {
     let [.., before, last] = rows else { return None };
     let [before_at, at] = [finite(before, "at_ms")? / 1e3, finite(last, "at_ms")? / 1e3];
     let is_idle = |row: &Row<'_>| row.number("ops.rate_per_s").is_none_or(|rate| rate == 0.0);
-    (end? - at < at - before_at && is_idle(last) && !is_idle(before)).then_some(at)
+    if end? - at < at - before_at && is_idle(last) && !is_idle(before) { Some(at) } else { None }
 }
 
 /// The number of buckets to draw if the run ends with many idle buckets, in which no operation runs and nothing

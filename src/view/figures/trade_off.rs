@@ -33,7 +33,11 @@ pub fn curves(settings: &Settings) -> Vec<Facets> {
         return Vec::new();
     }
     let latencies = Latencies::from_settings(settings);
-    let fresh = (!fresh.is_empty()).then(|| format!("No read was stale with {}.", super::common::listed(&fresh)));
+    let fresh = if !fresh.is_empty() {
+        Some(format!("No read was stale with {}.", super::common::listed(&fresh)))
+    } else {
+        None
+    };
     let figure_of = |(group, name, note): (&Group, String, Option<String>)| {
         let mut sides = vec![Parameter::R, Parameter::W];
         sides.retain(|side| side.values(&group.settings).len() > 1);
@@ -91,7 +95,7 @@ fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
 /// The failed shares of a guide's settings. A tick has little room, so similar ones are given by their median.
 fn foot(shares: &[f64]) -> Option<String> {
     let are_similar = shares.iter().all(|share| shares.iter().all(|other| *share <= SIMILAR_SHARES * other));
-    let typical = (are_similar && !shares.is_empty()).then(|| [median(shares)]);
+    let typical = if are_similar && !shares.is_empty() { Some([median(shares)]) } else { None };
     failed_range(typical.as_ref().map_or(shares, |median| median).iter().copied())
 }
 

@@ -118,7 +118,7 @@ fn stale_reads(row: &Row<'_>) -> Option<f64> {
 }
 
 fn dot(setting: &Setting, fresh: &Point) -> Dot {
-    let shelf = (fresh.y >= 1.0).then_some(UNSEEN);
+    let shelf = if fresh.y >= 1.0 { Some(UNSEEN) } else { None };
     let y_interval = if shelf.is_none() { fresh.y_interval.map(|(low, high)| (1.0 - high, 1.0 - low)) } else { None };
     Dot { shelf, ..Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() }.into() }
 }
@@ -293,7 +293,10 @@ pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(
             line.dots.iter().rfind(|dot| dot.shelf.is_none() && line.stroke != Stroke::Crosses)?.point;
         let points = predicted(setting? as usize).into_iter().filter(|(x, _)| *x <= end);
         let dots: Vec<Dot> = points.map(|(x, y)| Point { x, y, setting, ..Point::default() }.into()).collect();
-        (!dots.is_empty()).then(|| Line { name: MODEL.into(), style: line.style, stroke: Stroke::Crosses, dots })
+        if dots.is_empty() {
+            return None;
+        }
+        Some(Line { name: MODEL.into(), style: line.style, stroke: Stroke::Crosses, dots })
     };
     let mut is_added = false;
     for panel in figure.panels_mut() {

@@ -68,7 +68,11 @@ impl<'a> ClientRows<'a> {
 
     /// Says which groups have no row.
     pub fn note(&self) -> Option<String> {
-        (self.unlisted_groups > 0).then(|| format!("{} saw no harm", counted(self.unlisted_groups, "further group")))
+        if self.unlisted_groups > 0 {
+            Some(format!("{} saw no harm", counted(self.unlisted_groups, "further group")))
+        } else {
+            None
+        }
     }
 }
 

@@ -63,7 +63,11 @@ pub(super) fn missing_latencies(sweep: &SummaryOfSweep) -> Option<String> {
     let has_steps = sweep.setup.as_ref().is_some_and(|setup| !setup.steps.is_empty());
     let mut outcomes = sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients());
     let lacks_any = outcomes.any(|outcome| !outcome.operations.iter().any(OperationOutcome::has_latencies));
-    (has_steps && lacks_any && !sweep.is_sampled).then(|| "these results lack the latencies of some phases".into())
+    if has_steps && lacks_any && !sweep.is_sampled {
+        Some("these results lack the latencies of some phases".into())
+    } else {
+        None
+    }
 }
 
 /// Explains puts that fail although no operation fails but by its get.
@@ -120,7 +124,10 @@ pub(super) fn sample_note(run: &SummaryOfRun) -> Option<String> {
 
 pub(super) fn seeds_note(sweep: &SummaryOfSweep, runs: usize) -> Option<String> {
     let sampled = if sweep.is_sampled { "; a sample has no latencies" } else { "" };
-    (runs > 1).then(|| format!("{} combined{sampled}", counted(runs, "seed")))
+    if runs <= 1 {
+        return None;
+    }
+    Some(format!("{} combined{sampled}", counted(runs, "seed")))
 }
 
 /// Says why a run has no column for P99.9. How to get more gets depends on its clients and its script.

@@ -80,8 +80,11 @@ fn chart(figure: &Drawing) -> String {
     let class = if matches!(figure, Drawing::Chart(_)) { "chart" } else { "chart scorecard" };
     let [name, title, about] = [caption.name, caption.title, caption.about].map(escaped);
     // The answer's table must be whole on a phone, where the wide one would scroll.
-    let narrow = (caption.name == "scorecard")
-        .then(|| format!("<div class=\"narrow\">{}</div>\n", figure.element_of_width(PHONE)));
+    let narrow = if caption.name == "scorecard" {
+        Some(format!("<div class=\"narrow\">{}</div>\n", figure.element_of_width(PHONE)))
+    } else {
+        None
+    };
     let narrow = narrow.unwrap_or_default();
     let notes: String = caption.notes.iter().map(|note| format!("<li>{}</li>", escaped(note))).collect();
     format!(

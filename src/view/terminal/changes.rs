@@ -31,7 +31,7 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
         shown.extend(quiet);
     }
     shown.truncate(verbosity.item_limit(ROWS_ON_A_SCREEN));
-    let header = (!shown.is_empty()).then(|| (["", "old", "new", ""].map(String::from), ""));
+    let header = if !shown.is_empty() { Some((["", "old", "new", ""].map(String::from), "")) } else { None };
     let rows = shown.iter().map(|row| (cells(row).map(|cell| printable(&cell).into()), style(row.verdict)));
     let rows: Vec<([String; 4], &str)> = header.into_iter().chain(rows).collect();
     let [first, second, third] = [0, 1, 2].map(|at| rows.iter().map(|(row, _)| columns(&row[at])).max().unwrap_or(0));

@@ -199,14 +199,10 @@ impl Requirement {
 
     /// Whether one run beyond the limit breaks the bound.
     pub(in crate::campaign::advice) fn judges_each_run(&self) -> bool {
-        let is_of_one_run = |metric: &Metric| {
-            matches!(metric.kind(), Kind::PerRun | Kind::Level(LevelStat::Max | LevelStat::Min))
-                || metric.quantile() == Some(1.0)
-        };
         self.forbids_any()
             || self.over.is_none()
                 && !self.is_about_nines()
-                && self.query().is_some_and(|query| is_of_one_run(&query.metric))
+                && self.query().is_some_and(|query| describes_one_run(&query.metric))
     }
 
     pub(super) fn as_metric(&self, reading: Reading) -> MetricValue {
@@ -359,6 +355,11 @@ impl Requirement {
             }
         }
     }
+}
+
+fn describes_one_run(metric: &Metric) -> bool {
+    matches!(metric.kind(), Kind::PerRun | Kind::Level(LevelStat::Max | LevelStat::Min))
+        || metric.quantile() == Some(1.0)
 }
 
 impl Judged {

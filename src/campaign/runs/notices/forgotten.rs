@@ -7,6 +7,9 @@ use crate::measure::Measured;
 pub(crate) fn sessions(measured: &Measured) -> Option<Notice> {
     let text = "violations of session guarantees are lower bounds: reads missed writes that are older than what the judge \
                 remembers of sessions";
-    (measured.tally(0, None).stale_age.max() >= measured.judged()?.remembers_sessions_for?.0)
-        .then(|| Notice::new(NoticeKind::ForgottenSessions, text.into()))
+    if measured.tally(0, None).stale_age.max() >= measured.judged()?.remembers_sessions_for?.0 {
+        Some(Notice::new(NoticeKind::ForgottenSessions, text.into()))
+    } else {
+        None
+    }
 }

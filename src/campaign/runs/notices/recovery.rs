@@ -52,7 +52,7 @@ fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_en
     let was_whole =
         matches!(measured.recovery_from(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
     let are_pending = measured.stats(&Scope::default()).hints_held > 0;
-    (last.to.is_some() && are_pending && !were_delivered && !was_whole).then_some(last.step)
+    if last.to.is_some() && are_pending && !were_delivered && !was_whole { Some(last.step) } else { None }
 }
 
 /// A fault whose copies were still missing when the load ended, if reads can be stale and the load went on for less than

@@ -41,11 +41,13 @@ fn most(measured: &Measured, of: fn(&Stats) -> u64) -> f64 {
 }
 
 fn notice(mechanism: &str, cause: &str, batch_ms: f64, whole_ms: f64) -> Option<String> {
-    (batch_ms > SHARE * whole_ms).then(|| {
-        format!(
+    if batch_ms > SHARE * whole_ms {
+        Some(format!(
             "{cause} too large for `cluster.{mechanism}.throttle` to act: the first batch does not wait, so the data \
              arrives up to {} too early",
             duration(batch_ms)
-        )
-    })
+        ))
+    } else {
+        None
+    }
 }

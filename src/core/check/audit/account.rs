@@ -172,7 +172,7 @@ impl Account {
     pub fn new(config: &RunConfig) -> Account {
         let windows = config.windows.len().max(1) as u64;
         let groups = (config.groups.len() + config.scripted.len()) as u64;
-        let client = (groups > 0).then(|| GroupId((config.seed / windows % groups) as u16));
+        let client = if groups > 0 { Some(GroupId((config.seed / windows % groups) as u16)) } else { None };
         // Which of these two windows an operation counts in is not yet known when it ends.
         let undecided = config.mask_of(WindowSpan::Before) | config.mask_of(WindowSpan::During);
         let window = Some((config.seed % windows) as u32).filter(|window| undecided >> window & 1 == 0).unwrap_or(0);

@@ -101,7 +101,11 @@ impl Operation {
             Hedge::After(delay) => (delay, delay),
             Hedge::Percentile(rules) => (rules.at_least, rules.at_most.unwrap_or(Span::MAX)),
         };
-        (self.is_get && first.is_sent && first.number < LAST).then(|| (first.begins_at + least, first.begins_at + most))
+        if self.is_get && first.is_sent && first.number < LAST {
+            Some((first.begins_at + least, first.begins_at + most))
+        } else {
+            None
+        }
     }
 
     /// The present try is over.

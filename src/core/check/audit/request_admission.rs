@@ -67,7 +67,7 @@ impl Places {
         let Some(limit) = at.admission().limit.map(|limit| limit as usize) else { return };
         self.nothing_is_overdue(at);
         require!(at, LimitsAreKept, taken <= limit, "coordinates more requests at once than it may admit");
-        self.free_since = (taken < limit && !self.waiting.is_empty()).then_some(at.now);
+        self.free_since = if taken < limit && !self.waiting.is_empty() { Some(at.now) } else { None };
     }
 
     pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {

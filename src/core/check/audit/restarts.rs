@@ -35,14 +35,15 @@ impl Restarts {
 
     pub fn observe(&mut self, at: &EndpointAt<'_>, observation: &Observation<'_>) {
         let of = |op: OpId| EndpointAt { who: Endpoint::client(op.session()), ..*at };
-        let allowed = |group: usize| {
-            let group = at.config.groups.get(group).filter(|group| group.driver.retry.on.contains(&Outcome::Refused));
-            group.map_or(0, |group| group.retries)
-        };
         match *observation {
             Observation::UpdateRestarts { put, get, group, after, .. } => {
                 let count = self.before(put) + 1;
-                require!(of(put), LimitsAreKept, count <= allowed(group.index()), "retried more often than configured");
+                require!(
+                    of(put),
+                    LimitsAreKept,
+                    count <= restarts_allowed(at, group.index()),
+                    "retried more often than configured"
+                );
                 self.rounds.insert(get, (count, at.now + after));
                 self.decided = Some(put);
             }
@@ -54,11 +55,16 @@ impl Restarts {
             Observation::Finished(finished) if finished.kind == OpKind::Put || finished.outcome != Outcome::Ok => {
                 let op = finished.op;
                 let gives_up = is_conflict(finished) && self.decided != Some(op);
-                let is_early = gives_up && self.before(op) < allowed(finished.group.index());
+                let is_early = gives_up && self.before(op) < restarts_allowed(at, finished.group.index());
                 require!(of(op), FailuresAreExplained, !is_early, "gave up a refused update with retries left");
                 self.rounds.remove(&get_of(op));
             }
             _ => {}
         }
     }
+}
+
+fn restarts_allowed(at: &EndpointAt<'_>, group: usize) -> u32 {
+    let group = at.config.groups.get(group).filter(|group| group.driver.retry.on.contains(&Outcome::Refused));
+    group.map_or(0, |group| group.retries)
 }

@@ -233,7 +233,7 @@ impl Key {
         let may_show = written.is_tombstone() && !read.iter().any(|version| written.has_seen(version.dot()));
         let is_ambiguous = acked.is_doubtful
             || read.iter().any(|version| version.dot() == written.dot() || version.has_seen(written.dot()));
-        if is_covered { Some(false) } else { (!may_show && !is_ambiguous).then_some(true) }
+        if is_covered { Some(false) } else { if !may_show && !is_ambiguous { Some(true) } else { None } }
     }
 }
 

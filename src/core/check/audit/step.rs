@@ -264,22 +264,12 @@ impl<'a> AuditedStep<'a> {
 
     /// Whether the step only exchanges signs of life, or views without news, as most do in a quiet cluster.
     pub fn is_idle(&self) -> bool {
-        let is_idle = |message: &Message| {
-            matches!(
-                message,
-                Message::Gossip(_)
-                    | Message::Heartbeat { .. }
-                    | Message::Counters { .. }
-                    | Message::Probe { .. }
-                    | Message::ProbeAck
-            )
-        };
         self.node_events.is_empty()
             && self.received.map_or(
                 matches!(self.background_timer, Some(BackgroundTimer::Gossip | BackgroundTimer::Heartbeat)),
-                |mail| is_idle(mail.message),
+                |mail| is_periodic(mail.message),
             )
-            && self.sent.iter().all(|mail| is_idle(mail.message))
+            && self.sent.iter().all(|mail| is_periodic(mail.message))
     }
 
     /// Whether the step is one of a get or a put and of nothing else.
@@ -368,4 +358,15 @@ impl<'a> AuditedStep<'a> {
             || self.has_expired(version, self.here)
             || self.node_events.iter().any(is_dealt_with)
     }
+}
+
+fn is_periodic(message: &Message) -> bool {
+    matches!(
+        message,
+        Message::Gossip(_)
+            | Message::Heartbeat { .. }
+            | Message::Counters { .. }
+            | Message::Probe { .. }
+            | Message::ProbeAck
+    )
 }

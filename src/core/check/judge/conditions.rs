@@ -193,7 +193,7 @@ impl Judge<'_> {
     }
 
     pub(super) fn on_process(&mut self, node: NodeId, (up, crashed): (bool, bool), nodes: Inspector<'_>) {
-        self.conditions.down_since[node.index()] = (!up).then_some(self.now);
+        self.conditions.down_since[node.index()] = if !up { Some(self.now) } else { None };
         let had_crashed = std::mem::replace(&mut self.conditions.crashed[node.index()], crashed);
         if up && nodes.of(node).waits_for_hints() {
             self.conditions.waiting.insert(node);
@@ -293,10 +293,17 @@ impl Judge<'_> {
 
 /// Until when a fault that ends at some time may keep messages back.
 pub(in crate::check) fn stalled_until(config: &RunConfig, step: u32, end: SimTime) -> SimTime {
-    let stalls = match &config.steps[step as usize].action {
-        Action::Fault(Fault::Cut(_)) => true,
-        Action::Fault(Fault::Link { degrade, .. }) => degrade.loss > 0.0 && config.network.recovers_losses(),
-        _ => false,
+    let Action::Fault(fault) = &config.steps[step as usize].action else { return end };
+    let stalls = match fault {
+        Fault::Cut(_) => true,
+        Fault::Link { degrade, .. } => degrade.loss > 0.0 && config.network.recovers_losses(),
+        Fault::Crash { .. }
+        | Fault::Wipe { .. }
+        | Fault::Pause { .. }
+        | Fault::Slow { .. }
+        | Fault::DiskError { .. }
+        | Fault::Skew { .. }
+        | Fault::Load(_) => false,
     };
     match config.network.connections {
         Some(rules) if stalls => {

@@ -64,7 +64,11 @@ impl Past {
     pub fn below(event: Event) -> Past {
         let Some(last) = event.checked_sub(1) else { return Past::default() };
         let words = last / BITS;
-        let earlier = (words > 0).then(|| Rc::new(Earlier { words, tree: Tree::filled(height_for(words), words) }));
+        let earlier = if words > 0 {
+            Some(Rc::new(Earlier { words, tree: Tree::filled(height_for(words), words) }))
+        } else {
+            None
+        };
         Past { latest: u64::MAX >> (BITS - 1 - last % BITS), earlier }
     }
 

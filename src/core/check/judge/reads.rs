@@ -30,8 +30,11 @@ impl Judge<'_> {
             self.opportunities.note(Opportunity::ReadOfWrittenData, truth.was_written());
         }
         // Otherwise each version of the last read would be compared with each of many siblings.
-        let puts = (read.len() > 4 && (known.read.len() > 4 || known.unseen.is_some()))
-            .then(|| truth.puts_in(read.iter(), &self.memo));
+        let puts = if read.len() > 4 && (known.read.len() > 4 || known.unseen.is_some()) {
+            Some(truth.puts_in(read.iter(), &self.memo))
+        } else {
+            None
+        };
         let missing =
             |version: &&Version| !truth.is_shown((read, puts.as_ref()), version, self.scheme, self.tombstones_go);
         let own_missing = acknowledged.filter(missing).cloned();

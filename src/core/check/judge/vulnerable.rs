@@ -150,7 +150,7 @@ impl Judge<'_> {
         if count > 0 {
             recovering.push_back(Recovering { place: self.numbers.recoveries.len(), below: numbered, left: count });
         }
-        let took = (count == 0).then_some(Span::ZERO);
+        let took = if count == 0 { Some(Span::ZERO) } else { None };
         self.numbers.recoveries.push(Recovery { step, from: self.now, took });
     }
 

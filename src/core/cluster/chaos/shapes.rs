@@ -43,10 +43,6 @@ impl Shape {
 /// If there are too few nodes for the shape; see [`Shape::fits`].
 pub fn specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
     assert!(shape.fits(nodes.len()), "{} nodes are enough for {shape:?}", nodes.len());
-    let halves = |nodes: &[NodeId]| {
-        let (left, right) = nodes.split_at(nodes.len() / 2);
-        (ends(left), ends(right))
-    };
     match shape {
         Shape::Halves => {
             let (left, right) = halves(nodes);
@@ -71,6 +67,11 @@ pub fn specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
             (0..count).map(|i| CutSpec::OneWay { from: ends(&nodes[i..=i]), to: ends(&far(i)) }).collect()
         }
     }
+}
+
+fn halves(nodes: &[NodeId]) -> (EndpointSet, EndpointSet) {
+    let (left, right) = nodes.split_at(nodes.len() / 2);
+    (ends(left), ends(right))
 }
 
 fn ends(nodes: &[NodeId]) -> EndpointSet {

@@ -46,11 +46,7 @@ fn merge_by(
     let Some(policy) = policy else { return merge_values(rule, versions) };
     let mut by_age: Vec<&Version> = versions.iter().collect();
     by_age.sort_by(|left, right| left.cmp_by_age(right));
-    let sibling = |version: &Version| Sibling {
-        items: version.value().items().into_iter().collect(),
-        is_deleted: version.is_tombstone(),
-    };
-    let siblings: Vec<Sibling> = by_age.into_iter().map(sibling).collect();
+    let siblings: Vec<Sibling> = by_age.into_iter().map(sibling_for_policy).collect();
     let items: Vec<u32> = policy.call(env.now, |policy, cx| policy.merge(cx, &siblings)).into_iter().collect();
     if let Some(item) = items.iter().find(|item| siblings.iter().all(|sibling| !sibling.items.contains(item))) {
         policy.fail(&format!("returned the item {item}, which no sibling has"));
@@ -60,4 +56,8 @@ fn merge_by(
     env.digest
         .mix(items.iter().fold(0, |hash: u64, &item| hash.wrapping_mul(1_000_003).wrapping_add(u64::from(item) + 1)));
     Value::Set(Rc::new(SetValue::from_items(&items, 0, MergeRule::SetUnion)))
+}
+
+fn sibling_for_policy(version: &Version) -> Sibling {
+    Sibling { items: version.value().items().into_iter().collect(), is_deleted: version.is_tombstone() }
 }

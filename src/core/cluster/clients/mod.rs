@@ -94,11 +94,13 @@ impl Clients {
     /// clients.
     pub fn new(config: &RunConfig, first: Rc<InitialValues>, is_observed: bool) -> Clients {
         let memory = SessionMemory::new(Some(first), config.texts.len() as u32);
-        let staleness = (is_observed || !config.scripted.is_empty()).then(|| {
+        let staleness = if is_observed || !config.scripted.is_empty() {
             let mut staleness = Staleness::of(&config.node.versioning);
             staleness.deletes = SentDeletes::gone_after(config.tombstones_go_after());
-            staleness
-        });
+            Some(staleness)
+        } else {
+            None
+        };
         let sessions = config.groups.iter().map(|group| group.sessions).sum::<u32>() + config.scripted.len() as u32;
         let groups = config.groups.iter().enumerate();
         Clients {

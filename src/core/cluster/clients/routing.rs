@@ -159,30 +159,15 @@ impl Router {
         bits: u64,
     ) -> Option<NodeId> {
         let connections = (env.connections, env.processes.starting(env.now).count());
-        if std::mem::replace(&mut self.connections, connections) != connections {
+        if self.connections != connections {
+            self.connections = connections;
             self.available.clear();
         }
-        let network = &env.transport.network;
-        let given_up = &self.given_up;
-        let region = network.region_of(Endpoint::client(op.session()), op.group);
+        let region = env.transport.network.region_of(Endpoint::client(op.session()), op.group);
         let stays = failover == Failover::Never;
-        let nodes = self.available.entry((op.group, region.unwrap_or(NOWHERE), stays)).or_insert_with(|| {
-            if let Some(nodes) = among {
-                return nodes.iter().copied().filter(|&node| is_reachable(env, given_up, op, node)).collect();
-            }
-            let all = (0..env.members as u32).map(NodeId).filter(|node| env.serving[node.index()]);
-            let open: Vec<NodeId> = all.filter(|&node| is_reachable(env, given_up, op, node)).collect();
-            let region_of = |node: NodeId| network.region_of(Endpoint::node(node), op.group);
-            let is_served = region.is_none() || open.iter().any(|&node| region_of(node) == region);
-            let chosen = if is_served || stays {
-                region
-            } else {
-                let client = Endpoint::client(op.session());
-                let distance = |node: NodeId| network.distance(client, Endpoint::node(node), op.group);
-                let nearest = open.iter().copied().min_by(|&a, &b| distance(a).total_cmp(&distance(b)));
-                nearest.and_then(region_of)
-            };
-            open.into_iter().filter(|&node| region.is_none() || region_of(node) == chosen).collect()
+        let nodes = self.available.entry((op.group, region.unwrap_or(NOWHERE), stays)).or_insert_with(|| match among {
+            Some(nodes) => nodes.iter().copied().filter(|&node| is_reachable(env, &self.given_up, op, node)).collect(),
+            None => nearest_reachable_nodes(env, &self.given_up, op, failover),
         });
         if nodes.is_empty() {
             return None;
@@ -331,7 +316,38 @@ const NOWHERE: u32 = u32::MAX;
 /// Picks a random node among the `nodes` that the operation has not tried yet.
 fn any_untried(op: &PendingOperation, nodes: impl Iterator<Item = NodeId>, bits: u64) -> Option<NodeId> {
     let untried: SmallVec<[NodeId; 8]> = nodes.filter(|node| !op.avoided.contains(node)).collect();
-    (!untried.is_empty()).then(|| untried[scale(bits, untried.len() as u64) as usize])
+    if untried.is_empty() {
+        return None;
+    }
+    Some(untried[scale(bits, untried.len() as u64) as usize])
+}
+
+/// The serving nodes that a client can reach in its own region. If there are none, and the client may fail over, those
+/// of the nearest region that has some.
+fn nearest_reachable_nodes(
+    env: &Environment<'_>,
+    given_up: &GivenUp,
+    op: &PendingOperation,
+    failover: Failover,
+) -> Vec<NodeId> {
+    let network = &env.transport.network;
+    let client = Endpoint::client(op.session());
+    let serving = (0..env.members as u32).map(NodeId).filter(|node| env.serving[node.index()]);
+    let mut reachable: Vec<NodeId> = serving.filter(|&node| is_reachable(env, given_up, op, node)).collect();
+    let mut region = network.region_of(client, op.group);
+    if region.is_none() {
+        return reachable;
+    }
+
+    let region_of = |node: NodeId| network.region_of(Endpoint::node(node), op.group);
+    let is_served = reachable.iter().any(|&node| region_of(node) == region);
+    if !is_served && failover != Failover::Never {
+        let distance = |node: NodeId| network.distance(client, Endpoint::node(node), op.group);
+        let nearest = reachable.iter().copied().min_by(|&a, &b| distance(a).total_cmp(&distance(b)));
+        region = nearest.and_then(region_of);
+    }
+    reachable.retain(|&node| region_of(node) == region);
+    reachable
 }
 
 fn pool_of(env: &Environment<'_>, op: &PendingOperation) -> Pool {
@@ -387,5 +403,10 @@ pub(super) fn count_refusal(env: &mut Environment<'_>, op: &PendingOperation) {
             env.processes.count_miss(node);
         }
     }
-    candidates.into_iter().any(|node| env.transport.network.count_cuts_between(client, Endpoint::node(node), op.group));
+    for node in candidates {
+        let is_cut_off = env.transport.network.count_cuts_between(client, Endpoint::node(node), op.group);
+        if is_cut_off {
+            break;
+        }
+    }
 }

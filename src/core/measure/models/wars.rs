@@ -245,19 +245,11 @@ struct Cast<'a> {
 
 impl<'a> Cast<'a> {
     fn of(deployment: &'a Deployment) -> Cast<'a> {
-        let sums = |weights: &mut dyn Iterator<Item = f64>| {
-            weights
-                .scan(0.0, |sum, weight| {
-                    *sum += weight;
-                    Some(*sum)
-                })
-                .collect()
-        };
         Cast {
             deployment,
-            lists: sums(&mut deployment.lists.iter().map(|list| list.0)),
-            writers: sums(&mut deployment.seats.iter().map(|seat| seat.writes)),
-            readers: sums(&mut deployment.seats.iter().map(|seat| seat.reads)),
+            lists: running_sums(&mut deployment.lists.iter().map(|list| list.0)),
+            writers: running_sums(&mut deployment.seats.iter().map(|seat| seat.writes)),
+            readers: running_sums(&mut deployment.seats.iter().map(|seat| seat.reads)),
         }
     }
 
@@ -279,6 +271,15 @@ impl<'a> Cast<'a> {
         };
         (list, &deployment.between[writes_from], &deployment.between[reads_from])
     }
+}
+
+fn running_sums(weights: &mut dyn Iterator<Item = f64>) -> Vec<f64> {
+    weights
+        .scan(0.0, |sum, weight| {
+            *sum += weight;
+            Some(*sum)
+        })
+        .collect()
 }
 
 fn spot(lead: &CoordinatorPlace, list: &[u32], random: &mut Stream) -> usize {

@@ -83,7 +83,10 @@ impl Arrivals {
     pub(crate) fn beat(&mut self, now: SimTime, incarnation: u32) -> Option<Span> {
         self.last_at = now;
         let interval = now.since(std::mem::replace(&mut self.heartbeat_at, now));
-        (self.incarnation.replace(incarnation) == Some(incarnation)).then_some(interval)
+        if self.incarnation.replace(incarnation) != Some(incarnation) {
+            return None;
+        }
+        Some(interval)
     }
 
     /// Keeps the current interval out of the window if it exceeds `longest`, so that a long partition does not delay

@@ -157,7 +157,7 @@ impl Requests {
                 cx.out.record_change(|| NodeEvent::RepairSent { to, key, version: version.clone() });
             }
             let version = lacking[0].clone();
-            let several = (lacking.len() > 1).then(|| Box::new(lacking));
+            let several = if lacking.len() > 1 { Some(Box::new(lacking)) } else { None };
             self.send(cx, to, (op, attempt), Message::Repair { request, key, owner, version, several });
         }
     }

@@ -92,7 +92,7 @@ impl Source {
         // Empty segments are skipped until their watch ends. Most are empty, and a modulo ring has tens of thousands.
         let roots = cx.disk.roots(cx.shared);
         let needs_check = |(segment, leftover): (&SegmentId, &Leftover)| {
-            (roots.root(*segment) != 0 || cx.now.since(leftover.lost_at) > WATCH_FOR).then_some(*segment)
+            if roots.root(*segment) != 0 || cx.now.since(leftover.lost_at) > WATCH_FOR { Some(*segment) } else { None }
         };
         let segments: Vec<SegmentId> = cx.memory.ranges.leftovers.segments.iter().filter_map(needs_check).collect();
         for segment in segments {

@@ -44,7 +44,7 @@ impl Idle {
     pub fn longest(self) -> Option<Span> {
         let once = self.idle.0.saturating_mul(2);
         let Some(period) = self.restarted_every else { return Some(Span(once)) };
-        (once as f64 <= period.0 as f64 * (1.0 - Idle::JITTER)).then_some(Span(once.saturating_mul(2)))
+        if once as f64 <= period.0 as f64 * (1.0 - Idle::JITTER) { Some(Span(once.saturating_mul(2))) } else { None }
     }
 }
 

@@ -378,7 +378,10 @@ impl Columns {
         let left_out = if is_complete { String::new() } else { format!("; left out: {others}") };
         let cells = Vec::from_iter(self.required.iter().map(|(_, cell)| excerpt(cell))).join(" and ");
         let rows = if cells.is_empty() { cells } else { format!(" in the rows with {cells}") };
-        (!taken.is_empty()).then(|| format!("the latencies are those of {taken}{rows}{left_out}"))
+        if taken.is_empty() {
+            return None;
+        }
+        Some(format!("the latencies are those of {taken}{rows}{left_out}"))
     }
 
     fn add(&self, row: &Row<'_>, all: &mut AllCells) -> Result<(), InputError> {

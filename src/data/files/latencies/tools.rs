@@ -101,12 +101,13 @@ pub(super) fn is_transaction(row: &Row<'_>) -> bool {
 pub(super) fn sub_results(sheet: &Sheet<'_>, label: usize) -> BTreeSet<String> {
     let mut labels = BTreeSet::new();
     labels.extend(sheet.rows().filter(|row| !is_transaction(row)).map(|row| row.cell(label).to_string()));
-    let is_part = |label: &&String| {
-        label.rsplit_once('-').is_some_and(|(whole, number)| {
-            number.parse::<u32>().is_ok() && labels.contains(whole) && labels.contains(&format!("{whole}-0"))
-        })
-    };
-    labels.iter().filter(is_part).cloned().collect()
+    labels.iter().filter(|label| is_sub_result(&labels, label)).cloned().collect()
+}
+
+fn is_sub_result(labels: &BTreeSet<String>, label: &str) -> bool {
+    label.rsplit_once('-').is_some_and(|(whole, number)| {
+        number.parse::<u32>().is_ok() && labels.contains(whole) && labels.contains(&format!("{whole}-0"))
+    })
 }
 
 /// The operation of a request with a method and a name. Some stores take all requests by POST, as in `POST /GetItem`.

@@ -46,7 +46,10 @@ pub fn ycsb_operation(name: &str) -> Option<OpKind> {
 pub fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
     let (name, metric) = heading.strip_prefix('[')?.split_once(']')?;
     let metric = metric.to_ascii_lowercase();
-    (metric.contains("percentilelatency") || metric.contains("averagelatency")).then_some(name)
+    if !metric.contains("percentilelatency") && !metric.contains("averagelatency") {
+        return None;
+    }
+    Some(name)
 }
 
 /// The operation whose failures YCSB or go-ycsb time under this name.

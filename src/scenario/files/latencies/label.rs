@@ -26,26 +26,31 @@ impl Label {
     pub fn parse(text: &str) -> Result<Label, InputError> {
         let mut label = Label::default();
         for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-            let wrong = || {
-                InputError::new(format!("{part:?} is no label")).allowed(
-                    "get, put, update, delete, level:one, write-level:all, rate:5000/s, client:NAME, tag:TAG, column:NAME, unit:us",
-                )
-            };
             match part.split_once(':').map(|(name, value)| (name, value.trim())) {
                 Some(("client", name)) => label.client = Some(name.into()),
                 Some(("tag", tag)) => label.tag = Some(tag.into()),
                 Some(("column", name)) => label.column = Some(name.into()),
-                Some(("unit", name)) => label.unit = Some(parse_duration(&format!("1{name}")).map_err(|_| wrong())?),
-                Some(("level", name)) => label.setup.level = Some(level(name).ok_or_else(wrong)?),
-                Some(("write-level", name)) => label.setup.write_level = Some(level(name).ok_or_else(wrong)?),
+                Some(("unit", name)) => {
+                    label.unit = Some(parse_duration(&format!("1{name}")).map_err(|_| unknown_label(part))?)
+                }
+                Some(("level", name)) => label.setup.level = Some(level(name).ok_or_else(|| unknown_label(part))?),
+                Some(("write-level", name)) => {
+                    label.setup.write_level = Some(level(name).ok_or_else(|| unknown_label(part))?)
+                }
                 Some(("rate", rate)) => {
                     let rate = if rate.parse::<f64>().is_ok() { format!("{rate}/s") } else { rate.into() };
-                    parse_rate(&rate).map_err(|_| wrong())?;
+                    parse_rate(&rate).map_err(|_| unknown_label(part))?;
                     label.setup.rate = Some(rate);
                 }
-                _ => label.kind = Some(kind(part).ok_or_else(wrong)?),
+                _ => label.kind = Some(kind(part).ok_or_else(|| unknown_label(part))?),
             }
         }
         Ok(label)
     }
+}
+
+fn unknown_label(part: &str) -> InputError {
+    InputError::new(format!("{part:?} is no label")).allowed(
+        "get, put, update, delete, level:one, write-level:all, rate:5000/s, client:NAME, tag:TAG, column:NAME, unit:us",
+    )
 }

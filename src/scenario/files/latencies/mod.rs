@@ -309,11 +309,6 @@ impl Found<'_> {
     }
 
     fn table(&mut self, text: &str) -> Result<(), FileErrors> {
-        let unknown = || {
-            FileErrors::of_file(format!(
-                "no latencies are recognised in it; fit reads {FORMATS}. Reports of these tools need their final summaries"
-            ))
-        };
         if text
             .trim_start_matches(|c: char| c == '[' || c.is_whitespace())
             .strip_prefix('{')
@@ -330,10 +325,16 @@ impl Found<'_> {
         }
         let Label { kind, unit, column, tag, .. } = self.label;
         let selection = columns::Selection { kind: *kind, unit: *unit, column: column.as_deref(), tag: tag.as_deref() };
-        let table = columns::read(text, selection)?.ok_or_else(unknown)?;
+        let table = columns::read(text, selection)?.ok_or_else(unknown_format)?;
         self.notes.extend(table.notices);
         table.value.into_iter().try_for_each(|cells| self.add(cells).map(|_| ()))
     }
+}
+
+fn unknown_format() -> FileErrors {
+    FileErrors::of_file(format!(
+        "no latencies are recognised in it; fit reads {FORMATS}. Reports of these tools need their final summaries"
+    ))
 }
 
 fn series_name(cells: &SeriesCells) -> String {

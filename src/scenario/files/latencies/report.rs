@@ -88,7 +88,8 @@ impl Report {
     /// Gives all operations the number of their requests, and the share of these that failed.
     pub fn with_requests(mut self, count: Option<u64>, failed: f64) -> Report {
         for (_, cells) in &mut self.operations {
-            (cells.count, cells.failed) = (count, failed);
+            cells.count = count;
+            cells.failed = failed;
         }
         self
     }

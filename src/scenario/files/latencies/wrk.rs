@@ -39,7 +39,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             ([_, "threads", "and", number, "connections"], _) => connections = Some(count(number)? as f64),
             (["Latency", average, _, max, _], _) => (mean, slowest) = (nanoseconds(average), nanoseconds(max)),
             ([requests, "requests", "in", time, ..], _) => {
-                (all, duration) = (Some(count(requests)?), nanoseconds(time.trim_end_matches(',')))
+                all = Some(count(requests)?);
+                duration = nanoseconds(time.trim_end_matches(','));
             }
             (["Non-2xx", .., responses], _) => {
                 refused = count(responses)?;

@@ -31,7 +31,7 @@ impl Piece {
 
     /// `None` if the piece is flat.
     fn score_of(&self, value: u64) -> Option<f64> {
-        (self.sigma > 0.0).then(|| (ln(value.max(1) as f64) - self.log_median) / self.sigma)
+        if self.sigma > 0.0 { Some((ln(value.max(1) as f64) - self.log_median) / self.sigma) } else { None }
     }
 
     /// A chord over a step h misses the curve by h²·σ(σ + |z|)/8 at most.

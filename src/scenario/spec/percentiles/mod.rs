@@ -33,7 +33,10 @@ pub(in crate::scenario) struct Percentiles<T> {
 /// The fraction that a field such as `p99.9`, `p999` or `max` stands for.
 fn fraction_of(name: &str) -> Option<f64> {
     let fraction = named(&name.replace('_', "."))?.to_f64();
-    (FRACTIONS.contains(&fraction) || fraction == 0.0 || fraction == 1.0).then(|| curve::rounded(fraction))
+    if !FRACTIONS.contains(&fraction) && fraction != 0.0 && fraction != 1.0 {
+        return None;
+    }
+    Some(curve::rounded(fraction))
 }
 
 fn percent(fraction: f64) -> f64 {

@@ -71,7 +71,8 @@ impl<'a> Baseline<'a> {
             let error = InputError::new("a ratio needs the value of each run, and these results have only medians");
             return Err(error.field("--baseline").hint("run the sweep again"));
         }
-        let (mut ratios, mut lacks) = (Vec::new(), BTreeMap::<&str, Vec<String>>::new());
+        let mut ratios = Vec::new();
+        let mut lacks = BTreeMap::<&str, Vec<String>>::new();
         for subject in subjects {
             let query = number.within(subject.split).expect("a column has no baseline");
             let slice = slices.iter().find(|slice| slice.query == query).expect("each query has a slice");

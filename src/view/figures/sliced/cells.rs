@@ -137,7 +137,7 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
         let labels = Vec::from_iter(keys.iter().map(|key| subject.value(key).to_string()));
         let row = *numbered.entry(labels.clone()).or_insert(rows.len());
         if row == rows.len() {
-            let setting = (is_sweep && across.is_none()).then_some(subject.setting as u64);
+            let setting = if is_sweep && across.is_none() { Some(subject.setting as u64) } else { None };
             rows.push(Row { setting, labels, cells: vec![blank.clone(); columns.len()] });
         }
         for (target, (place, all, unit)) in rows[row].cells.iter_mut().zip(&sources) {

@@ -11,17 +11,18 @@ const OPERATIONS_MIN: f64 = 100.0;
 pub(super) fn failures(buckets: &[Bucket]) -> Vec<String> {
     let fails = |bucket: &Bucket| bucket.cell.value == Err(Gap::Failures);
     let stretches = buckets.chunk_by(|bucket, next| fails(bucket) == fails(next)).filter(|stretch| fails(&stretch[0]));
-    let words = |stretch: &[Bucket]| {
-        let most = stretch.iter().map(|bucket| bucket.cell.failed).fold(0.0, f64::max);
-        let up_to = if stretch.iter().any(|bucket| bucket.cell.failed < most) { "up to " } else { "" };
-        format!(
-            "{} to {} ({up_to}{} fail)",
-            duration(stretch[0].at_ms),
-            duration(stretch[stretch.len() - 1].to_ms),
-            share(most)
-        )
-    };
-    stretches.map(words).collect()
+    stretches.map(failure_words).collect()
+}
+
+fn failure_words(stretch: &[Bucket]) -> String {
+    let most = stretch.iter().map(|bucket| bucket.cell.failed).fold(0.0, f64::max);
+    let up_to = if stretch.iter().any(|bucket| bucket.cell.failed < most) { "up to " } else { "" };
+    format!(
+        "{} to {} ({up_to}{} fail)",
+        duration(stretch[0].at_ms),
+        duration(stretch[stretch.len() - 1].to_ms),
+        share(most)
+    )
 }
 
 /// Whether, while the load lasts, operations begin at less than half the rate of an earlier or later bucket.

@@ -101,6 +101,7 @@ pub(super) fn content<'a>(
         statistic: format!("Buckets of {length}{}.{}", counting(&series), statistic(&lines, figure)),
         notes,
         warnings: Vec::new(),
+        open_ended: Vec::new(),
     };
     content.warnings.extend(unfinished(&lines, figure));
     let has_stall = add_outages(&mut content, numbers, &lines, &time);
@@ -185,21 +186,23 @@ fn counting(series: &AllSeries) -> &'static str {
 
 /// What the lines and bands of several seeds are.
 fn statistic(lines: &[Line], figure: &CustomFigure) -> String {
-    let of = |y: usize| {
-        let all = lines.iter().filter(|line| line.y == y).flat_map(|line| &line.buckets);
-        Some(match all.filter(|bucket| bucket.cell.range.is_some()).map(|bucket| bucket.cell.statistic).min()? {
-            Statistic::Median => "medians",
-            Statistic::Mean => "means",
-            Statistic::Pooled => "pooled",
-        })
-    };
-    let all = Vec::from_iter(figure.y.iter().enumerate().filter_map(|(y, number)| Some((of(y)?, number))));
+    let all =
+        Vec::from_iter(figure.y.iter().enumerate().filter_map(|(y, number)| Some((statistic_word(lines, y)?, number))));
     let words = match &distinct(all.iter().map(|(word, _)| *word))[..] {
         [] => return String::new(),
         [word] => word.clone(),
         _ => listed(&Vec::from_iter(all.iter().map(|(word, number)| format!("{word} for {number}")))),
     };
     format!(" Lines are {words}, and bands span the seeds.")
+}
+
+fn statistic_word(lines: &[Line], y: usize) -> Option<&'static str> {
+    let all = lines.iter().filter(|line| line.y == y).flat_map(|line| &line.buckets);
+    Some(match all.filter(|bucket| bucket.cell.range.is_some()).map(|bucket| bucket.cell.statistic).min()? {
+        Statistic::Median => "medians",
+        Statistic::Mean => "means",
+        Statistic::Pooled => "pooled",
+    })
 }
 
 /// Adds the failures and the stalls behind each latency, as warnings and as further numbers. Returns whether clients stall.

@@ -24,8 +24,11 @@ pub(super) fn notes(
     let guaranteed = Vec::from_iter(guaranteed.map(|(subject, _)| subject.label(|_| true)));
     let limit = limit_of_zeros(cells().map(|(_, cell)| cell)).map(|limit| limit + ".");
     // Marks and bars of both kinds look alike.
-    let which = (limit.is_some() && !guaranteed.is_empty() && matches!(figure.kind, Kind::Marks | Kind::Bars))
-        .then(|| format!("The zero is guaranteed with {}.", listed(&distinct(guaranteed.iter().map(String::as_str)))));
+    let which = if limit.is_some() && !guaranteed.is_empty() && matches!(figure.kind, Kind::Marks | Kind::Bars) {
+        Some(format!("The zero is guaranteed with {}.", listed(&distinct(guaranteed.iter().map(String::as_str)))))
+    } else {
+        None
+    };
     let kinds = Vec::from_iter(all.iter().filter_map(|(number, _)| kind_of(&number.column)));
     let never = guaranteed.first().map(|_| assumptions(&Vec::from_iter(&settings.list), &kinds));
     [limit, which, never].into_iter().flatten().collect()

@@ -86,7 +86,8 @@ impl Open {
 
     /// A read that has replied waits for late answers as long as configured, and then repairs.
     pub(super) fn after_reply(&mut self, at: &AuditedStep<'_>, is_open: bool, shared: &mut SharedRecords) {
-        let (Some((Outcome::Ok, replied_at)), name) = (self.reply, at.names().key(self.key)) else { return };
+        let Some((Outcome::Ok, replied_at)) = self.reply else { return };
+        let name = at.names().key(self.key);
         if is_open {
             return require!(at, StaleReplicasAreRepaired, self.repairs.sent.is_empty(), "repaired {name} too early");
         }

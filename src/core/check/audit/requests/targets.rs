@@ -207,15 +207,8 @@ impl Targets {
     /// Whether any of them has been asked, or is in this step: a coordinator that stores its own copy first asks the
     /// others only as it answers itself. One that is asked later, in the place of a former owner, does not count.
     pub fn has_pending(&self, at: &AuditedStep<'_>, answering: NodeId) -> bool {
-        let is_asked_now = |node: NodeId| {
-            at.sent.iter().any(|mail| match mail.message {
-                Message::Write { .. } => mail.node() == node,
-                Message::Relay(relay) => relay.copies.iter().any(|copy| copy.node == node),
-                _ => false,
-            })
-        };
         self.count(State::Replaced) == 0
-            && self.pending().any(|node| self.has(node) || answering == at.me && is_asked_now(node))
+            && self.pending().any(|node| self.has(node) || answering == at.me && is_sent_a_write(at, node))
     }
 
     /// Takes the answer of a node. Returns whether it was asked, and had not answered.
@@ -395,4 +388,12 @@ impl Targets {
         let trusted: SmallVec<[Target; 4]> = trusted.map(target).collect();
         !self.are_enough(at, trusted.iter())
     }
+}
+
+fn is_sent_a_write(at: &AuditedStep<'_>, node: NodeId) -> bool {
+    at.sent.iter().any(|mail| match mail.message {
+        Message::Write { .. } => mail.node() == node,
+        Message::Relay(relay) => relay.copies.iter().any(|copy| copy.node == node),
+        _ => false,
+    })
 }

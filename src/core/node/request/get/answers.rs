@@ -23,9 +23,8 @@ impl Requests {
         siblings: Option<Siblings>,
     ) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        let (Work::Get(read), target) = (&mut request.work, &mut request.targets.as_mut_slice()[place]) else {
-            unreachable!("the caller found a get")
-        };
+        let target = &mut request.targets.as_mut_slice()[place];
+        let Work::Get(read) = &mut request.work else { unreachable!("the caller found a get") };
         // A get that waits for a blocking repair has its quorum already. Answers that arrive meanwhile are compared
         // after the reply.
         let is_decided = request.replied || read.repairing.is_some();

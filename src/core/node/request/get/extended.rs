@@ -69,9 +69,8 @@ impl Requests {
     #[cold]
     pub(super) fn ask_again(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        let (Work::Get(read), RequestHeader { op, key, .. }) = (&mut request.work, request.header) else {
-            unreachable!("only a get has a second round")
-        };
+        let RequestHeader { op, key, .. } = request.header;
+        let Work::Get(read) = &mut request.work else { unreachable!("only a get has a second round") };
         cx.stats.digest_mismatches += 1;
         cx.out.reach(CoveragePoint::DigestsDiffer);
         cx.out.report(|| NodeEvent::DigestsDiffer { op, key });

@@ -74,19 +74,26 @@ impl Environment<'_> {
     /// the node.
     #[inline(never)]
     fn count_client_crossing(&mut self, from: Endpoint, to: Endpoint, bytes: u64) {
-        let place = |end: Endpoint| match (end.as_node(), end.as_client()) {
-            (Some(node), _) => self.config.network.nodes.get(node.index()).map(|at| (at.region, Some(at.rack))),
-            (None, session) => location_of(self.config, self.transport.group(session?).index()).of(session?),
-        };
-        let (Some(node), Some(sender), Some(other)) = (from.as_node().or(to.as_node()), place(from), place(to)) else {
-            return;
-        };
+        let Some(node) = from.as_node().or(to.as_node()) else { return };
+        let Some((from_region, from_rack)) = self.region_and_rack(from) else { return };
+        let Some((to_region, to_rack)) = self.region_and_rack(to) else { return };
         let stats = &mut self.nodes[node.index()].stats;
-        if sender.0 != other.0 {
+        if from_region != to_region {
             stats.bytes_across_regions += bytes;
-        } else if sender.1.zip(other.1).is_some_and(|(left, right)| left != right) {
+        } else if from_rack.is_some() && to_rack.is_some() && from_rack != to_rack {
             stats.bytes_across_racks += bytes;
         }
+    }
+
+    /// Where an endpoint is. A client may be in no rack, or in no region at all.
+    #[inline]
+    fn region_and_rack(&self, endpoint: Endpoint) -> Option<(u32, Option<u32>)> {
+        if let Some(node) = endpoint.as_node() {
+            let place = self.config.network.nodes.get(node.index())?;
+            return Some((place.region, Some(place.rack)));
+        }
+        let session = endpoint.as_client()?;
+        location_of(self.config, self.transport.group(session).index()).of(session)
     }
 
     #[inline(always)]
@@ -217,11 +224,8 @@ impl Environment<'_> {
     #[inline(always)]
     fn handle_unobserved(&mut self, listener: &mut impl Listener, node: NodeId, delivery: &mut Delivery) {
         let Header { from, op, attempt, number, .. } = delivery.header;
-        let sent = (
-            if self.can_send_fast { from } else { self.transport.logical_sender(from, &delivery.message) },
-            op,
-            attempt,
-        );
+        let sender = if self.can_send_fast { from } else { self.transport.logical_sender(from, &delivery.message) };
+        let sent = (sender, op, attempt);
         self.handled = Some(number);
         self.nodes[node.index()].receive(&mut self.shared, self.now, sent, &mut delivery.message, &mut self.outputs);
         if !self.outputs.is_empty() {
@@ -279,8 +283,11 @@ impl Environment<'_> {
             let there = places[peer.index()];
             for (sender, bytes) in [(node, ping), (peer, pong)] {
                 let stats = &mut self.nodes[sender.index()].stats;
-                stats.bytes_across_regions += bytes * u64::from(here.region != there.region);
-                stats.bytes_across_racks += bytes * u64::from(here.region == there.region && here.rack != there.rack);
+                if here.region != there.region {
+                    stats.bytes_across_regions += bytes;
+                } else if here.rack != there.rack {
+                    stats.bytes_across_racks += bytes;
+                }
             }
         }
     }

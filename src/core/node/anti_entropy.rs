@@ -74,6 +74,13 @@ pub(crate) struct Exchanges {
     repairs: repairs::Repairs,
 }
 
+/// Which of the two nodes of an exchange has begun it.
+#[derive(PartialEq)]
+enum Initiator {
+    ThisNode,
+    Peer,
+}
+
 impl Exchanges {
     /// Begins to compare the ranges that this node shares with a peer, except those that another exchange is
     /// synchronising.
@@ -109,7 +116,7 @@ impl Exchanges {
         // The baseline for the statistics: without Merkle trees, every key and the hash of its versions would be sent.
         cx.stats.full_scan_bytes += HEADER_BYTES + keys * (KEY_BYTES + HASH_BYTES);
         let op = cx.next_background_op();
-        let number = self.open_exchange(cx, op, peer, (true, is_repair));
+        let number = self.open_exchange(cx, op, peer, Initiator::ThisNode, is_repair);
         self.send(cx, number, ExchangeMessage::Roots(roots));
         true
     }
@@ -122,7 +129,7 @@ impl Exchanges {
         // exchange begun by the node with the smaller id continues.
         let has_crossed = self.has_begun_with(from) && cx.id < from;
         let is_repair = roots.iter().any(|root| root.is_ordered);
-        let number = self.open_exchange(cx, op, from, (false, is_repair));
+        let number = self.open_exchange(cx, op, from, Initiator::Peer, is_repair);
         if !is_repair && (answered >= ANSWERED_MAX || has_crossed) {
             self.end(cx, number);
             return;
@@ -143,18 +150,13 @@ impl Exchanges {
                 differing.push((range, vec![0]));
             }
         }
-        self.descend(cx, number, (1, 0), differing);
+        // The first step begins at the roots, which are level 0.
+        self.descend(cx, number, 1, 0, differing);
     }
 
     /// Takes one step down the Merkle trees from the `differing` tree nodes of `level`: sends the hashes of their
     /// children or, for leaves, starts to read their keys. Ends the exchange if nothing differs.
-    fn descend(
-        &mut self,
-        cx: &mut Context,
-        number: u32,
-        (step, level): (u32, u32),
-        differing: Vec<(SegmentId, Vec<u32>)>,
-    ) {
+    fn descend(&mut self, cx: &mut Context, number: u32, step: u32, level: u32, differing: Vec<(SegmentId, Vec<u32>)>) {
         if differing.is_empty() {
             self.end(cx, number);
             return;
@@ -172,7 +174,7 @@ impl Exchanges {
     }
 
     /// Compares the peer's hashes of one tree level with this node's, and descends into the children that differ.
-    fn on_children(&mut self, cx: &mut Context, number: u32, (step, level): (u32, u32), branches: &[Branches]) {
+    fn on_children(&mut self, cx: &mut Context, number: u32, step: u32, level: u32, branches: &[Branches]) {
         if !self.exchanges[&number].awaits(step) {
             return;
         }
@@ -190,7 +192,7 @@ impl Exchanges {
         }
         cx.stats.hashes += hashes;
         cx.out.record_quiet_work(QuietWork::HashesCompared { with: self.exchanges[&number].peer, hashes });
-        self.descend(cx, number, (step + 1, level + 1), differing);
+        self.descend(cx, number, step + 1, level + 1, differing);
     }
 
     /// Compares the peer's key lists of the differing leaves with this node's, and starts to send the keys that differ.
@@ -216,16 +218,20 @@ impl Exchanges {
             (ExchangeMessage::Keys { batch, items }, number) => self.on_keys(cx, (from, op, number), batch, items),
             (ExchangeMessage::Roots(_), Some(_)) | (_, None) => {}
             (ExchangeMessage::Children { step, level, branches }, Some(number)) => {
-                self.on_children(cx, number, (step, level), &branches);
+                self.on_children(cx, number, step, level, &branches);
             }
             (ExchangeMessage::Leaves { step, leaves }, Some(number)) => self.on_leaves(cx, number, step, &leaves),
             (ExchangeMessage::Taken { batch }, Some(number)) => {
-                if self.get_mut(number).is_some_and(|exchange| exchange.in_flight.remove(&batch)) {
+                let exchange = self.get_mut(number).expect("it was found just now");
+                let was_in_flight = exchange.in_flight.remove(&batch);
+                if was_in_flight {
                     self.send_keys(cx, number);
                 }
             }
             (ExchangeMessage::Want(keys), Some(number)) => self.on_want(cx, number, keys),
-            (ExchangeMessage::Done, Some(number)) => _ = self.remove(cx, number, true),
+            (ExchangeMessage::Done, Some(number)) => {
+                self.remove(cx, number, true);
+            }
         }
     }
 
@@ -251,8 +257,15 @@ impl Exchanges {
     }
 
     /// Registers a new exchange, starts its timeout, and returns its number.
-    fn open_exchange(&mut self, cx: &mut Context, op: OpId, peer: NodeId, kind: (bool, bool)) -> u32 {
-        let (is_begun_here, is_repair) = kind;
+    fn open_exchange(
+        &mut self,
+        cx: &mut Context,
+        op: OpId,
+        peer: NodeId,
+        initiator: Initiator,
+        is_repair: bool,
+    ) -> u32 {
+        let is_begun_here = initiator == Initiator::ThisNode;
         let number = self.next_number;
         self.next_number += 1;
         cx.out.set_background_timer(PEER_TIMEOUT, BackgroundTimer::Exchange(number));
@@ -292,7 +305,10 @@ impl Exchanges {
     }
 
     fn find(&self, peer: NodeId, op: OpId) -> Option<u32> {
-        self.exchanges.iter().find(|(_, c)| c.peer == peer && c.op == op).map(|(&number, _)| number)
+        self.exchanges
+            .iter()
+            .find(|(_, exchange)| exchange.peer == peer && exchange.op == op)
+            .map(|(&number, _)| number)
     }
 
     fn get_mut(&mut self, number: u32) -> Option<&mut Exchange> {

@@ -167,7 +167,9 @@ impl Handoff {
             batch.into_iter().map(|(at, version)| (at, (at.key, version))).unzip();
         cx.out.report(|| NodeEvent::HintsSent { owner, to, hints: hints.clone() });
         if mutant::is(Mutant::DELETES_HINTS_WHEN_SENT) {
-            sent.iter().for_each(|&at| _ = cx.disk.hints.remove(at));
+            for &hint in &sent {
+                cx.disk.hints.remove(hint);
+            }
             cx.gauge_hints();
         }
         let hints = Box::new(hints);
@@ -226,8 +228,9 @@ impl Handoff {
         }
         self.acked_by.remove(&at);
         // The hint may have expired, or been replaced or wiped, since it was sent.
-        if let Some((version, created_at)) = cx.disk.hints.get(at).map(|hint| (hint.version.clone(), hint.created_at)) {
-            cx.stats.gauge_hint_age(Some(created_at), cx.now);
+        if let Some(hint) = cx.disk.hints.get(at) {
+            let version = hint.version.clone();
+            cx.stats.gauge_hint_age(Some(hint.created_at), cx.now);
             cx.disk.hints.remove(at);
             cx.stats.hints_delivered += cx.disk.hints.weight(at.key);
             let redirected = by != Some(at.owner);
@@ -251,7 +254,8 @@ impl Handoff {
         let due = batch.last_heard_at + ACK_TIMEOUT;
         if cx.now < due {
             cx.out.set_background_timer(due - cx.now, BackgroundTimer::HintRetry(number));
-        } else if !std::mem::replace(&mut batch.is_late, true) {
+        } else if !batch.is_late {
+            batch.is_late = true;
             let to = batch.route.to;
             cx.out.reach(CoveragePoint::HintsRetried);
             heartbeat::on_peer_timeout(cx, to);

@@ -60,14 +60,14 @@ impl Layout {
 
         // Walk clockwise from each segment's point. Neighbours that start at the same point have the same list.
         let mut preference_lists = Vec::with_capacity(circle.starts.len() * list_length);
-        let mut last = None;
+        let mut previous_start = None;
         for &start in &circle.starts {
-            if last == Some(start) {
+            if previous_start == Some(start) {
                 preference_lists.extend_from_within(preference_lists.len() - list_length..);
             } else {
                 builder.list_from(start as usize, list_length, &mut preference_lists);
             }
-            last = Some(start);
+            previous_start = Some(start);
         }
         assert_eq!(
             preference_lists.len(),

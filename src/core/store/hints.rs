@@ -117,7 +117,11 @@ impl Hints {
             return Added::Dropped;
         }
         for &at in &covered {
-            if self.is_log { self.remove_from_key_index(at) } else { _ = self.remove(at) }
+            if self.is_log {
+                self.remove_from_key_index(at);
+            } else {
+                self.remove(at);
+            }
         }
         let at = HintKey { owner, key, seq: self.next_seq };
         self.next_seq += 1;

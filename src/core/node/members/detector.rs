@@ -114,7 +114,7 @@ impl Detector {
     /// Whether the peer is not suspected, so that requests are sent to it.
     #[inline]
     pub fn trusts(&self, peer: NodeId) -> bool {
-        self.filter & bit_of(peer) == 0 || self.records.get(&peer).is_none_or(|r| !r.is_suspect)
+        self.filter & bit_of(peer) == 0 || self.records.get(&peer).is_none_or(|record| !record.is_suspect)
     }
 
     /// Whether no peer is suspected or has a timeout on record. A sign of life then has nothing to clear.
@@ -130,7 +130,7 @@ impl Detector {
 
     /// The suspected peers, in ascending order of id.
     pub fn suspects(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.records.iter().filter(|(_, r)| r.is_suspect).map(|(&node, _)| node)
+        self.records.iter().filter(|(_, record)| record.is_suspect).map(|(&node, _)| node)
     }
 
     /// Records that a request to the peer has timed out. Returns whether the peer is newly suspected.
@@ -213,8 +213,10 @@ impl Detector {
             arrivals.skip_interval_above(now, longest);
             // A peer's first counter seeds the window with the heartbeat period. Otherwise two counters that arrive
             // within a millisecond would determine the whole mean.
-            if let Some(interval) = arrivals.beat(now, incarnation).or(is_first.then_some(heartbeat_every)) {
+            if let Some(interval) = arrivals.beat(now, incarnation) {
                 arrivals.add(interval, window, windows);
+            } else if is_first {
+                arrivals.add(heartbeat_every, window, windows);
             }
         }
     }
@@ -306,7 +308,10 @@ impl Detector {
 
     /// Suspects the peer, whatever its count of timeouts. Returns whether the peer is newly suspected.
     pub fn suspect(&mut self, peer: NodeId) -> bool {
-        !std::mem::replace(&mut self.record(peer).is_suspect, true)
+        let record = self.record(peer);
+        let is_new = !record.is_suspect;
+        record.is_suspect = true;
+        is_new
     }
 
     /// Records that a message has arrived from the peer, which clears its failures and its suspicion. Returns whether

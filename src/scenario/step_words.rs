@@ -173,10 +173,12 @@ fn action_words(action: &Action) -> Option<String> {
 /// `lasts` says that a step without `for` goes on to the end.
 fn time_words(step: &Step, lasts: bool) -> String {
     let at = |time: Span| if time == Span::ZERO { "0 s".into() } else { instant(SimTime(time.0)) };
+    let is_instant = !lasts && step.for_.is_none() && step.in_turn.is_none() && step.repeat.is_none();
+    let preposition = if is_instant { "" } else { "from " };
     let delay = match &step.plus {
         None | Some(DistSpec::Constant(Span::ZERO)) => String::new(),
-        Some(DistSpec::Constant(delay)) => format!("from {} ", length(*delay)),
-        Some(_) => "from a random time ".into(),
+        Some(DistSpec::Constant(delay)) => format!("{preposition}{} ", length(*delay)),
+        Some(_) => format!("{preposition}a random time "),
     };
     let start = match (step.at, &step.after) {
         (Some(from), _) => format!("from {}", at(from)),
@@ -197,7 +199,6 @@ fn time_words(step: &Step, lasts: bool) -> String {
         },
         (_, _, Some(_), None) if lasts => format!("{start} on"),
         (_, _, Some(from), None) => format!("at {}", at(from)),
-        (_, _, None, None) if !lasts => start.trim_start_matches("from ").into(),
         (_, _, None, _) => format!("{each}{start}"),
     }
 }

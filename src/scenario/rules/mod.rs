@@ -77,9 +77,12 @@ impl Rules<'_> {
 
     /// Records a notice about a path.
     fn notice(&mut self, path: &str, message: impl AsRef<str>) {
-        let kind =
-            if message.as_ref().starts_with("has no effect") { NoticeKind::IdleField } else { NoticeKind::Other };
-        self.cx.notice_of_kind(kind, &format!("{path}: {}", message.as_ref()));
+        self.cx.notice_of_kind(NoticeKind::Other, &format!("{path}: {}", message.as_ref()));
+    }
+
+    /// Records that a field is set and changes nothing.
+    fn idle_field(&mut self, path: &str, message: impl AsRef<str>) {
+        self.cx.notice_of_kind(NoticeKind::IdleField, &format!("{path}: {}", message.as_ref()));
     }
 
     fn partial_quorum(&mut self, path: &str, message: String) {

@@ -81,10 +81,10 @@ fn workload(rules: &mut Rules<'_>, group: &ClientGroup) {
         rules.fail(path("fan_out"), format!("out of range (got {keys}, allowed 1 to {FAN_OUT_MAX})"));
     }
     if group.fan_out.is_some() && group.mix.get == 0.0 {
-        rules.notice(&path("fan_out"), "has no effect without `get` in the mix");
+        rules.idle_field(&path("fan_out"), "has no effect without `get` in the mix");
     }
     if group.scrambled && !matches!(group.keys, KeyChoice::Zipf(_)) {
-        rules.notice(&path("scrambled"), "has no effect unless `keys` is `zipf`");
+        rules.idle_field(&path("scrambled"), "has no effect unless `keys` is `zipf`");
     }
     if group.trace_rate.is_some_and(|rate| rate.events <= 0.0) {
         rules.fail(path("trace_rate"), "must be greater than 0 (got 0)".to_string());
@@ -95,7 +95,7 @@ fn workload(rules: &mut Rules<'_>, group: &ClientGroup) {
         ("trace_overlaps", group.trace_overlaps.is_some()),
     ] {
         if is_set && !matches!(group.arrival, Arrival::Trace(_)) {
-            rules.notice(&path(field), "has no effect unless `arrival` is a trace");
+            rules.idle_field(&path(field), "has no effect unless `arrival` is a trace");
         }
     }
 }
@@ -177,9 +177,9 @@ fn load(rules: &mut Rules<'_>, number: usize) {
     } else if factor != 1.0 && !spec.clients.iter().any(|group| is_open(&group)) {
         rules.fail(format!("{path}.factor"), "only open clients have a rate – start a further group with `start`");
     } else if let Some(group) = spec.clients.iter().find(|group| factor != 1.0 && !is_open(group)) {
-        rules.notice(&format!("{path}.factor"), format!("has no effect on {}, which is not open", group.name));
+        rules.idle_field(&format!("{path}.factor"), format!("has no effect on {}, which is not open", group.name));
     } else if let Some(group) = spec.clients.iter().find(|group| hot.0 > 0.0 && group.keys == KeyChoice::New) {
-        rules.notice(&format!("{path}.hot"), format!("has no effect on {}, whose keys are new", group.name));
+        rules.idle_field(&format!("{path}.hot"), format!("has no effect on {}, whose keys are new", group.name));
     }
 }
 

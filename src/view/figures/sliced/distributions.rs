@@ -73,6 +73,7 @@ pub(super) fn content<'a>(
         traces,
         statistic: statistic.join(" "),
         notes: remarks.notes(),
+        open_ended: Vec::new(),
         warnings: Vec::new(),
     })
 }

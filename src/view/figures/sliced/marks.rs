@@ -65,10 +65,10 @@ pub(super) fn content<'a>(
         }
     }
 
-    let Values { statistic, notes, warnings, relative, .. } = values;
+    let Values { statistic, notes, warnings, open_ended, relative, .. } = values;
     let style = if are_bars { SeriesStyle::Bars } else { style };
     let baseline = relative.map(|(label, _)| label);
-    Content { x, y: figure.y.clone(), baseline, style, traces, statistic, notes, warnings }
+    Content { x, y: figure.y.clone(), baseline, style, traces, statistic, notes, warnings, open_ended }
 }
 
 /// The axis of a dimension, the style that suits it, and the place of each subject on it.

@@ -12,7 +12,7 @@ mod topics;
 mod values;
 mod zeros;
 
-use super::common::{distinct, file_name, is_open_ended, listed, lower, run_subtitle};
+use super::common::{distinct, file_name, listed, lower, run_subtitle};
 use crate::check::expectation::Narrow;
 use panels::Layout;
 use values::Values;
@@ -62,6 +62,8 @@ struct Content<'a> {
     notes: Vec<String>,
     /// The notes that are also printed when the figure is written.
     warnings: Vec<String>,
+    /// The notes on values that have no end.
+    open_ended: Vec<String>,
 }
 
 impl Subject<'_> {
@@ -288,7 +290,7 @@ fn of_marks(
 
     // The figure shows the warnings as its first notes.
     let mut warnings = std::mem::take(&mut content.warnings);
-    let unfinished = Vec::from_iter(content.notes.iter().filter(|note| is_open_ended(note)).cloned());
+    let unfinished = Vec::from_iter(content.notes.iter().filter(|note| content.open_ended.contains(note)).cloned());
     content.notes.splice(..0, warnings.clone());
     // Unfinished times become warnings too, since a table of the data lacks both their rows and the notes.
     warnings.extend(unfinished);

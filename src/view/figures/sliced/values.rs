@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::baseline::Baseline;
 use super::{Subject, zeros};
 use crate::check::expectation::Query;
-use crate::results::numbers::{Cell, Numbers, Slice, Statistic, Unanswered};
+use crate::results::numbers::{Cell, Gap, Numbers, Slice, Statistic, Unanswered};
 use crate::results::settings_table::Column;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::{CustomFigure, POOLED, Plotted, Source};
@@ -24,6 +24,8 @@ pub(super) struct Values {
     pub notes: Vec<String>,
     /// The notes that are also printed when the figure is written.
     pub warnings: Vec<String>,
+    /// The notes on values that have no end.
+    pub open_ended: Vec<String>,
 }
 
 /// Whether a number is named as a column of all runs together.
@@ -52,6 +54,13 @@ fn notes(number: &Plotted, subjects: &[Subject], values: &[Cell], slices: &[Slic
     let slice = slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.in_settle().is_some());
     let of_settle = slice.and_then(|slice| Some(settle_note(&Column::of_slice(slice))? + "."));
     super::notes::of_marks(number, &marks).into_iter().chain(of_settle).collect()
+}
+
+fn open_ended_note(number: &Plotted, subjects: &[Subject], values: &[Cell]) -> Option<String> {
+    let unfinished = subjects.iter().zip(values).filter(|(_, cell)| cell.value == Err(Gap::Never));
+    let marks = Vec::from_iter(unfinished.map(|(subject, cell)| (subject.label(|_| true), *cell)));
+    // The first note on a mark without a value says why it has none.
+    super::notes::of_marks(number, &marks).into_iter().next()
 }
 
 impl Values {
@@ -95,6 +104,7 @@ impl Values {
         let notes =
             [notes, settings.map_or(Vec::new(), |settings| zeros::notes(figure, subjects, &all, settings))].concat();
         Ok(Values {
+            open_ended: all.iter().filter_map(|(number, values)| open_ended_note(number, subjects, values)).collect(),
             absolute: all.into_iter().map(|(_, values)| values).collect(),
             relative,
             statistic,

@@ -138,12 +138,18 @@ impl Recoveries {
     /// The members that a cut or a link fault has separated from another, so that it may have caused hints for them. A
     /// node that was down all along would have got its hints anyway.
     fn separated_nodes(env: &Environment<'_>, step: u32, began_at: SimTime) -> Vec<NodeId> {
-        let cuts = match &env.config.steps[step as usize].action {
-            Action::Fault(Fault::Cut(cuts)) => &cuts[..],
-            Action::Fault(Fault::Link { ends, degrade }) if may_cause_hints(env.config, degrade) => {
-                std::slice::from_ref(ends)
-            }
-            _ => &[],
+        let Action::Fault(fault) = &env.config.steps[step as usize].action else { return Vec::new() };
+        let cuts = match fault {
+            Fault::Cut(cuts) => &cuts[..],
+            Fault::Link { ends, degrade } if may_cause_hints(env.config, degrade) => std::slice::from_ref(ends),
+            Fault::Crash { .. }
+            | Fault::Wipe { .. }
+            | Fault::Pause { .. }
+            | Fault::Slow { .. }
+            | Fault::DiskError { .. }
+            | Fault::Skew { .. }
+            | Fault::Link { .. }
+            | Fault::Load(_) => &[],
         };
         let has_run = |node: NodeId| !env.processes.is_down(node) || env.processes.crashed_at(node) > began_at;
         let members_of = |side: &EndpointSet| {

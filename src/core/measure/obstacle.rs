@@ -22,13 +22,14 @@ impl Obstacle {
     }
 
     fn from_action(action: &Action) -> Option<Obstacle> {
-        match action {
-            Action::Fault(Fault::Cut(cuts)) => Some(Obstacle::Cut(cuts.clone())),
-            Action::Fault(Fault::Link { ends, .. }) => Some(Obstacle::Link(ends.clone())),
-            Action::Fault(Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. }) => {
-                Some(Obstacle::At(nodes.clone()))
+        let Action::Fault(fault) = action else { return None };
+        match fault {
+            Fault::Cut(cuts) => Some(Obstacle::Cut(cuts.clone())),
+            Fault::Link { ends, .. } => Some(Obstacle::Link(ends.clone())),
+            Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. } => Some(Obstacle::At(nodes.clone())),
+            Fault::Crash { .. } | Fault::Wipe { .. } | Fault::Pause { .. } | Fault::Skew { .. } | Fault::Load(_) => {
+                None
             }
-            _ => None,
         }
     }
 

@@ -266,11 +266,18 @@ impl<'a> Builder<'a> {
         let mut counts = vec![(0u64, 0u64); self.name_table.nodes.len()];
         for (number, step) in steps.iter().enumerate() {
             let times = step.repeat.map_or(1, |(_, times)| u64::from(times));
-            let (nodes, incarnations, identities) = match &step.action {
-                Action::Fault(Fault::Crash { nodes, disk: DiskFate::Kept, .. }) => (nodes, times, 0),
-                Action::Fault(Fault::Crash { nodes, .. }) => (nodes, times, times),
-                Action::Fault(Fault::Wipe { nodes, .. }) => (nodes, 0, times),
-                _ => continue,
+            let Action::Fault(fault) = &step.action else { continue };
+            let (nodes, incarnations, identities) = match fault {
+                Fault::Crash { nodes, disk: DiskFate::Kept, .. } => (nodes, times, 0),
+                Fault::Crash { nodes, .. } => (nodes, times, times),
+                Fault::Wipe { nodes, .. } => (nodes, 0, times),
+                Fault::Pause { .. }
+                | Fault::Slow { .. }
+                | Fault::DiskError { .. }
+                | Fault::Skew { .. }
+                | Fault::Cut(_)
+                | Fault::Link { .. }
+                | Fault::Load(_) => continue,
             };
             let path = if number < script_steps { format!("script.{number}") } else { "chaos".into() };
             for node in nodes {

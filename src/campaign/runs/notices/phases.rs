@@ -112,7 +112,21 @@ fn changes(config: &RunConfig) -> Vec<(SimTime, Change, NodeId)> {
                     add(at, Change::Leaves, &[old]);
                     add(at, Change::Joins, &[new]);
                 }
-                _ => {}
+                Action::Fault(
+                    Fault::Wipe { .. }
+                    | Fault::Slow { .. }
+                    | Fault::DiskError { .. }
+                    | Fault::Skew { .. }
+                    | Fault::Cut(_)
+                    | Fault::Link { .. }
+                    | Fault::Load(_),
+                ) => {}
+                Action::Operation(_)
+                | Action::Inspect(_)
+                | Action::Cleanup(_)
+                | Action::Run { .. }
+                | Action::Repair { .. }
+                | Action::Replicate { .. } => {}
             }
         }
     }

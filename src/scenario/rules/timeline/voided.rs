@@ -60,7 +60,26 @@ fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str
                 "has no effect while disk latency is not modelled; `cluster.storage.read` and `write` set it",
             )]
         }
-        _ => Vec::new(),
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Crash(_)
+        | Action::Restart(_)
+        | Action::Wipe(_)
+        | Action::Pause(_)
+        | Action::DiskError(_)
+        | Action::Skew(_)
+        | Action::Cut(_)
+        | Action::Link(_)
+        | Action::Join(_)
+        | Action::Leave(_)
+        | Action::Replace(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => Vec::new(),
     };
     rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, why)| (field, why)).collect()
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::{Error, Figure, Host, Progress, Scenario, Status};
-use crate::campaign::nines::{BUDGET_MAX, Episode, Experiment, Goal, KnownRepairs, Row, Runner};
+use crate::campaign::nines::{BUDGET_MAX, Episode, Experiment, Goal, KnownRepairs, Runner, SettingRisks};
 pub use crate::campaign::nines::{Bias, Cause, Risk};
 use crate::campaign::runs::abort::Abort;
 use crate::measure::metrics::RiskKind;
@@ -29,7 +29,7 @@ const BUDGET: u64 = 20_000;
 pub struct Nines {
     loaded: Loaded,
     goal: Goal,
-    rows: Vec<Row>,
+    rows: Vec<SettingRisks>,
     /// The notices of each setting.
     notes: Vec<Vec<String>>,
 }
@@ -37,7 +37,7 @@ pub struct Nines {
 /// The durability and availability of one setting. A risk is `None` if its estimate is inconclusive. A risk of data
 /// loss is also `None` if no disk fails.
 #[derive(Clone, Copy)]
-pub struct NinesSetting<'a>(&'a Row, &'a [String]);
+pub struct NinesSetting<'a>(&'a SettingRisks, &'a [String]);
 
 impl Scenario {
     /// Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums.
@@ -93,7 +93,7 @@ impl Scenario {
             rows.push(first.take().map_or_else(|| experiment(setting), Ok)?.run(Some(&goal), &mut known, &runner)?);
         }
         drop(first);
-        Ok(Nines { loaded, goal, notes: rows.iter().map(Row::all_notes).collect(), rows })
+        Ok(Nines { loaded, goal, notes: rows.iter().map(SettingRisks::all_notes).collect(), rows })
     }
 }
 
@@ -132,7 +132,7 @@ impl Nines {
 
     /// `Inconclusive` if some estimate cannot be trusted, otherwise `Passed`.
     pub fn status(&self) -> Status {
-        Row::worst_status(&self.rows)
+        SettingRisks::worst_status(&self.rows)
     }
 
     /// The nines of each setting.

@@ -14,7 +14,7 @@ use crate::kernel::time::Span;
 use crate::scenario::errors::nearest_or_all;
 use crate::scenario::files::nodetool::Subject;
 use crate::scenario::files::nodetool::from_percent;
-use crate::scenario::files::paste::Place;
+use crate::scenario::files::paste::SourceLine;
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::unambiguous_count;
 use crate::scenario::scalars::parse_duration;
@@ -30,7 +30,7 @@ pub(super) enum Copies {
     Named(Vec<(String, u32)>),
 }
 
-type Options<'a> = BTreeMap<&'a str, &'a (Place, OptionValue)>;
+type Options<'a> = BTreeMap<&'a str, &'a (SourceLine, OptionValue)>;
 
 /// The chosen keyspace and table, after all statements about them.
 pub(super) struct Schema<'a> {
@@ -38,14 +38,14 @@ pub(super) struct Schema<'a> {
     pub table: Option<&'a str>,
     of_keyspace: Options<'a>,
     of_table: Options<'a>,
-    counter: Option<&'a Place>,
+    counter: Option<&'a SourceLine>,
 }
 
 /// A mention of a keyspace, or of one of its tables, in the imported files.
 struct Mention<'a> {
     keyspace: &'a str,
     table: Option<&'a str>,
-    place: &'a Place,
+    place: &'a SourceLine,
 }
 
 /// Keyspaces that the store or its vendor's tools create.
@@ -84,10 +84,10 @@ fn keyspaces_of_tools(contents: &Contents) -> BTreeSet<&str> {
 fn applied<'a>(
     statements: impl Iterator<Item = &'a Statement>,
     writer: &mut Writer,
-) -> (Options<'a>, Option<&'a Place>) {
+) -> (Options<'a>, Option<&'a SourceLine>) {
     let mut all = Options::new();
     let mut counter = None;
-    let mut created = None::<&Place>;
+    let mut created = None::<&SourceLine>;
     for Statement { verb, options, has_counter, place, .. } in statements {
         match (verb, created) {
             (Verb::CreateIfNotExists, Some(first)) => {
@@ -145,7 +145,7 @@ impl<'a> Schema<'a> {
             .filter(|mention| mention.table.is_some() && mention.table == wanted_table)
             .map(|mention| mention.keyspace)
             .collect();
-        let mut keyspaces: Vec<(&str, &Place)> =
+        let mut keyspaces: Vec<(&str, &SourceLine)> =
             mentions.iter().map(|mention| (mention.keyspace, mention.place)).collect();
         keyspaces.retain(|(name, _)| !name.is_empty() && (wanted_keyspace.is_some() || !is_internal(name)));
         if wanted_keyspace.is_none() && keyspaces.iter().any(|(name, _)| having.contains(name)) {
@@ -155,7 +155,7 @@ impl<'a> Schema<'a> {
         sort::by_key(&mut keyspaces, |(name, _)| for_tools.contains(name));
         let keyspace = pick("keyspace", &keyspaces, wanted_keyspace, writer)?;
         let is_inside = |name: &str| name.is_empty() || Some(name) == keyspace;
-        let tables: Vec<(&str, &Place)> = mentions
+        let tables: Vec<(&str, &SourceLine)> = mentions
             .iter()
             .filter(|mention| is_inside(mention.keyspace))
             .filter_map(|mention| Some((mention.table?, mention.place)))
@@ -288,7 +288,7 @@ pub(super) const TABLETS: &str = "tablets do not follow the ring; copies are pla
 /// The name that was asked for, or else the first.
 fn pick<'a>(
     kind: &str,
-    all: &[(&'a str, &Place)],
+    all: &[(&'a str, &SourceLine)],
     wanted: Option<&str>,
     writer: &mut Writer,
 ) -> Result<Option<&'a str>, InputError> {
@@ -318,7 +318,7 @@ fn pick<'a>(
 fn replication(
     value: &OptionValue,
     topology: &Topology<'_>,
-    place: &Place,
+    place: &SourceLine,
     writer: &mut Writer,
 ) -> Result<Copies, InputError> {
     let OptionValue::Map(entries) = value else { return Err(InputError::new("needs a map with 'class'")) };

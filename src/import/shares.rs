@@ -13,7 +13,7 @@ use crate::kernel::sort;
 use crate::ring::{Config, Layout, Ring, RingKind, shares_any};
 use crate::scenario::Loaded;
 use crate::scenario::build::run_config;
-use crate::scenario::files::paste::Place;
+use crate::scenario::files::paste::SourceLine;
 use crate::scenario::input_error::InputError;
 use crate::scenario::levels::Replicas;
 use crate::scenario::spec::TokenChoice;
@@ -166,7 +166,7 @@ impl<'a> Shares<'a> {
     }
 
     /// Reports whether the scenario's ring has the printed shares.
-    pub fn compare(&self, are_placed: bool, place: &Place, writer: &mut Writer) {
+    pub fn compare(&self, are_placed: bool, place: &SourceLine, writer: &mut Writer) {
         let shares = self.simulated_shares();
         let name = |node: &NodeId| &self.names[node.index()];
         let text = listed(

@@ -16,7 +16,7 @@ use super::shares::ROUNDING;
 use super::writer::{Writer, encoded, listed, shown};
 use crate::kernel::sort;
 use crate::measure::wording::{counted, significant};
-use crate::scenario::files::paste::Place;
+use crate::scenario::files::paste::SourceLine;
 use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::Size;
 
@@ -47,7 +47,7 @@ enum Allocation<'a> {
     Preset,
     Set(&'a Setting),
     /// The complete configuration file at this location does not ask for token allocation.
-    None(&'a Place),
+    None(&'a SourceLine),
 }
 
 fn allocation(contents: &Contents) -> Allocation<'_> {
@@ -120,7 +120,7 @@ impl<'a> Topology<'a> {
 
     /// Infers the replication factor from effective ownership, which sums to it in each data centre, or across the
     /// cluster under SimpleStrategy.
-    pub fn copies_by_shares(&self) -> Option<(Copies, &'a Place)> {
+    pub fn copies_by_shares(&self) -> Option<(Copies, &'a SourceLine)> {
         let table = self.nodes.first()?.table;
         // Shares that are not effective add up to one copy, whatever the keyspace.
         let in_all =
@@ -263,7 +263,7 @@ impl<'a> Topology<'a> {
             let members: Vec<usize> = (0..self.nodes.len()).filter(|number| is(self.nodes[*number].row)).collect();
             if let Some(Node { row, table, .. }) = members.first().map(|first| &self.nodes[*first]) {
                 let text = format!("{}: {here}", listed(members.iter().map(|number| node_name(*number))));
-                writer.leave_out(state, text, Place { line: row.line, ..table.place.clone() });
+                writer.leave_out(state, text, SourceLine { line: row.line, ..table.place.clone() });
             }
         }
     }
@@ -394,7 +394,7 @@ impl<'a> Topology<'a> {
     }
 
     /// The share of each member in per cent, if all are printed, and their table.
-    pub fn printed_shares(&self) -> Option<(Vec<f64>, &'a Place)> {
+    pub fn printed_shares(&self) -> Option<(Vec<f64>, &'a SourceLine)> {
         Some((self.members().map(|node| node.row.owns).collect::<Option<_>>()?, &self.nodes.first()?.table.place))
     }
 
@@ -462,12 +462,12 @@ fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Res
             writer.leave_out(
                 "remarks",
                 "words after a rack are no part of its name",
-                Place { line: row.line, ..table.place.clone() },
+                SourceLine { line: row.line, ..table.place.clone() },
             );
         }
         for row in fresh {
             if row.token_count == Some(0) {
-                let place = Place { line: row.line, ..table.place.clone() };
+                let place = SourceLine { line: row.line, ..table.place.clone() };
                 writer.leave_out("node without tokens", "it holds no data, and gets no name", place);
                 continue;
             }
@@ -485,7 +485,7 @@ fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Res
                 None => nodes[index].tokens.push(token),
                 Some(owner) if owner == index => {}
                 Some(_) => {
-                    let place = Place { line: row.line, ..table.place.clone() };
+                    let place = SourceLine { line: row.line, ..table.place.clone() };
                     return Err(place.error("another node has this token too").field("Token"));
                 }
             }

@@ -27,7 +27,7 @@ pub struct Facets {
     pub y: Axis,
     /// The rows of panels. A row that is too wide for the sheet is wrapped, and rows without titles are joined on a
     /// wide sheet.
-    pub rows: Vec<Row>,
+    pub rows: Vec<PanelRow>,
     /// The names of the shelves (strips for zeros) below the vertical axis, from the top. An empty shelf is not drawn.
     pub shelves: Vec<String>,
     pub naming: Naming,
@@ -50,7 +50,7 @@ pub enum Naming {
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Row {
+pub struct PanelRow {
     pub title: String,
     pub panels: Vec<Facet>,
 }

@@ -19,7 +19,7 @@ pub struct Scorecard {
     /// Headings of the labels that name a row.
     pub keys: Vec<String>,
     pub columns: Vec<Column>,
-    pub rows: Vec<Row>,
+    pub rows: Vec<ScorecardRow>,
     /// The notes below the figure, which explain the numbers and what was left out.
     pub notes: Vec<String>,
 }
@@ -36,7 +36,7 @@ pub struct Column {
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Row {
+pub struct ScorecardRow {
     /// A label for each of the scorecard's `keys`.
     pub labels: Vec<String>,
     /// A cell for each column.

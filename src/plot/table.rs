@@ -23,7 +23,7 @@ pub struct Table {
     /// The headings of the labels of a row.
     pub keys: Vec<String>,
     pub columns: Vec<Column>,
-    pub rows: Vec<Row>,
+    pub rows: Vec<TableRow>,
     pub notes: Vec<String>,
 }
 
@@ -35,7 +35,7 @@ pub struct Column {
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Row {
+pub struct TableRow {
     /// The setting of a sweep, if all cells are of one.
     pub setting: Option<u64>,
     pub labels: Vec<String>,

@@ -10,7 +10,7 @@ mod mechanisms;
 mod topics;
 mod varying;
 
-pub use apart::Place;
+pub use apart::WindowAndClients;
 pub(super) use mechanisms::mechanisms;
 pub(super) use topics::active_topics;
 pub(crate) use topics::hide_idle;
@@ -58,7 +58,7 @@ record! {
         /// If much of such a count falls into `settle`, which it leaves out: the most of any setting. Since format 10.
         pub in_settle: Option<f64> [Sparse],
         /// If it is there because settings or groups are furthest apart in this place. Since format 9.
-        pub apart: Option<Place> [Sparse],
+        pub apart: Option<WindowAndClients> [Sparse],
         /// Whether it is stored only for programs, because screens show another column in its place, or it is an idle
         /// number of a topic. Since format 9.
         pub is_hidden: bool [Sparse],

@@ -2,18 +2,18 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::campaign::nines::{Bias, Check, Finding, Goal, Risk, Row};
+use crate::campaign::nines::{Bias, Check, Finding, Goal, Risk, SettingRisks};
 use crate::encoding::rounded;
 use crate::measure::metrics::RiskKind;
 use crate::results::tables::{self, texts};
 
 /// The name of the file with the likeliest loss of a setting.
-pub fn story_file(row: &Row) -> String {
+pub fn story_file(row: &SettingRisks) -> String {
     format!("loss-{}.json", row.setting)
 }
 
 /// The numbers of a setting that have no interval.
-fn plain_numbers(row: &Row) -> [(&'static str, Option<f64>); 3] {
+fn plain_numbers(row: &SettingRisks) -> [(&'static str, Option<f64>); 3] {
     [
         ("loss.per_year", row.losses_per_year),
         ("loss.size", row.loss_size),
@@ -40,8 +40,8 @@ fn of_check(check: &Check) -> Json {
 }
 
 /// All results. `hash` identifies the scenario.
-pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[Row], notices: &[String]) -> Json {
-    let setting = |row: &Row| {
+pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[SettingRisks], notices: &[String]) -> Json {
+    let setting = |row: &SettingRisks| {
         let values: Json = row.values.iter().cloned().collect();
         let mut setting = json!({ "setting": row.setting, "values": values, "status": row.status().key() });
         for &kind in RiskKind::ALL {
@@ -73,13 +73,13 @@ pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[Row], notices: &[String
     json!({
         "format": 3, "scenario": name, "scenario_hash": hash, "program": crate::results::provenance::program(),
         "seed": goal.seed, "precision": goal.precision, "budget": goal.budget,
-        "status": Row::worst_status(rows).key(),
+        "status": SettingRisks::worst_status(rows).key(),
         "settings": rows.iter().map(setting).collect::<Vec<_>>(), "notices": notices,
     })
 }
 
 /// The estimates as CSV, with a row for each number. An inconclusive estimate has an empty value.
-pub fn csv(axes: &[String], rows: &[Row]) -> Vec<u8> {
+pub fn csv(axes: &[String], rows: &[SettingRisks]) -> Vec<u8> {
     let mut lines = vec![[texts(&["setting"]), axes.to_vec(), texts(&["metric", "value", "low", "high"])].concat()];
     for row in rows {
         let mut write = |metric: String, numbers: [Option<f64>; 3]| {

@@ -2,7 +2,7 @@
 
 use crate::check::expectation::Narrow;
 use crate::measure::wording::quantity;
-use crate::results::settings_table::{Column, Place};
+use crate::results::settings_table::{Column, WindowAndClients};
 
 /// The phrase for a window, for use within a sentence.
 pub fn window_words(window: &str) -> String {
@@ -17,7 +17,7 @@ pub fn window_words(window: &str) -> String {
 
 /// Phrases for the window and the clients of a measurement, omitting the whole run and all clients. Names are enclosed
 /// in `quotes`.
-pub(super) fn place_words(place: &Place, quotes: &str) -> Vec<String> {
+pub(super) fn place_words(place: &WindowAndClients, quotes: &str) -> Vec<String> {
     let step = place.step.as_ref().map(|step| format!("during {quotes}{step}{quotes}"));
     let window = step.or_else(|| (place.window != "all").then(|| window_words(&place.window)));
     let clients = place.clients.as_ref().map(|clients| match clients.strip_prefix("region:") {

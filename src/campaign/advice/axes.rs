@@ -96,13 +96,13 @@ pub struct Contender {
     /// The setting's position on the numeric load axis, if there is one.
     pub load_point: Option<LoadPoint>,
     /// The test case that the setting represents, if any axis has cases.
-    pub case: Option<Case>,
+    pub case: Option<RequiredCase>,
 }
 
 /// A setting as one of the cases that a candidate must pass.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
-pub struct Case {
+pub struct RequiredCase {
     /// The setting's labels on the axes that have cases.
     pub label: String,
     /// The setting's values on the remaining axes, which identify the candidate.
@@ -129,7 +129,7 @@ impl Contender {
         let candidate = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums && !axis.has_cases));
         let cases = axes.iter().zip(labels).filter(|(axis, _)| axis.has_cases).map(|(_, label)| label.as_str());
         let case = if axes.iter().any(|axis| axis.has_cases) {
-            Some(Case {
+            Some(RequiredCase {
                 label: cases.collect::<Vec<_>>().join(" "),
                 choice: described(&|axis| !axis.has_cases),
                 name: if candidate.trim().is_empty() { format!("N={n} R={r} W={w}") } else { candidate.trim().into() },

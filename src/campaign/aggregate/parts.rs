@@ -10,7 +10,7 @@ use crate::scenario::show::parts::REGIONS_MAX;
 /// A subset of a run's operations, selected by window and by clients.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 #[non_exhaustive]
-pub struct Part {
+pub struct OperationSubset {
     pub(crate) window: Option<String>,
     /// The name of a client group, or a region's name prefixed with [`REGION`].
     pub(crate) clients: Option<String>,
@@ -30,7 +30,7 @@ pub(crate) fn stored_clients(config: &RunConfig) -> Vec<(String, GroupId)> {
     groups.map(|(group, id)| (group.name.clone(), GroupId(id))).chain(regions).collect()
 }
 
-fn add(row: &mut Row, part: Part, [values, weights]: [Values; 2]) {
+fn add(row: &mut Row, part: OperationSubset, [values, weights]: [Values; 2]) {
     if !weights.is_empty() {
         row.weights.push((part.clone(), weights));
     }
@@ -46,7 +46,7 @@ pub(super) fn add_windows(row: &mut Row, config: &RunConfig, measured: &Measured
             WindowSpan::Settle => &Metric::all_where(Metric::is_sliced),
             _ => &*lacking.get_or_insert_with(|| Metric::all_where(Metric::is_in_window_parts)),
         };
-        let part = Part { window: Some(window.name.clone()), clients: None };
+        let part = OperationSubset { window: Some(window.name.clone()), clients: None };
         add(row, part, measured.values_and_weights(metrics, &Scope { window: number, ..Scope::default() }));
     }
 }
@@ -58,7 +58,8 @@ pub(super) fn add_clients(row: &mut Row, config: &RunConfig, measured: &Measured
         let metrics = metrics.get_or_insert_with(|| Metric::all_where(Metric::is_sliced_by_clients));
         for (window, number) in config.windows.iter().zip(0..) {
             if window.span != WindowSpan::Settle && measured.was_open(number) {
-                let part = Part { window: (number > 0).then(|| window.name.clone()), clients: Some(name.clone()) };
+                let part =
+                    OperationSubset { window: (number > 0).then(|| window.name.clone()), clients: Some(name.clone()) };
                 let scope = Scope { window: number, client: Some(id), ..Scope::default() };
                 add(row, part, measured.values_and_weights(metrics, &scope));
             }

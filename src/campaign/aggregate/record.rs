@@ -10,7 +10,7 @@ use dynamo_sim_data::run_numbers::{add_missing, number, numbers};
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
-use super::parts::{self, Part};
+use super::parts::{self, OperationSubset};
 use crate::campaign::runs::facts::Fact;
 use crate::campaign::runs::names::{REGION, scope};
 use crate::campaign::runs::notices::recovery;
@@ -44,7 +44,7 @@ pub struct Row {
     pub groups: Vec<GroupCounts>,
     /// The metrics by window, client group and region. Since journal format 11. This and the fields below are read back
     /// only on demand.
-    pub parts: Vec<(Part, Values)>,
+    pub parts: Vec<(OperationSubset, Values)>,
     /// The numbers that are stored only because they were asked for. Since journal format 12.
     pub asked: Vec<(Query, MetricValue)>,
     /// The numbers that expectations asked for. A journal has them among the run's answers.
@@ -52,7 +52,7 @@ pub struct Row {
     /// The run's time series, if any were requested. Since journal format 12.
     pub series: Option<Box<RunSeries>>,
     /// The denominators of the shares, rates and means in `columns` and `parts`. Since journal format 13.
-    pub weights: Vec<(Part, Values)>,
+    pub weights: Vec<(OperationSubset, Values)>,
     /// The denominators of those in `asked` and `expected`. Since journal format 13.
     pub single_weights: Vec<(Query, MetricValue)>,
     /// Packed samples, each under the name of its distribution's P99. Since journal format 13.
@@ -278,7 +278,7 @@ impl Record {
         parts::add_windows(&mut row, config, measured);
         row.add_expected(config, result, measured);
         let [columns, weights] = measured.values_and_weights(&Metric::all(), &Scope::default());
-        row.weights.push((Part::default(), weights));
+        row.weights.push((OperationSubset::default(), weights));
         Record {
             kept: result.kept(),
             row: Row {

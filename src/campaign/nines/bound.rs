@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::row::{Bias, Finding, Row, TOO_CLOSE, distinct_messages, independence, margin};
+use super::row::{Bias, Finding, SettingRisks, TOO_CLOSE, distinct_messages, independence, margin};
 use super::runner::Runner;
 use super::{Episode, Experiment, KnownRepairs};
 use crate::campaign::runs::abort::Abort;
@@ -19,7 +19,7 @@ const IGNORES_W: &str = "`loss.chance` and `loss.share` are about data that all 
                          bound `loss.write_chance` to cover every acknowledged write";
 /// The computed risks of each setting that expectations about nines refer to, by setting number.
 #[derive(Clone, Debug, Default)]
-pub struct Risks(BTreeMap<u32, Row>);
+pub struct Risks(BTreeMap<u32, SettingRisks>);
 
 /// The risks that an expectation refers to, each with the number of its setting.
 fn asked(expectation: &Expectation) -> Vec<(u32, RiskKind)> {
@@ -59,7 +59,7 @@ impl Risks {
                 if ignores_w && experiment.has_partial_writes() {
                     row.notes.push(IGNORES_W.into());
                 }
-                rows.insert(setting.number, Row { story: None, ..row });
+                rows.insert(setting.number, SettingRisks { story: None, ..row });
             }
         }
         Ok(Risks(rows))
@@ -78,7 +78,7 @@ impl Risks {
 
     /// The doubts, biases and assumptions behind the values.
     pub fn notices(&self) -> Vec<String> {
-        let rows: Vec<Row> = self.0.values().cloned().collect();
+        let rows: Vec<SettingRisks> = self.0.values().cloned().collect();
         let texts = distinct_messages(&rows, |row| [row.doubts.clone(), row.biases(), row.notes.clone()].concat());
         texts.into_iter().chain(independence(&rows)).collect()
     }

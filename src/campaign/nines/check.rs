@@ -4,7 +4,7 @@
 use super::forcing::{FAILURES_MAX, Forcing, REPAIRS_MAX};
 use super::model::Model;
 use super::repairs::Repairs;
-use super::row::{Bias, Finding, Risk, Row, risk_of};
+use super::row::{Bias, Finding, Risk, SettingRisks, risk_of};
 use super::runner::{Goal, Runner, stream};
 use super::series::{EFFECTIVE_MIN, Series};
 use super::sum::{Exposure, SLOW_REPAIR};
@@ -50,7 +50,7 @@ pub fn run(
     repairs: &Repairs,
     goal: &Goal,
     runner: &dyn Runner,
-    row: &mut Row,
+    row: &mut SettingRisks,
 ) -> Result<(), Abort> {
     let wait = disk.down_for.mean();
     let factor = ((wait + repairs.mean_copy) * goal.precision / SCALED_REPAIR).round().max(1.0);
@@ -78,7 +78,7 @@ pub fn run(
 }
 
 /// Records in `row` the risks that a series of episodes estimates, or the reason why the estimate is unreliable.
-pub fn judge(series: &Series, sums: [f64; 2], goal: &Goal, row: &mut Row) {
+pub fn judge(series: &Series, sums: [f64; 2], goal: &Goal, row: &mut SettingRisks) {
     const MORE: &str = "a larger --budget may help";
     let Series { episodes, unfinished, .. } = *series;
     let rates = [0, 1].map(|harm| series.rate(harm));

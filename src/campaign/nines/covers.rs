@@ -19,7 +19,7 @@ pub enum Width {
 
 /// A node, a rack or a region.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Part {
+pub struct FailingDomain {
     pub width: Width,
     /// The index of the part's region; 0 if no consistency level distinguishes regions.
     pub region: u32,
@@ -45,14 +45,14 @@ pub struct Covers {
 }
 
 /// Parts, each with the number of owners in it.
-type Cover = Vec<(Part, u32)>;
+type Cover = Vec<(FailingDomain, u32)>;
 
 impl Covers {
     /// Counts the covers of all ranges. `parts` lists, for each node, the failure domains that contain it and can fail,
     /// widest first. `None` if one range has too many covers.
-    pub fn count(ranges: &Ranges, parts: &[Vec<Part>]) -> Option<Covers> {
+    pub fn count(ranges: &Ranges, parts: &[Vec<FailingDomain>]) -> Option<Covers> {
         let step = (ranges.sets.len() * covers(&ranges.sets[0].owners, parts, 0)?.len()).div_ceil(LISTED_MAX).max(1);
-        let mut distinct = BTreeMap::<Vec<Part>, BTreeSet<Vec<u32>>>::new();
+        let mut distinct = BTreeMap::<Vec<FailingDomain>, BTreeSet<Vec<u32>>>::new();
         for set in ranges.sets.iter().step_by(step) {
             for mut cover in covers(&set.votes, parts, 0)? {
                 crate::kernel::sort::ascending(&mut cover);
@@ -67,7 +67,7 @@ impl Covers {
             *counts.entry(Form { parts, owners }).or_insert(0.0) += scale;
         }
         // Ranges share the covers with racks and regions, so a sample has already seen most of those.
-        let all: BTreeSet<Part> = parts.iter().flatten().copied().collect();
+        let all: BTreeSet<FailingDomain> = parts.iter().flatten().copied().collect();
         if step > 1 {
             for (form, count) in &mut counts {
                 let choices = |same: &[(Width, u32)]| {
@@ -82,8 +82,8 @@ impl Covers {
 
 /// Enumerates the covers of `owners` that use parts at nesting level `depth` or deeper. Parts are nested, so each owner
 /// is in exactly one part of a cover.
-fn covers(owners: &[usize], parts: &[Vec<Part>], depth: usize) -> Option<Vec<Cover>> {
-    let mut groups = BTreeMap::<Part, Vec<usize>>::new();
+fn covers(owners: &[usize], parts: &[Vec<FailingDomain>], depth: usize) -> Option<Vec<Cover>> {
+    let mut groups = BTreeMap::<FailingDomain, Vec<usize>>::new();
     for &owner in owners {
         let Some(part) = parts[owner].get(depth) else { return Some(Vec::new()) };
         groups.entry(*part).or_default().push(owner);

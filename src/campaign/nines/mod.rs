@@ -44,7 +44,7 @@ use model::Model;
 use quorums::QuorumCase;
 pub use repairs::KnownRepairs;
 use repairs::Repairs;
-pub use row::{Bias, Cause, Finding, Risk, Row};
+pub use row::{Bias, Cause, Finding, Risk, SettingRisks};
 pub use row::{TOO_CLOSE, margin};
 #[cfg(feature = "cli")]
 pub use row::{distinct_messages, independence};
@@ -115,7 +115,12 @@ impl<'a> Experiment<'a> {
     ///
     /// # Errors
     /// The runner was aborted.
-    pub fn run(&self, goal: Option<&Goal>, known: &mut KnownRepairs, runner: &dyn Runner) -> Result<Row, Abort> {
+    pub fn run(
+        &self,
+        goal: Option<&Goal>,
+        known: &mut KnownRepairs,
+        runner: &dyn Runner,
+    ) -> Result<SettingRisks, Abort> {
         let mut row = self.empty_row();
         let repairs = match known.get_or_measure(&self.model, &self.classes, runner)? {
             Ok(repairs) => repairs,
@@ -218,12 +223,12 @@ impl<'a> Experiment<'a> {
         Some(row::risk_of(kind, exposure.sum(repairs, kind, None)))
     }
 
-    fn empty_row(&self) -> Row {
+    fn empty_row(&self) -> SettingRisks {
         let values = self.setting.values.iter().map(|value| (value.axis.clone(), value.value.label()));
         let data = model::data(&self.setting.spec);
         let setting = self.setting.number;
         let values = values.collect();
-        Row { setting, values, data, time_scale: 1.0, notes: self.notes(), ..Row::default() }
+        SettingRisks { setting, values, data, time_scale: 1.0, notes: self.notes(), ..SettingRisks::default() }
     }
 
     /// Notes on the ways in which the estimate simplifies the scenario.

@@ -93,7 +93,7 @@ pub enum Finding {
 
 /// The results of one setting.
 #[derive(Clone, Debug, Default)]
-pub struct Row {
+pub struct SettingRisks {
     /// The number of the setting.
     pub setting: u32,
     /// Each axis with its value here.
@@ -128,14 +128,14 @@ pub struct Row {
     pub story: Option<Spec>,
 }
 
-impl Row {
+impl SettingRisks {
     /// Inconclusive if some estimate cannot be trusted.
     pub fn status(&self) -> Status {
         if self.doubts.is_empty() { Status::Passed } else { Status::Inconclusive }
     }
 
-    pub fn worst_status(rows: &[Row]) -> Status {
-        rows.iter().map(Row::status).fold(Status::Passed, Status::max)
+    pub fn worst_status(rows: &[SettingRisks]) -> Status {
+        rows.iter().map(SettingRisks::status).fold(Status::Passed, Status::max)
     }
 
     /// The estimate of a risk, if there is one that can be trusted.
@@ -180,7 +180,7 @@ impl Row {
 }
 
 /// A sentence that says how many nines these settings would lose if they had typical correlated failures.
-pub fn independence(rows: &[Row]) -> Option<String> {
+pub fn independence(rows: &[SettingRisks]) -> Option<String> {
     let burst = nines_lost(rows, &[(0, RiskKind::AnyLoss)])
         .map(|cost| format!("a yearly burst that destroys 1% of the disks would cost {cost} nines of durability"));
     let racks = nines_lost(rows, &[(1, RiskKind::Reads), (2, RiskKind::Writes)])
@@ -193,7 +193,7 @@ pub fn independence(rows: &[Row]) -> Option<String> {
 }
 
 /// The distinct `texts` of all rows, each prefixed with the numbers of its settings unless all settings have it.
-pub fn distinct_messages(rows: &[Row], texts: impl Fn(&Row) -> Vec<String>) -> Vec<String> {
+pub fn distinct_messages(rows: &[SettingRisks], texts: impl Fn(&SettingRisks) -> Vec<String>) -> Vec<String> {
     let mut found: Vec<(String, Vec<String>)> = Vec::new();
     for row in rows {
         for text in texts(row) {
@@ -218,7 +218,7 @@ pub fn margin(kind: RiskKind) -> f64 {
 }
 
 /// The range over the rows of the most nines that one of the risks would lose. Each has its index in `independence`.
-fn nines_lost(rows: &[Row], risks: &[(usize, RiskKind)]) -> Option<String> {
+fn nines_lost(rows: &[SettingRisks], risks: &[(usize, RiskKind)]) -> Option<String> {
     let mut costs = Vec::new();
     for row in rows {
         let lost =

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::covers::{Covers, Form, Part, Width, choose};
+use super::covers::{Covers, FailingDomain, Form, Width, choose};
 use super::episode::mean;
 use super::model::Model;
 use super::repairs::{Repairs, Until};
@@ -94,7 +94,7 @@ impl ShortWrites {
     }
 
     /// For each node, the failure domains that contain it and can fail, widest first.
-    fn parts(&self, model: &Model<'_>, has_regions: bool) -> Vec<Vec<Part>> {
+    fn parts(&self, model: &Model<'_>, has_regions: bool) -> Vec<Vec<FailingDomain>> {
         let mut parts = vec![Vec::new(); model.ranges.owned.len()];
         for (width, failure_domain) in [
             (Width::Region, FailureDomain::Region),
@@ -106,7 +106,7 @@ impl ShortWrites {
                 for domain in &domains(&model.name_table, failure_domain) {
                     let region = if has_regions { model.quorums.regions[domain[0]] } else { 0 };
                     for &node in domain {
-                        parts[node].push(Part { width, region, name: domain[0] });
+                        parts[node].push(FailingDomain { width, region, name: domain[0] });
                     }
                 }
             }

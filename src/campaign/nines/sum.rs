@@ -8,7 +8,7 @@ use super::quorums::QuorumCase;
 use super::repairs::{Repairs, Until};
 use super::row::Cause;
 use crate::measure::metrics::RiskKind;
-use crate::measure::models::cut_sets::{Burst, Cuts, Part, Site};
+use crate::measure::models::cut_sets::{Burst, Component, Cuts, Site};
 use crate::scenario::build::failures::{FailureClass, YEAR, domains};
 use crate::scenario::spec::FailureDomain;
 
@@ -130,7 +130,7 @@ impl Exposure {
     }
 
     fn varied(&self, repairs: &Repairs, kind: RiskKind, variation: Variation<'_>) -> f64 {
-        let mut parts = vec![Part::default(); 3 * self.nodes];
+        let mut parts = vec![Component::default(); 3 * self.nodes];
         let mut bursts = Vec::new();
         for (at, (class, domains)) in self.classes.iter().enumerate() {
             if variation.without.contains(&Some(&class.name)) {

@@ -89,11 +89,11 @@ fn a_mean_weight_far_from_one_gives_no_estimate() {
 }
 
 /// The results of up to 500 episodes whose weight and harm `outcome` gives.
-fn row_of(outcome: impl Fn(u64) -> (f64, f64)) -> Row {
+fn row_of(outcome: impl Fn(u64) -> (f64, f64)) -> SettingRisks {
     let goal = Goal { has_check: true, precision: 0.2, budget: 500, seed: 1 };
     let episode = |(weight, harm)| Episode { length: Some(1.0), weight, harms: [harm; 2], ..Episode::default() };
     let series = series(goal.precision, goal.budget, 1.0 / YEAR.0 as f64, |number| episode(outcome(number)));
-    let mut row = Row { time_scale: 1.0, ..Row::default() };
+    let mut row = SettingRisks { time_scale: 1.0, ..SettingRisks::default() };
     check::judge(&series, [1e-3; 2], &goal, &mut row);
     row
 }

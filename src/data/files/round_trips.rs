@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::heading::Heading;
 use super::samples::likely_columns;
 use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
-use super::table::Row;
+use super::table::TableLine;
 use super::{FileErrors, Parsed};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
@@ -156,7 +156,7 @@ impl RoundTrips {
     }
 
     fn read_matrix(&mut self, sheet: &mut Sheet<'_>) -> Result<(), FileErrors> {
-        let rows: Vec<Row<'_>> = sheet.rows().take(MAX_REGIONS + 1).collect();
+        let rows: Vec<TableLine<'_>> = sheet.rows().take(MAX_REGIONS + 1).collect();
         if rows.len() > MAX_REGIONS || sheet.headings.len() > MAX_REGIONS + 2 {
             return Err(too_many().into());
         }
@@ -307,7 +307,7 @@ impl RoundTrips {
 }
 
 impl Entry {
-    fn new(row: &Row<'_>, column: &Column, is_one_way: bool) -> Entry {
+    fn new(row: &TableLine<'_>, column: &Column, is_one_way: bool) -> Entry {
         let ns_per_ms = if is_one_way { 1e6 } else { 5e5 };
         let cell = row.cell(column.number);
         let one_way = match Dimension::Time.read(cell, column.context).map(|ns| ns.shifted(-6).to_f64()) {
@@ -322,7 +322,7 @@ impl Entry {
 }
 
 /// The column that names the rows. Where the header has no corner, as in R and in aligned text, it gets one.
-fn label_column(sheet: &mut Sheet<'_>, rows: &[Row<'_>]) -> usize {
+fn label_column(sheet: &mut Sheet<'_>, rows: &[TableLine<'_>]) -> usize {
     let some = &rows[..rows.len().min(8)];
     let first = &sheet.headings[0].text;
     if !first.is_empty()
@@ -334,7 +334,7 @@ fn label_column(sheet: &mut Sheet<'_>, rows: &[Row<'_>]) -> usize {
     let is_region = |cell: &str| {
         !is_missing(cell) && !is_numeric(cell) && sheet.headings.iter().any(|heading| is_alike(&heading.text, cell))
     };
-    let width = some.iter().map(Row::width).max().unwrap_or(0);
+    let width = some.iter().map(TableLine::width).max().unwrap_or(0);
     (0..width).find(|column| some.iter().any(|row| is_region(row.cell(*column)))).unwrap_or(0)
 }
 

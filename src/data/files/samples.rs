@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use super::heading::Heading;
 use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
-use super::table::Row;
+use super::table::TableLine;
 use super::{FileErrors, Parsed, histogram_log};
 use crate::input_error::InputError;
 use crate::kernel::shared_samples::SharedSamples;
@@ -162,7 +162,7 @@ fn read_columns(
 }
 
 /// The columns that may have the samples. If there are several, the scenario chooses one by its `tag`.
-fn value_columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -> Result<Vec<usize>, FileErrors> {
+fn value_columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimension) -> Result<Vec<usize>, FileErrors> {
     let is_used = |at: &usize| {
         !first.cell(*at).is_empty() || sheet.headings.get(*at).is_some_and(|heading| !heading.text.is_empty())
     };
@@ -209,7 +209,7 @@ pub(super) fn mixed_metrics(
     sheet: &Sheet<'_>,
     values: usize,
     used: &[usize],
-    counts: &dyn Fn(&Row<'_>) -> bool,
+    counts: &dyn Fn(&TableLine<'_>) -> bool,
 ) -> Option<String> {
     const SHOWN: usize = 12;
     // A heading such as `value` leaves it to another column to say what was measured.
@@ -239,7 +239,7 @@ pub(super) fn mixed_metrics(
 }
 
 /// The columns that look most like measurements, by their names and units.
-pub fn likely_columns(headings: &[Heading], first: &Row<'_>, dimension: Dimension) -> Vec<usize> {
+pub fn likely_columns(headings: &[Heading], first: &TableLine<'_>, dimension: Dimension) -> Vec<usize> {
     let rank = |(heading, at): (&Heading, usize)| {
         let cell = first.cell(at);
         let in_cell = dimension.read(cell, Context::default());

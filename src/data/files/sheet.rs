@@ -3,7 +3,7 @@
 
 use super::FileErrors;
 use super::heading::{Heading, is_unit};
-use super::table::{Row, Separator, Table};
+use super::table::{Separator, Table, TableLine};
 use crate::input_error::InputError;
 use crate::kernel::time::Span;
 use crate::measure::wording::counted;
@@ -41,9 +41,9 @@ pub struct Sheet<'a> {
     pub line: u32,
     /// What was guessed or skipped.
     pub notices: Vec<String>,
-    header: Option<Row<'a>>,
+    header: Option<TableLine<'a>>,
     /// Titles and comments above the header.
-    preamble: Vec<Row<'a>>,
+    preamble: Vec<TableLine<'a>>,
     body: Table<'a>,
 }
 
@@ -59,7 +59,7 @@ impl<'a> Sheet<'a> {
     /// Opens a table by its column names. `score` counts the expected names in a row, and the first row with the best
     /// score is the header.
     pub fn with_names(text: &'a str, score: impl Fn(&[Heading]) -> usize) -> Result<Sheet<'a>, FileErrors> {
-        let mut best: Option<((usize, bool), Row<'a>)> = None;
+        let mut best: Option<((usize, bool), TableLine<'a>)> = None;
         let tables = Table::candidates(text)?;
         for (table, row) in
             tables.iter().flat_map(|table| table.rows().take(SEARCHED_ROWS).map(move |row| (table, row)))
@@ -100,7 +100,7 @@ impl<'a> Sheet<'a> {
     }
 
     /// A table without a header, in a format whose columns are known. `None` unless its first row is one of that format.
-    pub fn of_format(text: &'a str, names: &[&str], is_row: impl Fn(&Row<'_>) -> bool) -> Option<Sheet<'a>> {
+    pub fn of_format(text: &'a str, names: &[&str], is_row: impl Fn(&TableLine<'_>) -> bool) -> Option<Sheet<'a>> {
         let first = |table: Table<'a>| Some((table, table.rows().find(|row| !row.is_comment())?));
         let mut firsts = Table::candidates(text).ok()?.into_iter().filter_map(first);
         let (table, first) =
@@ -109,8 +109,8 @@ impl<'a> Sheet<'a> {
     }
 
     /// A sheet without a header, from its first row of data on.
-    fn bare(table: Table<'a>, first: Row<'a>) -> Sheet<'a> {
-        let preamble: Vec<Row<'a>> = table.rows().take_while(|row| row.line < first.line).collect();
+    fn bare(table: Table<'a>, first: TableLine<'a>) -> Sheet<'a> {
+        let preamble: Vec<TableLine<'a>> = table.rows().take_while(|row| row.line < first.line).collect();
         let mut titles = preamble.iter().filter(|row| !row.is_comment());
         let notice = titles.next().map(|title| match titles.next_back() {
             None => format!("line {} is skipped as a title ({})", title.line, excerpt(title.cell(0))),
@@ -120,7 +120,7 @@ impl<'a> Sheet<'a> {
         Sheet { headings: Vec::new(), line: first.line, notices, header: None, preamble, body: first.onward }
     }
 
-    fn below(table: Table<'a>, header: Row<'a>) -> Sheet<'a> {
+    fn below(table: Table<'a>, header: TableLine<'a>) -> Sheet<'a> {
         let mut headings = headings(&header);
         let mut body = header.onward.below_first_line();
         if let Some(units) = body.rows().next().filter(is_row_of_units) {
@@ -150,17 +150,17 @@ impl<'a> Sheet<'a> {
     }
 
     /// The rows of data.
-    pub fn rows(&self) -> impl Iterator<Item = Row<'a>> {
+    pub fn rows(&self) -> impl Iterator<Item = TableLine<'a>> {
         self.rows_and_comments().filter(|row| !row.is_comment())
     }
 
     /// The rows below the header, including comments. Repeated headers, as in concatenated files, are skipped.
-    pub fn rows_and_comments(&self) -> impl Iterator<Item = Row<'a>> {
+    pub fn rows_and_comments(&self) -> impl Iterator<Item = TableLine<'a>> {
         self.body.rows().filter(|row| self.header.as_ref().is_none_or(|header| header.cells != row.cells))
     }
 
     /// Refuses a row that is damaged, or whose cells may be in the wrong columns.
-    pub fn check_width(&self, row: &Row<'_>, least: usize, most: usize) -> Result<(), InputError> {
+    pub fn check_width(&self, row: &TableLine<'_>, least: usize, most: usize) -> Result<(), InputError> {
         if let Some(flaw) = &row.flaw {
             return Err(flaw.clone());
         }
@@ -239,7 +239,7 @@ impl<'a> Sheet<'a> {
 
 impl Column {
     /// Whole nanoseconds or bytes, rounded down; `None` if the value is missing.
-    pub fn amount(&self, row: &Row<'_>) -> Result<Option<u64>, InputError> {
+    pub fn amount(&self, row: &TableLine<'_>) -> Result<Option<u64>, InputError> {
         let cell = row.cell(self.number);
         if cell.is_empty() {
             return Ok(None);
@@ -273,7 +273,7 @@ impl Column {
     }
 
     /// The cell's amount in whole nanoseconds or bytes. A missing value is an error.
-    pub fn required(&self, row: &Row<'_>) -> Result<u64, InputError> {
+    pub fn required(&self, row: &TableLine<'_>) -> Result<u64, InputError> {
         self.amount(row)?.ok_or_else(|| InputError::new("is missing"))
     }
 
@@ -294,13 +294,13 @@ impl Column {
 struct Layout<'a> {
     table: Table<'a>,
     /// The rows before the first with a number.
-    above: Vec<Row<'a>>,
-    first: Row<'a>,
+    above: Vec<TableLine<'a>>,
+    first: TableLine<'a>,
 }
 
 impl<'a> Layout<'a> {
     fn find(table: Table<'a>) -> Option<Layout<'a>> {
-        let mut rows: Vec<Row<'a>> = table.rows().take(SEARCHED_ROWS).collect();
+        let mut rows: Vec<TableLine<'a>> = table.rows().take(SEARCHED_ROWS).collect();
         let numeric: Vec<bool> =
             rows.iter().map(|row| !row.is_comment() && row.cells.iter().any(|cell| is_numeric(cell))).collect();
         // Notes such as `Rows,1000` may stand above the header, which has more cells than any of them.
@@ -343,12 +343,13 @@ impl<'a> Layout<'a> {
     }
 
     /// The last comment line with `width` cells, preferably one that names a unit.
-    fn commented_header(&self, width: usize) -> Option<Row<'a>> {
-        let comments = self.above.iter().filter(|row| row.is_comment()).map(Row::uncommented);
-        let is_named = |row: &Row<'_>| {
+    fn commented_header(&self, width: usize) -> Option<TableLine<'a>> {
+        let comments = self.above.iter().filter(|row| row.is_comment()).map(TableLine::uncommented);
+        let is_named = |row: &TableLine<'_>| {
             row.cells.iter().all(|cell| !cell.contains(|c: char| c.is_ascii_digit()) || !cell.contains(' '))
         };
-        let has_unit = |row: &Row<'_>| headings(row).iter().any(|heading| heading.unit.as_deref().is_some_and(is_unit));
+        let has_unit =
+            |row: &TableLine<'_>| headings(row).iter().any(|heading| heading.unit.as_deref().is_some_and(is_unit));
         comments
             .filter(|row| row.cells.len() == width && is_named(row) && (width > 1 || has_unit(row)))
             .max_by_key(has_unit)
@@ -357,7 +358,7 @@ impl<'a> Layout<'a> {
     fn into_sheet(self, least_columns: usize) -> Sheet<'a> {
         // A data row with a word in place of its number has as many cells as the header, so the cell count alone cannot
         // identify the header.
-        let is_header = |row: &Row<'_>| headings(row).iter().any(Heading::names_a_quantity);
+        let is_header = |row: &TableLine<'_>| headings(row).iter().any(Heading::names_a_quantity);
         let titled =
             self.above.iter().filter(|row| !row.is_comment() && row.cells.len() >= least_columns && filled(row) > 0);
         let header = titled.max_by_key(|row| (!is_row_of_units(row), filled(row), is_header(row))).cloned();
@@ -378,12 +379,12 @@ pub fn no_rows() -> FileErrors {
     FileErrors::of_file("the file has no rows of data")
 }
 
-fn headings(row: &Row<'_>) -> Vec<Heading> {
+fn headings(row: &TableLine<'_>) -> Vec<Heading> {
     row.cells[..row.width()].iter().map(|cell| Heading::new(cell)).collect()
 }
 
 /// The number of cells that hold a value.
-fn filled(row: &Row<'_>) -> usize {
+fn filled(row: &TableLine<'_>) -> usize {
     row.cells.iter().filter(|cell| !is_missing(cell)).count()
 }
 
@@ -406,7 +407,7 @@ pub fn is_numeric(cell: &str) -> bool {
 }
 
 /// Whether a row has nothing but units, or dashes for columns without one.
-fn is_row_of_units(row: &Row<'_>) -> bool {
+fn is_row_of_units(row: &TableLine<'_>) -> bool {
     let is_unit = |cell: &str| Heading::new(cell).is_bare_unit() || cell == "B";
     row.cells.iter().all(|cell| cell.is_empty() || cell == "-" || is_unit(cell))
 }

@@ -33,7 +33,7 @@ pub struct Table<'a> {
 
 /// A line that is not blank.
 #[derive(Clone, Debug)]
-pub struct Row<'a> {
+pub struct TableLine<'a> {
     /// The line number, from 1.
     pub line: u32,
     /// Without quotes and surrounding spaces.
@@ -60,10 +60,10 @@ impl<'a> Table<'a> {
     }
 
     /// The rows, comments included. Blank rows and rules such as `|---|---|` are left out.
-    pub fn rows(self) -> impl Iterator<Item = Row<'a>> {
+    pub fn rows(self) -> impl Iterator<Item = TableLine<'a>> {
         let mut onward = self;
         let rows = self.text.split_inclusive('\n').map(move |text| {
-            let row = Row::new(text.trim_end_matches(['\n', '\r']), onward);
+            let row = TableLine::new(text.trim_end_matches(['\n', '\r']), onward);
             onward.text = &onward.text[text.len()..];
             onward.first_line += 1;
             row
@@ -96,7 +96,7 @@ impl<'a> Table<'a> {
     }
 
     /// Splits off the rows at the end for which `is_footer` holds, and returns their first cells.
-    pub fn cut_footer(&mut self, is_footer: impl Fn(&Row<'_>) -> bool) -> Vec<String> {
+    pub fn cut_footer(&mut self, is_footer: impl Fn(&TableLine<'_>) -> bool) -> Vec<String> {
         let mut labels = Vec::new();
         for line in self.text.split_inclusive('\n').rev() {
             match (Table { text: line, ..*self }).rows().next() {
@@ -111,11 +111,11 @@ impl<'a> Table<'a> {
     }
 }
 
-impl<'a> Row<'a> {
-    fn new(text: &'a str, onward: Table<'a>) -> Row<'a> {
-        let mut row = Row { line: onward.first_line, cells: Vec::new(), flaw: None, text, onward };
+impl<'a> TableLine<'a> {
+    fn new(text: &'a str, onward: Table<'a>) -> TableLine<'a> {
+        let mut row = TableLine { line: onward.first_line, cells: Vec::new(), flaw: None, text, onward };
         if let Some(cells) = bare_cells(text, onward.separator) {
-            return Row { cells, ..row };
+            return TableLine { cells, ..row };
         }
         let mut rest = Some(match onward.separator {
             Separator::Character('|') => {
@@ -181,8 +181,8 @@ impl<'a> Row<'a> {
     }
 
     /// The cells of a comment after its marker, where NumPy writes the header.
-    pub fn uncommented(&self) -> Row<'a> {
-        Row::new(self.text.trim_start().trim_start_matches(['#', '/']), self.onward)
+    pub fn uncommented(&self) -> TableLine<'a> {
+        TableLine::new(self.text.trim_start().trim_start_matches(['#', '/']), self.onward)
     }
 }
 

@@ -6,7 +6,7 @@ use super::cells::key_of;
 use super::dates::{self, DateOrder};
 use super::heading::Heading;
 use super::sheet::{Column, Sheet, is_missing, no_rows};
-use super::table::{MAX_LINES, Row};
+use super::table::{MAX_LINES, TableLine};
 use super::trace_variants::Times;
 use super::{FileErrors, Parsed, seconds};
 use crate::decimal::Decimal;
@@ -168,7 +168,7 @@ fn sheet(text: &str) -> Result<Sheet<'_>, FileErrors> {
     if score(&named.headings) == 3 {
         return Ok(named);
     }
-    let is_twitters = |row: &Row<'_>| {
+    let is_twitters = |row: &TableLine<'_>| {
         [0, 2, 3, 6].iter().all(|at| row.cell(*at).parse::<u64>().is_ok()) && operation(row.cell(5)).is_some()
     };
     let Some(mut sheet) = Sheet::of_format(text, &TWITTER, is_twitters) else { return Ok(named) };
@@ -237,7 +237,7 @@ fn time_column(sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Resul
     if at.context.unit.is_some() {
         return Ok(at);
     }
-    let bare = |row: &Row<'_>| quantity::number(row.cell(number), at.context).ok();
+    let bare = |row: &TableLine<'_>| quantity::number(row.cell(number), at.context).ok();
     let first = sheet.rows().find_map(|row| bare(&row));
     // Zero needs no unit, so it does not show whether the others have one.
     let after_zero = sheet.rows().find(|row| bare(row).is_none_or(|time| time.digits > 0));
@@ -277,7 +277,7 @@ impl Reader {
         let at = at.map(|at| time_column(sheet, at, mark)).transpose()?;
         let mut size = size.map(|size| sheet.column(size, Dimension::Size, mark)).transpose()?;
         if let Some(size) = size.as_mut().filter(|size| size.context.unit.is_none()) {
-            let is_bare = |row: Row<'_>| {
+            let is_bare = |row: TableLine<'_>| {
                 quantity::number(row.cell(size.number), size.context).is_ok_and(|number| number.digits > 0)
             };
             if sheet.rows().any(is_bare) {
@@ -301,7 +301,7 @@ impl Reader {
         })
     }
 
-    fn time(&self, row: &Row<'_>) -> Result<u64, InputError> {
+    fn time(&self, row: &TableLine<'_>) -> Result<u64, InputError> {
         let Some(at) = &self.at else { return Ok(0) };
         let cell = row.cell(at.number);
         let is_date = |cell: &str| cell.len() >= 8 && !cell.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
@@ -310,7 +310,7 @@ impl Reader {
     }
 
     /// Parses a row into its operation and its repeat count.
-    fn row(&mut self, row: &Row<'_>) -> Result<(TraceRow, usize), InputError> {
+    fn row(&mut self, row: &TableLine<'_>) -> Result<(TraceRow, usize), InputError> {
         let at = Span(self.time(row)?);
         let word = ascii(row.cell(self.op));
         let Some(operation) = operation(&word) else {

@@ -4,7 +4,7 @@ use super::Contents;
 use super::nodes::{NodeRow, NodeTable};
 use super::settings::{self, settings};
 use super::yaml::{self, Entry, Node};
-use crate::scenario::files::paste::{Paste, Place, Role};
+use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::unambiguous_count;
 
@@ -47,7 +47,7 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
 
 struct Reader<'a> {
     contents: &'a mut Contents,
-    place: &'a dyn Fn(usize) -> Place,
+    place: &'a dyn Fn(usize) -> SourceLine,
     /// The ConfigMaps that the cluster takes its settings from.
     wanted_maps: Vec<String>,
 }

@@ -15,7 +15,7 @@ use schema::Statement;
 use settings::Settings;
 
 use crate::scenario::files::nodetool::{self, Histograms};
-use crate::scenario::files::paste::{Paste, Place, Role};
+use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
 
 /// The kinds of content that [`Contents::add`] recognises.
@@ -49,11 +49,11 @@ pub struct Contents {
     /// The properties of YCSB workloads.
     pub workload: Vec<ycsb::Property>,
     /// The release that a manifest asks for.
-    pub version: Option<(String, Place)>,
+    pub version: Option<(String, SourceLine)>,
     /// Items that were understood but not used, each with its subject, the reason and its location.
-    pub left_out: Vec<(&'static str, &'static str, Place)>,
+    pub left_out: Vec<(&'static str, &'static str, SourceLine)>,
     /// Lines that seem to affect the model but were not understood.
-    pub unread: Vec<Place>,
+    pub unread: Vec<SourceLine>,
     /// The files in which nothing is recognised.
     pub skipped: Vec<String>,
 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use crate::scenario::files::nodetool::number;
-use crate::scenario::files::paste::{Paste, Place, Role};
+use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::unambiguous_count;
 
@@ -59,7 +59,7 @@ pub struct NodeRow {
 #[derive(Clone, Debug)]
 pub struct NodeTable {
     /// The location of the header line.
-    pub place: Place,
+    pub place: SourceLine,
     /// Whether the header says `Owns (effective)`, so that shares count all replicas.
     pub is_effective: bool,
     /// Whether rows were left out with dots.
@@ -177,7 +177,7 @@ fn check(table: &NodeTable) -> Result<(), InputError> {
     }
     let racks: BTreeSet<&str> = table.rows.iter().map(|row| row.rack.as_str()).collect();
     for NodeRow { line, rack, .. } in &table.rows {
-        let wrong = |reason: &str| Place { line: *line, ..table.place.clone() }.error(reason).field("Rack");
+        let wrong = |reason: &str| SourceLine { line: *line, ..table.place.clone() }.error(reason).field("Rack");
         if rack.is_empty() && racks.len() > 1 {
             return Err(wrong("is missing").hint("is the row cut or wrapped?"));
         } else if rack.contains(' ') && racks.iter().any(|other| !other.contains(' ')) {

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::scenario::files::paste::{Paste, Place, Role};
+use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
 
 /// What a statement is about.
@@ -38,14 +38,14 @@ pub enum Verb {
 #[derive(Clone, Debug)]
 pub struct Statement {
     /// The location of the statement's first line.
-    pub place: Place,
+    pub place: SourceLine,
     pub verb: Verb,
     /// The keyspace or table.
     pub object: Object,
     /// Whether a column is a counter.
     pub has_counter: bool,
     /// The options after `WITH`, by their names in lower case.
-    pub options: BTreeMap<String, (Place, OptionValue)>,
+    pub options: BTreeMap<String, (SourceLine, OptionValue)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,7 +57,7 @@ enum Token {
     Sign(char),
 }
 
-type NamedOption = (String, (Place, OptionValue));
+type NamedOption = (String, (SourceLine, OptionValue));
 
 /// The tokens of one statement, each with the index of its line.
 type Tokens = Vec<(Token, usize)>;
@@ -250,7 +250,7 @@ impl Parser<'_> {
     }
 
     /// Parses one option. Returns `None` for a clause without a value, such as `CLUSTERING ORDER BY (…)`.
-    fn option(&mut self, statement: &Place) -> Result<Option<NamedOption>, InputError> {
+    fn option(&mut self, statement: &SourceLine) -> Result<Option<NamedOption>, InputError> {
         let [(Token::Word(name), index), (Token::Sign('='), _), rest @ ..] = self.tokens else {
             if self.tokens.is_empty() {
                 return Err(statement.error("the statement ends after WITH or AND").hint("is it cut?"));

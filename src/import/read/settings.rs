@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::Contents;
 use super::yaml::{self, Entry};
 use crate::kernel::time::Span;
-use crate::scenario::files::paste::{Paste, Place, Role};
+use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::unambiguous_count;
 
@@ -32,7 +32,7 @@ pub struct Setting {
     /// The setting's name in the file, which may be its name before Cassandra 4.1.
     pub key: String,
     /// The location of the setting's line.
-    pub place: Place,
+    pub place: SourceLine,
     pub value: SettingValue,
 }
 
@@ -40,17 +40,17 @@ pub struct Setting {
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The location of the configuration's first line.
-    pub place: Place,
+    pub place: SourceLine,
     /// The settings by their names in Cassandra 4.1.
     pub values: BTreeMap<&'static str, Setting>,
     /// The keys that would affect behaviour but are not simulated.
-    pub unsimulated: Vec<(String, Place)>,
+    pub unsimulated: Vec<(String, SourceLine)>,
     /// Whether the file is complete rather than an excerpt, so that an omitted setting has Cassandra's own default.
     pub is_whole: bool,
     /// The line of a setting that only ScyllaDB has.
-    pub scylladb: Option<Place>,
+    pub scylladb: Option<SourceLine>,
     /// The line of a setting that came with Cassandra 5.0.
-    pub cassandra_5: Option<Place>,
+    pub cassandra_5: Option<SourceLine>,
 }
 
 #[derive(Clone, Copy)]
@@ -210,8 +210,8 @@ fn known(key: &str) -> Option<(&'static str, Kind)> {
 /// The settings among some entries, which begin at `start`.
 pub(super) fn settings(
     entries: &[Entry],
-    start: Place,
-    place: &dyn Fn(usize) -> Place,
+    start: SourceLine,
+    place: &dyn Fn(usize) -> SourceLine,
 ) -> Result<Settings, InputError> {
     let mut values: BTreeMap<&'static str, Setting> = BTreeMap::new();
     let given = || entries.iter().filter(|entry| !entry.node.is_null());

@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle};
 
-use crate::scenario::files::paste::{Line, Paste, Place, Role};
+use crate::scenario::files::paste::{Line, Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
 
 const DEPTH_MAX: usize = 100;
@@ -123,7 +123,7 @@ fn continues_block(indent: usize, line: &Line) -> bool {
 }
 
 /// The documents of a text.
-pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> Place) -> Result<Vec<Rc<Node>>, InputError> {
+pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> SourceLine) -> Result<Vec<Rc<Node>>, InputError> {
     // The line, the anchor and the nodes so far of each collection that is open.
     let mut open: Vec<(usize, usize, Vec<Rc<Node>>)> = Vec::new();
     let mut documents = Vec::new();

@@ -5,13 +5,13 @@ use std::ops::Range;
 use dynamo_sim_data::files::ycsb_workload::{is_marker, split};
 
 use super::settings::is_setting;
-use crate::scenario::files::paste::{Paste, Place, Role};
+use crate::scenario::files::paste::{Paste, Role, SourceLine};
 
 #[derive(Clone, Debug)]
 pub struct Property {
     pub name: String,
     pub value: String,
-    pub place: Place,
+    pub place: SourceLine,
 }
 
 /// Reads the properties in the order of their lines. Only an output that has a YCSB marker between its shell prompts is

@@ -1,7 +1,7 @@
 //! Draws a scorecard.
 
 use super::layout::{CELL_LINE, ColumnLayout, Layout, SIGN, cell_lines, row_lines};
-use super::{Cell, Column, Row, Scorecard, Verdict};
+use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
 use crate::canvas::{Align, At, Canvas, Color};
 use crate::draw::{self, BLACK, COLORS, GRAY, GRID, TEXT_COLORS, WHOLE, rectangle};
 use crate::font::{SMALL, TEXT, fitting, width, wrapped};
@@ -58,7 +58,7 @@ fn headings(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     }
 }
 
-fn row(card: &Scorecard, row: &Row, layout: &Layout, (top, bottom): (f64, f64), canvas: &mut dyn Canvas) {
+fn row(card: &Scorecard, row: &ScorecardRow, layout: &Layout, (top, bottom): (f64, f64), canvas: &mut dyn Canvas) {
     let lines = row_lines(row, &layout.keys, &layout.columns);
     let content = lines as f64 * CELL_LINE + if layout.is_stacked { 4.0 } else { 0.0 };
     let base = (top + bottom - content) / 2.0 + 11.4;

@@ -1,6 +1,6 @@
 //! Where the rows and columns of a scorecard are, in pixels from the upper left corner.
 
-use super::{Cell, Column, Row, Scorecard, Verdict};
+use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
 use crate::font::{SMALL, TEXT, least_width, width, wrapped};
 use crate::layout::{Frame, LINE, Sheet};
 
@@ -120,7 +120,7 @@ pub fn cell_lines(cell: &Cell, place: &ColumnLayout) -> [Vec<String>; 2] {
 }
 
 /// The most lines that a label or a cell of a row has.
-pub fn row_lines(row: &Row, keys: &[(f64, f64)], columns: &[ColumnLayout]) -> usize {
+pub fn row_lines(row: &ScorecardRow, keys: &[(f64, f64)], columns: &[ColumnLayout]) -> usize {
     let labels = row.labels.iter().zip(keys).map(|(label, (_, wide))| wrapped(label, TEXT, *wide).len());
     let cells = row.cells.iter().zip(columns).map(|(cell, place)| cell_lines(cell, place).concat().len());
     labels.chain(cells).fold(1, usize::max)
@@ -167,7 +167,7 @@ fn label_columns(card: &Scorecard, mut left: f64, most: f64, gap: f64) -> Vec<(f
 /// For each key, the width of its heading or of its widest label.
 fn label_widths(card: &Scorecard, measure: fn(&str, f64) -> f64) -> Vec<f64> {
     let mut widths = Vec::from_iter(card.keys.iter().map(|key| width(key, TEXT)));
-    for Row { labels, .. } in &card.rows {
+    for ScorecardRow { labels, .. } in &card.rows {
         for (widest, label) in widths.iter_mut().zip(labels) {
             *widest = widest.max(measure(label, TEXT));
         }

@@ -13,7 +13,7 @@ use super::rule::{Measurement, agreeing_values, by_share, moved};
 use super::run::StoredRun;
 use super::shifts::{Shift, shifts};
 use super::{Change, ChangeVerdict};
-use crate::campaign::aggregate::parts::Part;
+use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::names::REGION;
 use crate::campaign::statistics::latencies::Times;
@@ -191,7 +191,7 @@ impl Candidate {
     /// The weight by which the metric that represents a family is chosen. The largest change wins, but a window or a
     /// client group needs a clear lead over the whole run.
     fn weight(&self) -> f64 {
-        let Part { window, clients } = &self.shift.part;
+        let OperationSubset { window, clients } = &self.shift.part;
         self.shift.mean.abs() * (1.0 - 0.1 * window.iter().chain(clients).count() as f64)
     }
 }
@@ -233,7 +233,7 @@ fn slow_operations(run: &StoredRun, op: OpClass, from_ns: u64) -> u64 {
     by_outcome.map(|(_, buckets)| Times { ok: buckets, failed: 0 }.count_from(from_ns, false)).sum()
 }
 
-fn words(Part { window, clients }: &Part) -> String {
+fn words(OperationSubset { window, clients }: &OperationSubset) -> String {
     let clients = clients.as_ref().map(|name| match name.strip_prefix(REGION) {
         Some(region) => format!(" in region {region}"),
         None => format!(" of {name}"),
@@ -276,7 +276,7 @@ mod tests {
         let candidate = |&(name, has_risen): &(&str, bool)| {
             let metric = Metric::all().iter().find(|metric| metric.to_string() == name).expect(name).clone();
             let (means, mean) = if has_risen { ([10.0, 30.0], 0.5) } else { ([30.0, 10.0], -0.5) };
-            let (family, part, means) = (Family::from_metric(&metric), Part::default(), means.map(Some));
+            let (family, part, means) = (Family::from_metric(&metric), OperationSubset::default(), means.map(Some));
             let (never_ended, operations) = ([0; 2], [1e4; 2]);
             let shift =
                 Shift { metric, part, pairs: 10, means, never_ended, operations, mean, error: 0.01, worst_seed: 1 };

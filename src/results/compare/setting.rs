@@ -15,7 +15,7 @@ use super::run::{OPS, StoredRun};
 use super::second_tier::SecondTier;
 use super::side::{Side, StoredSetting};
 use super::{Change, QUANTILES, SIDES};
-use crate::campaign::aggregate::parts::Part;
+use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_of};
 use crate::campaign::harms::{Among, CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::{NoticeKind, topic};
@@ -424,7 +424,7 @@ fn affected<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &Pairs<'_
     let mut exposed = Vec::new();
     if let Some(harm) = CheckHarmKind::of_property(property).map(CheckHarmKind::declaration) {
         for group in groups {
-            let part = Part { window: None, clients: Some(group.name.to_string()) };
+            let part = OperationSubset { window: None, clients: Some(group.name.to_string()) };
             let numbers = pairs.pairs.iter().filter_map(|[_, new]| new.numbers.get(&part)).flatten();
             let mut counts =
                 numbers.filter(|(metric, _)| harm.metric == *metric || harm.related.as_ref() == Some(metric));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::pairs::RECOVERY_RESOLUTION_MS;
 use super::run::StoredRun;
-use crate::campaign::aggregate::parts::Part;
+use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::aggregate::{Row, Values};
 use crate::campaign::statistics::estimate::{SEEDS_MIN, mean_and_error};
 use crate::measure::Metric;
@@ -16,12 +16,12 @@ use crate::measure::metrics::{Direction, MetricOp, Narrowing, Unit};
 const LATENCY_RESOLUTION_MS: f64 = 0.5;
 
 /// The metric values of a run for each part, sorted by metric. A duration that never ended is infinite.
-pub(super) type Numbers = BTreeMap<Part, Vec<(Metric, f64)>>;
+pub(super) type Numbers = BTreeMap<OperationSubset, Vec<(Metric, f64)>>;
 
 pub(super) fn numbers(row: &Row) -> Numbers {
     let mut numbers = Numbers::new();
     for (name, values) in &row.windows {
-        let part = Part { window: Some(name.clone()), clients: None };
+        let part = OperationSubset { window: Some(name.clone()), clients: None };
         add(numbers.entry(part).or_default(), values);
     }
     for (part, values) in &row.parts {
@@ -37,7 +37,7 @@ pub(super) fn numbers(row: &Row) -> Numbers {
             add(numbers.entry(part.clone()).or_default(), &client_visible);
         }
     }
-    add(numbers.entry(Part::default()).or_default(), &row.columns);
+    add(numbers.entry(OperationSubset::default()).or_default(), &row.columns);
     numbers
 }
 
@@ -49,7 +49,7 @@ fn add(numbers: &mut Vec<(Metric, f64)>, values: &Values) {
 /// The change of one metric in one part, over the pairs in which both runs have the metric.
 pub(super) struct Shift {
     pub metric: Metric,
-    pub part: Part,
+    pub part: OperationSubset,
     pub pairs: usize,
     /// For each side, the mean of the finite values. `never_ended` counts the runs whose value is infinite.
     pub means: [Option<f64>; 2],
@@ -72,10 +72,10 @@ struct Sample {
 
 /// The changes of all metrics that differ between the sides. `old_name` maps a group's new name to its old name.
 pub(super) fn shifts(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> String) -> Vec<Shift> {
-    let mut all: BTreeMap<&Part, BTreeMap<&Metric, Vec<Sample>>> = BTreeMap::new();
+    let mut all: BTreeMap<&OperationSubset, BTreeMap<&Metric, Vec<Sample>>> = BTreeMap::new();
     for [old, new] in pairs {
         for (part, of_new) in &new.numbers {
-            let old_part = Part { clients: part.clients.as_deref().map(old_name), ..part.clone() };
+            let old_part = OperationSubset { clients: part.clients.as_deref().map(old_name), ..part.clone() };
             let Some(of_old) = old.numbers.get(&old_part) else { continue };
             let operations = [of_old, of_new].map(|all| number(all, &Metric::Count(MetricOp::Ops)).unwrap_or(0.0));
             let samples = all.entry(part).or_default();
@@ -153,7 +153,7 @@ impl Sample {
 }
 
 impl Shift {
-    fn from_samples(metric: &Metric, part: &Part, samples: &[Sample]) -> Option<Shift> {
+    fn from_samples(metric: &Metric, part: &OperationSubset, samples: &[Sample]) -> Option<Shift> {
         if samples.len() < SEEDS_MIN || samples.iter().all(|sample| sample.values[0] == sample.values[1]) {
             return None;
         }

@@ -14,7 +14,7 @@ use super::head::{Format, Schema};
 use super::layout::Layout;
 use super::{facts, format1, formats_to_13};
 use crate::campaign::Campaign;
-use crate::campaign::aggregate::parts::Part;
+use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::runs::result::{Checks, RunSummary};
@@ -185,7 +185,7 @@ impl Codec {
         Json::Object(line.0).to_string()
     }
 
-    fn encode_part(&self, (part, values): &(Part, Values)) -> Json {
+    fn encode_part(&self, (part, values): &(OperationSubset, Values)) -> Json {
         json!([part.window, part.clients, packed(&|to| to.values(&self.vocabulary.all, values))])
     }
 
@@ -327,9 +327,9 @@ pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
     Some(row)
 }
 
-fn decode_part(layout: &Layout, json: &Json) -> Option<(Part, Values)> {
+fn decode_part(layout: &Layout, json: &Json) -> Option<(OperationSubset, Values)> {
     let [window, clients] = [0, 1].map(|at| json[at].as_str().map(String::from));
-    Some((Part { window, clients }, split(unpack_values(json[2].as_str()?, &layout.columns)?).0))
+    Some((OperationSubset { window, clients }, split(unpack_values(json[2].as_str()?, &layout.columns)?).0))
 }
 
 /// Reads pairs of a name and packed values. It skips the names that this build does not know.

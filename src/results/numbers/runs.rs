@@ -6,7 +6,7 @@ use std::io::BufReader;
 use super::Files;
 use super::Numbers;
 use super::write::TidyTable;
-use crate::campaign::aggregate::parts::Part;
+use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::aggregate::{Distributions, Row, Values};
 use crate::check::expectation::{Narrow, Query};
 use crate::check::query::REGION;
@@ -132,7 +132,9 @@ fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
         columns: summary_values(columns, &run.metrics),
         windows: run.windows.0.iter().map(|(name, all)| (name.clone(), summary_values(columns, all))).collect(),
         parts: of_clients
-            .map(|(window, (name, all))| (Part { window, clients: Some(name.clone()) }, summary_values(columns, all)))
+            .map(|(window, (name, all))| {
+                (OperationSubset { window, clients: Some(name.clone()) }, summary_values(columns, all))
+            })
             .collect(),
         asked: of_nodes.collect(),
         unfinished_times: run.unfinished_times.clone(),
@@ -200,7 +202,7 @@ fn with_counts_of_clients(mut row: Row) -> Row {
             .into_iter()
             .filter(|entry| entry.1.is_finite())
             .map(|entry| (entry.0, MetricValue::Number(entry.1)));
-        row.parts.push((Part { window, clients: Some(clients) }, values.collect()));
+        row.parts.push((OperationSubset { window, clients: Some(clients) }, values.collect()));
     }
     row
 }

@@ -26,7 +26,7 @@ record! {
     /// A subset of each run's operations, selected by window and by clients.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
     #[non_exhaustive]
-    pub struct Place {
+    pub struct WindowAndClients {
         /// A group, or `region:NAME`; missing for all clients.
         pub clients: Option<String> [Sparse],
         pub window: String,
@@ -35,9 +35,9 @@ record! {
     }
 }
 
-impl Place {
-    fn new(window: Option<&str>, clients: Option<&str>) -> Place {
-        Place { window: window.unwrap_or(ALL).into(), clients: clients.map(String::from), step: None }
+impl WindowAndClients {
+    fn new(window: Option<&str>, clients: Option<&str>) -> WindowAndClients {
+        WindowAndClients { window: window.unwrap_or(ALL).into(), clients: clients.map(String::from), step: None }
     }
 
     fn query(&self, metric: Metric) -> Query {
@@ -67,12 +67,12 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
         let Some(distributions) = results.folded.distributions(setting) else { continue };
         for population in distributions.pools.keys() {
             if step.is_none() || population.window != step {
-                subsets.insert(Place::new(population.window.as_deref(), population.client.as_deref()));
+                subsets.insert(WindowAndClients::new(population.window.as_deref(), population.client.as_deref()));
             }
         }
     }
 
-    let usual = Place::new(Some(results.advice.latencies.window), None);
+    let usual = WindowAndClients::new(Some(results.advice.latencies.window), None);
     let usual_spreads =
         CANDIDATES.map(|(op, [compared, _])| spread_of_values(latency_column(results, &usual, op, compared)));
     let mut widest = usual_spreads.into_iter().fold(1.0, f64::max);
@@ -96,7 +96,7 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
     Ok(columns.filter(|column| column.cells.iter().any(|cell| cell.value.is_some())).collect())
 }
 
-fn latency_column(results: &Results, subset: &Place, op: MetricOp, stat: Stat) -> Column {
+fn latency_column(results: &Results, subset: &WindowAndClients, op: MetricOp, stat: Stat) -> Column {
     let metric = Metric::LatencyOk(op, stat);
     let of_successes = Percentile::from_query(&subset.query(metric.clone())).expect("it is a percentile");
     let with_failures = Percentile::from_query(&subset.query(Metric::Latency(op, stat))).expect("it is a percentile");
@@ -162,7 +162,7 @@ pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
     let worst = names.iter().zip(&sums).max_by(|a, b| greatest_share(a.1).total_cmp(&greatest_share(b.1)));
     let Some((name, sums)) = worst.filter(|(_, sums)| greatest_share(sums) > least) else { return Ok(None) };
 
-    let mut subset = Place::new(Some(name), None);
+    let mut subset = WindowAndClients::new(Some(name), None);
     if *name != DURING {
         subset.step = Some(name.to_string());
     }
@@ -173,7 +173,7 @@ fn greatest_share(by_setting: &[Events]) -> f64 {
     by_setting.iter().map(|events| events.fraction()).fold(0.0, f64::max)
 }
 
-fn harm_column(kind: HarmKind, subset: &Place, by_setting: &[Events]) -> Column {
+fn harm_column(kind: HarmKind, subset: &WindowAndClients, by_setting: &[Events]) -> Column {
     let shares = by_setting.iter().map(|events| (events.operations > 0).then(|| events.fraction()));
     let cells = shares.map(StoredCell::from_value).collect();
     Column { of: kind.key().into(), ..subset.column(Metric::Count(MetricOp::Ops), cells) }
@@ -189,7 +189,7 @@ pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
     let mut stale = BTreeMap::new();
     results.folded.visit(|run, row| {
         for group in &row.groups {
-            let subset = Place::new(group.window.as_deref(), Some(&group.name));
+            let subset = WindowAndClients::new(group.window.as_deref(), Some(&group.name));
             for (sums, count, operations) in
                 [(&mut failed, group.failed, group.operations), (&mut stale, group.stale, group.reads)]
             {
@@ -210,7 +210,10 @@ pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
 }
 
 /// How far apart the most and the least harmed clients of a setting are, and who they are, if they clearly differ.
-fn gap_between_groups(sums: &BTreeMap<Place, Vec<Events>>, setting: usize) -> Option<(f64, [&Place; 2])> {
+fn gap_between_groups(
+    sums: &BTreeMap<WindowAndClients, Vec<Events>>,
+    setting: usize,
+) -> Option<(f64, [&WindowAndClients; 2])> {
     let groups = sums.iter().map(|(subset, by_setting)| (by_setting[setting], subset));
     let active = groups.filter(|(events, _)| events.operations > 0);
     let (most, worst) = active.clone().max_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;

@@ -6,7 +6,7 @@ use super::FileErrors;
 use super::cells::unguarded;
 use super::heading::Heading;
 use super::sheet::{Sheet, is_missing, is_numeric, is_summary};
-use super::table::{Row, Table};
+use super::table::{Table, TableLine};
 use crate::measure::wording::counted;
 use crate::scenario::decimal::Decimal;
 use crate::scenario::input_error::InputError;
@@ -131,7 +131,7 @@ fn titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec
 
 /// The first column of words that divides the rows into several curves.
 fn guess_names(sheet: &mut Sheet<'_>) -> Option<usize> {
-    let rows: Vec<Row<'_>> = sheet.rows().filter(|row| !is_summary(row.cell(0))).collect();
+    let rows: Vec<TableLine<'_>> = sheet.rows().filter(|row| !is_summary(row.cell(0))).collect();
     let divides = |column: &usize| {
         let words: BTreeSet<&str> = rows.iter().map(|row| row.cell(*column)).collect();
         (2..=rows.len() / 2).contains(&words.len()) && words.iter().all(|word| !word.is_empty() && !is_numeric(word))
@@ -156,12 +156,12 @@ fn by_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<Columns> {
 }
 
 /// The rows without the totals at their end. A curve may be called `mean`, but then it has several rows.
-fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<Row<'a>> {
-    let mut rows: Vec<Row<'a>> = sheet.rows().collect();
-    let is_total = |row: &Row<'_>, column: usize| {
+fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<TableLine<'a>> {
+    let mut rows: Vec<TableLine<'a>> = sheet.rows().collect();
+    let is_total = |row: &TableLine<'_>, column: usize| {
         is_summary(row.cell(column)) && rows.iter().filter(|other| other.cell(column) == row.cell(column)).count() == 1
     };
-    let is_data = |row: &Row<'_>| !is_total(row, 0) && !names.is_some_and(|column| is_total(row, column));
+    let is_data = |row: &TableLine<'_>| !is_total(row, 0) && !names.is_some_and(|column| is_total(row, column));
     let end = rows.iter().rposition(is_data).map_or(rows.len(), |last| last + 1);
     sheet
         .notices
@@ -234,7 +234,7 @@ impl NumberColumn {
         Ok(NumberColumn { number, name: heading.text.clone(), unit_amount, context })
     }
 
-    fn amount(&self, row: &Row<'_>) -> Result<Amount, InputError> {
+    fn amount(&self, row: &TableLine<'_>) -> Result<Amount, InputError> {
         let cell = row.cell(self.number);
         let amount = Amount::read(cell, self.context).map_err(|refusal| {
             let error = refusal.error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");

@@ -2,7 +2,7 @@
 //!
 //! Columns are found by their headers, since releases order them differently.
 
-use super::paste::{Paste, Place, Role};
+use super::paste::{Paste, Role, SourceLine};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
@@ -31,7 +31,7 @@ pub struct Percentiles {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Histograms {
     /// The location of the header line.
-    pub place: Place,
+    pub place: SourceLine,
     /// Which command printed it.
     pub subject: Subject,
     /// `None` if there were no reads.

@@ -11,14 +11,14 @@ const LINES_MAX: usize = 1 << 21;
 
 /// A source location: a file and a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct SourceLine {
     /// The name of the file.
     pub file: String,
     /// The line, from 1.
     pub line: usize,
 }
 
-impl Place {
+impl SourceLine {
     /// Adds this file and line to an error.
     pub fn locate(&self, error: InputError) -> InputError {
         error.in_file(&self.file).on_line(self.line as u32)
@@ -29,7 +29,7 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for SourceLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line)
     }
@@ -64,8 +64,8 @@ impl<'a> Paste<'a> {
     }
 
     /// The place of the line with this index.
-    pub fn place(&self, index: usize) -> Place {
-        Place { file: self.file.into(), line: index + 1 }
+    pub fn place(&self, index: usize) -> SourceLine {
+        SourceLine { file: self.file.into(), line: index + 1 }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::fractions::{FRACTIONS, fraction, named};
 use super::samples::likely_columns;
 use super::sheet::{Sheet, is_summary, no_rows};
-use super::table::Row;
+use super::table::TableLine;
 use super::{FileErrors, Parsed};
 use crate::scenario::decimal::Decimal;
 use crate::scenario::numbers::Fraction;
@@ -15,7 +15,7 @@ use crate::scenario::text::excerpt;
 pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Parsed<Vec<QuantilePoint<T>>>, FileErrors> {
     let mut sheet = Sheet::of_numbers(text, 2)?;
     // pandas' `describe` has the count, the mean and the deviation among the quantiles.
-    let is_point = |row: &Row<'_>| !is_summary(row.cell(0)) || named(row.cell(0)).is_some();
+    let is_point = |row: &TableLine<'_>| !is_summary(row.cell(0)) || named(row.cell(0)).is_some();
     let first = sheet.rows().find(is_point).ok_or_else(no_rows)?;
     let width = if sheet.headings.is_empty() { first.width() } else { sheet.headings.len() }.max(2);
     let [of_fractions, of_values] = columns(&mut sheet, &first, dimension)?;
@@ -27,7 +27,7 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
         sheet.rows().filter(is_point).last().and_then(|row| quantity::number(row.cell(of_fractions), context).ok());
     let has_percent_sign = sheet.headings.get(of_fractions).is_some_and(|heading| heading.text.contains('%'));
     let in_percent = has_percent_sign || last.is_some_and(|last: Decimal| last.times(1) == Ok(100));
-    let point = |row: &Row<'_>| {
+    let point = |row: &TableLine<'_>| {
         sheet.check_width(row, width, width)?;
         let at = fraction(row.cell(of_fractions), context, in_percent).map_err(|error| error.field("fraction"))?;
         values
@@ -65,7 +65,7 @@ pub(super) fn drop_rounded_repeats<P: Copy, V: PartialOrd>(rows: &mut Vec<P>, po
 }
 
 /// The columns of fractions and of values.
-fn columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -> Result<[usize; 2], FileErrors> {
+fn columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimension) -> Result<[usize; 2], FileErrors> {
     let headings = &sheet.headings;
     let is_named = |at: &usize| FRACTIONS.contains(&&*headings[*at].name) || headings[*at].unit.as_deref() == Some("%");
     let named = (0..headings.len()).find(is_named);

@@ -6,7 +6,7 @@ use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
 use crate::measure::wording::{count, counted, share, significant};
-use crate::plot::scorecard::{Cell as Bar, Column, Row, Scorecard};
+use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
 use crate::results::numbers::{Cell, Zero};
 use crate::view::cell::{limit_of_zeros, text};
 use crate::view::harm_words;
@@ -144,7 +144,7 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
     })
 }
 
-fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> Row {
+fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> ScorecardRow {
     let cell = setting.stored.harm_cell(harm);
     let is_open = matches!(cell.zero(), Some(Zero::Unseen { .. }));
     let bound = if is_open { format!(" (≤ {})", share(harm.high)) } else { String::new() };
@@ -154,7 +154,12 @@ fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> Row {
         Bar { value: Some(harm.runs_with as f64 / harm.runs as f64), text: runs, ..Bar::default() },
         Bar { value: Some(harm.total as f64), text: count(harm.total), ..Bar::default() },
     ];
-    Row { labels: settings.parts(setting), cells, setting: Some(setting.number as u64), ..Row::default() }
+    ScorecardRow {
+        labels: settings.parts(setting),
+        cells,
+        setting: Some(setting.number as u64),
+        ..ScorecardRow::default()
+    }
 }
 
 /// Formats a share with two digits, since its confidence interval supports no more.

@@ -2,13 +2,13 @@
 
 use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, shortened, value_label};
 use super::units::NumericAxis;
-use crate::campaign::nines::{Bias, Finding, Row};
+use crate::campaign::nines::{Bias, Finding, SettingRisks};
 use crate::kernel::sort;
 use crate::measure::metrics::RiskKind;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 
 /// A figure for each axis that has several values.
-pub fn all(scenario: &str, rows: &[Row]) -> Vec<Figure> {
+pub fn all(scenario: &str, rows: &[SettingRisks]) -> Vec<Figure> {
     let labels = |axis: usize| distinct(rows.iter().map(|row| row.values[axis].1.as_str()));
     let varied: Vec<usize> = (0..rows[0].values.len()).filter(|&axis| labels(axis).len() > 1).collect();
     let figures = varied.iter().map(|&axis| {
@@ -19,7 +19,7 @@ pub fn all(scenario: &str, rows: &[Row]) -> Vec<Figure> {
 }
 
 /// A panel for each harm, and a line for each combination of the other axes.
-fn risk_figure(scenario: &str, rows: &[Row], along: usize, labels: &[String], others: &[usize]) -> Figure {
+fn risk_figure(scenario: &str, rows: &[SettingRisks], along: usize, labels: &[String], others: &[usize]) -> Figure {
     let name = &rows[0].values[along].0;
     let swept = SweptAxis { index: along, labels, numeric: NumericAxis::of_labels(name, labels) };
     let row_lines: Vec<String> = rows.iter().map(|row| line_name(row, others)).collect();
@@ -53,19 +53,19 @@ fn risk_figure(scenario: &str, rows: &[Row], along: usize, labels: &[String], ot
     }
 }
 
-fn line_name(row: &Row, axes: &[usize]) -> String {
+fn line_name(row: &SettingRisks, axes: &[usize]) -> String {
     let values = axes.iter().map(|&axis| &row.values[axis]);
     Vec::from_iter(values.map(|(axis, value)| value_label(axis, value))).join(", ")
 }
 
 /// The risk and the title of each panel. Risks that are equal in all rows share one.
-fn drawn_risks(rows: &[Row]) -> Vec<(RiskKind, &'static str)> {
+fn drawn_risks(rows: &[SettingRisks]) -> Vec<(RiskKind, &'static str)> {
     let is_alike = rows.iter().all(|row| row.risk(RiskKind::Reads) == row.risk(RiskKind::Writes));
     let mut harms = vec![
         (RiskKind::AnyLoss, "Chance of any loss in a year"),
         (RiskKind::LostShare, "Share of the data lost in a year"),
     ];
-    let value = |row: &Row, kind| row.risk(kind).map(|risk| risk.value);
+    let value = |row: &SettingRisks, kind| row.risk(kind).map(|risk| risk.value);
     if rows.iter().any(|row| value(row, RiskKind::LostWrite) != value(row, RiskKind::AnyLoss)) {
         harms.insert(0, (RiskKind::LostWrite, "Chance to lose an acknowledged write in a year"));
     }
@@ -93,7 +93,7 @@ impl SweptAxis<'_> {
         }
     }
 
-    fn point(&self, row: &Row, kind: RiskKind) -> Option<Point> {
+    fn point(&self, row: &SettingRisks, kind: RiskKind) -> Option<Point> {
         let risk = row.risk(kind).filter(|risk| risk.value > 0.0)?;
         let mut point = Point { x: self.position(&row.values[self.index].1), y: risk.nines(), ..Point::default() };
         if risk.high > risk.low {
@@ -118,7 +118,7 @@ impl SweptAxis<'_> {
 }
 
 /// Notes on what the plotted points do not show.
-fn notes(rows: &[Row]) -> Vec<String> {
+fn notes(rows: &[SettingRisks]) -> Vec<String> {
     let mut has_inconclusive = false;
     let mut biases = Vec::new();
     for kind in RiskKind::ALL.iter().filter(|kind| !kind.is_count()) {

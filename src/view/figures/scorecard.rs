@@ -8,7 +8,7 @@ use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::harms::HarmKind;
 use crate::kernel::sort;
 use crate::measure::wording::counted;
-use crate::plot::scorecard::{Row, Scorecard, Verdict};
+use crate::plot::scorecard::{Scorecard, ScorecardRow, Verdict};
 
 /// The largest number of rows that can be read at a glance.
 pub(super) const ROWS_MAX: usize = 40;
@@ -53,7 +53,7 @@ fn drawn_settings<'a>(settings: &'a Settings) -> Vec<&'a Setting<'a>> {
     drawn
 }
 
-fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize) -> Row {
+fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize) -> ScorecardRow {
     let broken = criteria.iter().filter(|criterion| criterion.cells[at].verdict == Verdict::Violated);
     let dominator = setting.dominated_by.and_then(|number| settings.files.values.settings.get(number));
     let (verdict, remark) = match (setting.fit.as_ref().map(|fit| fit.fit), dominator) {
@@ -78,7 +78,7 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize
         }
         (None, None) => (Verdict::None, String::new()),
     };
-    Row {
+    ScorecardRow {
         labels: settings.parts(setting),
         cells: criteria.iter().map(|criterion| criterion.cells[at].clone()).collect(),
         verdict,

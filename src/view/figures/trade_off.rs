@@ -10,7 +10,7 @@ use super::styles::Styles;
 use crate::campaign::harms::HarmKind::StaleReads;
 use crate::check::evaluate::median;
 use crate::kernel::sort;
-use crate::plot::facets::{Dot, Facet, Facets, Guide, Line, Naming, Row, Stroke};
+use crate::plot::facets::{Dot, Facet, Facets, Guide, Line, Naming, PanelRow, Stroke};
 use crate::plot::figure::{Form, Point, Scale};
 use crate::plot::legend::Sign;
 use crate::view::cell::{ZERO_LABELS, shelf};
@@ -78,7 +78,7 @@ fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
         let panels = Vec::from_iter(
             by_n.iter().flat_map(|(_, members)| builder.panels(members, &sides, &members[0].stored.n_label())),
         );
-        rows.push(Row { title: stage.title.clone(), panels });
+        rows.push(PanelRow { title: stage.title.clone(), panels });
     }
 
     let x_labels =
@@ -117,7 +117,7 @@ fn figure(
         for (_, members) in Parameter::N.split(&group.settings) {
             let n = members[0].stored.n_label();
             let title = if groups.len() > 1 { format!("{}, {n}", group.label) } else { n };
-            rows.push(Row { title: String::new(), panels: builder.panels(&members, sides, &title) });
+            rows.push(PanelRow { title: String::new(), panels: builder.panels(&members, sides, &title) });
         }
     }
     let x = |side: &Parameter| {
@@ -144,7 +144,7 @@ fn figure(
 fn frame(
     settings: &Settings,
     all: &[&Setting],
-    mut rows: Vec<Row>,
+    mut rows: Vec<PanelRow>,
     x_labels: Vec<String>,
     y_label: String,
 ) -> Option<Facets> {

@@ -202,12 +202,12 @@ fn time_of_fall(Line { dots, .. }: &Line) -> Option<f64> {
     Some(above.x + (below.x - above.x) * ln(above.y / fallen) / ln(above.y / below.y))
 }
 
-fn lines(rows: &[facets::Row]) -> impl Iterator<Item = &Line> {
+fn lines(rows: &[facets::PanelRow]) -> impl Iterator<Item = &Line> {
     rows.iter().flat_map(|row| &row.panels).flat_map(|panel| &panel.lines)
 }
 
 /// A row for each N, a panel for each W and a line for each R. Without such axes, a panel has the next few settings.
-fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<facets::Row> {
+fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<facets::PanelRow> {
     let has_curve = |setting: &&Setting| curves.get(&setting.number).is_some_and(|dots| !dots.is_empty());
     let drawn = Vec::from_iter(settings.list.iter().filter(has_curve));
     let groups = levels::groups(settings);
@@ -231,21 +231,21 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<
             }
             let n = with_n[0].stored.n_label();
             let title = if group.label.is_empty() { n } else { format!("{}, {n}", group.label) };
-            rows.push(facets::Row { title, panels });
+            rows.push(facets::PanelRow { title, panels });
         }
     }
     rows
 }
 
 /// One panel with a line for each member.
-fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, stroke: Stroke) -> facets::Row {
+fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, stroke: Stroke) -> facets::PanelRow {
     let lines = members.iter().map(|setting| Line {
         name: if settings.axes.is_empty() { String::new() } else { settings.label_on(setting, &settings.axes) },
         style: settings.style_on(setting, &settings.axes),
         stroke,
         dots: curves[&setting.number].clone(),
     });
-    facets::Row { title: String::new(), panels: vec![Facet { lines: lines.collect(), ..Facet::default() }] }
+    facets::PanelRow { title: String::new(), panels: vec![Facet { lines: lines.collect(), ..Facet::default() }] }
 }
 
 /// Legend entries that explain why some settings have no line.

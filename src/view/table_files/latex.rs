@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::caption;
 use crate::plot;
 use crate::plot::grids::Cell;
-use crate::plot::table::{Row, Table};
+use crate::plot::table::{Table, TableRow};
 use crate::scenario::text::printable;
 
 /// With more columns of numbers, LaTeX has the intervals below the values, so that the table fits a page.
@@ -103,7 +103,7 @@ fn cell_width_pt(cell: &Cell, is_stacked: bool) -> f64 {
 }
 
 /// `is_stacked` puts the intervals below the values.
-fn tabular(table: &Table, rows: &[Row], columns: Range<usize>, is_stacked: bool) -> String {
+fn tabular(table: &Table, rows: &[TableRow], columns: Range<usize>, is_stacked: bool) -> String {
     let line = |cells: Vec<String>| format!("{} \\\\\n", cells.join(" & ").trim());
     let small = |cell: &Cell, [open, close]: [&str; 2]| match &cell.detail[..] {
         "" => String::new(),
@@ -114,7 +114,7 @@ fn tabular(table: &Table, rows: &[Row], columns: Range<usize>, is_stacked: bool)
     let keys = table.keys.iter().map(|key| heading(key, 'l'));
     let headings = table.columns[columns.clone()].iter().map(|column| heading(&column.heading, 'r'));
     text += &(line(keys.chain(headings).collect()) + "\\midrule\n");
-    for Row { labels, cells, .. } in rows {
+    for TableRow { labels, cells, .. } in rows {
         let cells = &cells[columns.clone()];
         let labels = labels.iter().map(|label| escaped(label));
         let values = cells.iter().map(|cell| escaped(&cell.text));

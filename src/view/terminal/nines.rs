@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::{BOLD, DIM, RESET, Title, YELLOW, align, head, notices, paragraph, table};
-use crate::campaign::nines::{Bias, Check, Finding, Goal, Row, distinct_messages, independence};
+use crate::campaign::nines::{Bias, Check, Finding, Goal, SettingRisks, distinct_messages, independence};
 use crate::measure::metrics::RiskKind::{
     self, AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
 };
@@ -13,7 +13,7 @@ use crate::view::numbers::bytes;
 const NONE: &str = "–";
 
 /// Renders the nines of all settings.
-pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[Row]) -> String {
+pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[SettingRisks]) -> String {
     let mut out = String::new();
     head(&mut out, title);
     paragraph(&mut out, "", 0, &format!("computed for the ring of seed {}", goal.seed), title.width, DIM);
@@ -50,12 +50,12 @@ pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[Row]) -> String {
 }
 
 /// Writes the legend for the symbols in the tables.
-fn remarks(out: &mut String, rows: &[Row], width: usize) {
+fn remarks(out: &mut String, rows: &[SettingRisks], width: usize) {
     let mut remarks = Vec::new();
     for doubt in distinct_messages(rows, |row| row.doubts.clone()) {
         remarks.push(("?", format!("inconclusive: {doubt}")));
     }
-    for bias in distinct_messages(rows, Row::biases) {
+    for bias in distinct_messages(rows, SettingRisks::biases) {
         remarks.push(("*", bias));
     }
     let mut risks = rows.iter().flat_map(|row| RiskKind::ALL.iter().filter_map(|kind| row.risk(*kind)));
@@ -72,7 +72,13 @@ fn remarks(out: &mut String, rows: &[Row], width: usize) {
 }
 
 /// A table with a row for each setting. Its last column is left out if it is empty.
-fn section(out: &mut String, heading: &str, header: &[&str], rows: &[Row], cells: impl Fn(&Row) -> Vec<String>) {
+fn section(
+    out: &mut String,
+    heading: &str,
+    header: &[&str],
+    rows: &[SettingRisks],
+    cells: impl Fn(&SettingRisks) -> Vec<String>,
+) {
     let is_last_empty = rows.iter().all(|row| cells(row)[header.len() - 1] == NONE);
     let header = &header[..header.len() - usize::from(is_last_empty)];
     let has_axes = !rows[0].values.is_empty();
@@ -96,7 +102,7 @@ fn section(out: &mut String, heading: &str, header: &[&str], rows: &[Row], cells
 }
 
 /// A risk with the sign of its bias, and its nines.
-fn cells(row: &Row, kind: RiskKind) -> [String; 2] {
+fn cells(row: &SettingRisks, kind: RiskKind) -> [String; 2] {
     match row.findings[kind as usize] {
         Finding::Impossible => [NONE.into(), NONE.into()],
         Finding::Inconclusive => ["?".into(), "?".into()],
@@ -108,7 +114,7 @@ fn cells(row: &Row, kind: RiskKind) -> [String; 2] {
     }
 }
 
-fn cause(row: &Row, kind: RiskKind) -> Option<String> {
+fn cause(row: &SettingRisks, kind: RiskKind) -> Option<String> {
     row.causes[kind as usize].as_ref().map(|cause| format!("{} {:.0}%", cause.name, 100.0 * cause.share))
 }
 

@@ -53,13 +53,13 @@ impl Burst {
 
 /// How a part fails.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Part {
+pub struct Component {
     rate: f64,
     /// Its time down over its time up.
     odds: f64,
 }
 
-impl Part {
+impl Component {
     /// Adds failures that come at this rate while it is up, and last this long on average.
     pub fn add(&mut self, rate: f64, down_for: f64) {
         self.rate += rate;
@@ -150,7 +150,7 @@ impl Cuts {
     }
 
     /// The sum where the parts, by their numbers, fail like this. Up to two bursts are taken to overlap.
-    pub fn sum(&self, parts: &[Part], bursts: &[Burst]) -> Sum {
+    pub fn sum(&self, parts: &[Component], bursts: &[Burst]) -> Sum {
         let (baseline, ln_whole_at_baseline) = self.during(parts, 0.0);
         // What a burst adds while it lasts, and the chance that it cuts off a range that was whole.
         let added = |chance: f64| {
@@ -180,8 +180,8 @@ impl Cuts {
     }
 
     /// The sum while a burst holds each node down with this chance. Also the logarithm of the chance that no cut is down.
-    fn during(&self, parts: &[Part], hit: f64) -> (Sum, f64) {
-        let state = |(number, part): (usize, &Part)| {
+    fn during(&self, parts: &[Component], hit: f64) -> (Sum, f64) {
+        let state = |(number, part): (usize, &Component)| {
             let hit = if number < self.nodes { hit } else { 0.0 };
             (part.down() + (1.0 - part.down()) * hit, part.frequency() * (1.0 - hit))
         };

@@ -13,7 +13,7 @@ use super::words::{kind, level, word, ycsb_name_in_heading};
 use crate::files::fractions::{FRACTIONS, fraction};
 use crate::files::heading::Heading;
 use crate::files::sheet::{Column, Sheet, is_missing, is_numeric, is_summary};
-use crate::files::table::Row;
+use crate::files::table::TableLine;
 use crate::files::{FileErrors, Parsed};
 use crate::input_error::InputError;
 use crate::kernel::sort;
@@ -160,7 +160,7 @@ fn sheet(text: &str) -> Option<Sheet<'_>> {
     let sheet = Sheet::of_numbers(text, 1).ok()?;
     // Headings such as `95%` look like data.
     let are_headings =
-        |row: Row<'_>| row.cells.iter().filter(|cell| cell.ends_with('%') || cell.ends_with("th")).count() > 1;
+        |row: TableLine<'_>| row.cells.iter().filter(|cell| cell.ends_with('%') || cell.ends_with("th")).count() > 1;
     if sheet.rows().next().is_some_and(are_headings) && !sheet.headings.iter().any(Heading::names_a_quantity) {
         let score = |headings: &[Heading]| {
             headings.iter().filter(|heading| !heading.text.ends_with(char::is_numeric)).filter(is_percentile).count()
@@ -193,7 +193,7 @@ fn called(headings: &[Heading], names: &str) -> Option<usize> {
     headings.iter().position(|heading| is_among(&heading.name, names))
 }
 
-fn cell<'a>(row: &'a Row<'_>, column: Option<usize>) -> Option<&'a str> {
+fn cell<'a>(row: &'a TableLine<'_>, column: Option<usize>) -> Option<&'a str> {
     column.map(|column| row.cell(column)).filter(|cell| !cell.is_empty())
 }
 
@@ -257,7 +257,7 @@ impl Columns {
             column.context.unit = column.context.unit.or(of_label);
             sheet.inherit_unit(&mut column);
             let lacks_unit =
-                |row: Row<'_>| Dimension::Time.read(row.cell(number), column.context) == Err(Refusal::NoUnit);
+                |row: TableLine<'_>| Dimension::Time.read(row.cell(number), column.context) == Err(Refusal::NoUnit);
             if let Some(heading) = sheet.headings.get(number)
                 && sheet.rows().filter(|row| columns.counts(row, &sheet.headings)).take(1).any(lacks_unit)
             {
@@ -273,7 +273,7 @@ impl Columns {
             columns.find_means(&sheet.headings);
         }
         let context = Context { unit: None, ..columns.values[0].0.context };
-        let is_above_one = |row: Row<'_>| {
+        let is_above_one = |row: TableLine<'_>| {
             let number = cell(&row, columns.quantile).and_then(|cell| quantity::number(cell, context).ok());
             number.is_some_and(|number| number.to_f64() > 1.0) && !is_summary(row.cell(0))
         };
@@ -282,7 +282,7 @@ impl Columns {
     }
 
     /// Finds the columns that count the requests and the failures behind a row of percentiles.
-    fn find_failures(&mut self, headings: &[Heading], first: &Row<'_>) {
+    fn find_failures(&mut self, headings: &[Heading], first: &TableLine<'_>) {
         let of_tool = if self.tool == Some(Tool::BashoBench) { called(headings, "n") } else { None };
         self.count = self.count.or(called(headings, "request_count requests reqs")).or(of_tool);
         self.failures = called(headings, "failure_count failures fails errors error_count error failed").filter(|at| {
@@ -293,7 +293,7 @@ impl Columns {
     }
 
     /// Finds the columns that classify a row, such as its operation, client and consistency level.
-    fn labels(sheet: &Sheet<'_>, first: &Row<'_>) -> Columns {
+    fn labels(sheet: &Sheet<'_>, first: &TableLine<'_>) -> Columns {
         let headings = &sheet.headings;
         let width = if headings.is_empty() { first.width() } else { headings.len() };
         let called = |names: &str| called(headings, names);
@@ -341,7 +341,7 @@ impl Columns {
         }
     }
 
-    fn operation(&self, row: &Row<'_>) -> Option<OpKind> {
+    fn operation(&self, row: &TableLine<'_>) -> Option<OpKind> {
         self.kind.or_else(|| match self.request {
             Some(name) => tools::of_request(row.cell(self.op?), row.cell(name)),
             None => tools::operation(self.tool, self.op_is_label, cell(row, self.op)?),
@@ -349,7 +349,7 @@ impl Columns {
     }
 
     /// The series of a row's cell, in a column that may name the operation.
-    fn series_key(&self, row: &Row<'_>, kind: Option<OpKind>) -> SeriesKey {
+    fn series_key(&self, row: &TableLine<'_>, kind: Option<OpKind>) -> SeriesKey {
         let kind = kind.or(self.operation(row));
         (cell(row, self.client).map(String::from), cell(row, self.level).and_then(level), kind.map(word))
     }
@@ -384,7 +384,7 @@ impl Columns {
         Some(format!("the latencies are those of {taken}{rows}{left_out}"))
     }
 
-    fn add(&self, row: &Row<'_>, all: &mut AllCells) -> Result<(), InputError> {
+    fn add(&self, row: &TableLine<'_>, all: &mut AllCells) -> Result<(), InputError> {
         let level = cell(row, self.level)
             .map(|cell| level(cell).ok_or_else(|| InputError::new("not a level").got(excerpt(cell))));
         let level = level.transpose()?;

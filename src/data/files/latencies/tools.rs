@@ -7,7 +7,7 @@ use super::meaning::{is_among, words};
 use super::words::{kind, ycsb_operation};
 use crate::files::heading::Heading;
 use crate::files::sheet::{Sheet, is_numeric};
-use crate::files::table::Row;
+use crate::files::table::TableLine;
 use crate::kernel::time::Span;
 use crate::workload::OpKind;
 
@@ -69,7 +69,7 @@ impl Tool {
 /// The output of `vegeta encode --to csv`, which has no header.
 pub(super) fn sheet_of_vegeta(text: &str) -> Option<Sheet<'_>> {
     const NAMES: &str = "timestamp status latency_ns out_bytes in_bytes error body attack seq method url headers";
-    let is_row = |row: &Row<'_>| (0..5).all(|at| is_numeric(row.cell(at))) && row.cell(10).contains("://");
+    let is_row = |row: &TableLine<'_>| (0..5).all(|at| is_numeric(row.cell(at))) && row.cell(10).contains("://");
     Sheet::of_format(text, &Vec::from_iter(NAMES.split(' ')), is_row)
 }
 
@@ -93,7 +93,7 @@ pub(super) fn with_whole_rows(text: &str) -> Cow<'_, str> {
 }
 
 /// Whether a row is a JMeter transaction, which sums up the requests before it (`TransactionController`).
-pub(super) fn is_transaction(row: &Row<'_>) -> bool {
+pub(super) fn is_transaction(row: &TableLine<'_>) -> bool {
     row.cells.iter().any(|cell| cell.starts_with("Number of samples in transaction"))
 }
 

@@ -9,7 +9,7 @@ use crate::measure::metrics::Unit;
 use crate::measure::wording::quantity;
 use crate::plot::grids::{Cell as GridCell, Grid, Grids, Section, Side};
 use crate::plot::legend::Sign;
-use crate::plot::table::{Column, Row, Table};
+use crate::plot::table::{Column, Table, TableRow};
 use crate::results::numbers::Cell;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
@@ -138,7 +138,7 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
         let row = *numbered.entry(labels.clone()).or_insert(rows.len());
         if row == rows.len() {
             let setting = if is_sweep && across.is_none() { Some(subject.setting as u64) } else { None };
-            rows.push(Row { setting, labels, cells: vec![blank.clone(); columns.len()] });
+            rows.push(TableRow { setting, labels, cells: vec![blank.clone(); columns.len()] });
         }
         for (target, (place, all, unit)) in rows[row].cells.iter_mut().zip(&sources) {
             if across.is_none_or(|across| subject.value(across) == *place) {

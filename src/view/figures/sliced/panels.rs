@@ -3,7 +3,7 @@
 use super::{Content, Trace};
 use crate::measure::metrics::Unit;
 use crate::plot::Drawing;
-use crate::plot::facets::{Dot, Facet, Facets, Line, Naming, Row, Stroke};
+use crate::plot::facets::{Dot, Facet, Facets, Line, Naming, PanelRow, Stroke};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
 use crate::plot::legend::{Key, Sign};
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
@@ -281,7 +281,7 @@ fn shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut V
 }
 
 /// A key for each of the named lines that is drawn, and one for the faults.
-fn legend(rows: &[Row], names: &[String]) -> Vec<Key> {
+fn legend(rows: &[PanelRow], names: &[String]) -> Vec<Key> {
     let panels = || rows.iter().flat_map(|row| &row.panels);
     let faults = distinct(panels().flat_map(|panel| &panel.shades).map(|shade| shade.label.as_str()));
     let drawn = |name: &String| panels().flat_map(|panel| &panel.lines).find(|line| line.name == *name);
@@ -344,7 +344,7 @@ pub(super) fn drawing(
             let shades = shades(cell.traces.iter().copied(), &mut notes);
             panels.push(Facet { title: cell.column.clone(), lines: lines.collect(), shades, ..Facet::default() });
         }
-        rows.push(Row { title: row[0].row.clone(), panels });
+        rows.push(PanelRow { title: row[0].row.clone(), panels });
     }
     let legend = if naming == Naming::Legend { legend(&rows, &names) } else { Vec::new() };
     Drawing::Facets(Facets {

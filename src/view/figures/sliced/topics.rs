@@ -6,7 +6,7 @@ use crate::check::expectation::Narrow;
 use crate::measure::Metric;
 use crate::measure::metrics::{Kind as MetricKind, Topic};
 use crate::measure::wording::{brief, counted};
-use crate::plot::scorecard::{Cell as Bar, Column, Row, Scorecard};
+use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
 use crate::results::numbers::{Cell, Numbers, Statistic, Unanswered};
 use crate::results::settings_table::{Column as StoredColumn, hide_idle};
 use crate::scenario::show::custom::{Abscissa, CustomFigure, topic_in};
@@ -68,7 +68,11 @@ pub(super) fn card(
     let has_seeds = settings.seeds.1 > 1;
     let mut rows = Vec::new();
     for setting in settings.list.iter().take(ROWS_MAX) {
-        rows.push(Row { labels: settings.parts(setting), setting: Some(setting.number as u64), ..Row::default() });
+        rows.push(ScorecardRow {
+            labels: settings.parts(setting),
+            setting: Some(setting.number as u64),
+            ..ScorecardRow::default()
+        });
     }
 
     let mut columns = Vec::new();

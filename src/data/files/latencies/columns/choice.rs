@@ -9,7 +9,7 @@ use crate::files::latencies::tools::Tool;
 use crate::files::latencies::words::kind;
 use crate::files::samples::likely_columns;
 use crate::files::sheet::{Sheet, is_numeric};
-use crate::files::table::Row;
+use crate::files::table::TableLine;
 use crate::input_error::InputError;
 use crate::measure::wording::list;
 use crate::quantity::{Context, Dimension, Unit};
@@ -75,7 +75,7 @@ impl Columns {
     pub(super) fn latencies_without_clock(
         &mut self,
         sheet: &Sheet<'_>,
-        first: &Row<'_>,
+        first: &TableLine<'_>,
     ) -> Result<Vec<(usize, Meaning)>, InputError> {
         let plain = Meaning { content: Content::Values, kind: None };
         let is_the_clock = |(at, heading): (usize, &Heading)| match self.tool {
@@ -109,7 +109,7 @@ impl Columns {
     }
 
     /// The columns with latencies. No two have the same meaning.
-    fn latencies(&self, headings: &[Heading], first: &Row<'_>) -> Result<Vec<(usize, Meaning)>, InputError> {
+    fn latencies(&self, headings: &[Heading], first: &TableLine<'_>) -> Result<Vec<(usize, Meaning)>, InputError> {
         if headings.is_empty() {
             let bare = Meaning { content: Content::Values, kind: None };
             return Ok(if matches!(self.width, 1 | 2) { vec![(self.width - 1, bare)] } else { Vec::new() });
@@ -171,7 +171,7 @@ fn refuse_rivals(
     chosen: &[(usize, Meaning)],
     candidates: &[(usize, Meaning)],
     headings: &[Heading],
-    first: &Row<'_>,
+    first: &TableLine<'_>,
 ) -> Result<(), InputError> {
     let those = |is_wanted: &dyn Fn(usize, Meaning) -> bool| {
         Vec::from_iter(candidates.iter().copied().filter(|(at, meaning)| is_wanted(*at, *meaning)))

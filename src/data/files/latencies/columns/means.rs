@@ -6,7 +6,7 @@ use super::{AllCells, Columns, SeriesKey};
 use crate::files::heading::{Heading, is_unit};
 use crate::files::latencies::meaning::{Content, Meaning, is_among, words};
 use crate::files::sheet::{Column, Sheet};
-use crate::files::table::Row;
+use crate::files::table::TableLine;
 use crate::kernel::time::Span;
 use crate::quantity::{Dimension, Unit};
 
@@ -33,7 +33,7 @@ impl Columns {
         }
     }
 
-    pub(super) fn is_row_of_means(&self, row: &Row<'_>) -> bool {
+    pub(super) fn is_row_of_means(&self, row: &TableLine<'_>) -> bool {
         self.quantile.is_some_and(|column| is_among(row.cell(column), MEANS))
     }
 

@@ -10,7 +10,7 @@ use crate::files::latencies::tools::{self, K6_METRIC, Tool};
 use crate::files::latencies::words::{failed_operation, is_answer, kind};
 use crate::files::samples::mixed_metrics;
 use crate::files::sheet::{Sheet, is_missing, is_summary};
-use crate::files::table::Row;
+use crate::files::table::TableLine;
 use crate::input_error::InputError;
 use crate::kernel::time::Span;
 use crate::quantity::{self, Context, DecimalMark, unambiguous_count};
@@ -56,23 +56,23 @@ impl Columns {
                 if kinds.len() == 1 && (selection.tag.is_some() || !has_plain_method) { selection.kind } else { None };
             self.has_no_operations = kinds == [None];
         }
-        let counts = |row: &Row<'_>| self.counts(row, &sheet.headings);
+        let counts = |row: &TableLine<'_>| self.counts(row, &sheet.headings);
         match mixed_metrics(sheet, values, &Vec::from_iter(self.used().chain(self.request)), &counts) {
             Some(reason) => Err(InputError::new(reason).hint("choose the rows of one, as in `tag:NAME=FILE`")),
             None => Ok(()),
         }
     }
 
-    pub(super) fn counts(&self, row: &Row<'_>, headings: &[Heading]) -> bool {
+    pub(super) fn counts(&self, row: &TableLine<'_>, headings: &[Heading]) -> bool {
         self.is_selected(row) && self.reason_to_skip(row, headings).is_none()
     }
 
-    pub(super) fn is_selected(&self, row: &Row<'_>) -> bool {
+    pub(super) fn is_selected(&self, row: &TableLine<'_>) -> bool {
         self.required.iter().all(|(at, cell)| row.cell(*at) == cell)
     }
 
     /// Returns the cell that marks a row as a total, a failure or another operation, if there is such a cell.
-    pub(super) fn reason_to_skip(&self, row: &Row<'_>, headings: &[Heading]) -> Option<String> {
+    pub(super) fn reason_to_skip(&self, row: &TableLine<'_>, headings: &[Heading]) -> Option<String> {
         if self.tool == Some(Tool::JMeter) && tools::is_transaction(row) {
             return Some("the total of a transaction".into());
         }
@@ -91,7 +91,7 @@ impl Columns {
     }
 
     /// The cell that says that a row's request has failed.
-    fn sign_of_failure<'a>(&self, row: &'a Row<'_>, headings: &[Heading]) -> Option<&'a str> {
+    fn sign_of_failure<'a>(&self, row: &'a TableLine<'_>, headings: &[Heading]) -> Option<&'a str> {
         // Load generators call an absent key a failure.
         if cell(row, self.http_status) == Some("404") {
             return None;
@@ -109,7 +109,12 @@ impl Columns {
     }
 
     /// Keeps the latency of a skipped row under its series, if it is that of a failed request.
-    pub(super) fn add_failure(&self, row: &Row<'_>, headings: &[Heading], all: &mut BTreeMap<SeriesKey, Vec<Span>>) {
+    pub(super) fn add_failure(
+        &self,
+        row: &TableLine<'_>,
+        headings: &[Heading],
+        all: &mut BTreeMap<SeriesKey, Vec<Span>>,
+    ) {
         let named_as_failed = cell(row, self.op)
             .and_then(failed_operation)
             .and_then(|name| tools::operation(self.tool, self.op_is_label, name));

@@ -123,10 +123,8 @@ impl<'a> Topology<'a> {
     pub fn copies_by_shares(&self) -> Option<(Copies, &'a SourceLine)> {
         let table = self.nodes.first()?.table;
         // Shares that are not effective add up to one copy, whatever the keyspace.
-        let in_all =
-            self.copies_by_ownership(None).filter(|copies| *copies > 1 || *copies == 1 && table.is_effective)?;
-        let named =
-            self.data_centres().into_iter().map(|name| Some((name.to_string(), self.copies_by_ownership(Some(name))?)));
+        let in_all = self.copies_in(None).filter(|copies| *copies > 1 || *copies == 1 && table.is_effective)?;
+        let named = self.data_centres().into_iter().map(|name| Some((name.to_string(), self.copies_in(Some(name))?)));
         let copies = match named.collect::<Option<Vec<_>>>() {
             Some(named) if named.iter().all(|(_, count)| *count == named[0].1) => Copies::PerDataCentre(named[0].1),
             Some(named) => Copies::Named(named.into_iter().filter(|(_, count)| *count > 0).collect()),
@@ -135,7 +133,7 @@ impl<'a> Topology<'a> {
         Some((copies, &table.place))
     }
 
-    fn copies_by_ownership(&self, name: Option<&str>) -> Option<u32> {
+    fn copies_in(&self, name: Option<&str>) -> Option<u32> {
         let nodes = self.members().filter(|node| name.is_none_or(|name| node.row.data_centre == name));
         let shares: Vec<f64> = nodes.map(|node| node.row.owns).collect::<Option<_>>()?;
         let sum: f64 = shares.iter().sum();

@@ -94,7 +94,7 @@ impl StoredResults {
 
     /// The complete, unchanged results of these runs in a directory, if the data files match too.
     pub(crate) fn of_runs(path: &Path, runs: &Provenance) -> Option<StoredResults> {
-        StoredResults::read(path).ok().filter(|written| has_all_runs(runs, written))
+        StoredResults::read(path).ok().filter(|written| is_intact_result_of(runs, written))
     }
 
     /// Makes sure that a file is the one that was written.
@@ -134,7 +134,7 @@ impl StoredResults {
     }
 }
 
-fn has_all_runs(runs: &Provenance, written: &StoredResults) -> bool {
+fn is_intact_result_of(runs: &Provenance, written: &StoredResults) -> bool {
     let manifest = &written.declared;
     manifest.other_runs(runs).is_none()
         && runs.recorded.iter().all(|name| manifest.recorded.contains(name))

@@ -5,10 +5,10 @@ use crate::scenario::spec::{Action, Spec, Step};
 
 /// The pauses of a script, and its slowdowns that repeat or last throughout.
 pub fn known_pauses(spec: &Spec) -> Vec<Step> {
-    spec.script.iter().filter(|step| is_routine_pause(spec, step)).cloned().collect()
+    spec.script.iter().filter(|step| is_known_stall(spec, step)).cloned().collect()
 }
 
-fn is_routine_pause(spec: &Spec, step: &Step) -> bool {
+fn is_known_stall(spec: &Spec, step: &Step) -> bool {
     match step.action {
         Action::Pause(_) => step.at.is_some() && step.for_.is_some(),
         Action::Slow(_) => step.at.is_some() && step.repeat.is_some() || is_lasting(step, spec),

@@ -143,10 +143,10 @@ impl Writes {
 
 /// The bytes that clients with a known rate write in a second.
 fn written(spec: &Spec, files: &Files) -> f64 {
-    spec.clients.iter().map(|group| bytes_per_second(files, group)).sum()
+    spec.clients.iter().map(|group| written_bytes_per_second(files, group)).sum()
 }
 
-fn bytes_per_second(files: &Files, group: &ClientGroup) -> f64 {
+fn written_bytes_per_second(files: &Files, group: &ClientGroup) -> f64 {
     let Arrival::Open(open) = &group.arrival else { return 0.0 };
     let Mix { get, update, remove, put, delete, write_then_read } = group.shares();
     let values = update + remove + put + write_then_read;

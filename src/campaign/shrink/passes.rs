@@ -133,7 +133,7 @@ pub(super) fn smaller_groups(search: &mut Search<'_>) {
             while let Some(count) = get(&search.best.clients[group]).filter(|count| *count > 1) {
                 let best = search.best.clone();
                 let smaller = [1, 2, count / 4, count / 2, count - 1].into_iter().filter(|n| *n > 0 && *n < count);
-                if search.take_first(smaller.map(|count| with_group_count(&best, group, set, count))).is_none() {
+                if search.take_first(smaller.map(|count| with_one_group_changed(&best, group, set, count))).is_none() {
                     break;
                 }
             }
@@ -142,12 +142,12 @@ pub(super) fn smaller_groups(search: &mut Search<'_>) {
         if search.best.clients[group].operations.0.is_none() {
             let best = search.best.clone();
             let limits = [1, 2, 5, 10, 20, 50, 100, 200];
-            search.take_first(limits.map(|count| with_group_count(&best, group, COUNTS[1].1, count)));
+            search.take_first(limits.map(|count| with_one_group_changed(&best, group, COUNTS[1].1, count)));
         }
     }
 }
 
-fn with_group_count(spec: &Spec, group: usize, set: fn(&mut ClientGroup, u64), count: u64) -> Spec {
+fn with_one_group_changed(spec: &Spec, group: usize, set: fn(&mut ClientGroup, u64), count: u64) -> Spec {
     let mut spec = spec.clone();
     set(&mut spec.clients[group], count);
     spec

@@ -134,6 +134,7 @@ impl OpportunityWatch {
                     matches!(opportunity, Opportunity::Write | Opportunity::Delete) && succeeded & kinds == kinds,
                 );
         }
+        // A read that can miss an initial value needs no write to be tested.
         let reads_initial_values =
             succeeded & READS != 0 && begun == succeeded && config.steps.iter().any(|step| leaves_gaps(&step.action));
         found.had |= Opportunity::ReadOfWrittenData.bit() * u8::from(reads_initial_values);
@@ -141,7 +142,6 @@ impl OpportunityWatch {
     }
 }
 
-/// A read that can miss an initial value needs no write to be tested.
 fn leaves_gaps(action: &Action) -> bool {
     match action {
         Action::Fault(fault) => matches!(fault, Fault::Wipe { .. } | Fault::Crash { disk: DiskFate::Lost, .. }),

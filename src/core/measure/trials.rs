@@ -113,7 +113,7 @@ impl Trials {
         {
             return None;
         }
-        let groups: Vec<bool> = config.groups.iter().map(makes_only_trials).collect();
+        let groups: Vec<bool> = config.groups.iter().map(writes_only_trials).collect();
         groups.contains(&true).then(|| Trials { groups, open: BTreeMap::new() })
     }
 
@@ -220,7 +220,7 @@ impl Trials {
     }
 }
 
-fn makes_only_trials(group: &GroupConfig) -> bool {
+fn writes_only_trials(group: &GroupConfig) -> bool {
     let mut kinds = group.mix.iter().filter(|(_, weight)| *weight > 0.0).map(|(kind, _)| *kind);
     let only = kinds.clone().all(|kind| matches!(kind, OperationKind::WriteThenRead | OperationKind::Get));
     only && kinds.any(|kind| kind == OperationKind::WriteThenRead)

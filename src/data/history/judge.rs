@@ -46,12 +46,12 @@ pub fn judge_from_any_value(history: &History, budget: u64) -> Vec<KeyReport> {
             }
             reports.push(report);
         }
-        reports.into_iter().rev().max_by_key(legal_prefix).expect("a register may begin empty")
+        reports.into_iter().rev().max_by_key(first_illegal_index).expect("a register may begin empty")
     };
     keys(history).into_iter().map(best).collect()
 }
 
-fn legal_prefix(report: &KeyReport) -> usize {
+fn first_illegal_index(report: &KeyReport) -> usize {
     match report.verdict {
         HistoryVerdict::Illegal { witness, .. } => witness,
         _ => usize::MAX,
@@ -173,12 +173,12 @@ pub(super) fn failed_write<'a>(history: &'a History, key: &str, value: i64, by: 
     };
     let failed = history.void.iter().chain(history.operations.iter().filter(is_mismatch));
     let earlier = failed
-        .filter(|record| writes_value(value, record))
+        .filter(|record| tries_to_write(value, record))
         .filter(|record| record.operation.invoked < by && record.key == key);
     earlier.max_by_key(|record| record.operation.invoked)
 }
 
-fn writes_value(value: i64, record: &OperationRecord) -> bool {
+fn tries_to_write(value: i64, record: &OperationRecord) -> bool {
     match register(&record.operation.input) {
         Some(RegisterCall::Write(sent) | RegisterCall::Cas { to: sent, .. }) => sent == Some(value),
         Some(RegisterCall::Read(_)) | None => false,

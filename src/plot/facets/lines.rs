@@ -34,6 +34,7 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
     }
     let segments: Vec<Segment> = from_below.into_iter().flat_map(|line| stroke(place, line, canvas)).collect();
     let mut marks = Vec::from_iter(lines.iter().flat_map(|line| (0..line.dots.len()).map(move |at| (line, at))));
+    // A series has marks only for the points that no line reaches.
     marks.retain(|&(line, at)| {
         place.shows(&line.dots[at])
             && (line.stroke != Stroke::Series || !line.dots[at].point.y.is_nan() && is_isolated_dot(line, at))
@@ -50,7 +51,6 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
     label_stray_marks(place, &[remarks, &names].concat(), &segments, canvas);
 }
 
-/// A series has marks only for the points that no line reaches.
 fn is_isolated_dot(line: &Line, at: usize) -> bool {
     line.dots[at].point.x_interval.is_none()
         && [at.wrapping_sub(1), at + 1].iter().all(|at| line.dots.get(*at).is_none_or(|dot| dot.point.y.is_nan()))

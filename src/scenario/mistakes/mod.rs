@@ -315,7 +315,7 @@ impl Mender<'_> {
     fn follows_from_another(&self, mistake: &Mistake) -> bool {
         matches!(mistake.kind, MistakeKind::MissingField(_))
             && !mistake.steps.is_empty()
-            && self.mistakes.iter().any(|other| is_unknown_field_within(mistake, other))
+            && self.mistakes.iter().any(|other| contains_unknown_field(mistake, other))
     }
 
     /// Why a value that looks like a short form is none.
@@ -390,7 +390,7 @@ impl Mender<'_> {
     }
 }
 
-fn is_unknown_field_within(mistake: &Mistake, other: &Mistake) -> bool {
+fn contains_unknown_field(mistake: &Mistake, other: &Mistake) -> bool {
     other.kind == MistakeKind::UnknownField && other.steps.split_last().is_some_and(|(_, above)| above == mistake.steps)
 }
 

@@ -362,7 +362,7 @@ impl CustomFigure {
         if values.is_empty() {
             return Err(InputError::new(format!("the scenario has no {none}")));
         }
-        if let Some(taken) = self.queries().into_iter().find(|query| is_narrowed_by(dimension, query)) {
+        if let Some(taken) = self.queries().into_iter().find(|query| narrows(dimension, query)) {
             return Err(InputError::new(format!("`{taken}` cannot also be split by {}", dimension.name())));
         }
         let longer = |split: &Split, value: &String| [split.clone(), vec![(dimension.clone(), value.clone())]].concat();
@@ -381,7 +381,7 @@ impl CustomFigure {
     }
 }
 
-fn is_narrowed_by(dimension: &Dimension, query: &Query) -> bool {
+fn narrows(dimension: &Dimension, query: &Query) -> bool {
     match dimension {
         Dimension::Window => query.narrow.window.is_some(),
         Dimension::Node => query.narrow.nodes.is_some(),

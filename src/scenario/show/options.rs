@@ -249,8 +249,12 @@ impl AxisChange {
             return Ok(AxisChange { is_log, ..AxisChange::default() });
         }
         let (least, most) = limits.split_once("..").ok_or_else(|| invalid_axis_change(text))?;
-        let limit = |text: &str| {
-            if text.is_empty() { Ok(None) } else { parse_number(text).map(Some).map_err(|_| invalid_axis_change(text)) }
+        let limit = |limit: &str| {
+            if limit.is_empty() {
+                Ok(None)
+            } else {
+                parse_number(limit).map(Some).map_err(|_| invalid_axis_change(text))
+            }
         };
         match (limit(least.trim())?, limit(most.trim())?) {
             (least, Some(most)) if least.unwrap_or(0.0) >= most => {

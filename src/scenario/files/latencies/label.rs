@@ -31,25 +31,25 @@ impl Label {
                 Some(("tag", tag)) => label.tag = Some(tag.into()),
                 Some(("column", name)) => label.column = Some(name.into()),
                 Some(("unit", name)) => {
-                    label.unit = Some(parse_duration(&format!("1{name}")).map_err(|_| unknown_label(part))?)
+                    label.unit = Some(parse_duration(&format!("1{name}")).map_err(|_| invalid_label(part))?)
                 }
-                Some(("level", name)) => label.setup.level = Some(level(name).ok_or_else(|| unknown_label(part))?),
+                Some(("level", name)) => label.setup.level = Some(level(name).ok_or_else(|| invalid_label(part))?),
                 Some(("write-level", name)) => {
-                    label.setup.write_level = Some(level(name).ok_or_else(|| unknown_label(part))?)
+                    label.setup.write_level = Some(level(name).ok_or_else(|| invalid_label(part))?)
                 }
                 Some(("rate", rate)) => {
                     let rate = if rate.parse::<f64>().is_ok() { format!("{rate}/s") } else { rate.into() };
-                    parse_rate(&rate).map_err(|_| unknown_label(part))?;
+                    parse_rate(&rate).map_err(|_| invalid_label(part))?;
                     label.setup.rate = Some(rate);
                 }
-                _ => label.kind = Some(kind(part).ok_or_else(|| unknown_label(part))?),
+                _ => label.kind = Some(kind(part).ok_or_else(|| invalid_label(part))?),
             }
         }
         Ok(label)
     }
 }
 
-fn unknown_label(part: &str) -> InputError {
+fn invalid_label(part: &str) -> InputError {
     InputError::new(format!("{part:?} is no label")).allowed(
         "get, put, update, delete, level:one, write-level:all, rate:5000/s, client:NAME, tag:TAG, column:NAME, unit:us",
     )

@@ -330,8 +330,10 @@ fn of_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerd
                 return (Verdict::Broken, because);
             }
             Finding::NotJudged(because) => {
+                if unknown.is_empty() {
+                    reason = because;
+                }
                 unknown.push(property.name());
-                reason = because;
             }
             Finding::Held => {}
         }
@@ -469,6 +471,15 @@ mod tests {
     use super::*;
     use crate::check::expectation::{Narrow, Versus};
     use crate::measure::Metric;
+
+    #[test]
+    fn the_reason_belongs_to_the_property_that_is_named() {
+        let findings = vec![
+            (Property::Regular, Finding::NotJudged("no reads")),
+            (Property::Convergence, Finding::NotJudged("no rest")),
+        ];
+        assert_eq!(of_findings(findings, false).1, "2 of 2 properties, including regular: no reads");
+    }
 
     struct Table(Vec<Vec<MetricValue>>, Finding);
 

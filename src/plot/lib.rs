@@ -6,6 +6,8 @@
 
 mod axis;
 mod bars;
+#[cfg(not(target_family = "wasm"))]
+mod bitmap;
 mod canvas;
 mod clip;
 pub mod data;
@@ -87,21 +89,37 @@ pub fn png(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
 #[cfg(not(target_family = "wasm"))]
 /// Any drawing of this size as a PNG file.
 pub fn png_of(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
-    let (width, height, bytes) = pixels::picture(size, draw);
+    let bitmap = pixels::picture(size, draw);
     let mut file = Vec::new();
-    let mut encoder = png::Encoder::new(&mut file, width as u32, height as u32);
+    let mut encoder = png::Encoder::new(&mut file, bitmap.width as u32, bitmap.height as u32);
     encoder.set_color(png::ColorType::Rgb);
     encoder.set_depth(png::BitDepth::Eight);
-    // The encoder's own levels are either slow or give large files. Rows of flat colours pack best without a filter.
-    let mut rows = Vec::with_capacity(bytes.len() + height);
-    for row in bytes.chunks(3 * width) {
-        rows.push(png::FilterType::NoFilter as u8);
-        rows.extend_from_slice(row);
-    }
-    let deflated = miniz_oxide::deflate::compress_to_vec_zlib(&rows, 2);
+    let deflated = deflated_rows(&bitmap);
     let written = encoder.write_header().and_then(|mut writer| writer.write_chunk(png::chunk::IDAT, &deflated));
     written.expect("memory takes every picture");
     file
+}
+
+/// The image data of a PNG file. The encoder's own levels are either slow or give large files.
+#[cfg(not(target_family = "wasm"))]
+fn deflated_rows(bitmap: &bitmap::Bitmap) -> Vec<u8> {
+    use miniz_oxide::deflate::core::{CompressorOxide, TDEFLFlush, compress_to_output};
+
+    let mut compressor = CompressorOxide::default();
+    // Level 1 is faster, but doubles the size of a bar chart.
+    compressor.set_format_and_level(miniz_oxide::DataFormat::Zlib, 2);
+    let mut deflated = Vec::new();
+    // A row begins with its filter. Rows of flat colours pack best without one.
+    let mut row = vec![png::FilterType::NoFilter as u8; 1 + 3 * bitmap.width];
+    for y in 0..bitmap.height {
+        bitmap.read_row(y, row[1..].as_chunks_mut().0);
+        let flush = if y + 1 == bitmap.height { TDEFLFlush::Finish } else { TDEFLFlush::None };
+        compress_to_output(&mut compressor, &row, flush, |bytes| {
+            deflated.extend_from_slice(bytes);
+            true
+        });
+    }
+    deflated
 }
 
 /// Puts commas between the thousands of a number.

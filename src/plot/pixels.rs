@@ -6,10 +6,11 @@
 use plotters::coord::Shift;
 use plotters::element::DashedPathElement;
 use plotters::prelude::{
-    BitMapBackend, DrawingArea, IntoDrawingArea, IntoFont, PathElement, Polygon, RGBAColor, ShapeStyle, Text, TextStyle,
+    DrawingArea, IntoDrawingArea, IntoFont, PathElement, Polygon, RGBAColor, ShapeStyle, Text, TextStyle,
 };
 use plotters::style::{FontStyle, FontTransform, register_font};
 
+use super::bitmap::Bitmap;
 use super::canvas::{Align, At, Canvas, Color, Dashes};
 use super::draw::{EDGE, MARKERS, marker_size};
 use super::font::{BYTES, line_per_em, width};
@@ -19,25 +20,14 @@ const SCALE: usize = 2;
 /// The number of supersampled pixels for each pixel of the figure, along each axis.
 const FINE: f64 = 2.0 * SCALE as f64;
 
-pub struct Pixels<'a>(DrawingArea<BitMapBackend<'a>, Shift>);
+pub struct Pixels<'a>(DrawingArea<&'a mut Bitmap, Shift>);
 
-/// Rasterizes a drawing of `size`. Returns the picture's width, its height, and three bytes for each pixel.
-pub fn picture(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> (usize, usize, Vec<u8>) {
-    let (width, height) = (size.0 as usize * SCALE, size.1 as usize * SCALE);
-    let mut fine = vec![255; 4 * width * height * 3];
+/// Rasterizes a drawing of `size`.
+pub fn picture(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Bitmap {
+    let mut bitmap = Bitmap::white(size.0 as usize * SCALE, size.1 as usize * SCALE);
     assert!(register_font("sans-serif", FontStyle::Normal, BYTES).is_ok(), "the font in the program is one");
-    let area = BitMapBackend::with_buffer(&mut fine, (2 * width as u32, 2 * height as u32)).into_drawing_area();
-    draw(&mut Pixels(area));
-    let row = 2 * width * 3;
-    let mut means = Vec::with_capacity(width * height * 3);
-    for y in 0..height {
-        let (upper, lower) = fine[2 * y * row..][..2 * row].split_at(row);
-        for (upper, lower) in upper.as_chunks::<6>().0.iter().zip(lower.as_chunks::<6>().0) {
-            let sum = |row: &[u8; 6], at: usize| u16::from(row[at]) + u16::from(row[at + 3]);
-            means.extend([0, 1, 2].map(|at| ((sum(upper, at) + sum(lower, at)) / 4) as u8));
-        }
-    }
-    (width, height, means)
+    draw(&mut Pixels((&mut bitmap).into_drawing_area()));
+    bitmap
 }
 
 fn fine((x, y): At) -> (i32, i32) {

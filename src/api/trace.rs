@@ -2,6 +2,7 @@
 
 use core::time::Duration;
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use super::selection::Selection;
@@ -9,6 +10,7 @@ use super::{Error, EventKind, Layout, Scenario};
 use crate::cluster::Simulation;
 use crate::cluster::observation::Observer;
 use crate::history::with_faults::edn;
+use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
 use crate::scenario::input_error::InputError;
 use crate::trace::diagram::Diagram;
@@ -22,6 +24,8 @@ pub struct Trace {
     selection: Selection,
     filter: TraceFilter,
     recording: OnceCell<Recording>,
+    /// The keys of the selected operations, while these are the result of [`Trace::find`].
+    found_keys: Option<BTreeSet<KeyId>>,
 }
 
 /// The forms of a trace.
@@ -68,7 +72,12 @@ pub struct Finds {
 impl Scenario {
     /// The events of the run of the first seed in the chosen [`setting`](Scenario::setting).
     pub fn trace(&self) -> Result<Trace, Error> {
-        Ok(Trace { selection: self.select(1)?, filter: TraceFilter::default(), recording: OnceCell::new() })
+        Ok(Trace {
+            selection: self.select(1)?,
+            filter: TraceFilter::default(),
+            recording: OnceCell::new(),
+            found_keys: None,
+        })
     }
 }
 
@@ -92,6 +101,7 @@ impl Trace {
 
     /// Keeps only these operations: names of steps, or ids such as `users/2#17`.
     pub fn operations(mut self, operations: impl IntoIterator<Item: Into<String>>) -> Trace {
+        self.found_keys = None;
         self.filter.ops.extend(operations.into_iter().map(Into::into));
         self
     }
@@ -132,8 +142,11 @@ impl Trace {
         let find_filter =
             FindFilter { kinds, slowest: finds.slowest, most: if finds.first_only { 1 } else { usize::MAX } };
         let Selection { scenario, config, .. } = &self.selection;
-        let recording = self.recording.get_or_init(|| record(config).0);
-        self.filter.select_finds(&find_filter, recording, config).map_err(|error| scenario.error(error.into()))
+        let recording = self.filter.search(&find_filter, config).map_err(|error| scenario.error(error.into()))?;
+        let found = self.filter.select_finds(&find_filter, &recording, config);
+        let (description, keys) = found.map_err(|error| scenario.error(error.into()))?.unzip();
+        self.found_keys = keys;
+        Ok(description)
     }
 
     /// A line of text for each event.
@@ -151,7 +164,8 @@ impl Trace {
         let Selection { scenario, config, .. } = &self.selection;
         let style = if json { Style::Json } else { Style::Text };
         let trace = trace::Trace::new(config, &self.filter, style, &Lines::default());
-        let trace = trace.map_err(|reason| scenario.error(reason))?;
+        let mut trace = trace.map_err(|reason| scenario.error(reason))?;
+        trace.found_keys = self.found_keys.clone();
         let ended = trace.simulate(self.filter.to.unwrap_or(SimTime::MAX), |line| {
             if scenario.host.is_stopped() {
                 Err(Some(Error::interrupted()))

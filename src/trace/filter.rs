@@ -153,6 +153,11 @@ impl Filter {
         !self.nodes.is_empty()
     }
 
+    /// The selected keys; `None` if all are.
+    pub fn keys(&self) -> Option<BTreeSet<KeyId>> {
+        if self.keys.is_empty() { None } else { Some(self.keys.iter().copied().collect()) }
+    }
+
     /// Whether a line is shown.
     pub fn wants(&self, now: SimTime, about: &LineTags, recent: &Recent) -> bool {
         self.asked.from.is_none_or(|from| now >= from)

@@ -25,6 +25,7 @@ pub use filter::{Kind, TraceFilter};
 pub use line::{Lines, Style};
 pub(crate) use picked::FindFilter;
 
+use crate::campaign::runs::simulate::SLICE;
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::known_keys::FirstValue;
@@ -41,6 +42,7 @@ use crate::ring::View;
 use crate::staleness::Staleness;
 use crate::version::Version;
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::key_filter::KeyFilter;
 use dynamo_sim_data::narration::names::Names;
 use dynamo_sim_data::narration::words::{length, outcome};
 use explain::WriteTracker;
@@ -54,6 +56,8 @@ use recent::Recent;
 pub struct Trace<'a> {
     names: Names<'a>,
     filter: Filter,
+    /// The keys of the selected operations, if a search has found them. No other key needs to be watched then.
+    pub(crate) found_keys: Option<BTreeSet<KeyId>>,
     style: Style,
     /// Whether related events are merged into one line. With `all`, each event gets its own line.
     gathers: bool,
@@ -120,9 +124,11 @@ impl<'a> Trace<'a> {
         let lines = self.lines.clone();
         let mut say = || std::iter::from_fn(|| lines.take()).try_for_each(&mut each);
         let end = {
-            let mut observers: [&mut dyn Observer; 1] = [&mut self];
+            let keys = self.found_keys.take().or_else(|| self.filter.keys());
+            let mut filtered = KeyFilter::new(&mut self, keys);
+            let mut observers: [&mut dyn Observer; 1] = [&mut filtered];
             let mut simulation = Simulation::new(config, &mut observers);
-            while simulation.now() <= until && simulation.step() {
+            while simulation.now() <= until && simulation.steps(SLICE) {
                 say()?;
             }
             // An incomplete run has no digest.
@@ -145,6 +151,7 @@ impl<'a> Trace<'a> {
         Ok(Trace {
             names,
             filter: Filter::new(asked, config)?,
+            found_keys: None,
             style,
             gathers: style == Style::Text && !asked.all,
             columns: Columns { who: (client.max(node) + node + 4).clamp(6, 32), op: op.min(20) },

@@ -7,12 +7,13 @@ use super::messages::kind_of;
 use super::node_events::op_of;
 use super::recent::Recent;
 use crate::cluster::config::RunConfig;
-use crate::kernel::ids::OpId;
+use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::wording::counted;
 use crate::scenario::input_error::InputError;
-use crate::trace::recording::{Find, FindKind, Message, Operation, Recording};
+use crate::trace::recording::{Find, FindKind, Message, Operation, Recording, record_finds};
 use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::notable_keys::{Notable, notable_keys};
 use dynamo_sim_data::narration::words::listed;
 
 impl TraceFilter {
@@ -56,8 +57,30 @@ impl TraceFilter {
         Ok(wholes.filter(|(_, operation)| is_wanted(operation)).map(|(index, _)| index).collect())
     }
 
+    /// Records the keys that have the requested finds.
+    ///
+    /// # Errors
+    /// The filter names a key, node or operation that the run does not have.
+    pub(crate) fn search(&self, find_filter: &FindFilter, config: &RunConfig) -> Result<Recording, InputError> {
+        let FindFilter { kinds, slowest, .. } = find_filter;
+        let asked_keys = Filter::new(self, config)?.keys();
+        // Only a recording shows which writes are lost or conflict.
+        if asked_keys.is_some() || kinds.iter().any(|kind| kind.is_of_writes()) {
+            return Ok(record_finds(config, asked_keys));
+        }
+
+        let wanted = Notable {
+            stale: kinds.contains(&FindKind::StaleRead),
+            failed: kinds.contains(&FindKind::Failure),
+            slowest: *slowest,
+            times: self.from.unwrap_or_default()..=self.to.unwrap_or(SimTime::MAX),
+        };
+        let keys = notable_keys(config, wanted);
+        Ok(if keys.is_empty() { Recording::default() } else { record_finds(config, Some(keys)) })
+    }
+
     /// Narrows the filter to the requested finds and their related operations. Keys and times choose among the finds,
-    /// but do not truncate them. Returns a sentence about the finds, or `None` if there are none.
+    /// but do not truncate them. Returns a sentence about the finds and their keys, or `None` if there are none.
     ///
     /// # Errors
     /// The filter names a key, node or operation that the run does not have.
@@ -66,7 +89,7 @@ impl TraceFilter {
         find_filter: &FindFilter,
         recording: &Recording,
         config: &RunConfig,
-    ) -> Result<Option<String>, InputError> {
+    ) -> Result<Option<(String, BTreeSet<KeyId>)>, InputError> {
         let filter = Filter::new(self, config)?;
         let from = self.from.take().unwrap_or_default();
         let to = self.to.take().unwrap_or(SimTime::MAX);
@@ -86,7 +109,10 @@ impl TraceFilter {
             let next = next.map_or(String::new(), |next| format!("; --from {}ms shows the next", next.as_ms()));
             said.push_str(&format!(" (the first is shown{next})"));
         }
-        Ok((!finds.is_empty()).then_some(said))
+        if finds.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some((said, finds.iter().map(|find| find.key).collect())))
     }
 }
 

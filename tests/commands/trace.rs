@@ -291,3 +291,37 @@ fn a_trace_names_the_client_or_node_that_assigned_a_timestamp() {
     trace("cluster.versioning.last_write_wins.clock=client").must_say("by ann").must_say("by bob");
     trace("cluster.versioning.last_write_wins.clock=node").must_say("by n1").must_not_say("by ann");
 }
+
+/// Clients of 20 keys meet stale reads, timeouts, hints and repairs.
+fn busy_trace() -> dynamo_sim::Trace {
+    let text = r#"{ "version": 2, "duration": "1s", "settle": "12s",
+        "cluster": { "nodes": 5, "replication": { "r": 1, "w": 1 } }, "network": { "loss": 0.05 },
+        "clients": [ { "count": 5, "rate": "300/s", "keys": 20, "mix": { "get": 1, "update": 1 } } ],
+        "script": [ { "at": "200ms", "for": "500ms", "crash": "n2" } ] }"#;
+    dynamo_sim::Scenario::from_text(text).unwrap().trace().unwrap()
+}
+
+#[test]
+fn a_trace_of_one_key_has_each_line_of_the_whole_trace_about_that_key() {
+    let lines_about_k3 = |trace: dynamo_sim::Trace| {
+        let lines = trace.background(true).export(dynamo_sim::TraceFormat::Json, &Default::default()).unwrap();
+        let lines = String::from_utf8(lines).unwrap();
+        Vec::from_iter(lines.lines().filter(|line| line.contains(r#""key":"k3""#)).map(String::from))
+    };
+    let wanted = lines_about_k3(busy_trace());
+    assert!(wanted.len() > 100);
+    assert_eq!(lines_about_k3(busy_trace().keys(["k3"])), wanted);
+}
+
+#[test]
+fn a_search_of_the_notable_keys_finds_what_one_of_all_keys_does() {
+    for (stale, failed, slowest) in [(true, false, 0), (false, true, 0), (false, false, 3)] {
+        let mut finds = dynamo_sim::Finds::default();
+        finds.stale = stale;
+        finds.failed = failed;
+        finds.slowest = slowest;
+        let wanted = busy_trace().keys((1..=20).map(|key| format!("k{key}"))).find(&finds).unwrap();
+        assert!(wanted.is_some(), "{finds:?}");
+        assert_eq!(busy_trace().find(&finds).unwrap(), wanted);
+    }
+}

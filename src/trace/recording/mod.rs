@@ -29,6 +29,7 @@ use crate::protocol::node_event::AppliedBy;
 use crate::protocol::operation::Outcome;
 use crate::version::{Siblings, Version, WriteId};
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::key_filter::KeyFilter;
 
 pub(crate) use recorder::Recorder;
 
@@ -40,6 +41,15 @@ pub(crate) fn record(config: &RunConfig) -> (Recording, RunEnd) {
         crate::cluster::run(config, &mut observers)
     };
     (recorder.finish(end.ended_at), end)
+}
+
+/// Records as much of a run as the finds of some keys need: no messages, and no preference lists. `None` is all keys.
+pub(crate) fn record_finds(config: &RunConfig, keys: Option<BTreeSet<KeyId>>) -> Recording {
+    let mut recorder = Recorder::new(config);
+    recorder.is_for_finds = true;
+    recorder.watched_keys = keys.clone().map(Vec::from_iter);
+    let end = crate::cluster::run(config, &mut [&mut KeyFilter::new(&mut recorder, keys)]);
+    recorder.finish(end.ended_at)
 }
 
 /// Everything that happened in a run. Indices (`u32`) refer to the lists of this struct.
@@ -381,7 +391,7 @@ pub enum FindKind {
 
 impl FindKind {
     /// Whether this kind of find concerns what replicas store.
-    const fn is_of_writes(self) -> bool {
+    pub(crate) const fn is_of_writes(self) -> bool {
         matches!(self, FindKind::LostWrite | FindKind::Conflict)
     }
 }

@@ -62,6 +62,10 @@ pub(crate) struct Recorder<'a> {
     /// Stale reads and what they missed.
     stale: Vec<(u32, ReadVerdict)>,
     overwrites: Overwrites,
+    /// Whether to leave out what only diagrams, pages and exports show.
+    pub(super) is_for_finds: bool,
+    /// The keys whose events reach this recorder, unless all do.
+    pub(super) watched_keys: Option<Vec<KeyId>>,
 }
 
 impl<'a> Recorder<'a> {
@@ -83,6 +87,8 @@ impl<'a> Recorder<'a> {
             asked: Map::default(),
             stale: Vec::new(),
             overwrites: Overwrites::default(),
+            is_for_finds: false,
+            watched_keys: None,
         }
     }
 
@@ -245,6 +251,9 @@ impl<'a> Recorder<'a> {
 
     /// Records the changed preference lists of the keys from index `first` on.
     fn poll_lists(&mut self, now: SimTime, first: usize, nodes: Inspector<'_>) {
+        if self.is_for_finds {
+            return;
+        }
         let Some(placement) = &self.placement else { return };
         if let Some(Tokens { keys, .. }) = &mut self.recording.tokens {
             keys.extend((keys.len() as u32..nodes.keys.len()).map(|key| nodes.keys.position(KeyId(key))));
@@ -279,7 +288,7 @@ impl<'a> Recorder<'a> {
         self.poll_lists(now, 0, nodes);
         if is_first {
             for node in nodes.iter() {
-                for key in node.table().keys_sorted() {
+                for key in self.watched_keys.clone().unwrap_or_else(|| node.table().keys_sorted()) {
                     self.poll_key((now, node.id()), key, None, nodes);
                 }
             }
@@ -570,10 +579,10 @@ impl Observer for Recorder<'_> {
             operations: true,
             notes: true,
             changes: true,
-            messages: true,
+            messages: !self.is_for_finds,
             faults: true,
-            answers: true,
-            waits: true,
+            answers: !self.is_for_finds,
+            waits: !self.is_for_finds,
             ..Interest::default()
         }
     }

@@ -46,8 +46,7 @@ impl NameTable {
     /// Collects the names of a scenario.
     pub fn of(spec: &Spec) -> NameTable {
         let cluster = &spec.cluster;
-        let replicates = spec.script.iter().any(|step| matches!(step.action, Action::Replicate(_)));
-        let mut name_table = NameTable { replicates, ..NameTable::default() };
+        let mut name_table = NameTable::default();
         let entries: Vec<(String, NodeSpec)> = match &cluster.nodes {
             Nodes::Count(count) => (1..=(*count).min(MAX_NODES as u32))
                 .map(|number| (String::new(), plain(format!("n{number}"), true)))
@@ -101,10 +100,22 @@ impl NameTable {
             });
         }
         name_table.groups = spec.clients.iter().map(|group| group.name.to_string()).collect();
-        let scripted: BTreeSet<String> =
-            spec.script.iter().filter_map(|step| Some(step.client.as_ref()?.to_string())).collect();
-        name_table.scripted = scripted.into_iter().collect();
-        name_table
+        name_table.with_script_of(spec)
+    }
+
+    /// Replaces all that depends on the script.
+    pub(crate) fn with_script_of(mut self, spec: &Spec) -> NameTable {
+        self.replicates = false;
+        self.scripted.clear();
+        for step in &spec.script {
+            self.replicates |= matches!(step.action, Action::Replicate(_));
+            if let Some(client) = &step.client
+                && let Err(index) = self.scripted.binary_search(&client.0)
+            {
+                self.scripted.insert(index, client.0.clone());
+            }
+        }
+        self
     }
 
     /// The region and rack of a node: those that it names, or else assigned round robin.

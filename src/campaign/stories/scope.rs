@@ -39,6 +39,7 @@ pub(crate) struct Scope {
     files: Files,
     /// The run of `spec`, with all that no story changes.
     template: RunConfig,
+    template_names: NameTable,
     pub(crate) names: NameTable,
     pub(crate) pace: Pace,
     /// The time that the cluster gets to come to rest.
@@ -113,6 +114,7 @@ impl Scope {
         let loaded = load(&Edited { name: source.name(), text: &text, of: source }, &[]);
         let mut loaded = loaded.map_err(|errors| InputError::new(errors.to_string()))?;
         let spec = loaded.settings.remove(0).spec;
+        let template_names = NameTable::of(&spec);
         let mut template = config_or_error(&spec, spec.seed.0, &loaded.files)?;
         let chaos = user.chaos.as_ref().expect("it was given some");
         let faults = Faults::of(&user, chaos, &names);
@@ -143,7 +145,7 @@ impl Scope {
         let inherits_clients = !workload_of_a_base(source).is_empty();
         #[rustfmt::skip]
         let scope = Scope {
-            file, spec, files, template, names, pace, settle, cases, faults, traits, goals, unsettled, inherits_clients, handlings,
+            file, spec, files, template, template_names, names, pace, settle, cases, faults, traits, goals, unsettled, inherits_clients, handlings,
             beyond,
         };
         Ok(scope)
@@ -156,7 +158,7 @@ impl Scope {
 
     /// The run of the scenario of a story.
     pub(crate) fn config_of(&self, spec: &Spec) -> Result<RunConfig, InputError> {
-        config_like(&self.template, spec, &self.files)
+        config_like(&self.template, &self.template_names, spec, &self.files)
     }
 
     pub(super) fn is_sloppy(&self, case: &StoryCase, operation: Operation) -> bool {

@@ -39,6 +39,11 @@ fn granule_of(key: Key) -> u64 {
     (key >> (64 + GRANULE_BITS)) as u64
 }
 
+#[cold]
+fn lengthen(slots: &mut Vec<u32>, last: usize) {
+    slots.resize((last + 1).next_power_of_two(), 0);
+}
+
 #[derive(Clone, Debug)]
 struct Cell<T> {
     key: Key,
@@ -88,8 +93,10 @@ pub struct Queue<T> {
     granule: u64,
     /// The events of the current granule, and any earlier ones that were added after a peek; latest first.
     current: Vec<Key>,
-    /// The first cell of each slot, by level; 0 for none.
-    slots: Box<[[u32; SLOTS]; LEVELS]>,
+    /// The first cell of each slot of the lowest level; 0 for none.
+    lowest: Box<[u32; SLOTS]>,
+    /// The first cells of the other levels, up to the last slot that was used. A short run uses few.
+    upper: [Vec<u32>; LEVELS - 1],
     occupied: [Slots; LEVELS],
     /// The first is never used.
     cells: Vec<Cell<T>>,
@@ -108,7 +115,8 @@ impl<T> Queue<T> {
         Queue {
             granule: 0,
             current: Vec::new(),
-            slots: vec![[0; SLOTS]; LEVELS].try_into().expect("there is a row for each level"),
+            lowest: vec![0; SLOTS].try_into().expect("there is an entry for each slot"),
+            upper: Default::default(),
             occupied: [Slots { words: [0; SLOTS / 64], any: 0 }; LEVELS],
             cells: vec![Cell { key: 0, next: 0, payload: None }],
             free: 0,
@@ -206,7 +214,14 @@ impl<T> Queue<T> {
     fn link(&mut self, level: usize, slot: u64, key: Key) -> u32 {
         let slot = slot as usize % SLOTS;
         self.occupied[level].add(slot);
-        std::mem::replace(&mut self.slots[level][slot], cell_of(key) as u32)
+        if level == 0 {
+            return std::mem::replace(&mut self.lowest[slot], cell_of(key) as u32);
+        }
+        let slots = &mut self.upper[level - 1];
+        if slots.len() <= slot {
+            lengthen(slots, slot);
+        }
+        std::mem::replace(&mut slots[slot], cell_of(key) as u32)
     }
 
     #[inline(never)]
@@ -230,8 +245,8 @@ impl<T> Queue<T> {
         }
         self.granule = granule;
         let slot = self.occupied[0].take_first();
-        let mut at = std::mem::take(&mut self.slots[0][slot]);
-        prefetch_entry(&self.cells, self.slots[0][self.occupied[0].first()] as usize);
+        let mut at = std::mem::take(&mut self.lowest[slot]);
+        prefetch_entry(&self.cells, self.lowest[self.occupied[0].first()] as usize);
         while at != 0 {
             let cell = &self.cells[at as usize];
             self.current.push(cell.key);
@@ -264,7 +279,7 @@ impl<T> Queue<T> {
         }
         self.granule = granule;
         let slot = self.occupied[level].take_first();
-        let mut at = std::mem::take(&mut self.slots[level][slot]) as usize;
+        let mut at = std::mem::take(&mut self.upper[level - 1][slot]) as usize;
         while at != 0 {
             let Cell { key, next, .. } = self.cells[at];
             self.cells[at].next = self.place(key);

@@ -70,16 +70,25 @@ impl Buckets {
     /// Adds all values of another.
     pub fn add(&mut self, other: &Buckets) {
         // After a few runs nearly all cells are there.
-        let known = self.cells.len();
+        let mut new_cells = Vec::new();
         for &(cell, count) in &other.cells {
-            match self.cells[..known].binary_search_by_key(&cell, |(cell, _)| *cell) {
+            match self.cells.binary_search_by_key(&cell, |(cell, _)| *cell) {
                 Ok(at) => self.cells[at].1 += count,
-                Err(_) => self.cells.push((cell, count)),
+                Err(at) => new_cells.push((at, (cell, count))),
             }
         }
-        if self.cells.len() > known {
-            self.cells.sort_by_key(|(cell, _)| *cell);
+        new_cells.sort_unstable();
+
+        // Inserting from the back moves each old cell only once.
+        let mut unmoved = self.cells.len();
+        self.cells.resize(unmoved + new_cells.len(), (0, 0));
+        while let Some((at, cell)) = new_cells.pop() {
+            let place = at + new_cells.len();
+            self.cells.copy_within(at..unmoved, place + 1);
+            self.cells[place] = cell;
+            unmoved = at;
         }
+
         self.min = match (self.count, other.count) {
             (0, _) => other.min,
             (_, 0) => self.min,

@@ -10,7 +10,7 @@ use crate::ring;
 use super::Lazy;
 use super::metrics::LoadKind;
 use super::window::WindowTotals;
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::RunEnd;
 
 fn capacity_of(capacity: &[f64], node: usize) -> f64 {
@@ -51,13 +51,15 @@ impl Holdings {
         Holdings { holds, ..Holdings::default() }
     }
 
-    /// Of the ring after these changes of the membership.
-    pub fn after(config: &ring::Config, per_region: &[u32], changes: &[Admin]) -> Holdings {
+    /// Of the ring after these changes of the membership. `known` is that ring, if it need not be built again.
+    pub fn after(config: &ring::Config, per_region: &[u32], changes: &[Admin], known: Option<&ring::Ring>) -> Holdings {
         if config.nodes.is_empty() || (config.initial_members.is_empty() && changes.is_empty()) {
             return Holdings::default();
         }
         let layout = ring::Layout::new(config.clone()).with_copies_per_region(per_region);
-        let Some(ring) = layout.ring_after(changes.iter().map(|command| command.change())) else {
+        let changes = changes.iter().map(|command| command.change());
+        let built = if known.is_none() { layout.ring_after(changes) } else { None };
+        let Some(ring) = known.or(built.as_deref()) else {
             return Holdings::default();
         };
         let nodes = config.nodes.len();
@@ -67,14 +69,14 @@ impl Holdings {
             holds: vec![false; nodes],
             ..Holdings::default()
         };
-        let any = ring::shares_any(&layout, &ring, config.replicas);
-        let first = ring::shares_primary(&layout, &ring);
+        let any = ring::shares_any(&layout, ring, config.replicas);
+        let first = ring::shares_primary(&layout, ring);
         for ((node, any), first) in ring.holders().iter().zip(any).zip(first) {
             holdings.ring[node.index()] = any;
             holdings.primary[node.index()] = first;
             holdings.holds[node.index()] = true;
         }
-        holdings.spread_violations = u64::from(ring::spread_violations(&layout, &ring, config.replicas));
+        holdings.spread_violations = u64::from(ring::spread_violations(&layout, ring, config.replicas));
         holdings.ranges = ring.range_ends().len() as u64;
         holdings
     }
@@ -111,22 +113,27 @@ pub(super) struct LazyMembers {
     ring: ring::Config,
     per_region: Vec<u32>,
     capacity: Vec<f64>,
+    /// The ring of a run in which it never changed, if the recorder has kept it.
+    constant_ring: Option<ring::Ring>,
     members: Lazy<Members>,
 }
 
 impl LazyMembers {
-    pub fn of(config: &RunConfig, end: &RunEnd) -> LazyMembers {
+    pub fn of(config: &RunConfig, end: &RunEnd, last_ring: Option<ring::Ring>) -> LazyMembers {
+        let may_change =
+            config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. } | Action::Replicate { .. }));
         let (n, per_region) = end.copies.as_ref().map_or((config.node.n, &config.node.per_region), |(n, of)| (*n, of));
         LazyMembers {
             ring: ring::Config { replicas: n.into(), ..config.ring.clone() },
             per_region: per_region.to_vec(),
             capacity: config.node.capacity.clone(),
+            constant_ring: if may_change { None } else { last_ring },
             members: Lazy::new(),
         }
     }
 
     pub fn at(&self, end: &RunEnd) -> &Members {
-        let at_the_end = || Holdings::after(&self.ring, &self.per_region, &end.changes);
+        let at_the_end = || Holdings::after(&self.ring, &self.per_region, &end.changes, self.constant_ring.as_ref());
         self.members.get_or_init(|| Members::new(at_the_end(), self.capacity.clone(), end))
     }
 }

@@ -108,12 +108,12 @@ pub struct Measured {
 
 impl Measured {
     /// Computes the metrics of a run that is over.
-    pub fn new(config: &RunConfig, end: &RunEnd, recorder: Recorder, judged: Option<Judged>) -> Measured {
+    pub fn new(config: &RunConfig, end: &RunEnd, mut recorder: Recorder, judged: Option<Judged>) -> Measured {
         Measured {
             all: vec![Lazy::new(); if recorder.groups == 1 { 0 } else { recorder.windows.len() }],
             end: end.clone(),
             loads: vec![Lazy::new(); recorder.windows.len()],
-            members: LazyMembers::of(config, end),
+            members: LazyMembers::of(config, end, recorder.last_ring.take()),
             series: Vec::new(),
             setup: Setup::of(config),
             queue: config.node.storage.queue,

@@ -20,6 +20,10 @@ pub fn plain(value: f64) -> String {
 
 /// Many times faster than [`exactly`]; a sweep writes hundreds of numbers for each run.
 fn of_millionths(millionths: u64) -> String {
+    // Most counts of a run are 0.
+    if millionths == 0 {
+        return "0".into();
+    }
     let mut text = String::with_capacity(16);
     write!(text, "{}", millionths / 1_000_000).expect("a text takes all");
     let mut rest = millionths % 1_000_000;

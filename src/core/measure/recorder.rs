@@ -74,6 +74,8 @@ pub struct Recorder {
     pub(super) regions: Option<Box<Regions>>,
     slots: Option<Box<Slots>>,
     series: Option<Box<SeriesRecorder>>,
+    /// The ring at the end, if it is small. Building it again for its balance would be a large part of a short run.
+    pub(super) last_ring: Option<crate::ring::Ring>,
 }
 
 impl Recorder {
@@ -109,6 +111,7 @@ impl Recorder {
             regions: config.by_region.then(|| Box::new(Regions::new(config))),
             slots: (config.by_region || config.region_totals).then(|| Box::new(Slots::new(config))),
             series: None,
+            last_ring: None,
         }
     }
 
@@ -575,8 +578,15 @@ impl Observer for Recorder {
                 }
                 self.draining.on_data_lost(now, nodes.of(*node));
             }
+            Observation::Over(ending) => {
+                const SEGMENTS_MAX: u32 = 4_096;
+                if let Some(placement) = ending.placement
+                    && placement.ring.segments() <= SEGMENTS_MAX
+                {
+                    self.last_ring = Some(placement.ring.as_ref().clone());
+                }
+            }
             Observation::FirstValue { .. }
-            | Observation::Over(_)
             | Observation::SeriesDrained { .. }
             | Observation::Merged { .. }
             | Observation::StepBegins { .. }

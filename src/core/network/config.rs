@@ -238,6 +238,19 @@ pub const REGIONS_MAX: u32 = 256;
 
 /// The errors of a configuration, a sentence each.
 pub fn check(config: &Config) -> Vec<String> {
+    let mut wrong = check_fields(config);
+    if wrong.is_empty() {
+        for (from, to) in Topology::new(config).unrouted() {
+            wrong.push(format!(
+                "no delay is given from region {from} to region {to}, and no chain of links leads there"
+            ));
+        }
+    }
+    wrong
+}
+
+/// What is wrong with a configuration, apart from missing routes.
+pub(super) fn check_fields(config: &Config) -> Vec<String> {
     let mut wrong = Vec::new();
     if config.nodes.is_empty() {
         wrong.push("the network has no nodes".to_string());
@@ -246,18 +259,18 @@ pub fn check(config: &Config) -> Vec<String> {
         wrong.push(format!("{} regions: there are 1 to {REGIONS_MAX}", config.regions));
         return wrong;
     }
-    let mut region = |what: &str, region: u32| {
+    let mut region = |what: &str, number: usize, region: u32| {
         if region >= config.regions {
-            wrong.push(format!("{what} is in region {region}, but there are only {}", config.regions));
+            wrong.push(format!("{what} {number} is in region {region}, but there are only {}", config.regions));
         }
     };
     for (node, place) in config.nodes.iter().enumerate() {
-        region(&format!("node {node}"), place.region);
+        region("node", node, place.region);
     }
     for (group, site) in config.groups.iter().enumerate() {
         match *site {
-            Site::Region(number) => region(&format!("client group {group}"), number),
-            Site::Rack(place) => region(&format!("client group {group}"), place.region),
+            Site::Region(number) => region("client group", group, number),
+            Site::Rack(place) => region("client group", group, place.region),
             Site::Nowhere | Site::Spread => {}
         }
     }
@@ -279,13 +292,7 @@ pub fn check(config: &Config) -> Vec<String> {
         }
     }
     check_terms("", Some(config.loss), Some(config.duplicate), config.bandwidth, &mut wrong);
-    if wrong.is_empty() {
-        for (from, to) in Topology::new(config).unrouted() {
-            wrong.push(format!(
-                "no delay is given from region {from} to region {to}, and no chain of links leads there"
-            ));
-        }
-    }
+
     wrong
 }
 

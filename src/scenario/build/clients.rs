@@ -42,7 +42,7 @@ impl Builder<'_> {
             profile: self.profile(&path, weakest),
             levels: self.levels(&path, group, weakest),
             timeout: group.timeout.0,
-            retries: u32::from(self.byte(&format!("{path}.retries"), group.retries)),
+            retries: u32::from(self.byte(&path, "retries", group.retries)),
             driver: driver(group),
             one_at_a_time: group.one_at_a_time,
             trace_overlaps: group.trace_overlaps == Some(true),

@@ -26,9 +26,9 @@ impl Builder<'_> {
         let cluster = &self.spec.cluster;
         let [r, w] = Replicas::of(self.spec, &self.name_table).answers(overrides);
         let profile = to::QuorumSettings {
-            n: self.byte(&format!("{path}.n"), overrides.n.unwrap_or(cluster.replication.n)),
-            r: self.byte(&format!("{path}.r"), r.count),
-            w: self.byte(&format!("{path}.w"), w.count),
+            n: self.byte(path, "n", overrides.n.unwrap_or(cluster.replication.n)),
+            r: self.byte(path, "r", r.count),
+            w: self.byte(path, "w", w.count),
             quorum: overrides.quorum.unwrap_or(cluster.replication.quorum),
             timeout: cluster.coordination.timeout.0,
             put_timeout: cluster.coordination.timeout_of_puts(),
@@ -63,7 +63,7 @@ impl Builder<'_> {
         let period = detection.as_ref().map(|policy| Span(policy.ask(|detector| detector.period()).as_nanos() as u64));
         to::Config {
             seed: self.seed,
-            n: self.byte("cluster.replication.n", replication.n),
+            n: self.byte("cluster.replication", "n", replication.n),
             per_region: self.per_region(),
             pending: replication.pending,
             reads: cluster.reads,

@@ -22,7 +22,7 @@ mod turns;
 mod windows;
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 pub(crate) use distributions::typical;
 pub(super) use network::slowest_delay;
@@ -72,28 +72,45 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
 
 /// Builds the run of a setting to which no further sampling applies, with or without a section `failures`.
 fn build_as_given(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
-    if spec.failures.is_some() { with_failures(spec, seed, files) } else { build(spec, seed, files, None) }
+    if spec.failures.is_some() {
+        with_failures(spec, seed, files)
+    } else {
+        build(Builder::new(spec, seed, files), None)
+    }
 }
 
 /// The run of a scenario that differs from that of `like` only in its script, keys and times, so that it has the same ring
-/// and network.
-pub(crate) fn config_like(like: &RunConfig, spec: &Spec, files: &Files) -> Result<RunConfig, InputError> {
-    build(spec, like.seed, files, Some(like))
+/// and network, and the same `names` of nodes and groups.
+pub(crate) fn config_like(
+    like: &RunConfig,
+    names: &NameTable,
+    spec: &Spec,
+    files: &Files,
+) -> Result<RunConfig, InputError> {
+    let names = names.clone().with_script_of(spec);
+    build(Builder::with_names(spec, like.seed, files, names), Some(like))
         .map(|built| built.config)
         .map_err(|wrong| InputError::new(wrong.join("\n")))
 }
 
-fn build(spec: &Spec, seed: u64, files: &Files, like: Option<&RunConfig>) -> Result<Built, Vec<String>> {
-    let mut builder = Builder::new(spec, seed, files);
+/// `like` is a run whose ring and network are copied instead of built.
+fn build(mut builder: Builder<'_>, like: Option<&RunConfig>) -> Result<Built, Vec<String>> {
+    let Builder { spec, seed, files, .. } = builder;
     builder.place_keys();
     builder.set_cluster_profile();
     let mut network = match like {
         Some(like) => crate::network::Config { groups: builder.sites(), ..like.network.clone() },
         None => builder.network(),
     };
-    network.links.extend(if like.is_none() { builder.links() } else { Vec::new() });
+    if like.is_none() {
+        network.links.extend(builder.links());
+    }
     let groups = builder.groups();
-    let real_numbers = builder.cast().map(|cast| std::mem::replace(&mut builder.numbers, cast));
+    // While the script is built, a name stands for the node that plays its role.
+    let mut real_numbers = None;
+    if let Some(cast) = builder.cast() {
+        real_numbers = Some(std::mem::replace(&mut builder.numbers, cast));
+    }
     let mut steps = builder.script();
     builder.expand_turns(&mut steps);
     if let Some(numbers) = real_numbers {
@@ -104,7 +121,9 @@ fn build(spec: &Spec, seed: u64, files: &Files, like: Option<&RunConfig>) -> Res
     builder.incarnations(&steps, script_steps as usize);
     let windows = builder.windows(&steps, script_steps as usize);
     let node = builder.node();
-    builder.wrong.extend(if like.is_none() { crate::network::check(&network) } else { Vec::new() });
+    if like.is_none() {
+        builder.wrong.extend(crate::network::check(&network));
+    }
     if !builder.wrong.is_empty() {
         return Err(builder.wrong);
     }
@@ -174,16 +193,28 @@ impl Texts {
     /// Numbers the written values in sorted order, because the larger value wins between two writes with the same
     /// timestamp.
     fn written(spec: &Spec) -> Texts {
-        let first = spec.keys.iter().filter_map(|(_, key)| key.value.as_ref());
-        let later = spec.script.iter().flat_map(|step| match &step.action {
-            spec::Action::Put(put) => [Some(&put.value), None],
-            spec::Action::Update(update) => [update.add.as_ref(), update.remove.as_ref()],
-            _ => [None, None],
-        });
-        let values = first.chain(later.flatten());
-        let sorted_texts: BTreeSet<&String> = values.flat_map(spec::OneOrMany::as_slice).collect();
+        let mut values = Vec::new();
+        for (_, key) in spec.keys.iter() {
+            values.push(key.value.as_ref());
+        }
+        for step in &spec.script {
+            match &step.action {
+                spec::Action::Put(put) => values.push(Some(&put.value)),
+                spec::Action::Update(update) => values.extend([update.add.as_ref(), update.remove.as_ref()]),
+                _ => {}
+            }
+        }
+
         let mut texts = Texts::default();
-        sorted_texts.into_iter().for_each(|text| _ = texts.number(text));
+        for value in values.into_iter().flatten() {
+            for text in value.as_slice() {
+                texts.numbers.insert(text.clone(), 0);
+            }
+        }
+        for (text, number) in &mut texts.numbers {
+            *number = texts.list.len() as u32;
+            texts.list.push(text.clone());
+        }
         texts
     }
 
@@ -228,7 +259,10 @@ struct Builder<'a> {
 
 impl<'a> Builder<'a> {
     fn new(spec: &'a Spec, seed: u64, files: &'a Files) -> Builder<'a> {
-        let name_table = NameTable::of(spec);
+        Builder::with_names(spec, seed, files, NameTable::of(spec))
+    }
+
+    fn with_names(spec: &'a Spec, seed: u64, files: &'a Files, name_table: NameTable) -> Builder<'a> {
         let numbers =
             name_table.nodes.iter().enumerate().map(|(at, node)| (node.name.clone(), NodeId(at as u32))).collect();
         let mut first_sessions = vec![SessionId(0)];
@@ -332,9 +366,9 @@ impl<'a> Builder<'a> {
     }
 
     /// A count that fits into a byte.
-    fn byte(&mut self, path: &str, value: u32) -> u8 {
+    fn byte(&mut self, path: &str, field: &str, value: u32) -> u8 {
         u8::try_from(value).unwrap_or_else(|_| {
-            self.fail(path, format!("too large (got {value}, allowed at most 255)"));
+            self.fail(&format!("{path}.{field}"), format!("too large (got {value}, allowed at most 255)"));
             u8::MAX
         })
     }

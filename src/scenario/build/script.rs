@@ -105,7 +105,7 @@ impl Builder<'_> {
             },
             from::Action::Replicate(replicate) => {
                 let (n, per_region) = replicate.copies(&self.name_table.regions);
-                to::Action::Replicate { n: self.byte(&format!("{here}.n"), n), per_region }
+                to::Action::Replicate { n: self.byte(&here, "n", n), per_region }
             }
             from::Action::Run(run) if run.task == Task::AntiEntropy && self.repairs_all() => to::Action::Repair {
                 nodes: vec![self.node_id(&run.node)],
@@ -168,7 +168,19 @@ impl Builder<'_> {
                 },
             },
             from::Action::Load(load) => to::Fault::Load(to::Load { factor: load.factor, hot: load.hot.0 }),
-            other => unreachable!("{} is no fault", other.name()),
+            from::Action::Get(_)
+            | from::Action::Put(_)
+            | from::Action::Delete(_)
+            | from::Action::Update(_)
+            | from::Action::Inspect(_)
+            | from::Action::Restart(_)
+            | from::Action::Join(_)
+            | from::Action::Leave(_)
+            | from::Action::Replace(_)
+            | from::Action::Run(_)
+            | from::Action::Cleanup(_)
+            | from::Action::Repair(_)
+            | from::Action::Replicate(_) => unreachable!("{} is no fault", action.name()),
         }
     }
 

@@ -12,7 +12,26 @@ fn is_known_stall(spec: &Spec, step: &Step) -> bool {
     match step.action {
         Action::Pause(_) => step.at.is_some() && step.for_.is_some(),
         Action::Slow(_) => step.at.is_some() && step.repeat.is_some() || is_lasting(step, spec),
-        _ => false,
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Crash(_)
+        | Action::Restart(_)
+        | Action::Wipe(_)
+        | Action::DiskError(_)
+        | Action::Skew(_)
+        | Action::Cut(_)
+        | Action::Link(_)
+        | Action::Join(_)
+        | Action::Leave(_)
+        | Action::Replace(_)
+        | Action::Run(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => false,
     }
 }
 

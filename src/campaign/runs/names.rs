@@ -47,7 +47,7 @@ fn noun(fault: &Fault) -> &'static str {
         Fault::Skew { .. } => "clock skew",
         Fault::Link { .. } => "bad link",
         Fault::Load(_) => "change of the load",
-        other => other.name(),
+        Fault::Crash { .. } | Fault::Wipe { .. } | Fault::Pause { .. } | Fault::Cut(_) => fault.name(),
     }
 }
 

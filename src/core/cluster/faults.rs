@@ -262,7 +262,13 @@ impl Faults {
         let active = self.active.iter().map(|number| &self.begun[*number as usize]);
         active.map(|fault| fault_of(config, fault.step)).filter(move |fault| match fault {
             Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. } => nodes.contains(&node),
-            _ => false,
+            Fault::Crash { .. }
+            | Fault::Wipe { .. }
+            | Fault::Pause { .. }
+            | Fault::Skew { .. }
+            | Fault::Cut(_)
+            | Fault::Link { .. }
+            | Fault::Load(_) => false,
         })
     }
 
@@ -341,7 +347,13 @@ fn counter(env: &Environment<'_>, fault: &Fault, node: NodeId) -> u64 {
     match fault {
         Fault::DiskError { .. } => node.hardware.disk_errors,
         Fault::Skew { .. } => node.hardware.skewed_stamps,
-        _ => node.stats.queue_tasks,
+        Fault::Crash { .. }
+        | Fault::Wipe { .. }
+        | Fault::Pause { .. }
+        | Fault::Slow { .. }
+        | Fault::Cut(_)
+        | Fault::Link { .. }
+        | Fault::Load(_) => node.stats.queue_tasks,
     }
 }
 
@@ -351,7 +363,13 @@ fn counter_of_clients(env: &Environment<'_>, fault: &Fault) -> u64 {
     match fault {
         Fault::Skew { clients, .. } => clients.iter().map(|group| env.client_clocks[group.index()].skewed_stamps).sum(),
         Fault::Load(_) => env.loaded_operations,
-        _ => 0,
+        Fault::Crash { .. }
+        | Fault::Wipe { .. }
+        | Fault::Pause { .. }
+        | Fault::Slow { .. }
+        | Fault::DiskError { .. }
+        | Fault::Cut(_)
+        | Fault::Link { .. } => 0,
     }
 }
 

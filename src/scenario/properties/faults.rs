@@ -67,9 +67,8 @@ impl Facts<'_> {
 
     /// Whether messages may be lost, links degraded, nodes slow or disks faulty. Network partitions do not count.
     pub(super) fn is_degraded(&self) -> bool {
-        let scripted = |action: &Action| matches!(action, Action::Link(_) | Action::DiskError(_) | Action::Slow(_));
         let drawn = |chaos: &Chaos| chaos.link != Mechanism::Off || chaos.slow != Mechanism::Off;
-        self.loses_messages() || self.script_or_chaos_does(scripted, drawn)
+        self.loses_messages() || self.script_or_chaos_does(degrades, drawn)
     }
 
     pub(super) fn has_faults(&self) -> bool {
@@ -108,6 +107,31 @@ fn destroys_data(action: &Action) -> bool {
         | Action::Skew(_)
         | Action::Cut(_)
         | Action::Link(_)
+        | Action::Join(_)
+        | Action::Leave(_)
+        | Action::Replace(_)
+        | Action::Run(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => false,
+    }
+}
+
+fn degrades(action: &Action) -> bool {
+    match action {
+        Action::Link(_) | Action::DiskError(_) | Action::Slow(_) => true,
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Crash(_)
+        | Action::Restart(_)
+        | Action::Wipe(_)
+        | Action::Pause(_)
+        | Action::Skew(_)
+        | Action::Cut(_)
         | Action::Join(_)
         | Action::Leave(_)
         | Action::Replace(_)

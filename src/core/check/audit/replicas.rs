@@ -76,8 +76,8 @@ fn answers(answer: &Message, question: &Message) -> bool {
 
 /// Whether the disk may fail at such an access now, and whether it must.
 fn disk_fails(at: &AuditedStep<'_>, writes: bool) -> (bool, bool) {
-    let skipped_pings = if writes { FailingAccess::Read } else { FailingAccess::Write };
-    let chance = at.here.hardware().disk_error.filter(|(on, _)| *on != skipped_pings).map_or(0.0, |(_, chance)| chance);
+    let other_access = if writes { FailingAccess::Read } else { FailingAccess::Write };
+    let chance = at.here.hardware().disk_error.filter(|(on, _)| *on != other_access).map_or(0.0, |(_, chance)| chance);
     (chance > 0.0, chance >= 1.0)
 }
 

@@ -1,9 +1,17 @@
 #!/usr/bin/env bash
 # Measures speed: operations per CPU-second, the parts, instructions an operation, memory. Usage: scripts/bench.sh [OUT]
+# With --peers it only times the reference case beside a bare quorum on SimPy and one on simcore.
 # Times swing by 10 % and more between runs of one machine; instructions an operation repeat to five digits, so
 # compare those when a change is to be judged. Nothing else should run meanwhile.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+if [ "${1:-}" = --peers ]; then
+  cargo build --release --quiet
+  cargo build --release --quiet --locked --manifest-path benches/peers/Cargo.toml --target-dir target/peers
+  python3 -m venv target/peers/python
+  target/peers/python/bin/pip install --quiet simpy==4.1.1
+  exec target/peers/python/bin/python benches/peers/compare.py
+fi
 printed=${1:-/dev/null}
 exec > >(tee "$printed")
 part() { printf '\n== %s\n' "$*"; }

@@ -30,9 +30,9 @@ cp README.md CHANGELOG.md LICENSE-* src/plot/DejaVuSans-LICENSE.txt "$work/$name
 tar -C "$work" -czf "$work/$name.tar.gz" "$name"
 
 tar -C "$work/empty" -xzf "$work/$name.tar.gz"
-# The README's first screen is that of the quick start.
+# The README's first screen is that of the tour.
 expected=$(grep -m1 -Eo '^digest [0-9a-f]{32}' README.md)
-found=$( (cd "$work/empty" && env PATH= "./$name/$program" run quickstart) | grep -Eo '^digest [0-9a-f]{32}')
+found=$( (cd "$work/empty" && env PATH= "./$name/$program" run tour) | grep -Eo '^digest [0-9a-f]{32}')
 if [ "$found" != "$expected" ]; then
   echo "the packed program gives $found, but the README has $expected" >&2
   exit 1

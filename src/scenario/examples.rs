@@ -13,7 +13,7 @@ macro_rules! by_purpose {
 
 const PURPOSES: &[(&str, &[File])] = by_purpose! {
     "To begin with":
-        "quickstart" "smallest" "curves" "nrw-tradeoff" "chaos" "cart-split-brain" "node-dies";
+        "tour" "quickstart" "smallest" "curves" "nrw-tradeoff" "chaos" "cart-split-brain" "node-dies";
     "Questions of the cookbook":
         "three-zones" "zone-down" "lost-updates" "without-anti-entropy" "one-write" "three-regions"
         "tokens-and-repair" "racks-and-regions" "riak-allow-mult" "fan-out" "anti-entropy-periods";

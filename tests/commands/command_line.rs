@@ -146,7 +146,7 @@ fn examples_need_no_files() {
     let directory = folder(&[]);
     let path = directory.path();
     let first = text(&run(&["example"], path).stdout);
-    assert!(first.starts_with("To begin with:\nquickstart ") && first.lines().count() < 12, "{first}");
+    assert!(first.starts_with("To begin with:\ntour ") && first.lines().count() < 12, "{first}");
     assert!(first.contains("example --all") && !first.contains("trace-replay"), "{first}");
     let listed = text(&run(&["example", "--all"], path).stdout);
     assert!(listed.contains("\nCounterexamples:\nnew-old-inversion "), "{listed}");

@@ -45,7 +45,7 @@ fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
     let readme = page("README.md");
     let [p99, p999] = ["P99", "P99.9"].map(|name| of_healthy(name).replace(&format!("{name}: "), ""));
     let worst = stress[3].split_once(": ").expect("a miss has numbers").1.replace(", ", " for a real ");
-    for headline in [&p99, &p999, &stress[1], &faults[1], &independent[1], &worst] {
+    for headline in [&p99, &p999, &stress[1], &faults[1], &independent[1], &of_riak[1], &worst] {
         assert!(section(&readme, "## Evidence and limits").contains(headline), "the README lacks {headline}");
     }
 

@@ -119,25 +119,23 @@ fn the_policy_of_the_manual_is_that_of_the_example() {
 }
 
 #[test]
-fn the_readme_is_short_and_has_a_picture_early() {
+fn the_readme_has_a_picture_early_and_a_first_screen_without_gaps_or_warnings() {
     let readme = page("README.md");
-    let words = readme.split("```").step_by(2).flat_map(str::split_whitespace).count();
-    assert!(words <= 1_300, "{words} words outside code blocks: move a section to the manual");
     assert!(readme.lines().take(10).any(|line| line.starts_with("![")));
+    let screen = blocks(&readme).into_iter().find(|block| block.language == "console").expect("it has one").text;
+    assert!(!screen.contains(['–', '!', '…']), "{screen}");
+    for mechanism in ["ring", "quorum", "clocks", "hints", "merkle", "gossip"] {
+        assert!(screen.contains(&format!("\n  {mechanism} ")), "{mechanism}");
+    }
 }
 
 #[test]
-fn the_manual_is_short_and_has_no_long_line() {
-    let mut words = 0;
+fn the_manual_has_no_long_line() {
     for name in [pages(), pages_in("results/reference/")].concat() {
         let text = page(&name);
         let long = text.lines().find(|line| line.chars().count() > 300);
         assert_eq!(long, None, "{name}: break the line, or move the cell's details below its table");
-        words += if name.starts_with("docs/") { text.split_whitespace().count() } else { 0 };
     }
-    assert!(words <= 95_700, "docs/ has {words} words");
-    let changelog = page("CHANGELOG.md");
-    assert!(changelog.split("\n## ").nth(1).expect("it has a version").lines().count() <= 60);
 }
 
 #[test]

@@ -2,6 +2,8 @@
 //!
 //! Scenarios have a reader of their own, since people write them. These files are written by a program, perhaps a later
 //! one, so fields that are unknown are skipped, and the first field that does not fit ends the reading.
+//!
+//! Deriving with serde would need a second library for the schema, and their procedural macros would lengthen the first build.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -8,7 +8,7 @@ use crate::Scenario;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ExampleArguments {
-    /// The example to write; without a name, those to begin with are listed
+    /// The example to write; without a name, lists the introductory examples
     name: Option<String>,
     /// List all examples, by purpose
     #[arg(long, conflicts_with = "name")]

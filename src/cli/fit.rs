@@ -40,7 +40,7 @@ pub(super) struct FitArguments {
     /// Simulated requests of each measured series in an evaluation
     #[arg(long, value_name = "N", default_value_t = FitOptions::default().samples, value_parser = count::<u32>(0..=u32::MAX.into()))]
     samples: u32,
-    /// The most evaluations; they end the search with the best fit so far
+    /// Stop after this many evaluations, with the best fit so far
     #[arg(long, value_name = "N", default_value_t = FitOptions::default().budget, value_parser = count::<u32>(1..=u32::MAX.into()))]
     budget: u32,
     /// Seed of the simulations, instead of that of the scenario

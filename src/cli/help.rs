@@ -14,7 +14,7 @@ const GROUPS: &[(&str, &[&str])] = &[
 ];
 
 /// The three uses, with which the help begins.
-const USES: &str = "  dynamo-sim run quickstart               replay a scenario
+const USES: &str = "  dynamo-sim run tour                     simulate a scenario
   dynamo-sim check mine.json --seeds 100  test it under random faults
   dynamo-sim sweep curves                 try all N, R and W …
   dynamo-sim plot results/curves          … and draw the curves";
@@ -126,6 +126,7 @@ pub(super) fn grouped(command: clap::Command) -> clap::Command {
         }
     }
     let _ = write!(text, "\n{header}Options:{header:#}\n{{options}}");
+    text.push_str("\n\nThe manual is in the folder docs/ of the source, and begins at docs/README.md.");
     command.help_template(text)
 }
 

@@ -37,7 +37,7 @@ struct Options {
     /// The table, if there are several
     #[arg(long, value_name = "NAME")]
     table: Option<String>,
-    /// Nodes of each data centre, without nodetool status or ring
+    /// Nodes of each data centre, if no output of nodetool status or ring is given
     #[arg(long = "nodes", value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
     node_count: Option<u32>,
     /// Replication factor of each data centre, instead of that of the files

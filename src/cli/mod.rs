@@ -88,7 +88,7 @@ enum Command {
     /// Run a scenario: one run, or all settings of its sweep with all seeds
     #[command(after_help = help::RUN)]
     Run(RunArguments),
-    /// Run a sweep that can be interrupted, resumed and split into shards
+    /// Compare settings, such as N, R and W, over several seeds
     #[command(after_help = help::SWEEP)]
     Sweep(sweep::SweepArguments),
     /// Find the cheapest N, R and W that meet your bounds
@@ -102,7 +102,7 @@ enum Command {
     /// Repeat stored runs and check their digests and numbers, or repeat a run of a scenario
     #[command(after_help = help::REPLAY, arg = no_progress())]
     Replay(replay::ReplayArguments),
-    /// Predict staleness and latency by the WARS model, and compare with runs
+    /// Predict staleness and latency from message delays alone, and compare with runs
     #[command(arg = no_progress())]
     Predict(predict::PredictArguments),
     /// Estimate durability and availability from failure rates
@@ -114,7 +114,7 @@ enum Command {
     /// Fit delays of a scenario to measured latencies, or only compare the two
     #[command(after_help = help::FIT, arg = no_progress())]
     Fit(fit::FitArguments),
-    /// Rehearse restarts, outages and changes of members on a cluster
+    /// Rehearse restarts, outages and membership changes on a simulated cluster
     #[command(after_help = help::DRILL)]
     Drill(drill::DrillArguments),
     /// Check properties over many seeds with random faults
@@ -144,7 +144,7 @@ enum Command {
     Example(example::ExampleArguments),
     /// Print the JSON Schema of scenario files
     Schema {
-        /// Print that of summary.json and manifest.json instead
+        /// Print the schema of summary.json and manifest.json instead
         #[arg(long)]
         results: bool,
     },
@@ -159,7 +159,7 @@ enum Command {
         #[arg(long, conflicts_with_all = ["directory", "marks"])]
         metrics: bool,
     },
-    /// Write an HTML page about a run or a sweep
+    /// Show stored results as an HTML page or as text
     #[command(arg = no_progress())]
     Report(report::ReportArguments),
     /// Check whether histories of operations are linearizable

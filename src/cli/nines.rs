@@ -26,10 +26,10 @@ enum NinesFormat {
 pub(super) struct NinesArguments {
     /// Scenario file or name of an example; `-` is standard input
     file: String,
-    /// Check the losses by simulated episodes, until they are known this well; with --budget alone, 20%
+    /// Also simulate failures, until the loss rates have this relative error; 20% if only --budget is given
     #[arg(long, value_name = "SHARE", value_parser = parse::share)]
     precision: Option<f64>,
-    /// Check the losses by at most so many episodes for a setting; with --precision alone, 20000
+    /// Also simulate failures, in at most this many episodes per setting; 20000 if only --precision is given
     #[arg(long, value_name = "EPISODES", value_parser = crate::parse::count)]
     budget: Option<u64>,
     /// Seed of the ring and the episodes, instead of the scenario's

@@ -28,7 +28,7 @@ pub(super) struct PlotArguments {
     /// … with a line for each value on this axis, or for each `region`, `client`, `node` or `window`
     #[arg(long, value_name = "AXIS")]
     by: Option<String>,
-    /// Show the numbers as `bars`, as a `heatmap` or as a `table`; a table without --y is that of the screen, with intervals
+    /// Show the numbers as `bars`, as a `heatmap` or as a `table`; without --y, `table` has the columns that `sweep` prints, with intervals
     #[arg(long, value_name = "KIND", conflicts_with_all = ["figure", "percentile"])]
     kind: Option<String>,
     /// Divide each number by that of the setting with this value; may be repeated for several axes

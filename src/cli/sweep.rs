@@ -22,7 +22,7 @@ pub(super) struct SweepArguments {
     how: SweepOptions,
     #[command(flatten)]
     bounds: Bounds,
-    /// Add seeds until the headline latencies are known this well, like 2%
+    /// Add seeds until the main latencies have this relative error, like 2%
     #[arg(long, value_name = "SHARE", value_parser = parse::share, conflicts_with = "shard")]
     precision: Option<f64>,
     /// Most seeds for a setting with --precision; the default is 200

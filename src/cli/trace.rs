@@ -124,7 +124,7 @@ struct FindArguments {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Figures and files")]
 struct ExportArguments {
-    /// Output file, instead of standard output; for the formats after `json`. A page has NAME-SEED.html without it
+    /// Output file, instead of standard output; not for text and json. The default for html is NAME-SEED.html
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]

@@ -297,6 +297,9 @@ impl<'a> Trace<'a> {
     fn on_started(&mut self, now: SimTime, (op, kind, part): (OpId, OpKind, bool), session: SessionId, key: KeyId) {
         let step = self.next_step.remove(&session);
         self.recent.begins(op, key, step);
+        if kind == OpKind::Get {
+            self.recent.reads(op);
+        }
         let about = LineTags::new(Kind::Operations, "started").detail(part).key(key).op(Some(op));
         if !self.wants(now, &about) {
             return;

@@ -111,7 +111,7 @@ impl Trace<'_> {
     /// A coordinator that is a replica answers itself without a message. For a write that is a detail, since another
     /// line says that it is stored.
     fn on_own_answer(&mut self, at: At, op: OpId, nodes: Inspector<'_>) {
-        let Some((key, node)) = self.tracker.key_of_read(op).zip(nodes.get(at.1)) else {
+        let Some((key, node)) = self.recent.key_of_read(op).zip(nodes.get(at.1)) else {
             let about = LineTags::new(Kind::Messages, "own_ack").detail(true).op(Some(op));
             return self.emit_node_line(at, about, |_| ("counts its own copy".into(), Vec::new()));
         };

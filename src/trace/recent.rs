@@ -22,6 +22,8 @@ struct Op {
     key: KeyId,
     /// The script step that issued the operation.
     step: Option<u32>,
+    /// The part of the operation that reads, if one has begun.
+    read: Option<OpId>,
     /// The nodes that have stored the operation's write, as a copy or as a hint.
     stored_at: SmallVec<[NodeId; 4]>,
 }
@@ -38,12 +40,24 @@ impl Recent {
         {
             self.ops.remove(&oldest);
         }
-        self.ops.insert(op, Op { key, step, stored_at: SmallVec::new() });
+        self.ops.insert(op, Op { key, step, read: None, stored_at: SmallVec::new() });
         self.order.push_back(op);
     }
 
     pub fn key(&self, op: OpId) -> Option<KeyId> {
         self.ops.get(&whole(op)).map(|op| op.key)
+    }
+
+    /// Records that an operation, or this part of it, is a get.
+    pub fn reads(&mut self, part: OpId) {
+        if let Some(op) = self.ops.get_mut(&whole(part)) {
+            op.read = Some(part);
+        }
+    }
+
+    /// The key of an operation or of a part, if that is a get.
+    pub fn key_of_read(&self, part: OpId) -> Option<KeyId> {
+        self.ops.get(&whole(part)).filter(|op| op.read == Some(part)).map(|op| op.key)
     }
 
     pub fn step(&self, op: OpId) -> Option<u32> {

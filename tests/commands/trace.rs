@@ -325,3 +325,13 @@ fn a_search_of_the_notable_keys_finds_what_one_of_all_keys_does() {
         assert_eq!(busy_trace().find(&finds).unwrap(), wanted);
     }
 }
+
+#[test]
+fn a_hedged_read_that_arrives_after_its_get_has_ended_is_still_a_read() {
+    let only_gets = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
+        "network": { "within_region": { "exponential": { "mean": "5ms" } } },
+        "clients": [ { "count": 5, "rate": "500/s", "keys": 20, "mix": { "get": 1 }, "hedge": "8ms" } ] }"#;
+    let lines = dynamo_sim::Scenario::from_text(only_gets).unwrap().trace().unwrap().background(true).lines().unwrap();
+    assert!(lines.iter().any(|line| line.contains("answers itself")));
+    assert_eq!(lines.iter().find(|line| line.contains("counts its own copy")), None);
+}

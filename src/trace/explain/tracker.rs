@@ -145,11 +145,6 @@ impl<'a> WriteTracker<'a> {
         self.operations.get(&id)
     }
 
-    /// The key of an operation, if that is a read.
-    pub fn key_of_read(&self, id: OpId) -> Option<KeyId> {
-        self.operation(id).filter(|operation| operation.kind == OpKind::Get).map(|read| read.key)
-    }
-
     pub(super) fn of_key(&self, key: Option<KeyId>) -> impl DoubleEndedIterator<Item = &Operation> {
         key.and_then(|key| self.by_key.get(&key)).into_iter().flatten().filter_map(|id| self.operation(*id))
     }

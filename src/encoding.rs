@@ -137,7 +137,10 @@ macro_rules! keyed {
                 }
 
                 fn decode(json: &Json) -> Result<$type, Mismatch> {
-                    $all.iter().copied().find(|one| *json == $key(*one)).ok_or(Mismatch::of("one of its known words"))
+                    $all.iter()
+                        .copied()
+                        .find(|variant| *json == $key(*variant))
+                        .ok_or(Mismatch::of("one of its known words"))
                 }
 
                 fn schema() -> Json {
@@ -161,8 +164,11 @@ impl Object {
     }
 
     fn insert(&mut self, name: &str, rules: &[Rule], json: Json) {
-        let rounded = json.as_f64().filter(|_| rules.contains(&Rule::Rounded)).map(|value| rounded(value).encode());
-        self.0.insert(name.into(), rounded.unwrap_or(json));
+        let json = match json.as_f64() {
+            Some(value) if rules.contains(&Rule::Rounded) => rounded(value).encode(),
+            _ => json,
+        };
+        self.0.insert(name.into(), json);
     }
 }
 
@@ -184,7 +190,8 @@ fn may_be_missing(rules: &[Rule]) -> bool {
 pub(crate) fn field<T: Encoded>(object: &Json, name: &str, rules: &[Rule]) -> Result<T, Mismatch> {
     let value = match object.get(name) {
         Some(json) => T::decode(json),
-        None => T::empty().filter(|_| may_be_missing(rules)).ok_or(Mismatch::of("there")),
+        None if may_be_missing(rules) => T::empty().ok_or(Mismatch::of("there")),
+        None => Err(Mismatch::of("there")),
     };
     value.map_err(|mismatch| mismatch.within(&name))
 }

@@ -145,7 +145,6 @@ impl Results {
             return Err(Error::input("only the saved results of a single run can be played back"));
         };
         let scenario = self.scenario(policies)?.max_memory(max_memory);
-        let seed = summary.seed;
         let selection = scenario.select(1)?;
         let expected = selection.campaign.expected_properties(selection.setting().number);
         let run =
@@ -157,7 +156,7 @@ impl Results {
         let page = Runs {
             name: self.name(),
             about: &selection.campaign.loaded.about,
-            seeds: &[seed],
+            seeds: &[summary.seed],
             settings: vec![&selection.setting().values[..]],
             opens: 0,
             runs: vec![together(vec![run.data])],

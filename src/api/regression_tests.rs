@@ -22,7 +22,10 @@ const OF_THE_CLUSTER: [&str; 6] = ["version", "store", "cluster", "addresses", "
 /// Seeds with other tokens and delays, on which a test is tried.
 const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_021;
 
-/// A story that fails with at least three of those seeds becomes a test with so many.
+/// A test that fails with so many of those seeds does not depend on one ring.
+const FAILING_SEEDS_MIN: usize = 3;
+
+/// The seeds of such a test, unless it has failed with all other seeds.
 const SEEDS_OF_A_RACE: u64 = 100;
 
 /// A test whose paths begin at the folder of its base.
@@ -92,7 +95,7 @@ impl Scenario {
         let mut file = candidates.find(|file| self.is_violated(&file.to_string()))?;
 
         let failing = self.failures_on_other_rings(&file);
-        let follows_the_ring = failing >= 3;
+        let follows_the_ring = failing >= FAILING_SEEDS_MIN;
         // Each node draws its own service times, so with other nodes in its roles a race may need another seed.
         if follows_the_ring && failing < OTHER_SEEDS.count() {
             file["sweep"] = json!({ "seeds": SEEDS_OF_A_RACE, "axes": null });

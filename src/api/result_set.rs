@@ -20,26 +20,26 @@ pub(crate) struct ResultSet {
 }
 
 impl ResultSet {
-    /// A directory of results stands for these alone. What lies in `other`, if that is below `path`, belongs to another set.
+    /// Opens all results below `path`, or only its own if it has some. If `other` is below `path`, it is left out.
     pub fn open(path: &Path, other: Option<&Path>) -> Result<ResultSet, Error> {
         let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
         let other = other.map(real).filter(|other| other.starts_with(real(path)) && *other != real(path));
-        let is_own = |directory: &PathBuf| other.as_ref().is_none_or(|other| !real(directory).starts_with(other));
+        let is_included = |directory: &PathBuf| other.as_ref().is_none_or(|other| !real(directory).starts_with(other));
         let Found { mut finished, mut unfinished, with_backups, .. } = Found::below(path)?;
-        finished.retain(is_own);
-        unfinished.retain(|(directory, _)| is_own(directory));
+        finished.retain(is_included);
+        unfinished.retain(|(directory, _)| is_included(directory));
         if finished.is_empty() {
             let finished = Results::open_all(path)?;
             return Ok(ResultSet { root: path.into(), finished, omissions: Vec::new(), notes: Vec::new() });
         }
 
-        let is_one = finished[0] == path;
+        let has_own_results = finished[0] == path;
         let mut omissions = Vec::new();
         for (directory, cause) in &unfinished {
-            let excuse = if is_one && directory != path { Excuse::User } else { Excuse::None };
+            let excuse = if has_own_results && directory != path { Excuse::User } else { Excuse::None };
             omissions.push(Omission::new(&directory.display().to_string(), &format!("it {cause}"), excuse));
         }
-        if is_one {
+        if has_own_results {
             for nested in finished.split_off(1) {
                 let because = "it holds other results than those named";
                 omissions.push(Omission::new(&nested.display().to_string(), because, Excuse::User));
@@ -48,7 +48,7 @@ impl ResultSet {
         let finished = finished.iter().map(Results::open).collect::<Result<_, _>>()?;
 
         let mut notes = Vec::new();
-        for folder in with_backups.into_iter().filter(is_own) {
+        for folder in with_backups.into_iter().filter(is_included) {
             notes.push(format!("note: the results of earlier builds in {} are left out", folder.display()));
         }
         Ok(ResultSet { root: path.into(), finished, omissions, notes })

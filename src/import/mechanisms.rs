@@ -154,7 +154,8 @@ fn report_unused(contents: &Contents, writer: &mut Writer) {
             settings.values.iter().filter(|(name, _)| writer.store == Store::ScyllaDb6 && is_cassandra_only(name));
         let foreign: Vec<&Setting> = foreign.map(|(_, found)| found).collect();
         if let Some(first) = foreign.first() {
-            let text = format!("the model of ScyllaDB has no use for {}", listed(foreign.iter().map(|own| &own.key)));
+            let text =
+                format!("the model of ScyllaDB has no use for {}", listed(foreign.iter().map(|setting| &setting.key)));
             writer.leave_out("Cassandra's settings", text, &first.place);
         }
         for (name, found) in &settings.values {

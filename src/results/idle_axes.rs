@@ -29,23 +29,23 @@ pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate, settings: &[Settin
 
 /// Whether some runs differ only on this axis, and all such runs are equal.
 fn is_idle(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep], axis: usize) -> io::Result<bool> {
-    let mut first = BTreeMap::new();
+    let mut first_runs = BTreeMap::new();
     let mut pairs = Vec::new();
     for setting in &loaded.settings {
         let others = setting.values.iter().enumerate().filter(|(at, _)| *at != axis);
         let others = Vec::from_iter(others.map(|(_, value)| value.value.label()));
         for run in aggregate.runs_of(setting.number) {
-            let other = *first.entry((others.clone(), run.seed)).or_insert(run);
-            if other.digest != run.digest || run.failed.is_some() {
+            let first = *first_runs.entry((others.clone(), run.seed)).or_insert(run);
+            if first.digest != run.digest || run.failed.is_some() {
                 return Ok(false);
             }
-            if other.setting != run.setting {
-                pairs.push([other, run]);
+            if first.setting != run.setting {
+                pairs.push([first, run]);
             }
         }
     }
 
-    // A ring without clients has no events, and neither has a step that inspects it, or expects something else.
+    // Equal digests are not enough. They cover only events, and not the ring, inspections or what a step expects.
     for pair @ [first, other] in &pairs {
         let numbers = pair.map(|run| run.setting as usize);
         let [first_steps, other_steps] = numbers.map(|number| &settings[number].script);

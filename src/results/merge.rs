@@ -128,6 +128,7 @@ fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Res
         StoredResults::read(directory)?.check(journal::COMPLETE)?;
     }
     let mut provenance = journal::provenance(&path)?;
+    // Journals still belong together if they differ in their sampling, or have an older hash of the same scenario.
     provenance.sampling = Sampling::Fixed;
     let hash = &mut provenance.header.scenario_hash;
     if u128::from_str_radix(hash, 16).is_ok_and(|stored| campaign.loaded.has_hash(stored)) {

@@ -64,6 +64,7 @@ impl StoredResults {
             unfinished::stopped_in(path).map_or_else(|| system(&file)(error), |cause| cause.at(path))
         })?;
         let text = String::from_utf8(bytes).map_err(|_| Cause::Unsealed.at(&file))?.replace("\r\n", "\n");
+        // A link may lead to any file, and the errors below quote from it.
         if file.is_symlink() && !is_sealed(&text) {
             return Err(Cause::Unsealed.at(file));
         }

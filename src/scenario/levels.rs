@@ -190,59 +190,69 @@ impl<'a> Demands<'a> {
         let stays = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
         // The R of a write-only group is ignored if other clients read, and the W of a read-only group if other clients
         // write.
-        let [nobody_reads, nobody_writes] =
-            [ClientGroup::reads, ClientGroup::writes].map(|does| !clients.groups.iter().any(|group| does(group)));
+        let nobody_reads = !clients.groups.iter().any(|group| group.reads());
+        let nobody_writes = !clients.groups.iter().any(|group| group.writes());
         for group in &clients.groups {
             let region = home_region(group, name_table).and_then(region_of);
             let writes_there = stays && !matches!(group.routing, Routing::ClientDriven(_));
             for overrides in QuorumOverride::all_of_group(group) {
-                let write_region = if writes_there { region } else { None };
-                demands.add(
-                    overrides,
-                    [
-                        (nobody_reads || group.reads()).then_some(region),
-                        (nobody_writes || group.writes()).then_some(write_region),
-                    ],
-                );
+                if nobody_reads || group.reads() {
+                    demands.add_read(overrides, region);
+                }
+                if nobody_writes || group.writes() {
+                    demands.add_write(overrides, if writes_there { region } else { None });
+                }
             }
         }
+
         if clients.has_script {
             for step in &spec.script {
                 let Some(operation) = step.action.operation() else { continue };
                 let via = operation.via.as_ref().and_then(|via| name_table.node(via));
                 let region = via.and_then(|node| region_of(&name_table.nodes[node].region));
-                let reads = !matches!(step.action, Action::Put(_) | Action::Delete(_));
-                let writes = !matches!(step.action, Action::Get(_));
-                let write_region = if stays { region } else { None };
-                demands.add(
-                    QuorumOverride::of_operation(&operation),
-                    [reads.then_some(region), writes.then_some(write_region)],
-                );
+                let overrides = QuorumOverride::of_operation(&operation);
+                if !matches!(step.action, Action::Put(_) | Action::Delete(_)) {
+                    demands.add_read(overrides, region);
+                }
+                if !matches!(step.action, Action::Get(_)) {
+                    demands.add_write(overrides, if stays { region } else { None });
+                }
             }
         }
-        let has_reads = !demands.reads.is_empty();
-        let has_writes = !demands.writes.is_empty();
-        let quorum = demands.reads.iter().chain(&demands.writes).next().map(|demand| demand.quorum);
-        demands.add(
-            QuorumOverride { quorum, ..QuorumOverride::default() },
-            [(!has_reads).then_some(None), (!has_writes).then_some(None)],
-        );
+
+        // A kind of operation that nobody uses has the cluster's R or W.
+        let quorum = demands.all().next().map(|demand| demand.quorum);
+        let usual = QuorumOverride { quorum, ..QuorumOverride::default() };
+        if demands.reads.is_empty() {
+            demands.add_read(usual, None);
+        }
+        if demands.writes.is_empty() {
+            demands.add_write(usual, None);
+        }
         demands
     }
 
-    /// Adds the requirements of a read and a write. In `coordinator_regions`, `None` skips that operation, and
-    /// `Some(None)` means that its coordinator's region is unknown.
-    fn add(&mut self, overrides: QuorumOverride, coordinator_regions: [Option<Option<u32>>; 2]) {
+    /// `region` is that of the coordinator, if it is known.
+    fn add_read(&mut self, overrides: QuorumOverride, region: Option<u32>) {
+        let [answers, _] = self.replicas.answers(overrides);
+        let demand = self.demand(overrides, answers, region);
+        if !self.reads.contains(&demand) {
+            self.reads.push(demand);
+        }
+    }
+
+    fn add_write(&mut self, overrides: QuorumOverride, region: Option<u32>) {
+        let [_, answers] = self.replicas.answers(overrides);
+        let demand = self.demand(overrides, answers, region);
+        if !self.writes.contains(&demand) {
+            self.writes.push(demand);
+        }
+    }
+
+    fn demand(&self, overrides: QuorumOverride, answers: Answers, region: Option<u32>) -> Demand {
         let n = self.replicas.copies(overrides.n).n;
         let quorum = overrides.quorum.unwrap_or(self.replicas.replication.quorum);
-        let each = [&mut self.reads, &mut self.writes]
-            .into_iter()
-            .zip(self.replicas.answers(overrides))
-            .zip(coordinator_regions);
-        for ((known, answers), coordinator_region) in each {
-            let demand = coordinator_region.map(|region| Demand { answers, n, quorum, region });
-            known.extend(demand.filter(|demand| !known.contains(demand)));
-        }
+        Demand { answers, n, quorum, region }
     }
 
     /// The requirements of both reads and writes.

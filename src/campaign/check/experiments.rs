@@ -198,7 +198,13 @@ fn fault_kind(action: &Action) -> Option<FaultKind> {
     match action {
         Action::Fault(fault) => FaultKind::of(fault),
         Action::Admin { .. } => Some(FaultKind::MembershipChange),
-        _ => None,
+        Action::Operation(_)
+        | Action::Inspect(_)
+        | Action::Restart(_)
+        | Action::Cleanup(_)
+        | Action::Run { .. }
+        | Action::Repair { .. }
+        | Action::Replicate { .. } => None,
     }
 }
 

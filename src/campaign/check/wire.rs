@@ -85,7 +85,7 @@ macro_rules! wire {
         sent_as!(
             $type,
             usize,
-            |value| $type::$all.iter().position(|one| one == value).expect("the list has every variant"),
+            |value| $type::$all.iter().position(|variant| variant == value).expect("the list has every variant"),
             |at| $type::$all.get(at).copied()
         );
     };

@@ -81,16 +81,17 @@ impl Exposure {
         let classes: Vec<_> =
             counted.map(|class| (class.clone(), domains(&model.name_table, class.failure_domain))).collect();
         let nodes = model.ranges.owned.len();
+        // For each node, its region and its rack, if these can fail as a whole.
         let mut parts = vec![[None; 2]; nodes];
         for (class, domains) in &classes {
-            let Some(width) =
-                [FailureDomain::Region, FailureDomain::Rack].iter().position(|of| *of == class.failure_domain)
-            else {
-                continue;
+            let level = match class.failure_domain {
+                FailureDomain::Region => 0,
+                FailureDomain::Rack => 1,
+                FailureDomain::Node | FailureDomain::Burst(_) => continue,
             };
             for domain in domains {
                 for &node in domain {
-                    parts[node][width] = Some(part(class, domain, nodes) as u32);
+                    parts[node][level] = Some(part(class, domain, nodes) as u32);
                 }
             }
         }

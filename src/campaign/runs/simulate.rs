@@ -18,7 +18,7 @@ use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::kernel::time::SimTime;
-use crate::measure::{Metric, MetricValue, Recorder};
+use crate::measure::{Metric, MetricValue, Recorder, Scope};
 
 /// Simulates a run and measures it.
 pub(crate) fn simulate(config: &RunConfig, setting: u32, checks: &Arc<Checks>, keeps_all: bool) -> RunResult {
@@ -148,48 +148,26 @@ struct Observers<'a> {
 
 impl<'a> Observers<'a> {
     fn new(config: &'a RunConfig, checks: &Checks, keeps_all: bool) -> Observers<'a> {
-        let asks = |properties: &[Property]| properties.iter().any(|property| checks.properties.contains(property));
-        let series = Vec::from_iter(resolved(config, &config.series).map(|(query, scope)| (query.metric, scope)));
-        let numbers = Vec::from_iter(resolved(config, &config.numbers).map(|(query, _)| query));
-        let queries = || checks.queries.iter().chain(&numbers);
-        let wants = Wants {
-            messages: asks(&[Property::CutsHold, Property::CrashesHold]),
-            answers: asks(&[Property::AnswersCountOnce]),
-            histories: asks(&[Property::Linearizable]) || queries().any(needs_histories),
-            widening: queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
-        };
+        let requests = Requests::new(config, checks);
         let is_audited = is_judged(config) && checks.properties.iter().any(|property| Auditor::checks(*property));
-        let recounts = is_audited && asks(&[Property::MetricsMatchHistory]);
-        let mut judge = is_judged(config).then(|| Judge::new(config, wants));
-        if let Some(judge) = judge.as_mut()
-            && asks(&[Property::MergesKeepItems])
-        {
-            judge.watch_all_merges();
+        let recounts = is_audited && requests.checks(Property::MetricsMatchHistory);
+        let counts_marks =
+            checks.marks || requests.numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
+
+        let mut observers = Observers { recorder: None, judge: None, auditor: None, marker: None };
+        if keeps_all || recounts || !checks.queries.is_empty() {
+            observers.recorder = Some(requests.recorder(config));
         }
-        if let Some(judge) = judge.as_mut()
-            && series.iter().any(|(metric, _)| metric.needs_judge())
-        {
-            judge.count_by_bucket();
+        if is_judged(config) {
+            observers.judge = Some(requests.judge(config));
         }
-        let over_time = Vec::from_iter(resolved(config, &config.series).map(|(query, _)| query));
-        let in_windows = queries().filter(|query| query.narrow.window.is_some()).chain(&over_time);
-        let levels =
-            Vec::from_iter(in_windows.map(|query| query.metric.clone()).filter(Metric::has_windows_on_request));
-        if let Some(judge) = &mut judge {
-            judge.measure_levels(&levels);
-            let is_of_a_region = |query: &Query| query.narrow.region().is_some() && query.metric.needs_judge();
-            if queries().chain(&over_time).any(is_of_a_region) {
-                judge.count_by_region();
-            }
+        if is_audited {
+            observers.auditor = Some(Auditor::new(config));
         }
-        let counts_marks = checks.marks || numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
-        Observers {
-            auditor: is_audited.then(|| Auditor::new(config)),
-            recorder: (keeps_all || recounts || !checks.queries.is_empty())
-                .then(|| Recorder::new(config).with_series(config, series).with_levels(&levels)),
-            judge,
-            marker: counts_marks.then(|| Marker::new(config)),
+        if counts_marks {
+            observers.marker = Some(Marker::new(config));
         }
+        observers
     }
 
     fn all<'w>(&'w mut self) -> Vec<&'w mut (dyn Observer + 'w)> {
@@ -199,6 +177,67 @@ impl<'a> Observers<'a> {
         all.extend(self.auditor.as_mut().map(|auditor| auditor as &mut dyn Observer));
         all.extend(self.marker.as_mut().map(|marker| marker as &mut dyn Observer));
         all
+    }
+}
+
+/// What is asked of a run, by its checks and by its configuration.
+struct Requests<'a> {
+    checks: &'a Checks,
+    numbers: Vec<Query>,
+    series: Vec<(Query, Scope)>,
+}
+
+impl<'a> Requests<'a> {
+    fn new(config: &RunConfig, checks: &'a Checks) -> Requests<'a> {
+        let numbers = resolved(config, &config.numbers).map(|(query, _)| query).collect();
+        Requests { checks, numbers, series: resolved(config, &config.series).collect() }
+    }
+
+    fn checks(&self, property: Property) -> bool {
+        self.checks.properties.contains(&property)
+    }
+
+    /// The queries that have one value for a run.
+    fn single_values(&self) -> impl Iterator<Item = &Query> {
+        self.checks.queries.iter().chain(&self.numbers)
+    }
+
+    fn over_time(&self) -> impl Iterator<Item = &Query> {
+        self.series.iter().map(|(query, _)| query)
+    }
+
+    /// The metrics that are measured by window only because a query asks for that.
+    fn levels(&self) -> Vec<Metric> {
+        let in_windows = self.single_values().filter(|query| query.narrow.window.is_some());
+        let metrics = in_windows.chain(self.over_time()).map(|query| query.metric.clone());
+        metrics.filter(Metric::has_windows_on_request).collect()
+    }
+
+    fn recorder(&self, config: &RunConfig) -> Recorder {
+        let series = self.series.iter().map(|(query, scope)| (query.metric.clone(), scope.clone())).collect();
+        Recorder::new(config).with_series(config, series).with_levels(&self.levels())
+    }
+
+    fn judge<'c>(&self, config: &'c RunConfig) -> Judge<'c> {
+        let wants = Wants {
+            messages: self.checks(Property::CutsHold) || self.checks(Property::CrashesHold),
+            answers: self.checks(Property::AnswersCountOnce),
+            histories: self.checks(Property::Linearizable) || self.single_values().any(needs_histories),
+            widening: self.single_values().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
+        };
+        let mut judge = Judge::new(config, wants);
+        if self.checks(Property::MergesKeepItems) {
+            judge.watch_all_merges();
+        }
+        if self.over_time().any(|query| query.metric.needs_judge()) {
+            judge.count_by_bucket();
+        }
+        judge.measure_levels(&self.levels());
+        let mut queries = self.single_values().chain(self.over_time());
+        if queries.any(|query| query.narrow.region().is_some() && query.metric.needs_judge()) {
+            judge.count_by_region();
+        }
+        judge
     }
 }
 

@@ -31,7 +31,8 @@ pub(super) fn set_of(places: &[usize]) -> Places {
 impl Quorums<'_> {
     /// The sets among `candidates` that give as many answers as the candidates in `like` have.
     pub fn like(&self, like: &[usize], candidates: Places) -> Vec<Places> {
-        let mut needs = vec![0; self.participants.iter().map(|it| self.region(it) + 1).max().unwrap_or(1)];
+        let last_region = self.participants.iter().map(|participant| self.region(participant)).max();
+        let mut needs = vec![0; last_region.unwrap_or(0) + 1];
         for place in like.iter().filter(|place| has(candidates, **place)) {
             needs[self.region(&self.participants[*place])] += 1;
         }

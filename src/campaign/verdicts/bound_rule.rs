@@ -171,10 +171,10 @@ fn judge_worst_clients(
     whole: &Query,
     runs: &dyn RunsWithFacts,
 ) -> Vec<Judgement> {
-    let of_all = Clients { runs, expectation, whole, own: whole }.judge();
+    let of_all = Clients { runs, expectation, whole, query: whole }.judge();
     let mut worst = of_all.clone();
     for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
-        let clients = Clients { runs, expectation, whole, own: &part.query };
+        let clients = Clients { runs, expectation, whole, query: &part.query };
         let judged = worst.iter_mut().zip(clients.judge()).zip(&of_all);
         let differing = judged.filter(|((_, regional), all)| regional != *all && !clients.are_absent(regional.setting));
         for ((worst, regional), _) in
@@ -194,7 +194,7 @@ fn judge_worst_clients(
 /// Whether some runs of a setting have too few samples for a bound, and all others have a value.
 pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> bool {
     let Some(whole) = bounded(expectation) else { return false };
-    let clients = Clients { runs, expectation, whole, own: whole };
+    let clients = Clients { runs, expectation, whole, query: whole };
     let values = Vec::from_iter((0..runs.seeds(setting)).map(|seed| clients.value(setting, seed, whole)));
     values.contains(&MetricValue::TooFewSamples)
         && values.iter().all(|value| matches!(value, MetricValue::Number(_) | MetricValue::TooFewSamples))
@@ -202,7 +202,7 @@ pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: 
 
 /// The lowest and the highest value of a seed, as an expectation has judged them for all clients.
 pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
-    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, own: whole });
+    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, query: whole });
     check::evaluate::range_of_seeds(expectation, setting, clients.as_ref().map_or(runs as &dyn Runs, |clients| clients))
 }
 
@@ -210,7 +210,7 @@ pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn
 /// value is truly infinite.
 pub(crate) fn lower_bounds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let Subject::Metric { query, versus: None, .. } = &expectation.subject else { return None };
-    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, own: whole });
+    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, query: whole });
     let runs = clients.as_ref().map_or(runs as &dyn Runs, |clients| clients);
     let values = Vec::from_iter((0..runs.seeds(setting)).map(|seed| runs.value(setting, seed, query)));
     let least =
@@ -235,7 +235,7 @@ pub(super) struct Clients<'a> {
     pub runs: &'a dyn RunsWithFacts,
     pub expectation: &'a Expectation,
     pub whole: &'a Query,
-    pub own: &'a Query,
+    pub query: &'a Query,
 }
 
 impl Clients<'_> {
@@ -247,7 +247,7 @@ impl Clients<'_> {
             .filter(|judgement| judgement.verdict == Verdict::Broken && judgement.broken_by.is_none())
         {
             // A mean or median of runs has no single run that would explain it.
-            if judgement.value == Some(f64::INFINITY) && Percentile::from_query(self.own).is_some() {
+            if judgement.value == Some(f64::INFINITY) && Percentile::from_query(self.query).is_some() {
                 judgement.because = "failed operations reach the percentile".into();
             };
         }
@@ -259,27 +259,28 @@ impl Clients<'_> {
         let of = |clients: &Query| {
             run.for_bound(metric, &clients.narrow).filter(|value| *value != MetricValue::NothingToMeasure)
         };
-        of(self.own).or_else(|| of(self.whole)).unwrap_or(MetricValue::NothingToMeasure)
+        of(self.query).or_else(|| of(self.whole)).unwrap_or(MetricValue::NothingToMeasure)
     }
 
     /// The reads that `fresh_at` rests on and those that its limit needs, if they are too few and within the limit.
     fn lacking_reads(&self, setting: u32, seed: u32) -> Option<[u64; 2]> {
-        let (Metric::FreshAt(_), Subject::Metric { bounds, .. }) = (&self.own.metric, &self.expectation.subject) else {
+        let (Metric::FreshAt(_), Subject::Metric { bounds, .. }) = (&self.query.metric, &self.expectation.subject)
+        else {
             return None;
         };
         let place = self.expectation.settings.binary_search(&setting).ok()?;
         let limit = bounds.iter().filter_map(|bound| self.expectation.bound_at(bound, place)).reduce(f64::max)?;
         let needed =
-            ((1.0 / (1.0 - limit).max(0.0)).round() as u64).clamp(self.own.metric.samples_needed(), READS_AROUND);
-        let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.own)?;
-        let is_within = self.answer(setting, seed, &self.own.metric).number().is_none_or(|fresh| fresh >= limit);
+            ((1.0 / (1.0 - limit).max(0.0)).round() as u64).clamp(self.query.metric.samples_needed(), READS_AROUND);
+        let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.query)?;
+        let is_within = self.answer(setting, seed, &self.query.metric).number().is_none_or(|fresh| fresh >= limit);
         if (1..needed).contains(&reads) && is_within { Some([reads, needed]) } else { None }
     }
 
     /// Whether these clients begin none of the bounded operations in a setting, as in a region that has no clients.
     fn are_absent(&self, setting: u32) -> bool {
         let has_none = |op: OpClass, seed| self.answer(setting, seed, &op.count()).number() == Some(0.0);
-        counted_op(&self.own.metric).is_some_and(|op| (0..self.runs.seeds(setting)).all(|seed| has_none(op, seed)))
+        counted_op(&self.query.metric).is_some_and(|op| (0..self.runs.seeds(setting)).all(|seed| has_none(op, seed)))
     }
 }
 
@@ -299,19 +300,19 @@ impl Runs for Clients<'_> {
 
     /// Says how many operations a percentile lacked, or that failures have made it slower than the metric is.
     fn explain(&self, setting: u32, seed: u32, because: String) -> String {
-        let metric = &self.own.metric;
+        let metric = &self.query.metric;
         if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
             let needed = counted(needed, "read");
             let reads = count(reads);
             return format!(
                 "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; {}",
-                self.own.narrow.advice_for_more_samples()
+                self.query.narrow.advice_for_more_samples()
             );
         }
         let Some(op) = counted_op(metric) else { return because };
         let number = |metric: Metric| self.answer(setting, seed, &metric).number();
         let failed = number(op.success()).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
-        let Some(percentile) = Percentile::from_query(self.own) else {
+        let Some(percentile) = Percentile::from_query(self.query) else {
             return match failed {
                 Some(failed) if self.answer(setting, seed, metric) == MetricValue::Never => no_mean(failed),
                 _ => because,
@@ -320,7 +321,7 @@ impl Runs for Clients<'_> {
         match (self.answer(setting, seed, metric), failed) {
             (MetricValue::TooFewSamples, _) => number(op.count()).map_or(because, |had| {
                 let needed = counted(metric.samples_needed(), noun(op));
-                let advice = self.own.narrow.advice_for_more_samples();
+                let advice = self.query.narrow.advice_for_more_samples();
                 format!("too few samples: each run needs {needed}, and one had {}; {advice}", count(had as u64))
             }),
             (MetricValue::Never, Some(failed)) => failures(&percentile, failed, ""),

@@ -57,8 +57,9 @@ fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) 
     let is_all = name == "all";
     let asserted = |setting: &&Setting| {
         let threats = setting.spec.threats();
-        let can_hold =
-            |property: Property| !matches!(property.standing_under(|it| threats.has(it)), Guarantee::CannotHold(_));
+        let can_hold = |property: Property| {
+            !matches!(property.standing_under(|threat| threats.has(threat)), Guarantee::CannotHold(_))
+        };
         let here = Property::ALL.iter().filter(|property| {
             if is_all {
                 threats.is_asserted(**property)

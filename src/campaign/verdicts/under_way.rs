@@ -42,7 +42,7 @@ pub(crate) fn notices(
         let held =
             judgements.iter().filter(|judgement| judgement.expectation == number && judgement.verdict == Verdict::Held);
         let held = BTreeSet::from_iter(held.map(|judgement| judgement.setting));
-        let mut judged = Clients { runs, expectation, whole, own: widened }.judge().into_iter();
+        let mut judged = Clients { runs, expectation, whole, query: widened }.judge().into_iter();
         judged.find(|judgement| judgement.verdict == Verdict::Broken && held.contains(&judgement.setting))?;
         let metric = &whole.metric;
         let fault = whole.narrow.window.as_deref()?;

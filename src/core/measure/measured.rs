@@ -270,7 +270,7 @@ impl Measured {
                 let counted =
                     |(class, only_ok): (OpClass, bool)| at.tally.started_and_ok(class.index())[usize::from(only_ok)];
                 debug_assert!(
-                    weight == 0.0 || metric.counted_among().is_none_or(|it| counted(it) as f64 == weight),
+                    weight == 0.0 || metric.counted_among().is_none_or(|among| counted(among) as f64 == weight),
                     "{metric}"
                 );
                 let is_needed =

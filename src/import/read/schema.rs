@@ -259,6 +259,7 @@ impl Parser<'_> {
             if !self.skip("clustering") && !self.skip("compact") {
                 return Err(place.error("an option is not understood").allowed("name = value"));
             }
+            // The clause also ends at `=`, so that a missing AND is reported.
             let is_end =
                 |token: &Token| matches!(token, Token::Word(word) if word == "and") || *token == Token::Sign('=');
             let end = self.tokens.iter().position(|(token, _)| is_end(token));

@@ -54,14 +54,15 @@ pub(crate) fn stored_carrier(fact: &Fact) -> Query {
 /// The fact that a query stands for; `None` if it asks for a metric.
 pub(crate) fn carried_by(query: &Query) -> Option<Fact> {
     let step = Some(query.narrow.step.as_ref()?.strip_prefix(STEP)?).filter(|step| !step.is_empty()).map(String::from);
-    let own = |nodes| Query { metric: query.metric.clone(), narrow: Narrow { step, nodes, ..query.narrow.clone() } };
+    let with_nodes =
+        |nodes| Query { metric: query.metric.clone(), narrow: Narrow { step, nodes, ..query.narrow.clone() } };
     let rest = |nodes: &[String]| (!nodes.is_empty()).then(|| nodes.to_vec());
     Some(match query.narrow.nodes.as_deref() {
-        Some([node, nodes @ ..]) if node == ROUGH_NODE => Fact::IsRough(own(rest(nodes))),
-        Some([node, nodes @ ..]) if node == READS_NODE => Fact::Reads(own(rest(nodes))),
+        Some([node, nodes @ ..]) if node == ROUGH_NODE => Fact::IsRough(with_nodes(rest(nodes))),
+        Some([node, nodes @ ..]) if node == READS_NODE => Fact::Reads(with_nodes(rest(nodes))),
         _ => match CARRIERS.into_iter().find(|(_, metric)| *metric == query.metric) {
             Some((fact, _)) => fact,
-            None => Fact::ForBound(own(query.narrow.nodes.clone())),
+            None => Fact::ForBound(with_nodes(query.narrow.nodes.clone())),
         },
     })
 }
@@ -70,7 +71,7 @@ pub(super) fn to_answer(value: FactValue) -> MetricValue {
     match value {
         FactValue::Opportunities(had) => MetricValue::Number(had.to_bits().into()),
         FactValue::LateWrite(late) => {
-            MetricValue::Number(LATE_WRITES.iter().take_while(|it| **it != late).count() as f64)
+            MetricValue::Number(LATE_WRITES.iter().take_while(|known| **known != late).count() as f64)
         }
         FactValue::Backlog(Backlog::Grew(requests)) => MetricValue::Number(requests),
         FactValue::Backlog(Backlog::ClosedClients) | FactValue::Absent => MetricValue::NothingToMeasure,

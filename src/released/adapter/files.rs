@@ -60,8 +60,8 @@ impl<'a> Single<'a> {
 pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &Played) -> Json {
     let mut summary = of_run(about, config, &run.today());
     // Without the expectations, only its reason tells that a property was not tested.
-    for one in &mut summary.expect {
-        one.decision = Some(decision_from_legacy_text(one.held, &one.because));
+    for expectation in &mut summary.expect {
+        expectation.decision = Some(decision_from_legacy_text(expectation.held, &expectation.because));
     }
     let mut json = summary.encode();
     json["status"] = about.status.into();

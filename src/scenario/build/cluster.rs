@@ -138,13 +138,13 @@ impl Builder<'_> {
 
     fn storage(&mut self) -> to::Storage {
         let storage = &self.spec.cluster.storage;
+        let [_, write_workers] = storage.workers_by_side();
         to::Storage {
             read: self.dist("cluster.storage.read", &storage.read),
             write: self.dist("cluster.storage.write", &storage.write),
             workers: storage.workers.0,
             workers_per_partition: storage.workers_per == from::WorkersPer::Partition,
-            stages: (storage.workers_per == from::WorkersPer::Stage)
-                .then(|| to::Stages::new(storage.workers_by_side()[1])),
+            stages: (storage.workers_per == from::WorkersPer::Stage).then(|| to::Stages::new(write_workers)),
             queue: storage.queue,
             flush: storage.flush,
             buffer: storage.buffer.as_on().copied(),

@@ -132,7 +132,7 @@ pub(super) fn add_node(subject: &Subject<'_>, _: Option<Span>) -> Result<DrillCa
 }
 
 pub(super) fn replace_node(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
-    let alone = time_to_move(subject)?;
+    let stream_time = time_to_move(subject)?;
     let wait = length.unwrap_or(Span::from_secs(600));
     if subject.config.node.n < 2 {
         return Err("there is no second copy");
@@ -143,8 +143,8 @@ pub(super) fn replace_node(subject: &Subject<'_>, length: Option<Span>) -> Resul
         { "name": "fault", "at": span(START), "crash": { "nodes": old, "disk": "lost" } },
         { "name": "change", "at": span(START + wait), "replace": { "node": old, "with": name } },
     ]);
-    let busy = wait.as_secs() + alone / 2.0;
-    let longest = wait.as_secs() + 4.0 * alone;
+    let busy = wait.as_secs() + stream_time / 2.0;
+    let longest = wait.as_secs() + 4.0 * stream_time;
     let replay = |outage| time_to_replay(subject, outage).unwrap_or(0.0);
     let times = Times { busy, recovery: replay(busy) / 4.0, at_most: longest + 2.0 * replay(longest) };
     sampled(subject, set, times, OPERATIONS_OF_CHANGE)

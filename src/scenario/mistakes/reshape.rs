@@ -205,7 +205,7 @@ pub(super) fn regions_with_nodes(tree: &Node, steps: &[String]) -> Option<Mend> 
             .collect::<Option<_>>()?,
     };
     let mut value = json!({ "regions": Json::from_iter(counts.iter().map(|(name, _)| name.clone())) });
-    // A count of nodes is dealt out to the regions evenly.
+    // A plain count of nodes would be dealt out evenly, so uneven counts need a list.
     if counts.iter().any(|(_, count)| *count != counts[0].1) {
         value["nodes"] =
             counts.iter().map(|(name, count)| json!({ "name": name, "count": count, "region": name })).collect();

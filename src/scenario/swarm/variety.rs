@@ -372,8 +372,9 @@ fn draw_changes(draws: &mut Draws, script: &mut Vec<Json>, (at, outage): (Json, 
         let change = draws.choose("variety.change", &[(3, replace), (2 * may_leave, leave), (1, join)]);
         let dies = json!({ "at": at, "crash": { "nodes": "n2", "disk": "lost" } });
         let returns = json!({ "at": at, "for": format!("{}ns", outage.0), "crash": { "nodes": "n2" } });
-        let goes = u64::from(change["join"].is_null());
-        let fate = draws.choose("variety.fate", &[(2, None), (2 * goes, Some(dies)), (1, Some(returns))]);
+        // Only a node that leaves or is replaced may be lost for good.
+        let weight_of_death = if change["join"].is_null() { 2 } else { 0 };
+        let fate = draws.choose("variety.fate", &[(2, None), (weight_of_death, Some(dies)), (1, Some(returns))]);
         script.extend([change].into_iter().chain(fate));
         vary(draws, 40, "cluster.membership.replaced_nodes", json!(["banned"]));
     }

@@ -122,15 +122,16 @@ impl Recording {
 
     /// Marks the acknowledged writes of which neither a copy nor a superseding version is left anywhere. Vector clocks
     /// are not consulted, since they may claim ancestry that does not exist.
-    fn find_lost(&mut self, tombstones_go: bool, overwrites: Option<&Overwrites>) {
+    fn find_lost(&mut self, collects_tombstones: bool, overwrites: Option<&Overwrites>) {
         let mut until = self.held_until();
         // A version is created after its ancestors, so in reverse order all its descendants have already been visited.
         for index in (0..self.versions.len() as u32).rev() {
             let made = &self.versions[index as usize];
             let first = first_version_of_operation(self, index) as usize;
             // A delete is not lost when its tombstone has been garbage-collected.
-            let is_done = tombstones_go && made.version.is_tombstone() && made.acked.is_some() && overwrites.is_none();
-            let last = if is_done { SimTime::MAX } else { until[index as usize].max(until[first]) };
+            let is_collected =
+                collects_tombstones && made.version.is_tombstone() && made.acked.is_some() && overwrites.is_none();
+            let last = if is_collected { SimTime::MAX } else { until[index as usize].max(until[first]) };
             until[first] = last;
             let seen = made.parents.iter().filter_map(|write| self.index_of_write(*write));
             for before in seen {

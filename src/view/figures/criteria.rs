@@ -135,7 +135,7 @@ fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Crite
     }
 
     let mut named = named_columns(&settings.files.values);
-    // Any fault brings this time, and a narrow figure has no room for it beside all that the clients saw.
+    // Every fault adds a recovery time. A narrow figure has no room for that beside all that the clients saw.
     if criteria.len() >= NARROW_COLUMNS_MAX {
         named.retain(|column| column.asked || column.query().is_none_or(|query| query.metric != Metric::RecoveryTime));
     }

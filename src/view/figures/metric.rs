@@ -75,11 +75,11 @@ pub fn scale_of_steps(values: impl Iterator<Item = f64> + Clone) -> Scale {
 
 /// A figure of one metric, with a row for each setting.
 pub fn by_setting(settings: &Settings, column: &str) -> Option<Figure> {
-    rows(settings, column, |_, _| true)
+    dot_plot(settings, column, |_, _| true)
 }
 
-/// `is_explained` tells the settings on which the figure may have a note.
-fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> bool) -> Option<Figure> {
+/// A figure with a row and a dot for each setting. Only a setting for which `is_explained` holds may get a note.
+fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> bool) -> Option<Figure> {
     let y = settings.as_axis()?;
     let number = Plotted::named(column, &[]).ok()?;
     let metric = number.metric()?;
@@ -120,7 +120,7 @@ pub fn convergence(settings: &Settings) -> Option<Figure> {
     fn is_cut_short(setting: &Setting, time: &Cell) -> bool {
         setting.stored.lacks_settle && time.value == Err(Gap::Never)
     }
-    let mut figure = rows(settings, TIME, |setting, time| !is_cut_short(setting, time))?;
+    let mut figure = dot_plot(settings, TIME, |setting, time| !is_cut_short(setting, time))?;
     if settings.list.iter().any(|setting| is_cut_short(setting, &setting.cell(Metric::ConvergenceTime, "all"))) {
         if !settings.request.includes_sparse {
             return None;

@@ -330,10 +330,16 @@ impl Requirement {
             Reading::Unknown => Some("some runs have no value for it".into()),
             _ => None,
         });
-        // More seeds may still show that the lower bound is beyond the limit.
-        let unfinished =
-            judged.least.filter(|least| is_undecided(*least) && self.allows(*least) == self.bound.is_upper);
-        gap.or(unfinished.map(|_| self.unfinished_note())).or_else(|| (judged.runs == 0).then(|| "no data".into()))
+        if gap.is_some() {
+            return gap;
+        }
+
+        // If the least value is above an upper limit, more seeds may still show that the bound fails.
+        let may_fail_later = |least: f64| self.bound.is_upper && !self.allows(least);
+        if judged.least.is_some_and(|least| is_undecided(least) && !may_fail_later(least)) {
+            return Some(self.unfinished_note());
+        }
+        (judged.runs == 0).then(|| "no data".into())
     }
 
     /// A percentile that tables withhold meets no bound.

@@ -273,10 +273,11 @@ impl Pacing {
         let Some(operation) = self.open.get_mut(&op) else { return };
         let group = &at.config.groups[operation.group.index()];
         let is_get = operation.is_get;
-        let is_it = |request: &&mut Request| {
-            request.number == number && request.reply.is_none() && at.now <= request.limit(group).0
+        let is_awaited = |request: &&mut Request| {
+            let (deadline, _) = request.limit(group);
+            request.number == number && request.reply.is_none() && at.now <= deadline
         };
-        let Some(request) = operation.requests.iter_mut().find(is_it) else { return };
+        let Some(request) = operation.requests.iter_mut().find(is_awaited) else { return };
         let (outcome, versions) = match message {
             Message::GetReply { outcome, siblings, .. } => (*outcome, siblings.clone()),
             Message::PutReply { outcome, version } => {

@@ -113,7 +113,7 @@ impl Replica {
                     self.on_question(at, mail)
                 }
                 Message::HintsAck { .. }
-                    if matches!(at.received.map(|it| it.message), Some(Message::HintsOffer { .. }))
+                    if matches!(at.received.map(|received| received.message), Some(Message::HintsOffer { .. }))
                         && mail.peer != at.who => {}
                 Message::NotOwner { view, .. } => {
                     shared.placements.insert(view.hash(), Rc::clone(at.placement));

@@ -307,7 +307,8 @@ pub(in crate::check) fn stalled_until(config: &RunConfig, step: u32, end: SimTim
     };
     match config.network.connections {
         Some(rules) if stalls => {
-            end + rules.longest_wait(Span(end.0)).max(config.network.reconnect_every.unwrap_or_default())
+            let stalled_at_most = end.since(SimTime::ZERO);
+            end + rules.longest_wait(stalled_at_most).max(config.network.reconnect_every.unwrap_or_default())
         }
         _ => end,
     }

@@ -314,14 +314,13 @@ impl Columns {
             _ => having("method", &|cell| is_among(cell, "get put post patch delete"))
                 .filter(|at| op.is_none_or(|op| op == *at)),
         };
+        let jmeter_label = if tool == Some(Tool::JMeter) { called("label") } else { None };
         Columns {
             tool,
             width,
             op: method.or(op),
             request: method.and(called("name url").or(method)),
-            sub_results: called("label")
-                .filter(|_| tool == Some(Tool::JMeter))
-                .map(|at| (at, tools::sub_results(sheet, at))),
+            sub_results: jmeter_label.map(|at| (at, tools::sub_results(sheet, at))),
             // Beside `READ`, a name such as `READ_REPAIR` is something else.
             op_is_label: op.is_some_and(|at| op == label || sheet.rows().all(|row| kind(row.cell(at)).is_none())),
             quantile: called(&FRACTIONS.join(" "))

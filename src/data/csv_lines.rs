@@ -4,7 +4,7 @@ use std::io::Write;
 
 use crate::files::cells::guarded;
 use crate::measure::Metric;
-use crate::measure::number::{decimal, plain};
+use crate::measure::number::{push_decimal, push_plain};
 
 /// A CSV file that is written row by row.
 pub struct Lines<'a> {
@@ -27,16 +27,35 @@ impl<'a> Lines<'a> {
         }
     }
 
+    /// Writes one row: the `labels`, the `numbers` of the `metrics`, and the numbers of `further` columns. All cells of
+    /// a column have one type, whatever their values.
+    pub fn write_numbers(
+        &mut self,
+        labels: Vec<String>,
+        metrics: &[Metric],
+        numbers: &[Option<f64>],
+        further: &[Option<f64>],
+    ) {
+        let mut row = csv::ByteRecord::from_iter(labels.into_iter().map(guarded));
+        let mut cell = String::new();
+        for (column, number) in numbers.iter().chain(further).enumerate() {
+            cell.clear();
+            match *number {
+                Some(number) if metrics.get(column).is_some_and(Metric::is_whole) => push_plain(&mut cell, number),
+                Some(number) => push_decimal(&mut cell, number),
+                None => {}
+            }
+            row.push_field(cell.as_bytes());
+        }
+        if self.written.is_ok() {
+            self.written = self.writer.write_byte_record(&row);
+        }
+    }
+
     /// # Errors
     /// The first I/O error that occurred while rows were written.
     pub fn finish(mut self) -> std::io::Result<()> {
         self.written?;
         self.writer.flush()
     }
-}
-
-/// Appends a cell for each metric. All cells of a column have one type, whatever their values.
-pub fn push_numbers(cells: &mut Vec<String>, metrics: &[Metric], numbers: &[Option<f64>]) {
-    let format = |metric: &Metric| if metric.is_whole() { plain } else { decimal };
-    cells.extend(metrics.iter().zip(numbers).map(|(metric, number)| number.map_or(String::new(), format(metric))));
 }

@@ -60,8 +60,34 @@ pub fn split(stored: Vec<(Column, MetricValue)>) -> (Values, UnknownValues) {
     (known, unknown)
 }
 
-pub fn unpack_values(text: &str, columns: &[Column]) -> Option<Vec<(Column, MetricValue)>> {
-    Unpacker::new(text).values(columns)
+/// The columns whose values a journal packs, in their order.
+#[derive(Clone, Debug)]
+pub enum Columns {
+    /// All are metrics of this build, in its order. Their values need no [`split`].
+    Known(Vec<Metric>),
+    Mixed(Vec<Column>),
+}
+
+impl Columns {
+    pub fn new(columns: Vec<Column>) -> Columns {
+        let mut metrics = Vec::new();
+        for column in &columns {
+            match column {
+                Column::Known(metric) if metrics.last().is_none_or(|last| last < metric) => {
+                    metrics.push(metric.clone())
+                }
+                Column::Known(_) | Column::Unknown(_) => return Columns::Mixed(columns),
+            }
+        }
+        Columns::Known(metrics)
+    }
+
+    pub fn unpack(&self, text: &str) -> Option<(Values, UnknownValues)> {
+        match self {
+            Columns::Known(metrics) => Some((Unpacker::new(text).values(metrics)?, Vec::new())),
+            Columns::Mixed(columns) => Unpacker::new(text).values(columns).map(split),
+        }
+    }
 }
 
 pub fn unpack_answers(text: &str) -> Option<Vec<MetricValue>> {

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::io::{self, Write};
 
 pub(super) use dynamo_sim_data::csv_lines::Lines;
-use dynamo_sim_data::csv_lines::push_numbers;
 use dynamo_sim_data::run_numbers::{numbers, present};
 
 use crate::campaign::advice::evidence::pooled_in;
@@ -216,12 +215,8 @@ pub fn runs(
             digest,
             kept.verdict(run, &judgements[run.setting as usize]).key().to_string(),
         ]);
-        push_numbers(&mut cells, &columns, &numbers(&row.columns, &columns));
         match aggregate.unknown_numbers(run) {
-            Ok(numbers) => {
-                cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal)));
-                lines.write(cells);
-            }
+            Ok(unknown) => lines.write_numbers(cells, &columns, &numbers(&row.columns, &columns), &unknown),
             Err(error) => read_error = Some(error.to_string()),
         }
     });

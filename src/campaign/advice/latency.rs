@@ -73,7 +73,7 @@ impl<'a> Estimator<'a> {
                 failed,
                 interval: cell.interval,
                 joint_interval: pooled.interval(tail),
-                cell: pooled.of_latency(&percentile.metric, TAIL),
+                cell: pooled.latency_cell(&percentile.metric, || cell),
                 percentile,
             }
         };

@@ -85,9 +85,14 @@ impl<'a> PooledQuantile<'a> {
 
     /// The cell of a percentile of latency, which is withheld without enough operations.
     pub fn of_latency(&self, metric: &Metric, tail: f64) -> Cell {
+        self.latency_cell(metric, || self.cell(tail))
+    }
+
+    /// As [`PooledQuantile::of_latency`], for a caller who may have the plain `cell` already. Intervals take long.
+    pub fn latency_cell(&self, metric: &Metric, cell: impl FnOnce() -> Cell) -> Cell {
         let all = Events { count: self.times.failed, operations: self.times.operations() };
         let has_samples = all.operations >= self.samples_needed;
-        let cell = if has_samples { self.cell(tail) } else { Cell::gap(Gap::TooFewSamples, Statistic::Pooled) };
+        let cell = if has_samples { cell() } else { Cell::gap(Gap::TooFewSamples, Statistic::Pooled) };
         cell.with_failures(metric, all.fraction())
     }
 

@@ -203,7 +203,8 @@ impl Table {
             return self.exact(bits);
         }
         let cell = (bits >> (64 - CELL_BITS)) as usize;
-        let [mut low, mut high] = [cell, cell + 1].map(|cell| self.edges[cell].load(Ordering::Relaxed));
+        let mut low = self.edges[cell].load(Ordering::Relaxed);
+        let mut high = self.edges[cell + 1].load(Ordering::Relaxed);
         if low | high > VALUE_MAX {
             (low, high) = (self.edge(cell), self.edge(cell + 1));
         }

@@ -294,7 +294,9 @@ fn quantile_of_listed<const B: u32>(few: &[(usize, u64)], q: f64, count: u64) ->
 /// The cell of the value of a rank with its neighbours, and the number of values below them. `None` unless each entry is
 /// one value. Not generic, like [`ranked`].
 fn around_rank(few: &[(usize, u64)], rank: u64) -> Option<(Vec<(usize, u64)>, u64)> {
-    (rank <= few.len() as u64 && few.iter().all(|(_, count)| *count == 1)).then_some(())?;
+    if rank > few.len() as u64 || few.iter().any(|(_, count)| *count != 1) {
+        return None;
+    }
     let mut cells: Vec<usize> = few.iter().map(|(cell, _)| *cell).collect();
     let cell = *cells.select_nth_unstable(rank as usize - 1).1;
     let near: Vec<(usize, u64)> = few.iter().copied().filter(|(listed, _)| listed.abs_diff(cell) <= 1).collect();

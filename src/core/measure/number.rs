@@ -4,28 +4,35 @@ use std::fmt::Write;
 
 /// Up to six decimals, without trailing zeros, exponent or negative zero. Infinity is `inf`.
 pub fn plain(value: f64) -> String {
-    if value == f64::INFINITY {
-        return "inf".to_string();
-    }
-    if !value.is_finite() {
-        return String::new();
-    }
+    let mut text = String::new();
+    push_plain(&mut text, value);
+    text
+}
+
+/// Appends a number as [`plain`] formats it.
+pub fn push_plain(text: &mut String, value: f64) {
     let millionths = (value * 1e6 + 0.5) as u64;
     // The product is off by less than 2^-9 here, so it rounds as the exact one unless it is near a tie.
-    if value >= 0.0 && millionths < 1 << 43 && (value * 1e6 - millionths as f64).abs() < 0.49 {
-        return of_millionths(millionths);
+    let rounds_exactly = value >= 0.0 && millionths < 1 << 43 && (value * 1e6 - millionths as f64).abs() < 0.49;
+    if rounds_exactly {
+        push_millionths(text, millionths);
+    } else if value.is_finite() {
+        text.push_str(&exactly(value));
+    } else if value == f64::INFINITY {
+        text.push_str("inf");
     }
-    exactly(value)
 }
 
 /// Many times faster than [`exactly`]; a sweep writes hundreds of numbers for each run.
-fn of_millionths(millionths: u64) -> String {
+fn push_millionths(text: &mut String, millionths: u64) {
+    let whole = millionths / 1_000_000;
     // Most counts of a run are 0.
-    if millionths == 0 {
-        return "0".into();
+    if whole == 0 {
+        text.push('0');
+    } else {
+        write!(text, "{whole}").expect("a text takes all");
     }
-    let mut text = String::with_capacity(16);
-    write!(text, "{}", millionths / 1_000_000).expect("a text takes all");
+
     let mut rest = millionths % 1_000_000;
     if rest > 0 {
         text.push('.');
@@ -34,7 +41,6 @@ fn of_millionths(millionths: u64) -> String {
         text.push(char::from(b'0' + (rest / 100_000) as u8));
         rest = rest % 100_000 * 10;
     }
-    text
 }
 
 fn exactly(value: f64) -> String {
@@ -46,8 +52,18 @@ fn exactly(value: f64) -> String {
 /// Formats a number as [`plain`] does, but with at least one decimal, so that all cells of a column have one type
 /// whatever their values.
 pub fn decimal(value: f64) -> String {
-    let text = plain(value);
-    if text.ends_with(|c: char| c.is_ascii_digit()) && !text.contains('.') { text + ".0" } else { text }
+    let mut text = String::new();
+    push_decimal(&mut text, value);
+    text
+}
+
+/// Appends a number as [`decimal`] formats it.
+pub fn push_decimal(text: &mut String, value: f64) {
+    let start = text.len();
+    push_plain(text, value);
+    if value.is_finite() && !text.as_bytes()[start..].contains(&b'.') {
+        text.push_str(".0");
+    }
 }
 
 #[cfg(test)]

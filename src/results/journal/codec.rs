@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use dynamo_sim_data::packed::{Packer, Unpacker};
 use dynamo_sim_data::packed_run::{
-    Column, freshness_as_samples, is_count, pack_freshness, pack_latency, pack_series, split, unpack_answers,
-    unpack_freshness, unpack_latency, unpack_series, unpack_values, with_json,
+    freshness_as_samples, is_count, pack_freshness, pack_latency, pack_series, unpack_answers, unpack_freshness,
+    unpack_latency, unpack_series, with_json,
 };
 use serde_json::{Map, Value as Json, json};
 
@@ -43,14 +43,13 @@ pub(super) struct StoredRow {
     unknown_in_windows: UnknownValues,
 }
 
-type StoredValues = Vec<(Column, MetricValue)>;
+pub(super) type StoredValues = (Values, UnknownValues);
 
 impl StoredRow {
     pub fn new(columns: StoredValues, windows: Vec<(String, StoredValues)>, unavailability: Option<f64>) -> StoredRow {
-        let (columns, unknown) = split(columns);
+        let (columns, unknown) = columns;
         let mut unknown_in_windows = Vec::new();
-        let window = |(name, values)| {
-            let (known, unknown) = split(values);
+        let window = |(name, (known, unknown)): (String, StoredValues)| {
             unknown_in_windows.extend(unknown);
             (name, known)
         };
@@ -268,11 +267,10 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
     if layout.schema.format == Format::One {
         return format1::row(json, layout);
     }
-    let columns = json["columns"].as_str().map_or(Some(Vec::new()), |text| unpack_values(text, &layout.columns));
+    let columns = json["columns"].as_str().map_or(Some(StoredValues::default()), |text| layout.columns.unpack(text));
     let windows = json["windows"].as_array().map_or(&[][..], Vec::as_slice);
-    let window = |window: &Json| {
-        Some((window[0].as_str()?.to_string(), unpack_values(window[1].as_str()?, &layout.window_columns)?))
-    };
+    let window =
+        |window: &Json| Some((window[0].as_str()?.to_string(), layout.window_columns.unpack(window[1].as_str()?)?));
     let unavailability = match json["unavailability"].as_str() {
         None => None,
         Some(share) => Some(Unpacker::new(share).value()?.number()?),
@@ -329,7 +327,8 @@ pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
 
 fn decode_part(layout: &Layout, json: &Json) -> Option<(OperationSubset, Values)> {
     let [window, clients] = [0, 1].map(|at| json[at].as_str().map(String::from));
-    Some((OperationSubset { window, clients }, split(unpack_values(json[2].as_str()?, &layout.columns)?).0))
+    let (values, _) = layout.columns.unpack(json[2].as_str()?)?;
+    Some((OperationSubset { window, clients }, values))
 }
 
 /// Reads pairs of a name and packed values. It skips the names that this build does not know.

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_data::packed_run::Column;
-use dynamo_sim_data::packed_run::is_count;
+use dynamo_sim_data::packed_run::{is_count, split};
 use serde_json::Value as Json;
 
-use super::codec::StoredRow;
+use super::codec::{StoredRow, StoredValues};
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, OUTCOMES};
 use crate::kernel::time::Span;
@@ -38,8 +37,12 @@ pub(super) fn row(json: &Json, layout: &Layout) -> Option<StoredRow> {
     Some(StoredRow::new(values(&json["columns"], layout)?, windows, unavailability))
 }
 
-fn values(json: &Json, layout: &Layout) -> Option<Vec<(Column, MetricValue)>> {
-    json.as_object()?.iter().map(|(name, text)| Some((layout.column(name), value(text)?))).collect()
+fn values(json: &Json, layout: &Layout) -> Option<StoredValues> {
+    let mut values = Vec::new();
+    for (name, text) in json.as_object()? {
+        values.push((layout.column(name), value(text)?));
+    }
+    Some(split(values))
 }
 
 pub(super) fn answers(json: &Json) -> Option<Vec<MetricValue>> {

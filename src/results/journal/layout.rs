@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use dynamo_sim_data::packed_run::Column;
+use dynamo_sim_data::packed_run::{Column, Columns};
 use serde_json::Value as Json;
 
 use super::formats_to_13::is_fact;
@@ -22,8 +22,8 @@ const NOT_NAMED: Finding = Finding::NotJudged("a property did not pass, and the 
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
     pub schema: Schema,
-    pub columns: Vec<Column>,
-    pub window_columns: Vec<Column>,
+    pub columns: Columns,
+    pub window_columns: Columns,
     /// The numbers that expectations asked for; `None` for a name that is no metric of this build.
     pub answered: Vec<Option<Query>>,
     /// All metrics of this build, by path and by column name.
@@ -42,15 +42,14 @@ impl Layout {
             .flatten()
             .map(|name| parse_query_name(name).filter(|query| !is_fact(query)))
             .collect();
-        let mut layout =
-            Layout { schema, answered, columns: Vec::new(), window_columns: Vec::new(), metrics, released_properties };
-        layout.columns = layout.schema.columns.iter().map(|name| layout.column(name)).collect();
-        layout.window_columns = layout.schema.window_columns.iter().map(|name| layout.column(name)).collect();
-        layout
+        let columns_of = |names: &[String]| Columns::new(names.iter().map(|name| column(&metrics, name)).collect());
+        let columns = columns_of(&schema.columns);
+        let window_columns = columns_of(&schema.window_columns);
+        Layout { schema, answered, columns, window_columns, metrics, released_properties }
     }
 
     pub fn column(&self, name: &str) -> Column {
-        self.metrics.get(name).cloned().map_or_else(|| Column::Unknown(name.into()), Column::Known)
+        column(&self.metrics, name)
     }
 
     /// The stored answers in the order of `wanted`; `None` if they cannot be those of this journal.
@@ -156,6 +155,13 @@ fn unnamed_findings(all: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<
 
 fn index_of(names: &[String], name: &str) -> Option<usize> {
     names.iter().position(|known| known == name)
+}
+
+fn column(metrics: &BTreeMap<String, Metric>, name: &str) -> Column {
+    match metrics.get(name) {
+        Some(metric) => Column::Known(metric.clone()),
+        None => Column::Unknown(name.into()),
+    }
 }
 
 /// The columns of a row answer only queries about the whole run.

@@ -96,14 +96,19 @@ impl Visibility {
         let write = profile(self.write)?;
         let read = profile(self.reads[0].0)?;
         // The model covers only one write and its reads, each coordinated by the node that the client contacts, without
-        // scripted message fates or faults.
+        // scripted message fates, faults, or other steps that move copies.
         let is_known = |(number, step): (u32, &Step)| match &step.action {
             Action::Operation(operation) => {
                 let is_asked = number == self.write || self.reads.iter().any(|(read, _)| *read == number);
                 is_asked && operation.fates == Fates::default()
             }
-            Action::Fault(_) => false,
-            _ => true,
+            Action::Fault(_)
+            | Action::Admin { .. }
+            | Action::Replicate { .. }
+            | Action::Repair { .. }
+            | Action::Run { .. } => false,
+            // Without a fault or a change of the members, these change nothing.
+            Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) => true,
         };
         let is_led = config.node.coordination.write_coordinator == WriteCoordinator::Contacted;
         if !config.groups.is_empty() || !is_led || !(0..).zip(&config.steps).all(is_known) {

@@ -237,6 +237,36 @@ fn a_read_after_a_write_is_stale_as_often_as_the_model_says() {
     assert_eq!(seen["2"]["share"], "0 %");
 }
 
+/// A write and two reads, after a step that a test chooses.
+const AFTER_A_STEP: &str = r#"{ "version": 2, "settle": "5ms",
+  "cluster": { "nodes": [{ "name": "X", "capacity": 0 }, "A", "B", "C"], "ring": { "owners": ["A", "B", "C"] }, "detector": "perfect",
+    "replication": { "r": 1, "w": 1, "quorum": "strict" }, "coordination": { "write_coordinator": "contacted" }, "read_repair": "off" },
+  "network": { "within_region": { "exponential": { "mean": "5ms" } }, "client": "0s" },
+  "keys": { "K": { "first": "A", "value": "old" } },
+  "script": [
+    { "at": "0ms", STEP },
+    { "name": "write", "at": "1ms", "client": "writer", "put": { "key": "K", "value": "new", "via": "X" } },
+    { "after": "write", "client": "reader", "get": { "key": "K", "via": "X" }, "draws": "reader/1#0" },
+    { "after": "write", "plus": "2ms", "client": "reader", "get": { "key": "K", "via": "X" }, "draws": "reader/1#0" } ] }"#;
+
+#[test]
+#[ignore = "slow"]
+fn the_model_predicts_nothing_beside_a_step_that_moves_copies() {
+    let visibility = |step: &str| {
+        let folder = folder(&[("a.json", &AFTER_A_STEP.replace("STEP", step))]);
+        folder.ok("trace a.json --format html --out run.html");
+        data(&folder.read("run.html"))["visibility"][0].take()
+    };
+    assert!(visibility(r#""inspect": { "key": "K" }"#)["predicted"].is_array());
+
+    // No read of a single copy is stale.
+    let single_copy = visibility(r#""replicate": { "n": 1 }"#);
+    assert_eq!((&single_copy["reads"][0]["stale"], &single_copy["predicted"]), (&json!(0), &Json::Null));
+    for step in [r#""run": { "task": "anti_entropy", "node": "A", "with": "B" }"#, r#""repair": { "nodes": "A" }"#] {
+        assert_eq!(visibility(step)["predicted"], Json::Null, "{step}");
+    }
+}
+
 /// A small cluster with a cut and a crash, in which copies differ most of the time. The name of its first step is also that
 /// of a form that columns have.
 const BUSY: &str = r#"{

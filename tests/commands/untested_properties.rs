@@ -48,3 +48,13 @@ fn reads_during_the_only_write_do_not_test_for_stale_reads() {
         &["no key was read after a write of it had been acknowledged"],
     );
 }
+
+#[test]
+fn the_note_about_a_short_settle_names_the_switch_that_needs_more_rounds() {
+    let riak = r#"{ "version": 2, "store": "riak-3", "duration": "10s", "clients": [{ "rate": "10/s" }],
+      "cluster": { "nodes": 6, "anti_entropy": { "every": "10s" } }, "expect": ["convergence"] }"#;
+    let folder = crate::common::folder(&[("riak.json", riak)]);
+    // Three passes over 64 partitions, each with two other owners, take 384 rounds.
+    folder.exits("validate riak.json --set settle=3830s", 0, &["`settle` is too short", "`one_range`"]);
+    assert!(!folder.exits("validate riak.json --set settle=3840s", 0, &[]).contains("`settle` is too short"));
+}

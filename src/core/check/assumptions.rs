@@ -85,7 +85,7 @@ threats! {
     LossStays = "random message loss continues until the end of the run",
     LossStaysForHints = "random message loss continues until the end of the run",
     NoAntiEntropy = "anti-entropy is off",
-    FewRepairRounds = "`settle` is too short for anti-entropy (20 rounds for up to 7 nodes, more above that)",
+    FewRepairRounds = "`settle` is too short for anti-entropy (20 rounds; more above 7 nodes or with `one_range`)",
     NoHints = "without hints, stand-ins never hand their writes to the owners",
     HintsLimited = "hints can expire or be dropped",
     HintsThrottled = "hints are throttled",

@@ -58,32 +58,45 @@ impl Bitmap {
         let right = from.0.max(to.0).min(2 * self.width as i32 - 1);
         let top = from.1.min(to.1).max(0);
         let bottom = from.1.max(to.1).min(2 * self.height as i32 - 1);
+        if left > right {
+            return;
+        }
+
+        let (left, right) = (left as usize, right as usize);
         let (paint, opacity) = paint_and_opacity(color);
         for y in top..bottom + 1 {
-            for x in left..right + 1 {
-                self.blend(x as usize, y as usize, paint, opacity);
+            for column in left / SIDE..right / SIDE + 1 {
+                let start = column * SIDE;
+                let Some(samples) = self.samples_to_paint(start, y as usize, paint) else { continue };
+                for sample in &mut samples[left.saturating_sub(start)..SIDE.min(right + 1 - start)] {
+                    *sample = blend(*sample, paint, opacity);
+                }
             }
         }
     }
 
+    /// Row `y` in the tile of this sample; `None` if `paint` would not change that tile.
     #[inline(always)]
-    fn blend(&mut self, x: usize, y: usize, paint: Sample, opacity: u32) {
+    fn samples_to_paint(&mut self, x: usize, y: usize, paint: Sample) -> Option<&mut [Sample; SIDE]> {
         let tile = &mut self.tiles[y / SIDE * self.tiles_across + x / SIDE];
         let tile = match tile {
             Some(tile) => tile,
-            None if paint == WHITE => return,
+            None if paint == WHITE => return None,
             None => tile.insert(Box::new([[WHITE; SIDE]; SIDE])),
         };
-        let sample = &mut tile[y % SIDE][x % SIDE];
-        if opacity == OPAQUE {
-            *sample = paint;
-            return;
-        }
-        let red_and_blue = (paint & RED_AND_BLUE) * opacity + (*sample & RED_AND_BLUE) * (OPAQUE - opacity);
-        let green = (paint & GREEN) * opacity + (*sample & GREEN) * (OPAQUE - opacity);
-        // Half of the divisor is added to each channel, so that the division rounds.
-        *sample = (((red_and_blue + 0x80_0080) / OPAQUE) & RED_AND_BLUE) | (((green + 0x8000) / OPAQUE) & GREEN);
+        Some(&mut tile[y % SIDE])
     }
+}
+
+#[inline(always)]
+fn blend(sample: Sample, paint: Sample, opacity: u32) -> Sample {
+    if opacity == OPAQUE {
+        return paint;
+    }
+    let red_and_blue = (paint & RED_AND_BLUE) * opacity + (sample & RED_AND_BLUE) * (OPAQUE - opacity);
+    let green = (paint & GREEN) * opacity + (sample & GREEN) * (OPAQUE - opacity);
+    // Half of the divisor is added to each channel, so that the division rounds.
+    (((red_and_blue + 0x80_0080) / OPAQUE) & RED_AND_BLUE) | (((green + 0x8000) / OPAQUE) & GREEN)
 }
 
 #[inline(always)]
@@ -119,8 +132,12 @@ impl DrawingBackend for &mut Bitmap {
     fn draw_pixel(&mut self, (x, y): BackendCoord, color: BackendColor) -> Drawn {
         let (paint, opacity) = paint_and_opacity(color);
         let is_inside = (0..2 * self.width as i32).contains(&x) && (0..2 * self.height as i32).contains(&y);
-        if opacity > 0 && is_inside {
-            self.blend(x as usize, y as usize, paint, opacity);
+        if opacity == 0 || !is_inside {
+            return Ok(());
+        }
+        if let Some(samples) = self.samples_to_paint(x as usize, y as usize, paint) {
+            let sample = &mut samples[x as usize % SIDE];
+            *sample = blend(*sample, paint, opacity);
         }
         Ok(())
     }

@@ -103,22 +103,23 @@ pub fn png_of(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
 /// The image data of a PNG file. The encoder's own levels are either slow or give large files.
 #[cfg(not(target_family = "wasm"))]
 fn deflated_rows(bitmap: &bitmap::Bitmap) -> Vec<u8> {
-    use miniz_oxide::deflate::core::{CompressorOxide, TDEFLFlush, compress_to_output};
+    use zlib_rs::{Deflate, DeflateFlush};
 
-    let mut compressor = CompressorOxide::default();
-    // Level 1 is faster, but doubles the size of a bar chart.
-    compressor.set_format_and_level(miniz_oxide::DataFormat::Zlib, 2);
-    let mut deflated = Vec::new();
+    // Level 1 finds too few matches, and level 3 takes longer for a file of about the same size.
+    const LEVEL: i32 = 2;
+    const WINDOW_BITS: u8 = 15;
+    let mut compressor = Deflate::new(LEVEL, true, WINDOW_BITS);
+
     // A row begins with its filter. Rows of flat colours pack best without one.
     let mut row = vec![png::FilterType::NoFilter as u8; 1 + 3 * bitmap.width];
+    let mut deflated = vec![0; zlib_rs::compress_bound(row.len() * bitmap.height)];
     for y in 0..bitmap.height {
         bitmap.read_row(y, row[1..].as_chunks_mut().0);
-        let flush = if y + 1 == bitmap.height { TDEFLFlush::Finish } else { TDEFLFlush::None };
-        compress_to_output(&mut compressor, &row, flush, |bytes| {
-            deflated.extend_from_slice(bytes);
-            true
-        });
+        let flush = if y + 1 == bitmap.height { DeflateFlush::Finish } else { DeflateFlush::NoFlush };
+        let room = &mut deflated[compressor.total_out() as usize..];
+        compressor.compress(&row, room, flush).expect("there is room for any picture");
     }
+    deflated.truncate(compressor.total_out() as usize);
     deflated
 }
 

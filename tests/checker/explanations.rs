@@ -41,6 +41,22 @@ fn a_stale_read_says_who_acknowledged_who_answered_and_why_they_do_not_overlap()
 }
 
 #[test]
+fn small_quorums_are_not_blamed_for_a_write_that_all_replicas_had_and_lost() {
+    let wiped = r#"{ "version": 2,
+      "cluster": { "nodes": ["A", "B", "C"], "ring": { "owners": ["A", "B", "C"] }, "replication": { "r": 1, "w": 1 } },
+      "network": { "within_region": "1ms" }, "keys": { "K": { "first": "A" } },
+      "script": [
+        { "at": "0ms", "client": "ann", "put": { "key": "K", "value": "new", "via": "A" } },
+        { "at": "50ms", "wipe": "all" },
+        { "at": "60ms", "client": "ann", "get": { "key": "K", "via": "C" } } ] }"#;
+    let trace = folder(&[("wiped.json", wiped)]).ok("trace wiped.json");
+    assert!(
+        trace.contains("A acknowledged it and C answered; a replica that answered had stored the write"),
+        "{trace}"
+    );
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_check_knows_the_cause_of_stale_reads_that_are_too_rare_for_an_experiment() {
     let (_, text) = said(&with("power.json"), "check power.json --seeds 170 --format json -q");

@@ -22,6 +22,7 @@ pub(crate) enum Cause {
     Discarded,
     Hidden,
     NotAcknowledged,
+    LostOutsideOverlap,
 }
 
 impl Cause {
@@ -35,6 +36,7 @@ impl Cause {
             Cause::Discarded => "each replica that is in both quorums has discarded the write",
             Cause::Hidden => "the timestamp or the clock of another write hides it",
             Cause::NotAcknowledged => "a write that is under way or has failed is on only some replicas",
+            Cause::LostOutsideOverlap => "a replica that answered had stored the write, but has lost it since",
         }
     }
 }
@@ -145,7 +147,13 @@ impl WriteTracker<'_> {
             return Cause::OwnersChanged;
         }
         let are_too_small = overlap.is_empty() && read.counted.len() + write.counted.len() <= write.owners.len();
-        if !are_too_small && (read.has_stand_in() || write.has_stand_in()) { Cause::StandIn } else { Cause::NoOverlap }
+        if !are_too_small && (read.has_stand_in() || write.has_stand_in()) {
+            return Cause::StandIn;
+        }
+
+        // Waiting for that replica too would not have helped the write.
+        let has_lost_it = |node: &NodeId| self.loss_at(write, *node, read.answered_at(*node)).is_some();
+        if read.counted.iter().any(has_lost_it) { Cause::LostOutsideOverlap } else { Cause::NoOverlap }
     }
 
     /// How a node has lost a write by a time, if it has.

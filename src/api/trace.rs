@@ -142,11 +142,26 @@ impl Trace {
         let find_filter =
             FindFilter { kinds, slowest: finds.slowest, most: if finds.first_only { 1 } else { usize::MAX } };
         let Selection { scenario, config, .. } = &self.selection;
-        let recording = self.filter.search(&find_filter, config).map_err(|error| scenario.error(error.into()))?;
-        let found = self.filter.select_finds(&find_filter, &recording, config);
+        let recording = match self.recording.get() {
+            Some(whole_run) => whole_run,
+            None => &self.filter.search(&find_filter, config).map_err(|error| scenario.error(error.into()))?,
+        };
+        let found = self.filter.select_finds(&find_filter, recording, config);
         let (description, keys) = found.map_err(|error| scenario.error(error.into()))?.unzip();
         self.found_keys = keys;
         Ok(description)
+    }
+
+    /// Records the whole run now, if an export in this format will need that. [`Trace::find`] then simulates nothing.
+    #[cfg(feature = "cli")]
+    pub(crate) fn prepare_for(&self, format: TraceFormat) {
+        if !matches!(format, TraceFormat::Text | TraceFormat::Json) {
+            self.recording();
+        }
+    }
+
+    fn recording(&self) -> &Recording {
+        self.recording.get_or_init(|| record(&self.selection.config).0)
     }
 
     /// A line of text for each event.
@@ -196,7 +211,7 @@ impl Trace {
     fn export_recording(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, InputError> {
         let Selection { campaign, config, .. } = &self.selection;
         let filter = &self.filter;
-        let recording = self.recording.get_or_init(|| record(config).0);
+        let recording = self.recording();
         let properties = campaign.expected_properties(self.selection.setting().number);
         let diagram = || Diagram::from_recording(recording, config, filter, properties);
         let chosen = || filter.operations(recording, config);

@@ -216,6 +216,7 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
     }
     if let Some(finds) = find_arguments.finds() {
         let first_only = matches!(format, TraceFormat::Svg | TraceFormat::Png | TraceFormat::Mermaid);
+        trace.prepare_for(format);
         let found = trace.find(&Finds { first_only, ..finds })?;
         say(&format!("{name}: {}", found.as_deref().unwrap_or("there is no such operation in this run")));
         if found.is_none() {

@@ -218,7 +218,10 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
         let first_only = matches!(format, TraceFormat::Svg | TraceFormat::Png | TraceFormat::Mermaid);
         trace.prepare_for(format);
         let found = trace.find(&Finds { first_only, ..finds })?;
-        say(&format!("{name}: {}", found.as_deref().unwrap_or("there is no such operation in this run")));
+        let is_narrowed = from.is_some() || to.is_some() || !key.is_empty();
+        let scope = if is_narrowed { "among the chosen keys and times" } else { "in this run" };
+        let none = format!("there is no such operation {scope}");
+        say(&format!("{name}: {}", found.as_deref().unwrap_or(&none)));
         if found.is_none() {
             return Ok(HELD);
         }

@@ -335,3 +335,11 @@ fn a_hedged_read_that_arrives_after_its_get_has_ended_is_still_a_read() {
     assert!(lines.iter().any(|line| line.contains("answers itself")));
     assert_eq!(lines.iter().find(|line| line.contains("counts its own copy")), None);
 }
+
+#[test]
+fn a_search_of_a_part_of_the_run_says_nothing_about_the_rest() {
+    let folder = crate::common::folder(&[]);
+    folder.exits("trace ce-3-sloppy-stale-after-ack --stale", 0, &["STALE"]);
+    let said = "no such operation among the chosen keys and times";
+    folder.exits("trace ce-3-sloppy-stale-after-ack --stale --to 1ms", 0, &[said]);
+}

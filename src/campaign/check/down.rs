@@ -103,7 +103,7 @@ fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
     });
     let restarts: Vec<(SimTime, &Vec<NodeId>)> = restarts.collect();
     for result in &end.faults {
-        let Some(fault @ (Fault::Crash { .. } | Fault::Pause { .. })) = fault_of(config, result) else { continue };
+        let Some(fault) = fault_of(config, result).filter(|fault| fault.stops_nodes()) else { continue };
         if result.to != Some(result.from) {
             for &node in fault.nodes() {
                 // A crash of several nodes lasts until the last of them has restarted.

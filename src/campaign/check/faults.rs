@@ -187,8 +187,7 @@ fn could_harm(
         (Fault::Skew { .. } | Fault::Wipe { .. }, _) | (_, None) => result.hits > 0,
         (_, Some(work_ends)) => {
             // Clients that know of an outage send nothing, so it can fail operations without a hit.
-            let is_outage = matches!(fault, Fault::Crash { .. } | Fault::Pause { .. } | Fault::Cut(_));
-            let has_effect = result.hits > 0 || is_outage && measured.failures_during(result) > 0;
+            let has_effect = result.hits > 0 || fault.is_outage() && measured.failures_during(result) > 0;
             let is_client_visible = has_effect && (result.from < work_ends || result.to.is_none());
             // A node that is down until the end may have had no chance to serve anybody.
             let matters = fault.nodes().is_empty()

@@ -17,7 +17,7 @@ use crate::campaign::verdicts::unsettled::{UNSETTLED, lacks_time};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property, Verdict, evaluate};
-use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::NodeId;
 use crate::kernel::sort;
@@ -265,10 +265,10 @@ fn applies_to_run(property: Property, config: &RunConfig) -> bool {
 pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunEnd) -> bool {
     let mut stopped: Vec<NodeId> = Vec::new();
     for fault in end.faults.iter().filter(|fault| fault.to.is_none()) {
-        if let Action::Fault(Fault::Crash { nodes, .. } | Fault::Pause { nodes }) =
-            &config.steps[fault.step as usize].action
+        if let Action::Fault(fault) = &config.steps[fault.step as usize].action
+            && fault.stops_nodes()
         {
-            stopped.extend(nodes);
+            stopped.extend(fault.nodes());
         }
     }
     sort::ascending(&mut stopped);

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::notices::kind::{Notice, NoticeKind};
-use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
+use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
 use crate::kernel::weights::Stratum;
@@ -13,7 +13,6 @@ pub use crate::measure::metrics::Quantity;
 use crate::measure::metrics::{HintCount, MetricOp, SamplingError, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Deliver, HintHolder, KeptHints};
-use crate::protocol::disk::DiskFate;
 use crate::protocol::stats::Stats;
 use crate::scenario::build::sample::has_starved_keys;
 use crate::version::Scheme;
@@ -274,9 +273,11 @@ impl<'a> SampledRun<'a> {
 
     /// The relative error of a scaled-up count of keys that are still out of date `after_s` seconds after the fault.
     fn error_of_keys_behind(&self, count: f64, after_s: f64) -> f64 {
-        let loses_data = self.config.steps.iter().any(|step| {
-            matches!(step.action, Action::Fault(Fault::Wipe { .. } | Fault::Crash { disk: DiskFate::Lost, .. }))
-        });
+        let loses_data = self
+            .config
+            .steps
+            .iter()
+            .any(|step| matches!(&step.action, Action::Fault(fault) if fault.destroys_durable_data()));
         self.error_of_keys(count, (!loses_data).then_some(self.during_s), after_s)
     }
 

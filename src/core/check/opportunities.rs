@@ -1,9 +1,8 @@
 //! Whether a run could have violated a property. One that had no such opportunity says nothing about it.
 
 use super::properties::Property;
-use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::config::{Action, RunConfig};
 use crate::kernel::ids::GroupId;
-use crate::protocol::disk::DiskFate;
 use crate::workload::OpKind;
 
 /// What must happen in a run for some properties to be tested.
@@ -144,8 +143,14 @@ impl OpportunityWatch {
 
 fn leaves_gaps(action: &Action) -> bool {
     match action {
-        Action::Fault(fault) => matches!(fault, Fault::Wipe { .. } | Fault::Crash { disk: DiskFate::Lost, .. }),
-        other => matches!(other, Action::Admin { .. } | Action::Replicate { .. }),
+        Action::Fault(fault) => fault.destroys_durable_data(),
+        Action::Admin { .. } | Action::Replicate { .. } => true,
+        Action::Operation(_)
+        | Action::Inspect(_)
+        | Action::Restart(_)
+        | Action::Cleanup(_)
+        | Action::Run { .. }
+        | Action::Repair { .. } => false,
     }
 }
 

@@ -201,6 +201,48 @@ impl Fault {
         fault
     }
 
+    /// Whether the processes of its nodes stop.
+    pub fn stops_nodes(&self) -> bool {
+        match self {
+            Fault::Crash { .. } | Fault::Pause { .. } => true,
+            Fault::Wipe { .. }
+            | Fault::Slow { .. }
+            | Fault::DiskError { .. }
+            | Fault::Skew { .. }
+            | Fault::Cut(_)
+            | Fault::Link { .. }
+            | Fault::Load(_) => false,
+        }
+    }
+
+    /// Whether some nodes get no answer at all from others while it lasts.
+    pub fn is_outage(&self) -> bool {
+        match self {
+            Fault::Crash { .. } | Fault::Pause { .. } | Fault::Cut(_) => true,
+            Fault::Wipe { .. }
+            | Fault::Slow { .. }
+            | Fault::DiskError { .. }
+            | Fault::Skew { .. }
+            | Fault::Link { .. }
+            | Fault::Load(_) => false,
+        }
+    }
+
+    /// Whether it destroys data that had been flushed.
+    pub fn destroys_durable_data(&self) -> bool {
+        match self {
+            Fault::Wipe { .. } => true,
+            Fault::Crash { disk, .. } => *disk == DiskFate::Lost,
+            Fault::Pause { .. }
+            | Fault::Slow { .. }
+            | Fault::DiskError { .. }
+            | Fault::Skew { .. }
+            | Fault::Cut(_)
+            | Fault::Link { .. }
+            | Fault::Load(_) => false,
+        }
+    }
+
     /// Returns the name of this kind of fault in scenario files and results.
     pub const fn name(&self) -> &'static str {
         match self {

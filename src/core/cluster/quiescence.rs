@@ -131,7 +131,18 @@ impl Environment<'_> {
     /// Ends quiescence because a fault is about to begin or end, and keeps count of the faults that rule out
     /// quiescence.
     pub(super) fn end_quiescence_for_fault(&mut self, fault: &Fault, begins: bool) {
-        if matches!(fault, Fault::Link { .. } | Fault::Slow { .. }) {
+        // Rounds may be skipped only while it is certain whether each heartbeat would arrive in time.
+        let is_unsteady = match fault {
+            Fault::Link { .. } | Fault::Slow { .. } => true,
+            Fault::Crash { .. }
+            | Fault::Wipe { .. }
+            | Fault::Pause { .. }
+            | Fault::DiskError { .. }
+            | Fault::Skew { .. }
+            | Fault::Cut(_)
+            | Fault::Load(_) => false,
+        };
+        if is_unsteady {
             let count = &mut self.quiescence.unsteady_count;
             *count = if begins { *count + 1 } else { *count - 1 };
         }

@@ -207,11 +207,12 @@ fn may_cause_hints(config: &RunConfig, degrade: &Degrade) -> bool {
 /// Returns how long after the end of a fault new hints may still appear. A write that the fault dropped becomes a hint
 /// only when it times out.
 fn late_hints(config: &RunConfig, step: u32) -> Span {
-    let loses_messages = matches!(
-        config.steps[step as usize].action,
-        Action::Fault(Fault::Crash { .. } | Fault::Cut(_) | Fault::Link { .. })
-    ) || config.node.storage.stops_on_error
-        && matches!(config.steps[step as usize].action, Action::Fault(Fault::DiskError { .. }));
+    let Action::Fault(fault) = &config.steps[step as usize].action else { return Span::ZERO };
+    let loses_messages = match fault {
+        Fault::Crash { .. } | Fault::Cut(_) | Fault::Link { .. } => true,
+        Fault::DiskError { .. } => config.node.storage.stops_on_error,
+        Fault::Wipe { .. } | Fault::Pause { .. } | Fault::Slow { .. } | Fault::Skew { .. } | Fault::Load(_) => false,
+    };
     if loses_messages { config.longest_hint_delay() } else { Span::ZERO }
 }
 

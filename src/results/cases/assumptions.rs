@@ -52,7 +52,7 @@ impl CaseAssumptions {
         for step in cases.iter().flat_map(|case| &case.spec.script) {
             let action = &step.action;
             changes_membership |= action.disturbs() && !action.is_fault();
-            loses_nodes |= matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Cut(_));
+            loses_nodes |= action.is_outage();
             loses_unflushed_writes |= matches!(action, Action::Crash(crash) if crash.disk == DiskFate::TailLost);
         }
 

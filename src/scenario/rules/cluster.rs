@@ -208,8 +208,7 @@ fn hints(rules: &mut Rules<'_>) {
     let are_given = rules.tree.get("cluster").and_then(|cluster| cluster.get("hints")).is_some();
     let (.., is_strict) = weakest_quorum(rules.spec);
     let has_stand_ins = !is_strict || cluster.replication.stand_in_acks == Counting::Ignore;
-    let cuts_off = |action: &Action| matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Cut(_));
-    let are_needed = (spec.chaos.is_some() || any_action(spec, cuts_off)) && has_writes(spec);
+    let are_needed = (spec.chaos.is_some() || any_action(spec, Action::is_outage)) && has_writes(spec);
     let holders = rules.name_table.holders();
     if cluster.hints.as_on().is_none_or(|hints| hints.holder == HintHolder::Coordinator) {
         return;

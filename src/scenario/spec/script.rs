@@ -262,6 +262,17 @@ impl Action {
         matches!(self.kind(), ActionKind::Fault | ActionKind::Command)
     }
 
+    /// Whether some nodes get no answer at all from others while the action lasts.
+    pub(crate) fn is_outage(&self) -> bool {
+        use Action::*;
+        match self {
+            Crash(_) | Pause(_) | Cut(_) => true,
+            Wipe(_) | Slow(_) | DiskError(_) | Skew(_) | Link(_) | Load(_) => false,
+            Get(_) | Put(_) | Delete(_) | Update(_) | Inspect(_) | Restart(_) => false,
+            Join(_) | Leave(_) | Replace(_) | Run(_) | Cleanup(_) | Repair(_) | Replicate(_) => false,
+        }
+    }
+
     /// Whether the action is a fault that can have a duration.
     pub fn may_last(&self) -> bool {
         self.is_fault() && !matches!(self, Action::Wipe(_))

@@ -29,7 +29,8 @@ impl FaultKind {
     pub const ALL: [FaultKind; 10] =
         [Crash, PowerFailure, Pause, Slow, Cut, Link, LostDisk, Skew, MembershipChange, DiskError];
 
-    /// `None` for a change of the load, which `check` does not draw.
+    /// The kind under which `check` counts and blames a fault, whether drawn or scripted. Every fault needs one.
+    /// `None` is for a change of the load, which `check` does not count as a fault.
     pub fn of(fault: &Fault) -> Option<FaultKind> {
         Some(match fault {
             Fault::Crash { disk: DiskFate::Lost, .. } | Fault::Wipe { .. } => LostDisk,

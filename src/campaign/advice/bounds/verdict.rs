@@ -334,10 +334,12 @@ impl Requirement {
             return gap;
         }
 
-        // If the least value is above an upper limit, more seeds may still show that the bound fails.
-        let may_fail_later = |least: f64| self.bound.is_upper && !self.allows(least);
-        if judged.least.is_some_and(|least| is_undecided(least) && !may_fail_later(least)) {
-            return Some(self.unfinished_note());
+        if let Some(least) = judged.least {
+            // If the least value is above an upper limit, more seeds may still show that the bound fails.
+            let may_fail_later = self.bound.is_upper && !self.allows(least);
+            if is_undecided(least) && !may_fail_later {
+                return Some(self.unfinished_note());
+            }
         }
         (judged.runs == 0).then(|| "no data".into())
     }

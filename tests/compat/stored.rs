@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The archives of `tests/released` that have results.
-const RELEASES: [&str; 22] = [
+const RELEASES: [&str; 23] = [
     "be0eea6",
     "1b82a3f",
     "format-3",
@@ -36,6 +36,7 @@ const RELEASES: [&str; 22] = [
     "format-13",
     "a74fb5d",
     "format-14",
+    "7936451",
 ];
 const OLDEST_AND_NEWEST: [&str; 2] = [RELEASES[0], RELEASES[RELEASES.len() - 1]];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
@@ -189,7 +190,7 @@ fn a_released_sweep_keeps_its_figures() {
 
 #[test]
 fn a_released_suite_opens_and_equals_itself() {
-    for release in ["e9d9a48", "a74fb5d"] {
+    for release in ["e9d9a48", "a74fb5d", "7936451"] {
         Folder::of(release).exits("compare suite suite", 0, &["first", "second", "Identical"]);
     }
 }
@@ -197,7 +198,7 @@ fn a_released_suite_opens_and_equals_itself() {
 #[test]
 #[ignore = "slow"]
 fn choose_and_drill_results_of_old_releases_can_still_be_reported() {
-    for release in ["46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c", "e9d9a48", "a74fb5d"] {
+    for release in ["46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c", "e9d9a48", "a74fb5d", "7936451"] {
         let folder = Folder::of(release);
         folder.exits("report choose --text", 0, &["R=1"]);
         folder.exits("report drill --text", 0, &["node-down", "node-pause"]);

@@ -197,6 +197,7 @@ fn results_of_every_release_can_be_compared_and_missing_histograms_are_reported(
         ("a26844c", true),
         ("e9d9a48", true),
         ("a74fb5d", true),
+        ("7936451", true),
     ] {
         let old = stored(&format!("{release}/sweep"));
         let changes = old.compare(&sweep).unwrap();

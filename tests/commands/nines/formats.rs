@@ -46,6 +46,7 @@ fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats()
         "a26844c/nines",
         "e9d9a48/nines",
         "a74fb5d/nines",
+        "7936451/nines",
     ] {
         let earlier = names(&released.join(sample));
         assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");

@@ -139,6 +139,16 @@ impl Column {
         Query::as_written(&format!("{} {}", self.of, self.narrowed)).ok()
     }
 
+    /// Whether it holds the time until the replicas have caught up. Results before format 15 have only `recovery.time`.
+    pub(crate) fn is_recovery_time(&self) -> bool {
+        matches!(Metric::from_path(&self.of), Some(Metric::SyncTime | Metric::RecoveryTime))
+    }
+
+    /// Whether it is one of the columns that any fault adds.
+    pub(crate) fn is_about_recovery(&self) -> bool {
+        self.is_recovery_time() || Metric::from_path(&self.of) == Some(Metric::SyncKeysBehind)
+    }
+
     /// The cell of a setting. Files have no intervals.
     pub(crate) fn cell(&self, setting: usize) -> Cell {
         let stored = self.cells.get(setting).copied().unwrap_or_default();
@@ -273,6 +283,9 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
     asked::note_settle(loaded, &mut all.columns, &results.folded)?;
     if !loaded.base.has_cases() {
         all.columns.extend(apart::outage(results)?);
+        if results.folded.metrics().contains(&Metric::RecoveryTime) {
+            all.of_rows(&[Metric::RecoveryTime], ALL)?;
+        }
     }
     // Hide the default metric columns, but keep the shares of harms.
     if loaded.shown.replaces_columns {

@@ -316,7 +316,7 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
             "step",
             expectation.step.is_some(),
             Narrowing::Step,
-            "faults.hits, faults.failures, recovery.time and recovered.after",
+            "faults.hits, faults.failures, sync.time, recovery.time and recovered.after",
         ),
     ];
     for (field, given, scope, of) in narrowed {

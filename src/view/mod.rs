@@ -25,6 +25,7 @@ mod place;
 pub mod playback;
 #[cfg(feature = "cli")]
 pub mod predict;
+mod replicas;
 pub(crate) mod stories;
 pub(crate) mod table_files;
 #[cfg(feature = "cli")]

@@ -10,15 +10,17 @@ use crate::campaign::statistics::cell::Unfinished;
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
 use crate::encoding::record;
+use crate::measure::sync::SyncState;
 use crate::measure::{Measured, Metric};
 
-const TIMES: [Metric; 6] = [
+const TIMES: [Metric; 7] = [
     Metric::RecoveryTime,
     Metric::RecoveredAfter,
     Metric::ConvergenceTime,
     Metric::MovementTime,
     Metric::HintsDrainTime,
     Metric::GossipConvergenceTime,
+    Metric::SyncTime,
 ];
 
 record! {
@@ -47,8 +49,11 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &M
         let Some(scope) = scope(config, &Narrow { step: step.clone(), ..Narrow::default() }) else { continue };
         for metric in TIMES {
             let Some(lasted) = measured.lasted(&metric, &scope) else { continue };
-            let needs_repair = metric == Metric::RecoveryTime
-                && !run.end.faults.iter().any(|fault| is_cut_short(config, measured, fault));
+            let needs_repair = match metric {
+                Metric::RecoveryTime => !run.end.faults.iter().any(|fault| is_cut_short(config, measured, fault)),
+                Metric::SyncTime => measured.sync_status().is_some_and(|status| status.state == SyncState::Stalled),
+                _ => false,
+            };
             times.push(UnfinishedTime {
                 metric: metric.to_string(),
                 step: step.clone(),

@@ -43,7 +43,7 @@ fn event_count(expectation: &Expectation) -> Option<Query> {
 }
 
 fn is_recovery(metric: &Metric) -> bool {
-    matches!(metric, Metric::RecoveryTime | Metric::RecoveredAfter)
+    matches!(metric, Metric::RecoveryTime | Metric::SyncTime | Metric::SyncKeysBehind | Metric::RecoveredAfter)
 }
 
 fn needs_a_fault(query: &Query) -> bool {
@@ -80,7 +80,9 @@ fn absence(loaded: &Loaded, expectation: &Expectation, run: &JudgedRun<'_>) -> O
     }
     match run.fact(&Fact::ForBound(Query { metric: SIGN_OF_FAULTS, narrow: Narrow::default() }))? {
         FactValue::ForBound(MetricValue::NothingToMeasure) => Some(Absence::NoFault),
-        FactValue::ForBound(_) if query.metric == Metric::RecoveryTime => Some(Absence::EndlessFaults),
+        FactValue::ForBound(_) if is_recovery(&query.metric) && query.metric.needs_judge() => {
+            Some(Absence::EndlessFaults)
+        }
         _ => None,
     }
 }

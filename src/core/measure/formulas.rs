@@ -412,10 +412,9 @@ impl<'a> At<'a> {
             Metric::MaskedKeys => self.judged(|judged| when(judged.acked > 0, count(judged.masked_keys))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::ResurrectedLasting => self.judged(|judged| count(judged.resurrected_lasting)),
-            Metric::RecoveryTime => self.judged(|judged| {
-                let all = judged.recoveries.iter().filter(|recovery| self.covers(recovery.step));
-                all.map(|span| recovery(*span)).reduce(longer).map_or(NOTHING, Weighted::from)
-            }),
+            Metric::RecoveryTime => self.judged(|judged| self.longest_recovery(&judged.recoveries)),
+            Metric::SyncTime => self.judged(|judged| self.longest_recovery(&judged.syncs)),
+            Metric::SyncKeysBehind => self.judged(|judged| when(!judged.syncs.is_empty(), count(judged.keys_behind))),
             Metric::ConvergenceTime => self.judged(|judged| match judged.converged {
                 Converged::Nothing => NOTHING,
                 Converged::After(span) => number(span.as_ms()),
@@ -519,6 +518,11 @@ impl<'a> At<'a> {
         let known = metric.quantile().and_then(|q| Some(self.samples_of(of)?.quantile(of, q)));
         let known = known.filter(|value| value.is_finite());
         Weighted { value: known.map_or(MetricValue::AtLeast(least), MetricValue::Number), ..measured }
+    }
+
+    fn longest_recovery(&self, recoveries: &[Recovery]) -> Weighted {
+        let in_scope = recoveries.iter().filter(|recovery| self.covers(recovery.step));
+        in_scope.map(|span| recovery(*span)).reduce(longer).map_or(NOTHING, Weighted::from)
     }
 
     /// The longest recovery. A change of the members that is not complete has not recovered either.

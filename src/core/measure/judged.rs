@@ -106,6 +106,12 @@ pub struct Judged {
     pub linearizable: Option<[u64; 2]>,
     /// Of each fault that ended, in the order of their ends.
     pub recoveries: Vec<Recovery>,
+    /// For the same faults, the time until all owners could serve those writes, flushed or not.
+    pub(crate) syncs: Vec<Recovery>,
+    /// The keys of which an owner lacks an acknowledged write at the end, unless it may be in flight.
+    pub(crate) keys_behind: u64,
+    /// Whether neither hints nor anti-entropy will deliver some write that an unfinished sync waits for.
+    pub(crate) is_sync_stalled: bool,
     /// When all live replicas were equal.
     pub converged: Converged,
     /// The last write or change, from which that time counts.

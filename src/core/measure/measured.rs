@@ -5,7 +5,7 @@
 use std::cell::RefCell;
 
 use super::Lazy;
-use super::formulas::{At, Latencies, recovery};
+use super::formulas::{At, Latencies};
 use super::judged::Judged;
 use super::load::{LazyMembers, Loads, Members};
 use super::metrics::Distribution;
@@ -15,6 +15,7 @@ use super::regions::RegionBucket;
 use super::samples::{Samples, Weighted};
 use super::series::BucketValue;
 use super::setup::Setup;
+use super::sync::recovery_of;
 use super::tally::Tally;
 use super::timeline::Row;
 use super::window::WindowTotals;
@@ -179,11 +180,7 @@ impl Measured {
 
     /// How long after a fault the data were whole again; nothing if it did not end or the run had no judge.
     pub fn recovery_from(&self, fault: &FaultResult) -> Option<MetricValue> {
-        // They are in the order of these ends, and there may be a million.
-        let all = &self.judged.as_ref()?.recoveries;
-        let end = fault.to?;
-        let at_its_end = all[all.partition_point(|span| span.from < end)..].iter().take_while(|span| span.from == end);
-        at_its_end.copied().find(|span| span.step == fault.step).map(recovery)
+        recovery_of(fault, &self.judged.as_ref()?.recoveries)
     }
 
     /// The values by bucket of each series that the recorder was asked for.

@@ -15,8 +15,10 @@ impl Measured {
     fn start_of_unfinished(&self, metric: &Metric, scope: &Scope) -> Option<SimTime> {
         let covers = |step: u32| scope.step.is_none_or(|first| first == self.recorder.first_turns[step as usize]);
         match metric {
-            Metric::RecoveryTime => {
-                let open = self.judged()?.recoveries.iter().filter(|recovery| recovery.took.is_none());
+            Metric::RecoveryTime | Metric::SyncTime => {
+                let judged = self.judged()?;
+                let recoveries = if *metric == Metric::SyncTime { &judged.syncs } else { &judged.recoveries };
+                let open = recoveries.iter().filter(|recovery| recovery.took.is_none());
                 open.filter(|recovery| covers(recovery.step)).map(|recovery| recovery.from).min()
             }
             Metric::RecoveredAfter => {

@@ -53,6 +53,6 @@ pub(in crate::results) fn mechanisms(
 fn of_steps(loaded: &Loaded, aggregate: &Aggregate) -> Vec<Metric> {
     let measured = aggregate.metrics();
     let steps = || loaded.settings.iter().flat_map(|setting| &setting.spec.script);
-    let all = [Metric::RecoveryTime, Metric::MovementTime, Metric::MovementReassigned].into_iter();
+    let all = [Metric::SyncTime, Metric::SyncKeysBehind, Metric::MovementTime, Metric::MovementReassigned].into_iter();
     all.filter(|metric| measured.contains(metric) && steps().any(|step| step.action.disturbs())).collect()
 }

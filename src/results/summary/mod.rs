@@ -6,6 +6,7 @@ mod cells;
 pub(crate) mod expectation_kind;
 pub(crate) mod expectation_words;
 pub(crate) mod of_run;
+pub(crate) mod replicas;
 pub(crate) mod script;
 
 use crate::campaign::verdicts::checklist::Omission;
@@ -114,6 +115,8 @@ record! {
         pub(crate) outcomes: Vec<Outcome> [Sparse],
         /// The times that had not ended with the run. Since format 14.
         pub(crate) unfinished_times: Vec<UnfinishedTime> [Sparse],
+        /// Missing if no fault has ended. Since format 15.
+        pub(crate) replicas: Option<replicas::ReplicaStatus> [Sparse],
     }
 }
 
@@ -148,6 +151,9 @@ record! {
         pub failures_begun_before: u64 [Sparse],
         /// Whether it began in the warm-up, which `failures` then includes.
         pub in_warmup: bool [Sparse],
+        /// `sync.time`: from its end until all owners could serve the acknowledged writes; null if that did not happen.
+        /// Since format 15.
+        pub sync_ms: Option<Value> [Sparse],
     }
 }
 

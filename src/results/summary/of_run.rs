@@ -229,6 +229,7 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         setup: None,
         outcomes: sources::as_stored(table),
         unfinished_times: unfinished_times(config, run, measured),
+        replicas: measured.sync_status().map(Into::into),
         script: super::script::of_run(config, &run.end),
         shaded: if config.series.is_empty() && measured.end().moves.is_empty() {
             Vec::new()
@@ -264,6 +265,7 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoverie
         }),
         failures: Some(measured.failures_during(fault) * measured.sample()),
         recovery_ms: measured.recovery_from(fault).map(|took| Value::of(took.number(), Unit::Ms)),
+        sync_ms: measured.sync_after(fault).map(|took| Value::of(took.number(), Unit::Ms)),
         cut_short: is_cut_short(config, measured, fault),
         recovered_ms: recovery
             .map(|recovery| Value::of(recovery.to.map(|to| to.since(recovery.from).as_ms()), Unit::Ms)),

@@ -137,7 +137,7 @@ fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Crite
     let mut named = named_columns(&settings.files.values);
     // Every fault adds a recovery time. A narrow figure has no room for that beside all that the clients saw.
     if criteria.len() >= NARROW_COLUMNS_MAX {
-        named.retain(|column| column.asked || column.query().is_none_or(|query| query.metric != Metric::RecoveryTime));
+        named.retain(|column| column.asked || !column.is_about_recovery());
     }
     criteria.extend(named.into_iter().filter_map(|column| named_criterion(settings, drawn, column)));
     criteria

@@ -138,11 +138,13 @@ pub(super) fn below_table(sweep: &SummaryOfSweep, has_outcomes: bool) -> Finding
 pub(in crate::view) fn below_grids(sweep: &SummaryOfSweep, has_all_settings: bool) -> Findings {
     let mut findings = below_table(sweep, has_all_settings);
     findings.harms.splice(..0, CheckHarmKind::others().filter_map(|kind| run_harms::sentence(sweep, kind)));
-    for column in sweep.mechanisms.iter().filter(|column| column.of == Metric::RecoveryTime.to_string()) {
+    for column in sweep.mechanisms.iter().filter(|column| column.is_recovery_time()) {
         let unfinished = column.cells.iter().filter(|cell| cell.never || cell.runs_unfinished.is_some()).count();
         if unfinished > 0 {
             let settings = counted(column.cells.len(), "setting");
-            findings.harms.push(format!("In {unfinished} of {settings}, runs ended before the replicas were in sync."));
+            findings.harms.push(format!(
+                "In {unfinished} of {settings}, runs ended before the acknowledged writes were in sync."
+            ));
         }
     }
     findings

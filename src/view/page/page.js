@@ -59,6 +59,7 @@ function header(sweep) {
     !claimLeads && DATA.about && el("p", { class: "lead" }, DATA.about),
     el("div", { id: "ran" }, DATA.ran.map((text) => el("p", {}, withCode(text)))),
     DATA.seen && seen(DATA.seen),
+    DATA.replicas && el("p", { id: "replicas" }, `${DATA.replicas}.`),
     DATA.topics?.length > 0 && el("dl", { id: "topics" }, DATA.topics.flatMap(([name, text]) => [el("dt", {}, name), el("dd", {}, text)])),
     DATA.notices.warnings.map((text) => el("p", { class: "warning" }, withCode(`Warning: ${text}.`))),
     DATA.assumed_delays && el("p", { class: "warning", id: "assumed-delays" }, `${DATA.assumed_delays}.`),
@@ -170,13 +171,6 @@ function takeAway(sweep, chooser) {
   return parts.length > 0 && section("summary", "Summary", parts);
 }
 
-/** What a recovery has left undone. */
-function stillMissing() {
-  const keys = summary.metrics["divergent_keys.end"];
-  if (keys > 0) return `, but ${plain(keys)} ${keys === 1 ? "key still differs" : "keys still differ"} at the end`;
-  return summary.metrics["recovery.time_ms"] === null ? ", but not all copies are on disk at the end" : "";
-}
-
 function keyNumbers() {
   const metrics = summary.metrics;
   const tiles = [];
@@ -191,8 +185,9 @@ function keyNumbers() {
   tile("hints delivered", "hints.delivered");
   tile("read repairs", "read_repair.writes");
   tile("siblings per read", "siblings.mean");
-  tile("recovered after", "recovered.after_ms", `nodes are trusted and have their hints${stillMissing()}`);
-  tile("replicas in sync after", "recovery.time_ms");
+  tile("recovered after", "recovered.after_ms", "nodes are trusted and have their hints");
+  tile("acknowledged writes in sync after", "sync.time_ms");
+  if (metrics["sync.keys_behind"] > 0) tile("keys behind at the end", "sync.keys_behind", "an owner lacks an acknowledged write");
   const asked = DATA.asked.map((column) => el("tr", {}, el("th", { scope: "row" }, askedLabel(column)), askedCell(column, 0)));
   return (asked.length > 0 || tiles.some(Boolean)) && section("key-numbers", "Key numbers", asked.length > 0 && simpleTable("Numbers that were asked for", ["number", "value"], asked), el("dl", { class: "tiles" }, tiles), phases());
 }
@@ -256,11 +251,11 @@ function verdicts(sweep) {
     DATA.repeats?.length > 0 && [el("p", {}, "These commands repeat the first violating runs. DIR is the folder of the results."), el("pre", {}, DATA.repeats.join("\n"))],
     block("Properties", ["", "property", "violations", "asserted", "remark"], properties.map((one) =>
       el("tr", {}, el("td", {}, mark(one.violations === null ? null : one.violations === 0)), el("th", { scope: "row" }, one.name), el("td", { class: "number" }, shown(one.violations, "plain")), el("td", {}, one.asserted ? "yes" : "no"), el("td", {}, one.because || "")))),
-    block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", ...(isAwaited ? ["recovered after"] : []), "replicas in sync after"], faults.map((one) =>
+    block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", ...(isAwaited ? ["recovered after"] : []), "acknowledged writes in sync after", "on disk after"], faults.map((one) =>
       el("tr", {}, el("th", { scope: "row" }, one.step), el("td", {}, one.kind), el("td", { class: "number" }, seconds(one.from_ms)), el("td", { class: "number" }, isNumber(one.to_ms) ? seconds(one.to_ms) : "the end"),
         el("td", { class: "number" }, shown(one.hits, "plain"), one.hits === 0 ? " (no effect)" : ""), el("td", { class: "number" }, shown(one.failures, "plain")),
         isAwaited && el("td", { class: "number" }, one.recovered_ms === null ? "not yet when the run ended" : shown(one.recovered_ms, "ms")),
-        el("td", { class: "number" }, one.cut_short ? "not all copies on disk when the run ended" : one.recovery_ms === null ? "needs repair or requests" : shown(one.recovery_ms, "ms"))))),
+        [one.sync_ms, one.recovery_ms].map((ms) => el("td", { class: "number" }, ms === null ? "not within the run" : shown(ms, "ms")))))),
     (sweep ? summary.settings : [summary]).map(({ name, script = [] }) => block(name ? `Script with ${name}` : "Script", ["", "at", "step", "result"], script.map((line) =>
       el("tr", {}, el("td", {}, line.held === undefined ? "" : mark(line.held)), el("td", { class: "number" }, shown(line.at_ms, "ms")), el("td", {}, line.action), el("td", {}, line.result || ""))))),
     (!summary.script || steps.some((step) => step.held === false)) && block("Scripted operations", ["", ...columns.map((name) => (name === "broken" ? "violated" : name))], steps.map((step) =>

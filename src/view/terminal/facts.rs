@@ -7,9 +7,13 @@ use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
 use crate::measure::wording::{brief, capitalized, count, counted, duration, percent};
 use crate::results::overview::{BusiestNode, RunOverview};
+use crate::results::summary::replicas::SyncState;
 use crate::results::summary::{FaultOutcome, SummaryOfRun, Value};
 use crate::view::form::Contents;
+use crate::view::replicas;
 use crate::view::topics::{self, listed_counts};
+
+const NOT_RECOVERED: &str = "not yet recovered when the run ended";
 
 /// Pairs of a label and a text.
 type Facts = Vec<(String, String)>;
@@ -47,7 +51,7 @@ pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
 
 /// The names of the numbers that the short output has for any run that measures them.
 pub(super) fn queries(run: &SummaryOfRun) -> impl Iterator<Item = Query> {
-    let of_recovery = run.script.is_empty().then_some(Metric::RecoveryTime);
+    let of_recovery = run.script.is_empty().then_some(Metric::SyncTime);
     of_recovery.into_iter().chain([Metric::MovementTime]).map(|metric| Query { metric, narrow: Default::default() })
 }
 
@@ -58,11 +62,6 @@ pub(super) fn write(out: &mut String, facts: &[(String, String)], columns: usize
     for (name, text) in facts {
         paragraph(out, &format!("  {name:<width$}  "), width + 4, text, columns, "");
     }
-}
-
-/// Whether a line of `show` has one of these metrics already.
-fn is_asked(run: &SummaryOfRun, prefix: &str) -> bool {
-    run.columns.iter().any(|column| column.of.starts_with(prefix))
 }
 
 /// Lists the counts by reason, or `0` if all counts are zero.
@@ -153,81 +152,29 @@ pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
     if !run.script.is_empty() {
         return None;
     }
-    let mut in_sync = None;
-    if !is_asked(run, "recovery.time") {
-        in_sync = slowest(run, time_to_sync).map(|fault| sync_words(run, fault));
+    let mut clauses = Vec::new();
+    let mut color = "";
+    let times = run.faults.iter().filter_map(|fault| fault.recovered_ms);
+    match times.map(|ms| ms.number().unwrap_or(f64::INFINITY)).reduce(f64::max) {
+        Some(f64::INFINITY) => {
+            clauses.push(NOT_RECOVERED.into());
+            color = YELLOW;
+        }
+        Some(ms) => clauses.push(format!("recovered after {}", duration(ms))),
+        None => {}
     }
-    let trusted =
-        slowest(run, |fault| fault.recovered_ms).map(|fault| recovered(fault).trim_start_matches(", ").into());
-    let clauses: String = [trusted, in_sync].into_iter().flatten().reduce(|text, next| format!("{text}; {next}"))?;
-    let color = [RED, YELLOW].into_iter().find(|color| clauses.starts_with(color)).unwrap_or_default();
-    Some(format!("{color}{}.", capitalized(&clauses[color.len()..])))
-}
-
-/// The fault with the longest `time`. One that has not ended is longer than all others.
-fn slowest(run: &SummaryOfRun, time: fn(&FaultOutcome) -> Option<Value>) -> Option<&FaultOutcome> {
-    let timed = run.faults.iter().filter_map(|fault| Some((time(fault)?.number().unwrap_or(f64::INFINITY), fault)));
-    timed.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cut_short.cmp(&a.1.cut_short))).map(|(_, fault)| fault)
-}
-
-/// `None` if the fault left no replica behind.
-fn time_to_sync(fault: &FaultOutcome) -> Option<Value> {
-    if fault.hits == 0 {
+    if let Some((state, text)) = replicas::describe(run) {
+        clauses.push(text);
+        color = match state {
+            SyncState::CaughtUp => color,
+            SyncState::Stalled => RED,
+            _ => YELLOW,
+        };
+    }
+    if clauses.is_empty() {
         return None;
     }
-    fault.recovery_ms.filter(|ms| ms.number() != Some(0.0))
-}
-
-/// How long the replicas took to get the copies that the slowest fault had left them without.
-fn sync_words(run: &SummaryOfRun, slowest: &FaultOutcome) -> String {
-    let ended = run.faults.iter().filter(|fault| fault.to_ms.is_some()).count();
-    let end = match (ended, stopped_node(slowest)) {
-        (1, Some(node)) => format!("{node} came back"),
-        (1, None) => "the fault".into(),
-        _ => "a fault, at worst".into(),
-    };
-    let Some(ms) = slowest.recovery_ms.and_then(Value::number) else { return missing_copies(run, slowest, &end) };
-    let Some(ongoing) = run.faults.iter().find(|fault| fault.to_ms.is_none()) else {
-        return format!("replicas were in sync {} after {end}", duration(ms));
-    };
-    let rest = match stopped_node(ongoing) {
-        Some(node) => format!("{node} had not come back"),
-        None => "another fault was not over".into(),
-    };
-    format!("copies restored {} after {end}; {YELLOW}{rest} when the run ended{RESET}", duration(ms))
-}
-
-/// The only node that a fault has crashed or paused.
-fn stopped_node(fault: &FaultOutcome) -> Option<&str> {
-    match (&fault.kind[..], &fault.nodes[..]) {
-        ("crash" | "pause", [node]) => Some(node),
-        _ => None,
-    }
-}
-
-/// Replicas also agree if a write or a delete is gone from all, or if those that differ have crashed.
-fn do_replicas_agree_unharmed(run: &SummaryOfRun) -> bool {
-    let count = |metric| run.metric(&metric).unwrap_or(0.0);
-    run.metric(&Metric::DivergentKeysEnd) == Some(0.0)
-        && run.faults.iter().all(|fault| fault.to_ms.is_some())
-        && count(Metric::ResurrectedItems) == 0.0
-        && count(Metric::LostWrites) == count(Metric::Lost(LossCause::LastWriteWins))
-}
-
-/// For a fault whose copies were not all back when the run ended. `end` names the end of the fault.
-fn missing_copies(run: &SummaryOfRun, fault: &FaultOutcome, end: &str) -> String {
-    let keys = match run.metric(&Metric::DivergentKeysEnd) {
-        Some(keys) if keys > 0.0 => format!(" ({})", counted(keys as u64, "key")),
-        _ => String::new(),
-    };
-    if !fault.cut_short {
-        return format!("{RED}replicas not in sync without a repair or more requests{RESET}{keys}");
-    }
-    let lasted = duration(run.virtual_ms - fault.to_ms.unwrap_or(run.virtual_ms));
-    if do_replicas_agree_unharmed(run) {
-        return format!("replicas agree, but not all copies were on disk when the run ended, {lasted} after {end}");
-    }
-    format!("{YELLOW}copies still missing when the run ended{RESET}, {lasted} after {end}{keys}")
+    Some(format!("{color}{}.{RESET}", capitalized(&clauses.join("; "))))
 }
 
 /// What a fault did, to whom, and how long its effects lasted.
@@ -251,7 +198,7 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
     let from = duration(fault.from_ms);
     let to = fault.to_ms.map_or("the end".into(), duration);
     let when = if fault.to_ms == Some(fault.from_ms) { format!("at {from}") } else { format!("{from} to {to}") };
-    format!("{whom}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(run, fault))
+    format!("{whom}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
 }
 
 /// Describes the operations that failed during a fault, including those that began before it or in the warm-up.
@@ -272,17 +219,24 @@ fn failed_during(fault: &FaultOutcome) -> String {
 fn recovered(fault: &FaultOutcome) -> String {
     match fault.recovered_ms.map(Value::number) {
         None => String::new(),
-        Some(None) => format!(", {YELLOW}not yet recovered when the run ended{RESET}"),
+        Some(None) => format!(", {YELLOW}{NOT_RECOVERED}{RESET}"),
         Some(Some(ms)) => format!(", recovered after {}", duration(ms)),
     }
 }
 
-/// Describes `recovery.time`, the time during which copies were missing.
-fn restored(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
-    match fault.recovery_ms.map(Value::number) {
+/// Describes `sync.time`, and `recovery.time` where that differs.
+fn restored(fault: &FaultOutcome) -> String {
+    let mut text = match fault.sync_ms.map(Value::number) {
         None => String::new(),
         Some(Some(0.0)) => ", no copies missing when it ended".into(),
-        Some(Some(ms)) => format!(", replicas in sync after {}", duration(ms)),
-        Some(None) => format!(", {}", missing_copies(run, fault, "it")),
+        Some(Some(ms)) => format!(", acknowledged writes in sync after {}", duration(ms)),
+        Some(None) => format!(", {YELLOW}acknowledged writes not in sync when the run ended{RESET}"),
+    };
+    if fault.recovery_ms != fault.sync_ms {
+        match fault.recovery_ms.and_then(Value::number) {
+            Some(ms) => text += &format!(", all copies on disk after {}", duration(ms)),
+            None => text += ", not all copies on disk when the run ended",
+        }
     }
+    text
 }

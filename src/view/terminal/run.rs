@@ -39,7 +39,7 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     script::lines(&mut out, &Vec::from_iter(&run.script), width);
     out.push('\n');
     sheet::write(&mut out, &seen, width);
-    if !is_detailed && let Some(sentence) = facts::recovery(run) {
+    if let Some(sentence) = facts::recovery(run) {
         paragraph(&mut out, "  ", 2, &sentence, width, "");
     }
     if is_detailed && let Some(overview) = &run.overview {
@@ -68,6 +68,9 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
 pub(in crate::view) fn seen_in_run(run: &SummaryOfRun, width: usize) -> String {
     let mut out = String::new();
     sheet::write(&mut out, &form::by_phase::run_sheet(run, Contents::Usual), width);
+    if let Some(sentence) = facts::recovery(run) {
+        paragraph(&mut out, "  ", 2, &sentence, width, "");
+    }
     facts::write(&mut out, &topics::lines(run, Contents::Usual), width);
     super::without_gaps(&super::unstyled(&out))
 }

@@ -17,7 +17,7 @@ use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
 use crate::view::form::{Contents, Sheet, SheetColumn};
 use crate::view::percentile::Percentile;
 
-const ENDLESS_FAULT: &str = "the time until in sync leaves out a fault that does not end";
+const ENDLESS_FAULT: &str = "the time to sync leaves out a fault that does not end";
 
 /// Whether `show` names the numbers of the table.
 pub(super) fn has_own_table(sweep: &SummaryOfSweep) -> bool {
@@ -171,7 +171,7 @@ fn notes(sweep: &SummaryOfSweep, sheet: &Sheet, added: &[&Column], headings: &He
 /// Whether a time until the replicas are in sync would be taken for the state in which the runs end.
 fn omits_a_fault(sweep: &SummaryOfSweep, columns: &[&Column]) -> bool {
     sweep.setup.as_ref().is_some_and(|setup| setup.has_endless_fault)
-        && columns.iter().any(|column| column.of == Metric::RecoveryTime.to_string())
+        && columns.iter().any(|column| column.is_recovery_time())
 }
 
 fn sheet_column(sweep: &SummaryOfSweep, sheet: &Sheet, column: &Column, headings: &Headings<'_>) -> SheetColumn {

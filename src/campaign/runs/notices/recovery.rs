@@ -50,7 +50,7 @@ fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_en
     let after = |to: SimTime| over < to && to <= load_ends;
     let were_delivered = measured.timeline().iter().any(|row| after(row.to) && row.hints_pending == 0);
     let was_whole =
-        matches!(measured.recovery_from(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
+        matches!(measured.sync_after(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
     let are_pending = measured.stats(&Scope::default()).hints_held > 0;
     if last.to.is_some() && are_pending && !were_delivered && !was_whole { Some(last.step) } else { None }
 }
@@ -65,7 +65,7 @@ fn hardly_read_since(measured: &Measured, load_ends: SimTime) -> Option<u32> {
     for fault in &measured.end().faults {
         let Some(over) = fault.to.filter(|over| fault.hits > 0 && *over < load_ends) else { continue };
         let load_since = load_ends.since(over).as_ms();
-        let lacks_copies = match measured.recovery_from(fault) {
+        let lacks_copies = match measured.sync_after(fault) {
             Some(MetricValue::Number(took)) => took > load_since,
             other => other == Some(MetricValue::Never),
         };

@@ -40,7 +40,7 @@ pub(super) struct Conditions {
     faults: Vec<(u32, SimTime)>,
     last_fault: Option<SimTime>,
     /// Until when a cut that has healed may still stall connections.
-    stalled_until: Option<SimTime>,
+    pub stalled_until: Option<SimTime>,
     /// Restarted nodes that do not answer reads until they have their hints: as good as down.
     waiting: BTreeSet<NodeId>,
     /// A fork of the rings counts as a fault.
@@ -178,7 +178,7 @@ impl Judge<'_> {
             }
             self.conditions.stalled_until =
                 self.conditions.stalled_until.max(Some(stalled_until(self.config, step, self.now)));
-            self.recovers_from(step);
+            self.recovers_from(step, had_effect);
         }
         self.conditions.last_fault = Some(self.now);
     }

@@ -168,6 +168,7 @@ impl Judge<'_> {
         self.compare_each(&moved, nodes);
         for key in moved {
             if self.replicas.keys.get(key).is_some_and(|replicated| !replicated.exposed.is_empty()) {
+                self.sync_after_move(key);
                 self.settle_vulnerable(key, Gain::Any, Disks(Some(nodes)));
             }
         }
@@ -229,6 +230,9 @@ impl Judge<'_> {
             self.are_siblings(node, key, held);
         }
         self.record_newest(key, version);
+        if is_exposed && self.has_unflushed_data() {
+            self.sync_after_apply(key, node, version);
+        }
         if is_exposed && durable {
             self.settle_vulnerable(key, Gain::Version(node, version), disks);
         } else if is_exposed && self.tombstones_go {

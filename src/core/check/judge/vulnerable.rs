@@ -1,5 +1,7 @@
 //! Acknowledged writes that lack durable copies: for how long, and how long after each fault.
 
+mod sync;
+
 use std::collections::VecDeque;
 
 use super::Judge;
@@ -34,6 +36,10 @@ pub(super) struct Chain {
     later: VecDeque<Exposed>,
     /// An owner whose disk lacks the first. Nothing that happens at another node can make the chain safe.
     waits_for: NodeId,
+    /// The number of writes at the front that every owner can serve, although some have not flushed them.
+    synced: u32,
+    /// An owner that cannot serve the next write, if one is known.
+    sync_waits_for: Option<NodeId>,
 }
 
 /// What may have given writes of a key their last durable copy. A key may have thousands of siblings, and as many chains, so
@@ -78,14 +84,57 @@ pub(super) struct Recovering {
     left: u64,
 }
 
-/// All writes that lack copies.
+/// Counts writes that lack copies, and tracks the faults whose recovery waits for them.
 #[derive(Default)]
-pub(super) struct Vulnerable {
-    /// How many there have been, and how many there are.
-    numbered: u64,
+pub(super) struct PendingWrites {
     count: u64,
     /// In the order of their ends. What an earlier fault waits for, a later one waits for too.
     pub recovering: VecDeque<Recovering>,
+}
+
+impl PendingWrites {
+    fn faults_waiting_for(&mut self, write: &Exposed) -> impl Iterator<Item = &mut Recovering> {
+        self.recovering.iter_mut().rev().take_while(|fault| write.number < fault.below)
+    }
+
+    /// Removes a write, and completes the `results` of the faults that waited only for it.
+    #[inline(always)]
+    fn complete(&mut self, write: &Exposed, now: SimTime, results: &mut [Recovery]) {
+        self.count -= 1;
+        if !self.recovering.is_empty() {
+            self.complete_recoveries(write, now, results);
+        }
+    }
+
+    fn complete_recoveries(&mut self, write: &Exposed, now: SimTime, results: &mut [Recovery]) {
+        for fault in self.faults_waiting_for(write) {
+            fault.left -= 1;
+        }
+        while let Some(&Recovering { place, left: 0, .. }) = self.recovering.front() {
+            self.recovering.pop_front();
+            results[place].took = Some(now.since(results[place].from));
+        }
+    }
+
+    /// Adds the result of a fault that ends now, and that waits for the pending writes numbered below `below`.
+    fn begin_recovery(&mut self, step: u32, now: SimTime, below: u64, results: &mut Vec<Recovery>) {
+        if self.count > 0 {
+            self.recovering.push_back(Recovering { place: results.len(), below, left: self.count });
+        }
+        let took = if self.count == 0 { Some(Span::ZERO) } else { None };
+        results.push(Recovery { step, from: now, took });
+    }
+}
+
+/// All writes that lack copies.
+#[derive(Default)]
+pub(super) struct Vulnerable {
+    /// How many there have been.
+    numbered: u64,
+    /// Those that some owner lacks on disk.
+    pub not_durable: PendingWrites,
+    /// Those among them that some owner cannot serve.
+    unsynced: PendingWrites,
 }
 
 impl Judge<'_> {
@@ -94,7 +143,8 @@ impl Judge<'_> {
         let vulnerable = &mut self.vulnerable;
         let write = Exposed { version: version.clone(), since: self.now, number: vulnerable.numbered, again };
         vulnerable.numbered += 1;
-        vulnerable.count += 1;
+        vulnerable.not_durable.count += 1;
+        vulnerable.unsynced.count += 1;
         let is_logged = self.config.node.hints.is_some_and(|hints| hints.keeps == KeptHints::All)
             && self.replicas.hints(key).any(|(_, hints)| !hints.is_empty());
         let chains = &mut self.replicas.of(key).exposed;
@@ -105,13 +155,17 @@ impl Judge<'_> {
             Some(chain) => chain.follow(write, is_logged),
             None => {
                 chains.reserve_exact(1);
-                chains.push(Chain { first: write, later: VecDeque::new(), waits_for });
+                chains.push(Chain { first: write, later: VecDeque::new(), waits_for, synced: 0, sync_waits_for: None });
             }
+        }
+        if self.has_unflushed_data() {
+            self.sync_new_write(key);
         }
     }
 
     /// A node has lost data of a key: writes that had N copies may have fewer.
     pub(super) fn lacks_copies_again(&mut self, key: KeyId, nodes: Inspector<'_>) {
+        self.recheck_synced(key);
         let Some(truth) = self.truth.key(key) else { return };
         let replicated = &*self.replicas.of(key);
         let is_known = |version: &Version| {
@@ -128,30 +182,25 @@ impl Judge<'_> {
     }
 
     /// A write has N durable copies, or can no longer be lost.
-    fn is_safe(&mut self, write: &Exposed) {
-        let Vulnerable { count, recovering, .. } = &mut self.vulnerable;
-        *count -= 1;
+    fn is_safe(&mut self, write: &Exposed, was_synced: bool) {
         if !write.again {
             self.numbers.count_vulnerability(write.since, self.now);
         }
-        for fault in recovering.iter_mut().rev().take_while(|fault| write.number < fault.below) {
-            fault.left -= 1;
-        }
-        while let Some(&Recovering { place, left: 0, .. }) = recovering.front() {
-            recovering.pop_front();
-            let recovery = &mut self.numbers.recoveries[place];
-            recovery.took = Some(self.now.since(recovery.from));
+        self.vulnerable.not_durable.complete(write, self.now, &mut self.numbers.recoveries);
+        if !was_synced {
+            self.vulnerable.unsynced.complete(write, self.now, &mut self.numbers.syncs);
         }
     }
 
     /// A fault is over.
-    pub(super) fn recovers_from(&mut self, step: u32) {
-        let Vulnerable { numbered, count, ref mut recovering, .. } = self.vulnerable;
-        if count > 0 {
-            recovering.push_back(Recovering { place: self.numbers.recoveries.len(), below: numbered, left: count });
+    pub(super) fn recovers_from(&mut self, step: u32, had_effect: bool) {
+        let Vulnerable { numbered, not_durable, unsynced } = &mut self.vulnerable;
+        not_durable.begin_recovery(step, self.now, *numbered, &mut self.numbers.recoveries);
+        if had_effect {
+            unsynced.begin_recovery(step, self.now, *numbered, &mut self.numbers.syncs);
+        } else {
+            self.numbers.syncs.push(Recovery { step, from: self.now, took: Some(Span::ZERO) });
         }
-        let took = if count == 0 { Some(Span::ZERO) } else { None };
-        self.numbers.recoveries.push(Recovery { step, from: self.now, took });
     }
 
     /// Writes of a key that now have N durable copies are no longer vulnerable.
@@ -180,7 +229,11 @@ impl Judge<'_> {
                 chain.waits_for = owner;
                 return true;
             }
-            self.is_safe(&chain.first);
+            self.is_safe(&chain.first, chain.synced > 0);
+            match chain.synced {
+                0 => chain.sync_waits_for = None,
+                _ => chain.synced -= 1,
+            }
             let Some(next) = chain.later.pop_front() else { return false };
             chain.first = next;
         }
@@ -223,8 +276,10 @@ impl Judge<'_> {
         };
         let done: Vec<Chain> = chains.extract_if(.., is_done).collect();
         replicated.exposed = chains;
-        for write in done.iter().flat_map(Chain::iter) {
-            self.is_safe(write);
+        for chain in &done {
+            for (index, write) in (0..).zip(chain.iter()) {
+                self.is_safe(write, index < chain.synced);
+            }
         }
     }
 

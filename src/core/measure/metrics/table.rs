@@ -155,7 +155,7 @@ metrics! {
     /// End of a fault until each write acknowledged before then has N durable copies.
     RecoveryTime = "recovery.time" as "time until disks are in sync",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge,
-        Durability, Shared(Quantity::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
+        Durability, Shared(Quantity::Repair), moved by VoidFault | LateFault;
     /// Last end of a fault with an effect, acknowledged write or change of a view until all live replicas are equal.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
@@ -631,4 +631,12 @@ metrics! {
     SuspicionsHealthy = "suspicions.healthy" as "suspicions of healthy nodes",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected, compared as FalseAlarms.rank(1), moved by VoidFault;
+    /// Time from the end of a fault until all owners can serve every write that was acknowledged before then.
+    SyncTime = "sync.time" as "time to sync acknowledged writes",
+        PerRun, Ms, WholeRun, Step, Descriptive, Same, Always, Judge,
+        Durability, Shared(Quantity::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
+    /// Keys of which an owner still lacks, at the end, a write that was acknowledged before a fault ended.
+    SyncKeysBehind = "sync.keys_behind" as "keys behind at the end",
+        Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
+        Durability, Shared(Quantity::DifferingKeys), moved by VoidFault | LateFault;
 }

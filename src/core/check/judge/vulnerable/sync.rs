@@ -1,0 +1,133 @@
+//! Tracks when every owner can serve an acknowledged write.
+//!
+//! The parent module tracks when the write is durable. The two times differ only if nodes hold unflushed data, so
+//! writes are checked separately only in that case.
+
+use super::{Chain, Exposed};
+use crate::check::judge::Judge;
+use crate::check::judge::ground_truth::{any_covers, covers};
+use crate::check::judge::holdings::Disks;
+use crate::cluster::inspector::Inspector;
+use crate::kernel::ids::{KeyId, NodeId};
+use crate::measure::judged::SETTLE_MIN;
+use crate::version::Version;
+
+/// Treats everything that a node holds as present, flushed or not.
+const IN_MEMORY: Disks<'static> = Disks(None);
+
+impl Chain {
+    fn get(&self, index: u32) -> Option<&Exposed> {
+        match index {
+            0 => Some(&self.first),
+            _ => self.later.get(index as usize - 1),
+        }
+    }
+}
+
+impl Judge<'_> {
+    /// Checks the write that was tracked last, which may lack only a flush.
+    pub(super) fn sync_new_write(&mut self, key: KeyId) {
+        let number = self.vulnerable.numbered - 1;
+        self.sync_chains(key, |next, _| next.number == number);
+    }
+
+    /// Checks the writes that may have waited for `node` to receive `version`.
+    #[inline(never)]
+    pub(in crate::check::judge) fn sync_after_apply(&mut self, key: KeyId, node: NodeId, version: &Version) {
+        let scheme = self.scheme;
+        self.sync_chains(key, |next, waits_for| {
+            waits_for.is_none_or(|owner| owner == node) && covers(version, &next.version, scheme)
+        });
+    }
+
+    /// Checks all writes of a key whose owners have changed.
+    pub(in crate::check::judge) fn sync_after_move(&mut self, key: KeyId) {
+        self.sync_chains(key, |_, _| true);
+    }
+
+    /// Advances the chains that `is_affected` selects by their first unsynced write and the owner that it waits for.
+    fn sync_chains(&mut self, key: KeyId, is_affected: impl Fn(&Exposed, Option<NodeId>) -> bool) {
+        let replicated = self.replicas.of(key);
+        let mut chains = std::mem::take(&mut replicated.exposed);
+        for chain in &mut chains {
+            let Some(mut write) = chain.get(chain.synced) else { continue };
+            if !is_affected(write, chain.sync_waits_for) {
+                continue;
+            }
+            chain.sync_waits_for = loop {
+                if let Some(owner) = replicated.owner_without(key, &write.version, self.scheme, IN_MEMORY) {
+                    break Some(owner);
+                }
+                self.vulnerable.unsynced.complete(write, self.now, &mut self.numbers.syncs);
+                chain.synced += 1;
+                let Some(next) = chain.get(chain.synced) else { break None };
+                write = next;
+            };
+        }
+        replicated.exposed = chains;
+    }
+
+    /// Marks writes as unsynced again if an owner has lost them before its flush.
+    pub(super) fn recheck_synced(&mut self, key: KeyId) {
+        let replicated = self.replicas.of(key);
+        let mut chains = std::mem::take(&mut replicated.exposed);
+        for chain in &mut chains {
+            while chain.synced > 0 {
+                let write = chain.get(chain.synced - 1).expect("synced writes are part of the chain");
+                let Some(owner) = replicated.owner_without(key, &write.version, self.scheme, IN_MEMORY) else { break };
+                self.vulnerable.unsynced.count += 1;
+                for fault in self.vulnerable.unsynced.faults_waiting_for(write) {
+                    fault.left += 1;
+                }
+                chain.synced -= 1;
+                chain.sync_waits_for = Some(owner);
+            }
+        }
+        replicated.exposed = chains;
+    }
+
+    /// Counts the keys of which an owner lacks an acknowledged write, and decides whether background repair can finish
+    /// the sync after the faults.
+    pub(in crate::check::judge) fn count_keys_behind(&mut self, nodes: Inspector<'_>) {
+        if self.numbers.syncs.is_empty() || self.vulnerable.unsynced.count == 0 {
+            return;
+        }
+        let awaited_below = self.vulnerable.unsynced.recovering.back().map_or(0, |fault| fault.below);
+        let has_anti_entropy = self.config.node.anti_entropy.is_some_and(|repair| repair.every.is_some())
+            || nodes.iter().any(|node| node.exchanges_open() > 0);
+
+        let mut lacks_source = false;
+        for (key, replicated) in self.replicas.keys.iter() {
+            let mut is_behind = false;
+            for chain in &replicated.exposed {
+                let Some(oldest) = chain.get(chain.synced) else { continue };
+                is_behind = is_behind || oldest.number < awaited_below || !self.may_be_in_flight(key, oldest);
+
+                // The newest awaited write covers the earlier ones of its chain.
+                let unsynced = chain.iter().skip(chain.synced as usize);
+                let Some(write) = unsynced.take_while(|write| write.number < awaited_below).last() else { continue };
+                let can_be_copied = has_anti_entropy && replicated.copies(&write.version, self.scheme) > 0;
+                lacks_source = lacks_source || !can_be_copied && !self.has_hint_of(key, &write.version);
+            }
+            if is_behind {
+                self.numbers.keys_behind += self.config.keys.weight(key);
+            }
+        }
+        self.numbers.is_sync_stalled = lacks_source && !self.may_writes_still_arrive();
+    }
+
+    fn may_be_in_flight(&self, key: KeyId, write: &Exposed) -> bool {
+        !write.again && self.now.since(write.since) < SETTLE_MIN && !self.has_hint_of(key, &write.version)
+    }
+
+    fn has_hint_of(&self, key: KeyId, version: &Version) -> bool {
+        self.replicas.hints(key).any(|(_, hints)| any_covers(hints, version, self.scheme))
+    }
+
+    /// Whether a write that a fault has delayed may still be in flight, or become a hint when it times out.
+    fn may_writes_still_arrive(&self) -> bool {
+        let healed_at = self.conditions.last_heal.max(self.conditions.stalled_until).unwrap_or(self.now);
+        let delay = SETTLE_MIN + self.config.longest_hint_delay();
+        self.conditions.has_faults() || self.numbers.has_backlog || self.now.0.saturating_sub(healed_at.0) < delay.0
+    }
+}

@@ -1,0 +1,72 @@
+//! Whether the owners have caught up with the acknowledged writes after the faults of a run.
+
+use super::formulas::recovery;
+use super::judged::Recovery;
+use super::{Measured, MetricValue};
+use crate::cluster::outcome::FaultResult;
+use crate::kernel::time::Span;
+
+/// The state of the replicas at the end of a run. It covers the writes that were acknowledged before a fault ended, so
+/// neither failed writes nor the last writes in flight affect it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct SyncStatus {
+    /// Whether the owners have caught up, or still can.
+    pub state: SyncState,
+    /// The longest time from the end of a fault until they had caught up, or else until the end of the run.
+    pub elapsed: Span,
+    /// The keys of which some owner still lacks such a write.
+    pub keys_behind: u64,
+}
+
+/// The progress of the owners towards holding all acknowledged writes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum SyncState {
+    /// Every owner can serve the writes.
+    CaughtUp,
+    /// Some writes are missing, and a longer run may deliver them.
+    CatchingUp,
+    /// No background mechanism will deliver some of the missing writes.
+    Stalled,
+}
+
+impl SyncState {
+    /// Returns the name that result files use.
+    pub const fn key(self) -> &'static str {
+        match self {
+            SyncState::CaughtUp => "caught_up",
+            SyncState::CatchingUp => "catching_up",
+            SyncState::Stalled => "stalled",
+        }
+    }
+}
+
+impl Measured {
+    /// Returns the state of the replicas, or `None` if no fault has ended or the run had no checker.
+    pub fn sync_status(&self) -> Option<SyncStatus> {
+        let judged = self.judged()?;
+        let Some(unfinished) = judged.syncs.iter().find(|sync| sync.took.is_none()) else {
+            let elapsed = judged.syncs.iter().filter_map(|sync| sync.took).max()?;
+            return Some(SyncStatus { state: SyncState::CaughtUp, elapsed, keys_behind: 0 });
+        };
+
+        let end = &self.end;
+        let is_moving = end.moves.iter().any(|change| change.to.is_none() && !end.failed_joins.contains(&change.step));
+        let state = if judged.is_sync_stalled && !is_moving { SyncState::Stalled } else { SyncState::CatchingUp };
+        Some(SyncStatus { state, elapsed: end.ended_at.since(unfinished.from), keys_behind: judged.keys_behind })
+    }
+
+    /// Returns `sync.time` for one fault, or `None` if it did not end or the run had no checker.
+    pub fn sync_after(&self, fault: &FaultResult) -> Option<MetricValue> {
+        recovery_of(fault, &self.judged()?.syncs)
+    }
+}
+
+/// Finds the time of a fault among `recoveries`, which are sorted by the ends of their faults.
+pub(super) fn recovery_of(fault: &FaultResult, recoveries: &[Recovery]) -> Option<MetricValue> {
+    let end = fault.to?;
+    let first = recoveries.partition_point(|span| span.from < end);
+    let simultaneous = recoveries[first..].iter().take_while(|span| span.from == end);
+    simultaneous.copied().find(|span| span.step == fault.step).map(recovery)
+}

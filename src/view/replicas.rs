@@ -1,0 +1,68 @@
+//! Describes the state of the replicas after the faults of a run, for the terminal and the reports.
+
+use crate::measure::wording::{counted, duration};
+use crate::results::summary::replicas::{ReplicaStatus, SyncState};
+use crate::results::summary::{FaultOutcome, SummaryOfRun};
+
+/// Returns the state and a clause that describes it, or `None` if no fault left a replica behind.
+pub(super) fn describe(run: &SummaryOfRun) -> Option<(SyncState, String)> {
+    let Some(ReplicaStatus { state, elapsed_ms, keys_behind }) = run.replicas else {
+        return describe_durability(run);
+    };
+    if state == SyncState::CaughtUp && elapsed_ms == 0.0 && keys_behind == 0 {
+        return None;
+    }
+
+    let when = format!("{} after {}", duration(elapsed_ms), fault_end(run));
+    let behind = format!("acknowledged writes of {} were still not in sync {when}", counted(keys_behind, "key"));
+    let text = match (state, ongoing_fault(run)) {
+        (SyncState::CaughtUp, None) if keys_behind > 0 => {
+            let keys = counted(keys_behind, "key");
+            format!("earlier acknowledged writes were in sync {when}, but later writes left {keys} behind at the end")
+        }
+        (SyncState::CaughtUp, None) => format!("acknowledged writes were in sync {when}"),
+        (SyncState::CaughtUp, Some(ongoing)) => format!("copies restored {when}; {ongoing} when the run ended"),
+        (SyncState::Stalled, _) => format!("{behind}, and background repair will not restore them all"),
+        _ => format!("{behind}, when the run ended"),
+    };
+    Some((state, text))
+}
+
+/// Results before format 15 record only when all copies were durable.
+fn describe_durability(run: &SummaryOfRun) -> Option<(SyncState, String)> {
+    let times = run.faults.iter().filter(|fault| fault.hits > 0).filter_map(|fault| fault.recovery_ms);
+    let longest = times.map(|ms| ms.number().unwrap_or(f64::INFINITY)).reduce(f64::max)?;
+    if longest == 0.0 {
+        None
+    } else if longest.is_finite() {
+        let text = format!("the missing copies were on disk {} after {}", duration(longest), fault_end(run));
+        Some((SyncState::CaughtUp, text))
+    } else {
+        Some((SyncState::CatchingUp, "not all copies were on disk when the run ended".into()))
+    }
+}
+
+fn fault_end(run: &SummaryOfRun) -> String {
+    let ended: Vec<&FaultOutcome> = run.faults.iter().filter(|fault| fault.to_ms.is_some()).collect();
+    let [fault] = ended[..] else { return "a fault, at worst".into() };
+    match stopped_node(fault) {
+        Some(node) => format!("{node} came back"),
+        None => "the fault".into(),
+    }
+}
+
+fn ongoing_fault(run: &SummaryOfRun) -> Option<String> {
+    let fault = run.faults.iter().find(|fault| fault.to_ms.is_none())?;
+    Some(match stopped_node(fault) {
+        Some(node) => format!("{node} had not come back"),
+        None => "another fault was not over".into(),
+    })
+}
+
+/// The only node that a fault has crashed or paused.
+fn stopped_node(fault: &FaultOutcome) -> Option<&str> {
+    match (&fault.kind[..], &fault.nodes[..]) {
+        ("crash" | "pause", [node]) => Some(node),
+        _ => None,
+    }
+}

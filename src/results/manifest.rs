@@ -13,7 +13,7 @@ use crate::encoding::{Named, keyed, record};
 use crate::scenario::policies::HASH_PREFIX;
 
 /// The format that this program writes. `docs/results.md` lists what each one has added.
-pub(super) const FORMAT: u64 = 14;
+pub(super) const FORMAT: u64 = 15;
 
 /// All fields of format 1.
 const FIRST_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];

@@ -418,6 +418,9 @@ fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io
     aggregate.of_metrics(&metrics_of_other_harms(), |metric, numbers| _ = columns.insert(metric.clone(), numbers))?;
     let seeds = aggregate.seeds().len();
     for (index, setting) in settings.iter_mut().enumerate() {
+        for seed in 0..seeds {
+            setting.count_keys_in_repair(|metric| *columns.get(metric)?.get(index)?.get(seed)?);
+        }
         for kind in CheckHarmKind::others() {
             let in_run = |seed: usize| kind.total(&|metric| *columns.get(metric)?.get(index)?.get(seed)?);
             let counts = Vec::from_iter((0..seeds).filter_map(in_run).filter(|count| *count > 0.0));
@@ -435,7 +438,7 @@ fn do_quorums_vary(settings: &[SettingOfSweep]) -> bool {
 }
 
 fn metrics_of_other_harms() -> Vec<Metric> {
-    let mut metrics = vec![Metric::ResurrectedItems];
+    let mut metrics = vec![Metric::ResurrectedItems, Metric::DivergentKeysEnd];
     for kind in CheckHarmKind::others() {
         metrics.push(kind.declaration().metric.clone());
         metrics.extend(kind.overlap());
@@ -447,7 +450,7 @@ fn metrics_of_other_harms() -> Vec<Metric> {
 fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
     let mut metrics: Vec<Metric> = failures.chain(LossCause::EACH.map(LossCause::metric)).collect();
-    metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::DivergentKeysEnd, Metric::MaskedKeys]);
+    metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::MaskedKeys]);
     metrics.extend(metrics_of_other_harms());
     let mut totals: Vec<(String, Value)> = Vec::new();
     let add = |metric: &Metric, numbers: Numbers| {
@@ -491,6 +494,7 @@ fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
         runs: 0,
         runs_with_other_harms: Named::default(),
         other_harms: Named::default(),
+        keys_in_repair: None,
         faults: Vec::new(),
         has_other_faults: false,
         per_region: levels.per_region,

@@ -6,6 +6,8 @@
 //! on averages of runs and may have been reached too early, so they are recomputed from the journal. Before format 7
 //! the table of cases was not stored, so it is also computed from the journal.
 
+mod topic_metrics;
+
 use std::sync::Arc;
 
 use super::journal::{self, Codec, Damage};
@@ -81,6 +83,9 @@ pub(super) fn run(run: &mut RunFiles) {
         run.values.outcomes = numbers.outcomes().unwrap_or_default();
         run.values.setup = setup;
     }
+    if run.origin.format() < 15 {
+        topic_metrics::add(&mut run.values);
+    }
     run.values.withdraw_violated_guarantees();
 }
 
@@ -125,6 +130,9 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     if sweep.origin.format() < 14 {
         sweep.values.chooses_its_seeds = sweep.origin.is_choice() || sweep.values.precision.is_some();
     }
+    if sweep.origin.format() < 15 {
+        add_keys_in_repair(sweep);
+    }
     if sweep.values.setup.is_none() {
         let setup = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| {
             let loaded = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len())?;
@@ -137,6 +145,15 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
         sweep.values.setup = setup;
     } else if sweep.origin.format() < 14 && !sweep.values.phases.is_empty() {
         add_intervals(sweep);
+    }
+}
+
+fn add_keys_in_repair(sweep: &mut SweepFiles) {
+    for run in sweep.runs.rows() {
+        let index = run.text("setting").parse::<usize>().ok();
+        if let Some(setting) = index.and_then(|index| sweep.values.settings.get_mut(index)) {
+            setting.count_keys_in_repair(|metric| run.number(&metric.column()));
+        }
     }
 }
 

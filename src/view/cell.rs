@@ -50,7 +50,7 @@ pub(super) fn remarks(cell: &Cell, number: &dyn Fn(f64) -> String) -> Vec<String
             remarks.push(text(&Cell::failing(failed), number));
         }
         if cell.runs_without > 0 {
-            remarks.push(format!("none in {}", counted(cell.runs_without, "run")));
+            remarks.push(format!("no value in {}", counted(cell.runs_without, "run")));
         }
     }
     if cell.runs_unfinished > 0 {

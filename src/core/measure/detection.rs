@@ -2,7 +2,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::tally::Durations;
 use crate::kernel::ids::NodeId;
@@ -23,6 +23,12 @@ pub struct Detection {
     recent: DetectionTotals,
     /// The crashes of the whole run, and everything else of the window `all`.
     pub totals: DetectionTotals,
+    /// For each node that is down, the members that have suspected it during this outage.
+    detected_by: BTreeMap<NodeId, BTreeSet<NodeId>>,
+    /// Pairs of an outage and a member that suspected its node before it was back.
+    pub(super) noticed: u64,
+    /// Pairs of an outage and a member that ran throughout it, and never suspected its node.
+    pub(super) missed: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -153,6 +159,7 @@ impl Detection {
             self.count(self.is_measured, |totals| add(&mut totals.suspicions, [1, u64::from(!suspect.is_down)]));
         }
         if observer.has_watched(suspect) {
+            self.detected_by.entry(peer).or_default().insert(node);
             self.count(true, |totals| totals.latency.ended.record(now.since(suspect.since).0));
         }
     }
@@ -213,7 +220,22 @@ impl Detection {
         }
     }
 
+    /// Counts the members that have detected the outage of `peer`, and those that have missed it.
+    fn end_outage(&mut self, peer: NodeId) {
+        let detected_by = self.detected_by.remove(&peer).unwrap_or_default();
+        let down = self.nodes[peer.index()];
+        for (node, observer) in (0..).map(NodeId).zip(&self.nodes) {
+            let has_watched = observer.has_watched(down);
+            if detected_by.contains(&node) || has_watched && self.held.contains_key(&(node, peer)) {
+                self.noticed += 1;
+            } else if has_watched {
+                self.missed += 1;
+            }
+        }
+    }
+
     pub fn up(&mut self, now: SimTime, node: NodeId) {
+        self.end_outage(node);
         self.change(now, node, NodeState { is_down: false, ..self.nodes[node.index()] });
     }
 
@@ -229,6 +251,7 @@ impl Detection {
         }
         let nodes = Vec::from_iter((0..).map(NodeId).zip(self.nodes.clone()));
         for &(peer, down) in nodes.iter().filter(|(_, state)| state.is_down) {
+            self.end_outage(peer);
             for &(node, observer) in &nodes {
                 if observer.has_watched(down) && !self.held.contains_key(&(node, peer)) {
                     self.count(true, |totals| totals.latency.unfinished.record(now.since(down.since).0));

@@ -215,6 +215,7 @@ impl<'a> At<'a> {
                 share_within(tally, &|reads| Some(reads.missed_age.get(versions.0 as usize)?.count_from(after.0.0)))
             }
             Metric::Siblings(_) => of_spread(&tally.siblings, metric, 1.0),
+            Metric::SiblingsWhenFound => ratio(tally.siblings.sum() as f64, tally.siblings.count_from(1) as f64),
             Metric::SiblingsShare(versions) => {
                 let [these, more] = [0, 1].map(|more| tally.siblings.count_from(u64::from(versions.0) + more));
                 ratio((these - more) as f64, tally.siblings.count() as f64)
@@ -224,6 +225,8 @@ impl<'a> At<'a> {
 
             Metric::Efficiency(kind) => self.balance(kind, ring::efficiency),
             Metric::MaxOverMean(kind) => self.balance(kind, ring::max_over_mean),
+            Metric::RequestImbalance => self.request_imbalance(LoadKind::Load).into(),
+            Metric::RequestImbalanceByCapacity => self.request_imbalance(LoadKind::LoadPerCapacity).into(),
             Metric::LoadCv(kind) => self.balance(kind, ring::cv),
             Metric::LoadJain(kind) => self.balance(kind, ring::jain),
             Metric::LoadShare(_) if scope.nodes.is_none() => NOTHING,
@@ -253,6 +256,18 @@ impl<'a> At<'a> {
             }
             Metric::HintsDrainTime => run().recorder.draining.time().into(),
             Metric::ReadRepairWrites => count(self.read_repairs()),
+            Metric::ReadRepairToStandIns => {
+                let stats = stats();
+                count(stats.stand_in_repairs + self.within_clients(stats.client_stand_in_repairs))
+            }
+            Metric::HintsTotal(_)
+            | Metric::AntiEntropyTotal(_)
+            | Metric::AntiEntropyTotalBytes
+            | Metric::ReadRepairTotal
+            | Metric::ReadRepairTotalToStandIns => number(self.total(metric)),
+            Metric::HintsFromWarmup => count(self.hints_from_warmup()),
+            Metric::HintsPendingEnd => count(self.final_stats().map(|stats| stats.hints_held).sum()),
+            Metric::AntiEntropyUnneeded => count(stats().exchange_unneeded),
             Metric::ReadRepairWritesPerRead => {
                 when(setup.has_read_repair, per_operation(self.read_repairs(), all.kinds[0].ok, all.crossings.moved[1]))
             }
@@ -314,6 +329,8 @@ impl<'a> At<'a> {
 
             Metric::SpreadViolations => count(run().members().at_the_end.spread_violations),
             Metric::MovementNodesAffected => number(moves(|m| m.nodes_affected)),
+            Metric::MovementCopies => number(moves(|m| m.had_to_move)),
+            Metric::MovementTotalKeys => count(self.final_stats().map(|stats| stats.moved_keys).sum()),
             Metric::MovementShare => ratio(moved(), self.all_copies()),
             Metric::MovementReassigned if end().moves.iter().any(|m| m.to.is_none()) => NOTHING,
             Metric::MovementReassigned => ratio(moves(|m| m.had_to_move), self.all_copies()),
@@ -351,6 +368,11 @@ impl<'a> At<'a> {
                 Weighted { weight: detection().suspicions[0] as f64, ..option(detection().false_share()) }
             }
             Metric::DetectionDisagreement => option(detection().disagreement()),
+            Metric::DetectionNoticed => {
+                let detection = &run().recorder.detection;
+                ratio(detection.noticed as f64, (detection.noticed + detection.missed) as f64)
+            }
+            Metric::SuspicionsAfterFault => count(run().recorder.suspicions.after_fault),
             Metric::SuspicionsCrashed => count(run().recorder.suspicions.count(Condition::Crashed)),
             Metric::SuspicionsPaused => count(run().recorder.suspicions.count(Condition::Paused)),
             Metric::SuspicionsCutOff => count(run().recorder.suspicions.count(Condition::CutOff)),

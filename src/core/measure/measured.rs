@@ -19,7 +19,7 @@ use super::sync::recovery_of;
 use super::tally::Tally;
 use super::timeline::Row;
 use super::window::WindowTotals;
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::Span;
@@ -95,6 +95,10 @@ pub struct Measured {
     /// The real keys and bytes that a change of the members moves for each simulated one.
     moved_weight: f64,
     has_racks: bool,
+    has_capacities: bool,
+    /// The numbers of the windows `before` and `settle`, if the run has them.
+    pub(super) before_window: Option<u32>,
+    pub(super) settle_window: Option<u32>,
     has_retries: bool,
     has_hedges: bool,
     has_budget: bool,
@@ -120,6 +124,9 @@ impl Measured {
             queue: config.node.storage.queue,
             requests_expire: config.node.requests_expire(),
             moved_weight: config.bulk.map_or(1.0, |bulk| bulk.weight),
+            has_capacities: config.node.capacity.iter().any(|capacity| ![0.0, 1.0].contains(capacity)),
+            before_window: window_with(config, WindowSpan::Before),
+            settle_window: window_with(config, WindowSpan::Settle),
             has_racks: config.has_racks(),
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
@@ -318,6 +325,7 @@ impl Measured {
             Feature::QueueLimit => self.queue.limit.is_some(),
             Feature::Expiry => self.requests_expire,
             Feature::Admission => self.setup.admission_limit.is_some(),
+            Feature::Capacities => self.has_capacities,
             Feature::Racks => self.has_racks,
         }
     }
@@ -403,6 +411,15 @@ impl Measured {
         metrics.map(|metric| self.value_at(&metric, &at).value).collect()
     }
 
+    /// The value in another window, as it was simulated.
+    pub(super) fn value_in(&self, window: Option<u32>, metric: &Metric, scope: &Scope) -> MetricValue {
+        let Some(window) = window.filter(|window| self.was_open(*window)) else {
+            return MetricValue::NothingToMeasure;
+        };
+        let scope = Scope { window, ..scope.clone() };
+        self.at(&scope, &RefCell::default()).value(metric).value
+    }
+
     fn value_at(&self, metric: &Metric, at: &At<'_>) -> Weighted {
         if !self.was_open(at.scope.window) && at.scope.window > 0 {
             return MetricValue::NothingToMeasure.into();
@@ -444,4 +461,8 @@ impl Measured {
     pub fn stats(&self, scope: &Scope) -> Stats {
         self.window(scope).stats(scope.nodes.as_deref())
     }
+}
+
+fn window_with(config: &RunConfig, span: WindowSpan) -> Option<u32> {
+    config.windows.iter().position(|window| window.span == span).map(|index| index as u32)
 }

@@ -38,6 +38,7 @@ pub(crate) mod timeline;
 pub(crate) mod trials;
 mod unfinished;
 mod visibility;
+mod whole_run;
 pub(crate) mod window;
 pub mod wording;
 

@@ -47,6 +47,8 @@ pub(super) struct Suspicions {
     regions: Vec<u32>,
     /// By condition.
     counts: [u64; Condition::Healthy as usize + 1],
+    /// The suspicions that began in the aftermath of their fault.
+    pub after_fault: u64,
 }
 
 impl Suspicions {
@@ -57,6 +59,7 @@ impl Suspicions {
             downtimes: BTreeMap::new(),
             regions: config.network.nodes.iter().map(|place| place.region).collect(),
             counts: Default::default(),
+            after_fault: 0,
         }
     }
 
@@ -91,6 +94,7 @@ impl Suspicions {
         let mut condition = self.condition(observer, suspect, |ended_at| ended_at.is_none());
         if condition == Condition::Healthy {
             condition = self.condition(observer, suspect, |ended_at| is_recent(ended_at, now));
+            self.after_fault += u64::from(condition != Condition::Healthy);
         }
         if condition != Condition::Healthy || is_measured {
             self.counts[condition as usize] += 1;

@@ -198,6 +198,11 @@ stats! {
     client_sloppy_requests: Sum,
     client_repairs_sent: Sum,
     client_clock_truncated: Sum,
+    client_stand_in_repairs: Sum,
+    /// The part of `repairs_sent` that went to stand-ins.
+    stand_in_repairs: Sum,
+    /// Keys received through anti-entropy that did not change this node.
+    exchange_unneeded: Sum,
 }
 
 impl Stats {
@@ -211,6 +216,7 @@ impl Stats {
         self.client_requests += client.gets_coordinated + client.puts_coordinated;
         self.client_sloppy_requests += client.sloppy_requests;
         self.client_repairs_sent += client.repairs_sent;
+        self.client_stand_in_repairs += client.stand_in_repairs;
         self.client_clock_truncated += client.clock_truncated;
     }
 

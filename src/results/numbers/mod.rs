@@ -134,6 +134,8 @@ impl<'a> Numbers<'a> {
         let is_self_contained =
             manifest.data.is_none() && !has_references && serde_json::from_str::<serde_json::Value>(text).is_ok();
         if let Files::Sweep(sweep) = files {
+            // Every run with totals has this metric. The format does not tell, because old shards can be merged.
+            parts.lacks_totals = !sweep.runs.has(&Metric::SuspicionsAfterFault.column());
             if parts.nodes.is_empty() {
                 parts.add_windows(sweep.windows.rows().map(|row| row.text("window")));
             }

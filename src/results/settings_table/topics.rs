@@ -6,7 +6,7 @@ use super::varying::{Difference, words_of_axes};
 use super::{Column, StoredCell};
 use crate::campaign::aggregate::Aggregate;
 use crate::kernel::sort;
-use crate::measure::metrics::{Kind, Topic};
+use crate::measure::metrics::{Kind, LoadKind, Metric, Topic};
 use crate::scenario::Loaded;
 
 /// The signs that a sweep asks about a topic, the strongest first.
@@ -69,9 +69,7 @@ impl Column {
 pub(crate) fn hide_idle(columns: &mut [Column]) {
     let mut previous: &[StoredCell] = &[];
     for column in columns.iter_mut() {
-        // Where all capacities are equal, the balance by capacity is that of the requests.
-        let is_repetition =
-            column.cells == previous && column.query().is_some_and(|query| query.metric.is_of_balance());
+        let is_repetition = column.cells == previous && column.query().is_some_and(|query| may_repeat(&query.metric));
         column.is_hidden = is_repetition || !column.has_news();
         previous = &column.cells;
     }
@@ -79,5 +77,13 @@ pub(crate) fn hide_idle(columns: &mut [Column]) {
         && let Some(first) = columns.first_mut()
     {
         first.is_hidden = false;
+    }
+}
+
+/// Whether a number usually equals the one before it in its topic: capacities are equal, and each copy is sent once.
+fn may_repeat(metric: &Metric) -> bool {
+    match metric.per_window() {
+        Metric::MaxOverMean(kind) | Metric::LoadShare(kind) => kind == LoadKind::LoadPerCapacity,
+        other => other == Metric::MovementKeys,
     }
 }

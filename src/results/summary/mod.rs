@@ -38,6 +38,7 @@ use crate::campaign::verdicts::ruling::Decision;
 use crate::check::{Property, Verdict};
 use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
+use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
 use crate::measure::wording::list;
@@ -335,6 +336,9 @@ record! {
         pub other_harms: Named<u64> [Sparse],
         /// How many runs had each of them. Since format 14.
         pub(crate) runs_with_other_harms: Named<usize> [Sparse],
+        /// The keys that differed at the end of runs whose repair was still in progress, summed over those runs. Missing
+        /// if the runs had no checker. Since format 15.
+        pub(crate) keys_in_repair: Option<u64> [Sparse],
         /// With series: the faults that all its runs have at the same time. Since format 10.
         pub faults: Vec<FaultSpan> [Sparse],
         /// Whether its runs have further faults, which differ between them.
@@ -470,7 +474,7 @@ impl SummaryOfRun {
     }
 
     /// A metric of the whole run, if it has a value.
-    pub(crate) fn metric(&self, metric: &crate::measure::Metric) -> Option<f64> {
+    pub(crate) fn metric(&self, metric: &Metric) -> Option<f64> {
         self.metrics.get(&metric.column())?.number()
     }
 }
@@ -480,6 +484,21 @@ impl SettingOfSweep {
     pub(crate) fn n_label(&self) -> String {
         format!("N={}", crate::campaign::copies_label(self.n, &self.per_region))
     }
+
+    /// Adds a run's `divergent_keys.end` to `keys_in_repair`, unless the run counts them as lasting.
+    pub(in crate::results) fn count_keys_in_repair(&mut self, number: impl Fn(&Metric) -> Option<f64>) {
+        let Some(divergent) = number(&Metric::DivergentKeysEnd) else { return };
+        let total = self.keys_in_repair.get_or_insert(0);
+        if number(&Metric::DivergentKeysLasting).is_none() {
+            *total += divergent as u64;
+        }
+    }
+
+    /// Whether the runs had the checker, without which `other_harms` are unknown.
+    pub(crate) fn has_checker(&self) -> bool {
+        self.keys_in_repair.is_some()
+    }
+
     /// The kinds of `other_harms`, with their totals.
     pub(crate) fn other_damage(&self) -> impl Iterator<Item = (CheckHarmKind, u64)> {
         CheckHarmKind::others().filter_map(|kind| Some((kind, *self.other_harms.get(kind.key())?)))
@@ -572,7 +591,7 @@ impl SummaryOfSweep {
     }
 
     /// A failure reason, a cause of losses or a rarer harm in all runs together; `None` for 0.
-    pub(crate) fn total(&self, metric: &crate::measure::Metric) -> Option<f64> {
+    pub(crate) fn total(&self, metric: &Metric) -> Option<f64> {
         self.totals.get(&metric.column())?.number()
     }
     pub(crate) fn has_cases(&self) -> bool {

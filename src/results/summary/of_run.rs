@@ -79,6 +79,8 @@ fn is_of_nodes_together(metric: &Metric) -> bool {
         metric,
         Metric::Efficiency(_)
             | Metric::MaxOverMean(_)
+            | Metric::RequestImbalance
+            | Metric::RequestImbalanceByCapacity
             | Metric::LoadCv(_)
             | Metric::LoadJain(_)
             | Metric::LoadImbalanced(_)

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::name::{names_in, successes};
+use super::name::{TopicSplit, names_in, successes};
 use super::options::{FigureOptions, Kind};
 use super::parts::Parts;
 use crate::check::expectation::Narrow;
@@ -218,7 +218,12 @@ impl CustomFigure {
         parts: &Parts,
     ) -> Result<CustomFigure, OptionError> {
         let with_y = |y: Vec<String>| CustomFigure::from_numbers(&FigureOptions { y, ..options.clone() }, axes, parts);
-        let is_split_by_node = [options.x.as_deref(), options.by.as_deref()].contains(&Some("node"));
+        let is_split_by = |dimension| [options.x.as_deref(), options.by.as_deref()].contains(&Some(dimension));
+        let has_window = options.window.as_ref().is_some_and(|window| window != "all");
+        let split = TopicSplit {
+            by_node: is_split_by("node"),
+            by_time: is_split_by("time") || is_split_by("window") || has_window,
+        };
         let mut y = Vec::new();
         let mut topics = Vec::new();
         for text in &options.y {
@@ -227,7 +232,7 @@ impl CustomFigure {
                 continue;
             };
             // A topic stands for those of its numbers that go with the other options.
-            let candidates = names_in(topic, &narrow, is_split_by_node);
+            let candidates = names_in(topic, &narrow, split, parts);
             let attempts = candidates.into_iter().map(|name| with_y(vec![name.clone()]).map(|_| name));
             let names = successes(attempts)?;
             topics.push(y.len()..y.len() + names.len());

@@ -60,7 +60,8 @@ fn add(list: &mut Vec<Query>, query: Query) {
 
 /// Of a topic, only the numbers that can be recorded over time.
 fn series_named(text: &str, parts: &Parts) -> Result<Vec<Query>, InputError> {
-    let queries = ShownName::parse(text)?.queries(parts)?;
+    let queries =
+        ShownName::parse(text)?.queries_split_by(name::TopicSplit { by_time: true, by_node: false }, parts)?;
     successes(queries.into_iter().map(|query| check_series(&query).map(|()| query)))
 }
 

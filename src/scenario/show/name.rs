@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::parts::Parts;
 use crate::check::expectation::{Narrow, Query};
-use crate::measure::metrics::{Metric, Topic};
+use crate::measure::metrics::{Metric, Stat, Topic};
 use crate::scenario::input_error::InputError;
 use crate::scenario::metrics::query;
 
@@ -26,12 +26,16 @@ impl ShownName {
 
     /// Its numbers. A topic leaves out those that these runs cannot have, and fails only if none is left.
     pub fn queries(&self, parts: &Parts) -> Result<Vec<Query>, InputError> {
+        self.queries_split_by(TopicSplit::default(), parts)
+    }
+
+    pub fn queries_split_by(&self, split: TopicSplit, parts: &Parts) -> Result<Vec<Query>, InputError> {
         let names = match self {
             ShownName::Number(number) => {
                 parts.check(number)?;
                 return Ok(vec![number.clone()]);
             }
-            ShownName::Topic(topic, narrow) => names_in(*topic, narrow, false),
+            ShownName::Topic(topic, narrow) => names_in(*topic, narrow, split, parts),
         };
         let attempts = names.iter().map(|name| {
             let number = query(name)?;
@@ -42,15 +46,27 @@ impl ShownName {
     }
 }
 
+/// The dimensions by which a view splits the numbers of a topic.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct TopicSplit {
+    pub by_node: bool,
+    /// By window, or by bucket of a series.
+    pub by_time: bool,
+}
+
 /// The names of a topic's numbers in a part of a run, whether or not runs measure them there.
-pub(crate) fn names_in(topic: Topic, narrow: &Narrow, is_split_by_node: bool) -> Vec<String> {
-    let is_about_one_node = is_split_by_node || narrow.nodes.as_ref().is_some_and(|nodes| nodes.len() == 1);
+pub(crate) fn names_in(topic: Topic, narrow: &Narrow, split: TopicSplit, parts: &Parts) -> Vec<String> {
+    let is_about_one_node = split.by_node || narrow.nodes.as_ref().is_some_and(|nodes| nodes.len() == 1);
+    let is_per_window = split.by_time || narrow.window.is_some() || parts.lacks_totals;
     let mut names = Vec::new();
     for metric in topic.metrics() {
-        let metric = match metric {
+        let metric = match metric.per_window() {
             // One node is always in balance with itself.
             Metric::MaxOverMean(load) if is_about_one_node => Metric::LoadShare(load),
-            other => other,
+            Metric::SiblingsWhenFound if parts.lacks_totals => Metric::Siblings(Stat::Mean),
+            Metric::AntiEntropyUnneeded if parts.lacks_totals => Metric::AntiEntropyWasted,
+            per_window if is_per_window => per_window,
+            _ => metric,
         };
         names.push(format!("{metric}{narrow}"));
     }

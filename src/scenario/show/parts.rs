@@ -43,6 +43,8 @@ pub(crate) struct Parts {
     /// The longest `duration`.
     pub duration: Span,
     pub durations_differ: bool,
+    /// Whether the runs of a stored sweep predate the totals of repair work, so that topics use the earlier metrics.
+    pub lacks_totals: bool,
     lacks_stored_groups: bool,
     lacks_stored_regions: bool,
     lacks_judge: bool,

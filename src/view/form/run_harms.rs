@@ -22,6 +22,8 @@ struct Total<'a> {
     events: u64,
     some_runs: Option<SomeRuns>,
     is_lower_bound: bool,
+    /// Whether `events` includes divergent keys that a longer run may repair.
+    is_in_repair: bool,
 }
 
 /// Whether the judge has forgotten what it would need to count all of a harm.
@@ -48,7 +50,13 @@ impl<'a> Total<'a> {
             Some(harm) => (harm.total, SomeRuns::new(harm.runs_with, setting.runs)),
             None => (setting.other_harms.get(kind.key()).copied().unwrap_or(0), SomeRuns::of_harm(setting, kind)),
         };
-        Total { setting, events, some_runs, is_lower_bound: is_lower_bound(kind, &sweep.typed(&setting.notices)) }
+        let is_lower_bound = is_lower_bound(kind, &sweep.typed(&setting.notices));
+        match setting.keys_in_repair {
+            Some(keys @ 1..) if kind == CheckHarmKind::Divergence => {
+                Total { setting, events: events + keys, some_runs: None, is_lower_bound, is_in_repair: true }
+            }
+            _ => Total { setting, events, some_runs, is_lower_bound, is_in_repair: false },
+        }
     }
 
     fn mean(&self) -> f64 {
@@ -57,7 +65,8 @@ impl<'a> Total<'a> {
 
     fn per_run(&self) -> String {
         let qualifier = if self.is_lower_bound { "at least " } else { "" };
-        format!("{qualifier}{}", per_run(self.events as f64, self.setting.runs))
+        let remark = if self.is_in_repair { " (repairing)" } else { "" };
+        format!("{qualifier}{}{remark}", per_run(self.events as f64, self.setting.runs))
     }
 
     fn with_setting(&self) -> String {
@@ -103,6 +112,7 @@ fn column(sheet: &Sheet, sweep: &SummaryOfSweep, kind: CheckHarmKind) -> SheetCo
         let total = Total::new(sweep, &sweep.settings[number], kind);
         match headline_harm(sweep, number, CheckHarmKind::LostWrites) {
             None if is_share => column.cells.push(NO_DATA.into()),
+            _ if total.events == 0 && !total.setting.has_checker() => column.cells.push(NO_DATA.into()),
             _ if total.events == 0 => {
                 let zero = total.setting.with_zero(&declared.metric, Cell::new((0.0, None), Statistic::Pooled));
                 column.cells.push(text(&zero, &share));

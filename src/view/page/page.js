@@ -182,9 +182,9 @@ function keyNumbers() {
     tile(`${operation} success rate`, `${operation}.success`, `of ${plain(metrics[`${operation}.count`])}`);
     for (const { label, column } of DATA.percentiles[operation]) tile(label, column);
   }
-  tile("hints delivered", "hints.delivered");
-  tile("read repairs", "read_repair.writes");
-  tile("siblings per read", "siblings.mean");
+  tile("hints delivered", "hints.total.delivered");
+  tile("read repairs", "read_repair.total.writes");
+  tile("siblings per non-empty read", "siblings.when_found");
   tile("recovered after", "recovered.after_ms", "nodes are trusted and have their hints");
   tile("acknowledged writes in sync after", "sync.time_ms");
   if (metrics["sync.keys_behind"] > 0) tile("keys behind at the end", "sync.keys_behind", "an owner lacks an acknowledged write");

@@ -19,11 +19,13 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
         clauses.push(format!("{} truncated", counted_as(truncated, "entry", "entries")));
     }
 
-    // As in the sentences on harms, a write that is both shadowed and lost counts as lost.
-    let shadowed = run.count(Metric::ShadowedWrites).saturating_sub(run.count(Metric::ShadowedLost));
+    let shadowed = match run.count(Metric::ShadowedLost) {
+        0 => "shadowed by the timestamp of an earlier one".into(),
+        lost => format!("shadowed by the timestamp of an earlier one ({} of them lost)", count(lost)),
+    };
     let losers = [
         (run.count(Metric::Lost(LossCause::LastWriteWins)), "lost to a higher timestamp"),
-        (shadowed, "shadowed by the timestamp of an earlier one"),
+        (run.count(Metric::ShadowedWrites), &shadowed),
         (run.count(Metric::OverwrittenWrites), "overwritten by a concurrent one, counted at the end"),
     ];
     for (writes, fate) in losers {
@@ -35,9 +37,12 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
 }
 
 fn siblings(run: &RunNumbers) -> Option<String> {
-    let siblings = run.summary.overview.as_ref()?.siblings.as_ref()?;
-    let read = if siblings.some_not_found { "read that found its key" } else { "read" };
+    let mean = run.number(Metric::SiblingsWhenFound)?;
+    let most = run.count(Metric::Siblings(Stat::Max));
+    if most <= 1 {
+        return None;
+    }
     // Two decimals would round rare siblings away.
-    let mean = if siblings.mean < 1.005 { "under 1.01".into() } else { brief(siblings.mean) };
-    Some(format!("{mean} siblings per {read}, at most {}", count(siblings.max)))
+    let mean = if mean < 1.005 { "under 1.01".into() } else { brief(mean) };
+    Some(format!("{mean} siblings per non-empty read, at most {}", count(most)))
 }

@@ -3,7 +3,7 @@
 use super::{RunNumbers, Time};
 use crate::measure::Metric;
 use crate::measure::metrics::Stat;
-use crate::measure::wording::{count, counted, duration};
+use crate::measure::wording::{count, counted, duration, share};
 
 const RUNNING: [Metric; 3] = [Metric::SuspicionsCutOff, Metric::SuspicionsDegraded, Metric::SuspicionsHealthy];
 
@@ -16,20 +16,20 @@ fn has_fault(run: &RunNumbers, kind: &str) -> bool {
 }
 
 fn detection(run: &RunNumbers) -> Option<String> {
+    let outage = outage_words(has_fault(run, "crash"), has_fault(run, "pause"));
     match run.time(Metric::DetectionLatency(Stat::Mean)) {
         Time::NotMeasured => None,
-        Time::Unfinished => {
-            let outage = outage_words(has_fault(run, "crash"), has_fault(run, "pause"));
-            Some(format!("the run ended before all nodes had noticed {outage}"))
-        }
+        Time::Unfinished => Some(format!("the run ended before all nodes had noticed {outage}")),
         Time::Ms(mean) => {
-            let outage =
-                outage_words(run.count(Metric::SuspicionsCrashed) > 0, run.count(Metric::SuspicionsPaused) > 0);
+            let noticed = match run.number(Metric::DetectionNoticed) {
+                Some(fraction) if fraction < 1.0 => format!("{outage} was noticed by {} of the nodes", share(fraction)),
+                _ => format!("{outage} was noticed"),
+            };
             let longest = run.number(Metric::DetectionLatency(Stat::Max))?;
             if longest == 0.0 {
-                return Some(format!("{outage} was noticed at once"));
+                return Some(format!("{noticed} at once"));
             }
-            Some(format!("{outage} was noticed after {} on average, at most {}", duration(mean), duration(longest)))
+            Some(format!("{noticed} after {} on average, at most {}", duration(mean), duration(longest)))
         }
     }
 }
@@ -44,20 +44,24 @@ fn outage_words(has_crash: bool, has_pause: bool) -> &'static str {
 
 fn suspicions(run: &RunNumbers) -> Option<String> {
     let conditions = [
-        (Metric::SuspicionsCrashed, "crashed"),
-        (Metric::SuspicionsPaused, "paused"),
-        (Metric::SuspicionsCutOff, "cut-off"),
-        (Metric::SuspicionsDegraded, "slow or badly linked"),
-        (Metric::SuspicionsHealthy, "healthy"),
+        (Metric::SuspicionsCrashed, "due to a crash"),
+        (Metric::SuspicionsPaused, "due to a pause"),
+        (Metric::SuspicionsCutOff, "due to a partition"),
+        (Metric::SuspicionsDegraded, "due to a degraded node or link"),
+        (Metric::SuspicionsHealthy, "of healthy nodes"),
     ];
-    let mut phrases = Vec::new();
+    let mut phrases: Vec<String> = Vec::new();
     for (metric, condition) in conditions {
+        // The late suspicions are among those of all the faults listed so far.
+        if metric == Metric::SuspicionsHealthy
+            && let (Some(last), late @ 1..) = (phrases.last_mut(), run.count(Metric::SuspicionsAfterFault))
+        {
+            *last += &format!(" ({} began after their fault had ended)", count(late));
+        }
         match run.number(metric)? as u64 {
             0 => {}
-            number if phrases.is_empty() => {
-                phrases.push(format!("{} of {condition} nodes", counted(number, "suspicion")))
-            }
-            number => phrases.push(format!("{} of {condition} ones", count(number))),
+            number if phrases.is_empty() => phrases.push(format!("{} {condition}", counted(number, "suspicion"))),
+            number => phrases.push(format!("{} {condition}", count(number))),
         }
     }
     if !phrases.is_empty() {

@@ -2,38 +2,38 @@
 
 use super::{RunNumbers, counted_as};
 use crate::measure::Metric;
-use crate::measure::metrics::AntiEntropyCount::{Hashes, Keys, Rounds};
-use crate::measure::wording::{counted, share};
+use crate::measure::metrics::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
+use crate::measure::metrics::Unit;
+use crate::measure::wording::{count, counted, quantity};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
-    let mut clauses = Vec::from_iter(under_load(run));
-    let skipped = run.count(Metric::AntiEntropySkipped);
+    let mut clauses = Vec::from_iter(exchanges(run));
+    let skipped = run.count(Metric::AntiEntropyTotal(Skipped));
     if skipped > 0 {
         let rounds = counted_as(skipped, "round was", "rounds were");
         clauses.push(format!("{rounds} skipped, as exchanges were still open or peers suspected"));
     }
-    let later_keys = run.count_in_settle(Metric::AntiEntropy(Keys));
-    if later_keys > 0 {
-        clauses.push(format!("{} {} after the load", counted(later_keys, "key"), run.terms.sent));
-    }
     clauses
 }
 
-fn under_load(run: &RunNumbers) -> Option<String> {
-    let exchanges = run.count(Metric::AntiEntropy(Rounds));
-    let keys = run.count(Metric::AntiEntropy(Keys));
+fn exchanges(run: &RunNumbers) -> Option<String> {
+    let total = |what| run.count(Metric::AntiEntropyTotal(what));
     // That the replicas were equal is news only after a fault.
-    let hashes = run.count(Metric::AntiEntropy(Hashes));
-    if hashes + keys == 0 && (exchanges == 0 || run.summary.faults.is_empty()) {
+    let found_differences = total(Hashes) > 0 || total(Keys) > 0;
+    if !found_differences && (total(Rounds) == 0 || run.summary.faults.is_empty()) {
         return None;
     }
-    let mut text = counted(exchanges, run.terms.exchange);
-    if hashes > 0 {
-        text += &format!(" compared {} and", counted_as(hashes, "hash", "hashes"));
+
+    let mut text = counted(total(Rounds), run.terms.exchange);
+    if total(Hashes) > 0 {
+        text += &format!(" compared {} and", counted_as(total(Hashes), "hash", "hashes"));
     }
-    text += &format!(" {} {}", run.terms.sent, counted(keys, "key"));
-    if let Some(equal) = run.number(Metric::AntiEntropyWasted) {
-        text += &format!(" ({} were equal already)", share(equal));
+    text += &format!(" {} {}", run.terms.sent, counted(total(Keys), "key"));
+    if total(Unneeded) > 0 {
+        text += &format!(" ({} not needed)", count(total(Unneeded)));
+    }
+    if let Some(bytes) = run.number(Metric::AntiEntropyTotalBytes) {
+        text += &format!(", with {} of traffic", quantity(bytes, Unit::Bytes));
     }
     Some(text)
 }

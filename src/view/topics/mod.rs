@@ -1,4 +1,6 @@
 //! A line for each mechanism that had work in a run. A clause whose numbers the results lack is left out.
+//!
+//! A line formats the metrics that its [`Topic`] declares, and computes nothing, so it agrees with all other views.
 
 mod clocks;
 mod gossip;
@@ -11,18 +13,18 @@ use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Topic};
 use crate::measure::wording::count;
 use crate::results::outcomes::OPERATIONS_MIN;
-use crate::results::summary::SummaryOfRun;
+use crate::results::summary::{SummaryOfRun, Value};
 use crate::scenario::spec::Store;
 use crate::view::form::Contents;
 
 /// The name and the text of each line.
 pub(super) fn lines(summary: &SummaryOfRun, contents: Contents) -> Vec<(String, String)> {
-    let run = RunNumbers { summary, terms: Terms::for_run(summary) };
     // The steps of a short script say what happened to its keys.
-    let is_transcribed = !summary.script.is_empty() && !run.has_load() && contents != Contents::All;
+    let is_transcribed = !summary.script.is_empty() && !has_load(summary) && contents != Contents::All;
 
     let mut lines = Vec::new();
     for &topic in Topic::ALL {
+        let run = RunNumbers { summary, topic, terms: Terms::for_run(summary) };
         let clauses = match topic {
             Topic::Ring => ring::clauses(&run),
             _ if is_transcribed => continue,
@@ -63,7 +65,9 @@ impl Terms {
     }
 }
 
+/// The values of one topic's numbers in a run.
 struct RunNumbers<'a> {
+    topic: Topic,
     summary: &'a SummaryOfRun,
     terms: Terms,
 }
@@ -75,41 +79,38 @@ enum Time {
 }
 
 impl RunNumbers<'_> {
+    fn column(&self, metric: &Metric) -> String {
+        debug_assert!(self.topic.metrics().contains(metric), "{:?} does not declare {metric}", self.topic);
+        metric.column()
+    }
+
+    fn value(&self, metric: &Metric) -> Option<&Value> {
+        self.summary.metrics.get(&self.column(metric))
+    }
+
     fn number(&self, metric: Metric) -> Option<f64> {
-        self.summary.metric(&metric)
+        self.value(&metric)?.number()
     }
 
-    fn number_in(&self, window: &str, metric: Metric) -> Option<f64> {
-        if window == "all" {
-            return self.number(metric);
-        }
-        self.summary.windows.get(window)?.get(&metric.column())?.number()
+    fn number_during_faults(&self, metric: Metric) -> Option<f64> {
+        self.summary.windows.get("during")?.get(&self.column(&metric))?.number()
     }
 
-    /// A count that the run lacks is zero.
+    /// Returns zero for a count that the run lacks, so callers must not print a zero.
     fn count(&self, metric: Metric) -> u64 {
         self.number(metric).unwrap_or(0.0) as u64
     }
 
-    /// What [`RunNumbers::count`] leaves out, since it ends with the load.
-    fn count_in_settle(&self, metric: Metric) -> u64 {
-        self.number_in("settle", metric).unwrap_or(0.0) as u64
-    }
-
-    fn count_to_the_end(&self, metric: Metric) -> u64 {
-        self.count(metric.clone()) + self.count_in_settle(metric)
-    }
-
     fn time(&self, metric: Metric) -> Time {
-        match self.summary.metrics.get(&metric.column()) {
+        match self.value(&metric) {
             None => Time::NotMeasured,
             Some(value) => value.number().map_or(Time::Unfinished, Time::Ms),
         }
     }
+}
 
-    fn has_load(&self) -> bool {
-        self.count(Metric::Count(MetricOp::Ops)) >= OPERATIONS_MIN
-    }
+fn has_load(run: &SummaryOfRun) -> bool {
+    run.metric(&Metric::Count(MetricOp::Ops)) >= Some(OPERATIONS_MIN as f64)
 }
 
 /// The counts that are not zero, each with its words; `None` if all are.

@@ -2,7 +2,7 @@
 
 use super::RunNumbers;
 use crate::measure::Metric;
-use crate::measure::wording::{counted, share};
+use crate::measure::wording::{count, counted, share};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::new();
@@ -10,16 +10,21 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
         && fraction > 0.0
     {
         let mut text = format!("{} took part in {} of all requests", run.terms.stand_ins, share(fraction));
-        if let Some(during) = run.number_in("during", Metric::StandInsFraction)
+        if let Some(during) = run.number_during_faults(Metric::StandInsFraction)
             && during > fraction
         {
             text += &format!(" ({} during faults)", share(during));
         }
         clauses.push(text);
     }
-    let repairs = run.count(Metric::ReadRepairWrites);
+    let repairs = run.count(Metric::ReadRepairTotal);
     if repairs > 0 {
-        clauses.push(counted(repairs, "read repair"));
+        let mut text = counted(repairs, "read repair");
+        let to_stand_ins = run.count(Metric::ReadRepairTotalToStandIns);
+        if to_stand_ins > 0 {
+            text += &format!(" ({} to {})", count(to_stand_ins), run.terms.stand_ins);
+        }
+        clauses.push(text);
     }
     clauses
 }

@@ -2,16 +2,15 @@
 
 use std::cmp::Ordering;
 
-use super::{RunNumbers, counted_as};
+use super::{RunNumbers, counted_as, has_load};
 use crate::measure::Metric;
-use crate::measure::metrics::{LoadKind, MetricOp};
+use crate::measure::metrics::LoadKind;
 use crate::measure::wording::{brief, count, counted, duration, share};
-use crate::results::outcomes::OPERATIONS_MIN;
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::new();
     // The few keys and requests of a sample are spread less evenly than the real ones.
-    if run.has_load() && run.number(Metric::RunSample).is_none() && run.summary.nodes.0.len() > 1 {
+    if has_load(run.summary) && run.summary.metric(&Metric::RunSample).is_none() && run.summary.nodes.0.len() > 1 {
         clauses.extend(request_balance(run));
         clauses.extend(key_balance(run));
     }
@@ -24,31 +23,28 @@ fn has_changes(run: &RunNumbers) -> bool {
 }
 
 fn request_balance(run: &RunNumbers) -> Option<String> {
-    // A node that is a member for only a part of the run would lower the mean.
-    let (window, when) = if has_changes(run) { ("before", "at first ") } else { ("all", "") };
-    if run.number_in(window, Metric::Count(MetricOp::Ops))? < OPERATIONS_MIN as f64 {
-        return None;
-    }
-    let imbalance = |kind| run.number_in(window, Metric::MaxOverMean(kind)).map(brief);
-    let requests = imbalance(LoadKind::Load)?;
-    let name = match busiest_node(run) {
-        Some(name) if !has_changes(run) && requests != "1" => format!(" ({name})"),
-        _ => String::new(),
-    };
-    let mut text = format!("{when}the busiest node{name} served {requests} times the mean load");
-    if let Some(by_capacity) = imbalance(LoadKind::LoadPerCapacity)
+    let when = if has_changes(run) { "at first " } else { "" };
+    let requests = brief(run.number(Metric::RequestImbalance)?);
+    let node = busiest_node(run, LoadKind::Load, &requests);
+    let mut text = format!("{when}the busiest node{node} served {requests} times the mean load");
+    if let Some(by_capacity) = run.number(Metric::RequestImbalanceByCapacity).map(brief)
         && by_capacity != requests
     {
-        text += &format!(" ({by_capacity} by capacity)");
+        let node = busiest_node(run, LoadKind::LoadPerCapacity, &by_capacity);
+        text += &format!(", the busiest for its capacity{node} {by_capacity} times");
     }
     Some(text)
 }
 
-fn busiest_node<'a>(run: &RunNumbers<'a>) -> Option<&'a str> {
-    let column = Metric::LoadShare(LoadKind::Load).column();
+/// Returns the name of the node with the highest load, in brackets. It is empty if the loads are equal, or if the
+/// members change, because nodes have their loads only for the whole run.
+fn busiest_node(run: &RunNumbers, kind: LoadKind, imbalance: &str) -> String {
+    let column = Metric::LoadShare(kind).column();
     let shares = run.summary.nodes.0.iter().filter_map(|(name, numbers)| Some((name, numbers.get(&column)?.number()?)));
-    let (name, _) = shares.max_by(|(_, a), (_, b)| a.total_cmp(b))?;
-    Some(name)
+    match shares.max_by(|(_, a), (_, b)| a.total_cmp(b)) {
+        Some((name, _)) if !has_changes(run) && imbalance != "1" => format!(" ({name})"),
+        _ => String::new(),
+    }
 }
 
 fn key_balance(run: &RunNumbers) -> Option<String> {
@@ -64,7 +60,8 @@ fn key_balance(run: &RunNumbers) -> Option<String> {
 
 fn movement(run: &RunNumbers) -> Option<String> {
     let moved = run.summary.overview.as_ref()?.moved.as_ref()?;
-    let sent = format!("{} {}", counted_as(moved.copies, "copy was", "copies were"), run.terms.sent);
+    let copies = run.number(Metric::MovementTotalKeys)? as u64;
+    let sent = format!("{} {}", counted_as(copies, "copy was", "copies were"), run.terms.sent);
     if moved.incomplete > 0 {
         return Some(format!("{} not complete when the run ended; {sent}", counted(moved.incomplete, "change")));
     }
@@ -74,15 +71,18 @@ fn movement(run: &RunNumbers) -> Option<String> {
         1 => format!("in {took}"),
         changes => format!("in {changes} changes of up to {took}"),
     };
-    let (Some(fraction), Some(reassigned)) = (run.number(Metric::MovementReassigned), moved.reassigned) else {
-        return (moved.copies > 0).then(|| format!("{sent} {time}"));
+    let (Some(fraction), Some(reassigned)) =
+        (run.number(Metric::MovementReassigned), run.number(Metric::MovementCopies))
+    else {
+        return (copies > 0).then(|| format!("{sent} {time}"));
     };
+    let reassigned = reassigned as u64;
     // Fewer are sent if some keys were never written, and those have no copies to count.
-    let number = if reassigned <= moved.copies { format!(" ({})", count(reassigned)) } else { String::new() };
+    let number = if reassigned <= copies { format!(" ({})", count(reassigned)) } else { String::new() };
     let text = format!("{} of the copies{number} moved {time}", share(fraction));
-    Some(match moved.copies.cmp(&reassigned) {
+    Some(match copies.cmp(&reassigned) {
         Ordering::Equal => text,
         Ordering::Less => format!("{text}; {sent}"),
-        Ordering::Greater => format!("{text}; with repeats, {sent} ({})", share(run.number(Metric::MovementShare)?)),
+        Ordering::Greater => format!("{text}; with repeats, {sent}"),
     })
 }

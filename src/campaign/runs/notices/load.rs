@@ -8,7 +8,7 @@ use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::wording::{count, counted};
+use crate::measure::wording::{self, count, counted};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Fanout, Quorum, Storage};
 use crate::scenario::spec::Store;
@@ -196,9 +196,17 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     if !is_worth_a_notice {
         return None;
     }
-    let is_sloppy = config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
-    let asked = if is_sloppy { "stand-ins" } else { "further nodes" };
-    Some(format!("busy replicas were late, so {:.0} {asked} per 100 requests added to the load", 100.0 * share))
+    Some(match measured.value(&Metric::StandInsFraction, &all).number() {
+        Some(fraction) if fraction > 0.0 => {
+            format!(
+                "busy replicas were late, and stand-ins added to the load in {} of the requests",
+                wording::share(fraction)
+            )
+        }
+        _ => {
+            format!("busy replicas were late, so {:.0} further nodes per 100 requests added to the load", 100.0 * share)
+        }
+    })
 }
 
 /// Coordinated omission: a closed session sends nothing while it waits, so a stall has too few samples to show in a percentile.

@@ -2,8 +2,8 @@
 
 use super::parts::PathPart;
 use super::{
-    AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, LossCause, MessageClass, Metric,
-    MetricOp, RiskKind, SessionGuarantee, Stat, Topic, VisibilityQuantile,
+    AntiEntropyCount, AntiEntropyTotal, FailureReason, HintCount, HintTotal, LevelName, LevelSide, LoadKind, LossCause,
+    MessageClass, Metric, MetricOp, RiskKind, SessionGuarantee, Stat, Topic, VisibilityQuantile,
 };
 
 /// What a metric is about.
@@ -56,16 +56,28 @@ impl Subject {
             if subject != self {
                 continue;
             }
-            // The counts of these two rows have little in common.
+            // The counts of these rows have little in common.
             match path.as_str() {
                 "hints.<what>" => entries.extend(HintCount::ALL.iter().copied().map(hint_entry)),
                 "anti_entropy.<what>" => entries.extend(AntiEntropyCount::ALL.iter().copied().map(anti_entropy_entry)),
+                "hints.total.<what>" => {
+                    entries
+                        .extend(HintTotal::ALL.iter().map(|what| total_entry(Metric::HintsTotal(*what), what.count())));
+                }
+                "anti_entropy.total.<what>" => {
+                    let totals = AntiEntropyTotal::ALL.iter();
+                    entries.extend(totals.map(|what| total_entry(Metric::AntiEntropyTotal(*what), what.count())));
+                }
                 _ => entries.push((path, meaning.into())),
             }
         }
         crate::kernel::sort::by_key(&mut entries, |(path, _)| path.clone());
         Section { heading: self.heading(), entries }
     }
+}
+
+fn total_entry(total: Metric, count: Metric) -> (String, String) {
+    (total.to_string(), format!("`{count}`, including `settle`."))
 }
 
 fn hint_entry(count: HintCount) -> (String, String) {

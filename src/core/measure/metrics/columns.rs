@@ -105,6 +105,8 @@ pub(in crate::measure) enum Feature {
     Expiry,
     Admission,
     Racks,
+    /// Nodes that hold data differ in capacity.
+    Capacities,
 }
 
 /// How the value of a sampled run becomes that of the real cluster.
@@ -165,7 +167,7 @@ impl Metric {
             QueueLimit => Metric::QueueRefused,
             Expiry => Metric::QueueExpired,
             Admission => Metric::AdmissionWaited,
-            Moves | MultiGets | Sample | Overwrites | Timestamps | Racks => return None,
+            Moves | MultiGets | Sample | Overwrites | Timestamps | Racks | Capacities => return None,
         })
     }
 

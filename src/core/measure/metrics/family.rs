@@ -11,6 +11,7 @@ pub enum Family {
     Items,
     Throughput,
     Detection,
+    DetectionCoverage,
     PausesSuspected,
     CutsSuspected,
     SlownessSuspected,
@@ -25,6 +26,7 @@ pub enum Family {
     StandIns,
     Hints,
     ReadRepair,
+    RepairedStandIns,
     AntiEntropy,
     SkippedRounds,
     GossipTraffic,
@@ -73,7 +75,7 @@ impl Family {
             Family::Shadowing => &["skew", "clocks", "timestamps"],
             Family::Items => &["deletes", "data", "merge"],
             Family::Throughput => &["rate", "arrival", "count", "factor"],
-            Family::Detection => &["detector", "membership"],
+            Family::Detection | Family::DetectionCoverage => &["detector", "membership"],
             Family::PausesSuspected | Family::CutsSuspected | Family::SlownessSuspected | Family::FalseAlarms => {
                 &["detector"]
             }
@@ -86,7 +88,7 @@ impl Family {
             Family::ClockSize => &["versioning"],
             Family::StandIns => &["quorum"],
             Family::Hints => &["hints", "quorum"],
-            Family::ReadRepair => &["read_repair"],
+            Family::ReadRepair | Family::RepairedStandIns => &["read_repair"],
             Family::AntiEntropy | Family::SkippedRounds => &["anti_entropy"],
             Family::GossipTraffic => &["membership"],
             Family::Utilization => &["storage", "cpu", "rate", "nodes"],

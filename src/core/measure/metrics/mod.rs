@@ -12,6 +12,7 @@ mod parts;
 mod sampling;
 mod slicing;
 mod topic;
+mod totals;
 mod unit;
 
 use std::fmt;
@@ -33,6 +34,7 @@ pub use parts::{
 };
 pub use sampling::{Quantity, SamplingError};
 pub use topic::Topic;
+pub use totals::{AntiEntropyTotal, HintTotal};
 pub use unit::Unit;
 
 use crate::protocol::coverage::CoveragePoint;
@@ -80,6 +82,9 @@ macro_rules! metrics {
 
             /// What it is called within a sentence, without its unit.
             pub fn label(&self) -> String {
+                if let Metric::AntiEntropyTotal(what) = self {
+                    return format!("total {}", what.count().label());
+                }
                 match self {
                     Metric::Percentile(of, q) => of.p99().label().replace("P99", &format!("P{q}")),
                     $( Metric::$variant $(($($part),+))? => {

@@ -19,11 +19,11 @@ pub(super) trait PathPart: Sized {
 /// the one after `later`, which `ALL` omits, because released programs index arrays by that list.
 macro_rules! part {
     (
-        $(#[doc = $doc:literal])+ pub enum $name:ident $place:literal { $( $variant:ident = $word:literal ),+ $(,)? }
+        $(#[$attribute:meta])+ pub enum $name:ident $place:literal { $( $variant:ident = $word:literal ),+ $(,)? }
         $(apart { $( $other:ident = $other_word:literal ),+ })?
         $(later { $later:ident = $later_word:literal })?
     ) => {
-        $(#[doc = $doc])+
+        $(#[$attribute])+
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? $(#[doc = $later_word] $later)? }
 
@@ -51,6 +51,8 @@ macro_rules! part {
         }
     };
 }
+
+pub(super) use part;
 
 part! {
     /// Which operations.

@@ -43,6 +43,7 @@ impl Metric {
     pub fn is_of_balance(&self) -> bool {
         use Metric::*;
         matches!(self, Efficiency(_) | MaxOverMean(_) | LoadCv(_) | LoadJain(_) | LoadShare(_) | LoadImbalanced(_))
+            || matches!(self, RequestImbalance | RequestImbalanceByCapacity)
     }
 
     /// Whether it counts events, so that its values in consecutive windows add up.
@@ -54,6 +55,7 @@ impl Metric {
     pub fn is_sliced(&self) -> bool {
         self.is_stored_by_part()
             || matches!(self, Metric::LatencyOk(MetricOp::Get | MetricOp::Put | MetricOp::Delete, _))
+            || matches!(self, Metric::SiblingsWhenFound)
             || self.is_whole() && self.period() == Period::Windows
     }
 

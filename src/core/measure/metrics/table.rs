@@ -127,7 +127,7 @@ metrics! {
     /// Siblings per read.
     Siblings(stat: Stat) = "siblings.{}" as "{stat} siblings per read",
         Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder,
-        Of(Clocks), OfKeys, compared as Siblings.ranks(stat, &[(Stat::Mean, 1), (Stat::Max, 2)]);
+        Of(Clocks), OfKeys, compared as Siblings.ranks(stat, &[(Stat::Max, 2)]);
     /// Reads with exactly K versions.
     SiblingsShare(versions: Versions) = "siblings.share({})" as "{versions}-version reads",
         Share, Fraction, Windows, Client, Descriptive, Same, Always, Recorder,
@@ -203,7 +203,7 @@ metrics! {
     /// Maximum over mean of the nodes.
     MaxOverMean(load: LoadKind) = "{}.max_over_mean" as "{load} imbalance: maximum load / mean load",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected, compared as Balance.ranks(load, &[(LoadKind::Load, 1), (LoadKind::Ring, 2)]);
+        Of(Ring), Unaffected, compared as Balance.ranks(load, &[(LoadKind::Ring, 2)]);
     /// Coefficient of variation over the nodes.
     LoadCv(load: LoadKind) = "{}.cv" as "{load} imbalance: coefficient of variation",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
@@ -227,8 +227,7 @@ metrics! {
     /// Hints by their result.
     Hints(what: HintCount) = "hints.{}" as "hints {what}",
         what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints),
-        compared as Hints.ranks(what, &[(HintCount::Dropped, 1), (HintCount::Expired, 2)]);
+        Of(Hints), Shared(Quantity::Hints);
     /// Maximum number of hints held.
     HintsHeldMax = "hints.held_max" as "most hints held",
         Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
@@ -242,14 +241,14 @@ metrics! {
         PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder,
         Of(Hints), Shared(Quantity::Recovery), given Metric::Hints(HintCount::Created);
     /// The longest time from a node's recovery until no hint for it is left, be they delivered, expired or lost.
-    HintsDrainTime = "hints.drain_time" as "time until no hint is left",
+    HintsDrainTime = "hints.drain_time" as "time to clear the hint backlog",
         PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder,
         Of(Hints), Shared(Quantity::Recovery), given Metric::Hints(HintCount::Created),
         compared as Hints.rank(4);
     /// Writes to stale replicas after reads.
     ReadRepairWrites = "read_repair.writes" as "read repairs",
         Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
-        Of(Quorum), OfKeys, compared as ReadRepair.rank(1);
+        Of(Quorum), OfKeys;
     /// Read repair writes per read.
     ReadRepairWritesPerRead = "read_repair.writes_per_read" as "read repairs per read",
         Share, Ratio, Windows, Run, Descriptive, Same, With(ReadRepair), Recorder,
@@ -257,11 +256,11 @@ metrics! {
     /// What anti-entropy did.
     AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}" as "anti-entropy {what}",
         Count, Count, Windows, Node, Descriptive, what.scaling(), With(AntiEntropy), Recorder,
-        Of(Merkle), what.sampling_error(), compared as AntiEntropy.ranks(what, &[(AntiEntropyCount::Hashes, 2)]);
+        Of(Merkle), what.sampling_error();
     /// Bytes that anti-entropy sent.
     AntiEntropyBytes = "anti_entropy.bytes" as "anti-entropy traffic",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
-        Of(Merkle), Unaffected, compared as AntiEntropy.rank(1);
+        Of(Merkle), Unaffected;
     /// Bytes that anti-entropy would have sent with lists of all keys in the place of Merkle trees.
     AntiEntropyFullScan = "anti_entropy.full_scan_bytes" as "traffic of a full scan",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
@@ -277,7 +276,7 @@ metrics! {
     /// Copies sent for joins and leaves, as often as they were sent.
     MovementKeys = "movement.keys" as "copies sent",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Of(Ring), Shared(Quantity::Movement), compared as MoveSize.rank(3);
+        Of(Ring), Shared(Quantity::Movement);
     /// Keys read to find what moves.
     MovementScanned = "movement.scanned" as "keys scanned for a move",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
@@ -335,7 +334,7 @@ metrics! {
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Same, Always, Recorder,
         Of(Gossip), Unaffected;
     /// Time from a crash or a pause until a member that has been running since suspects the node.
-    DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect a crash",
+    DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect an outage",
         Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected, compared as Detection.ranks(stat, &[(Stat::Mean, 1)]), moved by LateFault;
     /// Length of false suspicions.
@@ -457,7 +456,7 @@ metrics! {
     /// Hints that were not made because their owner had been down for longer than the window.
     HintsPastWindow = "hints.past_window" as "hints past the window",
         Count, Count, Windows, Node, Descriptive, Weighted, Always, Recorder,
-        Of(Hints), Shared(Quantity::Hints), compared as Hints.rank(3);
+        Of(Hints), Shared(Quantity::Hints);
     /// Tries per operation: one, plus its retries and hedges.
     Tries(op: MetricOp) = "{}.tries" as "tries per {op}",
         Share, Ratio, Windows, Client, Descriptive, Same, WithResends(*op), Recorder,
@@ -598,33 +597,33 @@ metrics! {
     /// Hints stored for the writes of clients.
     HintsForWrites = "hints.for_writes" as "hints for writes",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints), compared as Hints.rank(5);
+        Of(Hints), Shared(Quantity::Hints);
     /// Hints stored because read repair brought a stand-in up to date.
     HintsByReadRepair = "hints.by_read_repair" as "hints by read repair",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints), compared as Hints.rank(6);
+        Of(Hints), Shared(Quantity::Hints);
     /// Rounds that began no exchange, because earlier ones went on or peers were suspected.
     AntiEntropySkipped = "anti_entropy.skipped" as "anti-entropy rounds skipped",
         Count, Count, Windows, Node, Descriptive, Same, With(AntiEntropy), Recorder,
-        Of(Merkle), Unaffected, compared as SkippedRounds.rank(1);
+        Of(Merkle), Unaffected;
     /// Share of all copies that got a new owner, however often each was sent.
     MovementReassigned = "movement.reassigned" as "share of copies moved",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Ring), Unaffected, compared as MoveSize.rank(1);
-    /// Suspicions of a member that had crashed.
-    SuspicionsCrashed = "suspicions.crashed" as "suspicions of crashed nodes",
+    /// Suspicions of a member during its crash, or up to 2 s later.
+    SuspicionsCrashed = "suspicions.crashed" as "suspicions due to crashes",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected, moved by LateFault;
-    /// Suspicions of a member that was paused.
-    SuspicionsPaused = "suspicions.paused" as "suspicions of paused nodes",
+    /// Suspicions of a member during its pause, or up to 2 s later.
+    SuspicionsPaused = "suspicions.paused" as "suspicions due to pauses",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected, compared as PausesSuspected.rank(1), moved by LateFault;
-    /// Suspicions of a member that was cut off from the observer.
-    SuspicionsCutOff = "suspicions.cut_off" as "suspicions of cut-off nodes",
+    /// Suspicions of a member during a network partition between it and the observer, or up to 2 s later.
+    SuspicionsCutOff = "suspicions.cut_off" as "suspicions due to partitions",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected, compared as CutsSuspected.rank(1);
-    /// Suspicions of a member that was slow, had disk errors, or was behind a bad link.
-    SuspicionsDegraded = "suspicions.degraded" as "suspicions of degraded nodes",
+    /// Suspicions of a member while it is slow, has disk errors or is behind a bad link, or up to 2 s later.
+    SuspicionsDegraded = "suspicions.degraded" as "suspicions due to degradation",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected, compared as SlownessSuspected.rank(1), moved by VoidFault;
     /// Suspicions of a member that had no fault.
@@ -639,4 +638,73 @@ metrics! {
     SyncKeysBehind = "sync.keys_behind" as "keys behind at the end",
         Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
         Durability, Shared(Quantity::DifferingKeys), moved by VoidFault | LateFault;
+    /// Requests served by the busiest node over the mean. If the members change, it covers the window `before`.
+    RequestImbalance = "imbalance.requests" as "request imbalance: maximum / mean",
+        PerRun, Ratio, WholeRun, Node, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected, compared as Balance.rank(1);
+    /// As `imbalance.requests`, with each node's requests divided by its capacity.
+    RequestImbalanceByCapacity = "imbalance.by_capacity" as "request imbalance by capacity",
+        PerRun, Ratio, WholeRun, Node, Descriptive, Same, With(Capacities), Recorder,
+        Of(Ring), Unaffected;
+    /// Copies that the completed membership changes gave a new owner.
+    MovementCopies = "movement.total.reassigned" as "copies with a new owner",
+        Count, Count, WholeRun, Run, Descriptive, Moved, With(Moves), Recorder,
+        Of(Ring), Shared(Quantity::Movement);
+    /// Copies sent for joins and leaves in the whole run, as often as they were sent.
+    MovementTotalKeys = "movement.total.keys" as "total copies sent",
+        Count, Count, WholeRun, Node, Descriptive, Moved, With(Moves), Recorder,
+        Of(Ring), Shared(Quantity::Movement), compared as MoveSize.rank(3);
+    /// Mean number of siblings in the reads that found their key.
+    SiblingsWhenFound = "siblings.when_found" as "mean siblings per non-empty read",
+        Share, Count, Windows, Client, Descriptive, Same, Always, Recorder,
+        Of(Clocks), OfKeys, compared as Siblings.rank(1);
+    /// Read repairs that were sent to a stand-in instead of an owner.
+    ReadRepairToStandIns = "read_repair.to_stand_ins" as "read repairs of stand-ins",
+        Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
+        Of(Quorum), OfKeys;
+    /// `read_repair.writes`, including `settle`.
+    ReadRepairTotal = "read_repair.total.writes" as "total read repairs",
+        Count, Count, WholeRun, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
+        Of(Quorum), OfKeys, compared as ReadRepair.rank(1);
+    /// `read_repair.to_stand_ins`, including `settle`.
+    ReadRepairTotalToStandIns = "read_repair.total.to_stand_ins" as "total read repairs of stand-ins",
+        Count, Count, WholeRun, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
+        Of(Quorum), OfKeys, compared as RepairedStandIns.rank(1);
+    /// A count of hints, including `settle`.
+    HintsTotal(what: HintTotal) = "hints.total.{}" as "total hints {what}",
+        Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints),
+        compared as Hints.ranks(what, &[(HintTotal::Dropped, 1), (HintTotal::Expired, 2), (HintTotal::PastWindow, 3),
+            (HintTotal::ForWrites, 5), (HintTotal::ByReadRepair, 6)]);
+    /// Hints that are held when the warm-up ends.
+    HintsFromWarmup = "hints.from_warmup" as "hints left from the warm-up",
+        Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints);
+    /// Hints that are held when the run ends, after `settle`.
+    HintsPendingEnd = "hints.pending_end" as "hints pending at the end",
+        Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints);
+    /// Keys that anti-entropy delivered to a node that already had the same or newer versions.
+    AntiEntropyUnneeded = "anti_entropy.unneeded" as "keys sent needlessly",
+        Count, Count, Windows, Node, Descriptive, Weighted, With(AntiEntropy), Recorder,
+        Of(Merkle), Shared(Quantity::Repair);
+    /// A count of anti-entropy, including `settle`.
+    AntiEntropyTotal(what: AntiEntropyTotal) = "anti_entropy.total.{}" as "total anti-entropy {what}",
+        Count, Count, WholeRun, Node, Descriptive, what.count().scaling(), With(AntiEntropy), Recorder,
+        Of(Merkle), what.count().sampling_error(),
+        compared as AntiEntropy.ranks(what, &[(AntiEntropyTotal::Hashes, 2)])
+            .or(SkippedRounds.ranks(what, &[(AntiEntropyTotal::Skipped, 1)])),
+        moved by Settle | LateFault;
+    /// `anti_entropy.bytes`, including `settle`.
+    AntiEntropyTotalBytes = "anti_entropy.total.bytes" as "total anti-entropy traffic",
+        Count, Bytes, WholeRun, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
+        Of(Merkle), Unaffected, compared as AntiEntropy.rank(1), moved by Settle | LateFault;
+    /// Fraction of the running members that suspected a crashed or paused node before it was back, over all outages.
+    DetectionNoticed = "detection.noticed" as "nodes that detected an outage",
+        Share, Fraction, WholeRun, Run, MoreIsBetter, Same, Always, Recorder,
+        Of(Gossip), Unaffected, compared as DetectionCoverage.rank(1), moved by LateFault;
+    /// Suspicions that are attributed to a fault, but began after it had ended.
+    SuspicionsAfterFault = "suspicions.after_fault" as "suspicions just after their fault",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, moved by VoidFault | LateFault;
 }

@@ -1,6 +1,8 @@
 //! The six mechanisms of Dynamo, each with the few numbers that answer the first questions about it.
+//!
+//! This is the only list of a topic's numbers. A run's line, `--show`, figures and reports all format these metrics.
 
-use super::{AntiEntropyCount, HintCount, LoadKind, LossCause, Metric, Stat};
+use super::{AntiEntropyTotal, HintCount, HintTotal, LoadKind, LossCause, Metric, Stat};
 
 /// A mechanism. Its name stands for its numbers wherever a list of numbers is taken.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -33,10 +35,13 @@ const RING: Declaration = Declaration {
     title: "Ring placement",
     fields: &["ring", "placement", "transfer", "capacity"],
     numbers: &[
-        (Metric::MaxOverMean(LoadKind::Load), "Request imbalance"),
-        (Metric::MaxOverMean(LoadKind::LoadPerCapacity), "Imbalance by capacity"),
+        (Metric::RequestImbalance, "Request imbalance"),
+        (Metric::RequestImbalanceByCapacity, "Imbalance by capacity"),
         (Metric::MaxOverMean(LoadKind::Stored), "Key imbalance"),
+        (Metric::MaxOverMean(LoadKind::Ring), "Ownership imbalance"),
         (Metric::MovementReassigned, "Copies moved"),
+        (Metric::MovementCopies, "Number of copies moved"),
+        (Metric::MovementTotalKeys, "Number of copies sent"),
         (Metric::MovementTime, "Time to move"),
     ],
 };
@@ -45,7 +50,11 @@ const QUORUM: Declaration = Declaration {
     names: &["quorum", "read_repair"],
     title: "Quorums and read repair",
     fields: &["quorum", "read_repair"],
-    numbers: &[(Metric::StandInsFraction, "Requests with a stand-in"), (Metric::ReadRepairWrites, "Read repairs")],
+    numbers: &[
+        (Metric::StandInsFraction, "Requests with a stand-in"),
+        (Metric::ReadRepairTotal, "Read repairs"),
+        (Metric::ReadRepairTotalToStandIns, "Read repairs of stand-ins"),
+    ],
 };
 
 const CLOCKS: Declaration = Declaration {
@@ -53,12 +62,13 @@ const CLOCKS: Declaration = Declaration {
     title: "Concurrent versions",
     fields: &["versioning", "context", "skew"],
     numbers: &[
-        (Metric::Siblings(Stat::Mean), "Mean siblings per read"),
+        (Metric::SiblingsWhenFound, "Mean siblings per non-empty read"),
         (Metric::Siblings(Stat::Max), "Most siblings in a read"),
         (Metric::ClockEntries(Stat::Max), "Most entries in a clock"),
         (Metric::ClockTruncated, "Entries truncated"),
         (Metric::Lost(LossCause::LastWriteWins), "Writes lost to timestamps"),
         (Metric::ShadowedWrites, "Writes shadowed"),
+        (Metric::ShadowedLost, "Shadowed and lost"),
         (Metric::OverwrittenWrites, "Writes overwritten"),
     ],
 };
@@ -68,16 +78,17 @@ const HINTS: Declaration = Declaration {
     title: "Hinted handoff",
     fields: &["hints"],
     numbers: &[
-        (Metric::HintsForWrites, "Stored for writes"),
-        (Metric::HintsByReadRepair, "Stored by read repair"),
-        (Metric::Hints(HintCount::Delivered), "Hints delivered"),
-        (Metric::HintsReplaced, "Replaced by newer"),
-        (Metric::Hints(HintCount::Expired), "Expired"),
-        (Metric::Hints(HintCount::Lost), "Lost"),
-        (Metric::Hints(HintCount::Pending), "Still waiting"),
-        (Metric::Hints(HintCount::Dropped), "Not made: no room"),
-        (Metric::HintsPastWindow, "Not made: past window"),
-        (Metric::HintsDrainTime, "Time until none is left"),
+        (Metric::HintsTotal(HintTotal::ForWrites), "Stored for writes"),
+        (Metric::HintsTotal(HintTotal::ByReadRepair), "Stored by read repair"),
+        (Metric::HintsFromWarmup, "Left from the warm-up"),
+        (Metric::HintsTotal(HintTotal::Delivered), "Hints delivered"),
+        (Metric::HintsTotal(HintTotal::Replaced), "Replaced by newer"),
+        (Metric::HintsTotal(HintTotal::Expired), "Expired"),
+        (Metric::HintsTotal(HintTotal::Lost), "Lost"),
+        (Metric::HintsPendingEnd, "Pending at the end"),
+        (Metric::HintsTotal(HintTotal::Dropped), "Not made: no room"),
+        (Metric::HintsTotal(HintTotal::PastWindow), "Not made: past window"),
+        (Metric::HintsDrainTime, "Time to clear the backlog"),
     ],
 };
 
@@ -86,11 +97,12 @@ const MERKLE: Declaration = Declaration {
     title: "Merkle sync",
     fields: &["anti_entropy", "repair"],
     numbers: &[
-        (Metric::AntiEntropy(AntiEntropyCount::Rounds), "Exchanges"),
-        (Metric::AntiEntropySkipped, "Rounds skipped"),
-        (Metric::AntiEntropy(AntiEntropyCount::Hashes), "Hashes compared"),
-        (Metric::AntiEntropy(AntiEntropyCount::Keys), "Keys sent"),
-        (Metric::AntiEntropyWasted, "Sent although equal"),
+        (Metric::AntiEntropyTotal(AntiEntropyTotal::Rounds), "Exchanges"),
+        (Metric::AntiEntropyTotal(AntiEntropyTotal::Skipped), "Rounds skipped"),
+        (Metric::AntiEntropyTotal(AntiEntropyTotal::Hashes), "Hashes compared"),
+        (Metric::AntiEntropyTotal(AntiEntropyTotal::Keys), "Keys sent"),
+        (Metric::AntiEntropyTotal(AntiEntropyTotal::Unneeded), "Keys not needed"),
+        (Metric::AntiEntropyTotalBytes, "Traffic"),
     ],
 };
 
@@ -100,12 +112,16 @@ const GOSSIP: Declaration = Declaration {
     fields: &["detector", "membership"],
     numbers: &[
         (Metric::DetectionLatency(Stat::Mean), "Mean time to detect"),
+        (Metric::DetectionLatency(Stat::Max), "Longest time to detect"),
+        (Metric::DetectionNoticed, "Nodes that detected it"),
         (Metric::GossipConvergenceTime, "Until all know a change"),
-        (Metric::SuspicionsCrashed, "Suspected while crashed"),
-        (Metric::SuspicionsPaused, "Suspected while paused"),
-        (Metric::SuspicionsCutOff, "Suspected while cut off"),
-        (Metric::SuspicionsDegraded, "Suspected while degraded"),
-        (Metric::SuspicionsHealthy, "Suspected while healthy"),
+        (Metric::SuspicionsCrashed, "Suspicions: crash"),
+        (Metric::SuspicionsPaused, "Suspicions: pause"),
+        (Metric::SuspicionsCutOff, "Suspicions: partition"),
+        (Metric::SuspicionsDegraded, "Suspicions: degraded"),
+        (Metric::SuspicionsHealthy, "Suspicions: no fault"),
+        (Metric::SuspicionsAfterFault, "Begun after their fault"),
+        (Metric::DetectionMistake(Stat::Max), "Longest false suspicion"),
     ],
 };
 
@@ -157,7 +173,22 @@ impl Topic {
 
     /// What one of its numbers is called below its title; `None` for any other metric.
     pub fn heading(self, metric: &Metric) -> Option<&'static str> {
-        let (_, heading) = self.declaration().numbers.iter().find(|(number, _)| number == metric)?;
+        let mut numbers = self.declaration().numbers.iter();
+        let (_, heading) = numbers.find(|(number, _)| number == metric || number.per_window() == *metric)?;
         Some(heading)
+    }
+}
+
+impl Metric {
+    /// Returns the metric that measures the same quantity in one window or over time.
+    #[doc(hidden)]
+    pub fn per_window(&self) -> Metric {
+        match self {
+            Metric::RequestImbalance => Metric::MaxOverMean(LoadKind::Load),
+            Metric::RequestImbalanceByCapacity => Metric::MaxOverMean(LoadKind::LoadPerCapacity),
+            Metric::MovementTotalKeys => Metric::MovementKeys,
+            Metric::HintsPendingEnd => Metric::Hints(HintCount::Pending),
+            _ => self.summed_count().unwrap_or_else(|| self.clone()),
+        }
     }
 }

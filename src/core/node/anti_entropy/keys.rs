@@ -119,7 +119,11 @@ impl Exchanges {
             for version in theirs.iter() {
                 is_useful |= cx.apply_by(key, version, AppliedBy::AntiEntropy);
             }
-            cx.stats.exchange_useful_bytes += u64::from(is_useful) * item_bytes(&theirs);
+            if is_useful {
+                cx.stats.exchange_useful_bytes += item_bytes(&theirs);
+            } else {
+                cx.stats.exchange_unneeded += cx.shared.keys.weights.of(key);
+            }
             if let Some(exchange) = &mut exchange
                 && let Phase::Receive { sends_afterwards: true } = exchange.phase
                 && !version::missing(cx.disk.table.get(key), &theirs).is_empty()

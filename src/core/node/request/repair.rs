@@ -153,6 +153,7 @@ impl Requests {
         }
         for Repair { to, owner, lacking } in plan {
             cx.stats.repairs_sent += 1;
+            cx.stats.stand_in_repairs += u64::from(owner.is_some());
             for version in if to == cx.id { &lacking[..] } else { &lacking[..1] } {
                 cx.out.record_change(|| NodeEvent::RepairSent { to, key, version: version.clone() });
             }

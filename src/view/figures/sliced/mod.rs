@@ -121,7 +121,12 @@ fn drawing(
         axes.push((name.as_str(), distinct(labels).len()));
     }
 
-    let (options, left_out) = with_columns_of_the_screen(options, numbers, &axes)?;
+    let (mut options, left_out) = with_columns_of_the_screen(options, numbers, &axes)?;
+    let sole_topic = topics::sole_topic(&options);
+    if sole_topic.is_some() && settings.is_some() && axes.is_empty() {
+        // Like a table, the scorecard of a topic needs no axis.
+        options.kind = Some("table".into());
+    }
     let mut figure = CustomFigure::from_options(&options, &axes, &numbers.parts)
         .map_err(|(option, error)| error.field(format!("--{option}")))?;
     let topic_columns = topics::drop_idle(&mut figure, numbers)?;
@@ -134,7 +139,7 @@ fn drawing(
             values: [&labels[..], split].concat(),
         }));
     }
-    if let (Some(topic), Some(settings)) = (topics::sole_topic(&options, &figure), settings) {
+    if let (Some(topic), Some(settings)) = (sole_topic, settings) {
         return Ok((
             Drawing::Scorecard(topics::card(topic, settings, &figure, &subjects, &topic_columns)?),
             Vec::new(),

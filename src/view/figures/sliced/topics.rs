@@ -49,10 +49,10 @@ pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<
 }
 
 /// The topic, if the options name one and leave the form of its figure open.
-pub(super) fn sole_topic(options: &FigureOptions, figure: &CustomFigure) -> Option<Topic> {
+pub(super) fn sole_topic(options: &FigureOptions) -> Option<Topic> {
     let [y] = &options.y[..] else { return None };
-    let has_form =
-        options.x.is_some() || options.by.is_some() || figure.kind != Kind::Marks || !figure.baseline.is_empty();
+    let has_kind = !matches!(options.kind(), Ok(Kind::Marks));
+    let has_form = options.x.is_some() || options.by.is_some() || has_kind || !options.baseline.is_empty();
     if has_form { None } else { topic_in(y).map(|(topic, _)| topic) }
 }
 
@@ -130,7 +130,7 @@ fn title(topic: Topic, narrow: &Narrow, settings: &Settings) -> String {
 
 fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
     let mut lines = Vec::new();
-    if matches!(metric, Metric::MaxOverMean(_)) {
+    if matches!(metric.per_window(), Metric::MaxOverMean(_)) {
         lines.push("highest node / mean".into());
     }
     if has_seeds {

@@ -1,0 +1,63 @@
+//! Totals of repair work. A plain count ends with the load, but much repair happens during `settle`, so each total adds
+//! that window to its count.
+
+use super::parts::{PathPart, part};
+use super::{AntiEntropyCount, HintCount, Metric};
+
+part! {
+    /// Where hints came from, and what became of them.
+    #[non_exhaustive]
+    pub enum HintTotal "<what>" {
+        ForWrites = "for_writes", ByReadRepair = "by_read_repair", Delivered = "delivered", Replaced = "replaced",
+        Expired = "expired", Lost = "lost", Dropped = "dropped", PastWindow = "past_window",
+    }
+}
+part! {
+    /// The work of anti-entropy.
+    #[non_exhaustive]
+    pub enum AntiEntropyTotal "<what>" {
+        Rounds = "rounds", Skipped = "skipped", Hashes = "hashes", Keys = "keys", Unneeded = "unneeded",
+    }
+}
+
+impl HintTotal {
+    pub(super) fn count(self) -> Metric {
+        match self {
+            HintTotal::ForWrites => Metric::HintsForWrites,
+            HintTotal::ByReadRepair => Metric::HintsByReadRepair,
+            HintTotal::Delivered => Metric::Hints(HintCount::Delivered),
+            HintTotal::Replaced => Metric::HintsReplaced,
+            HintTotal::Expired => Metric::Hints(HintCount::Expired),
+            HintTotal::Lost => Metric::Hints(HintCount::Lost),
+            HintTotal::Dropped => Metric::Hints(HintCount::Dropped),
+            HintTotal::PastWindow => Metric::HintsPastWindow,
+        }
+    }
+}
+
+impl AntiEntropyTotal {
+    pub(super) fn count(self) -> Metric {
+        match self {
+            AntiEntropyTotal::Rounds => Metric::AntiEntropy(AntiEntropyCount::Rounds),
+            AntiEntropyTotal::Skipped => Metric::AntiEntropySkipped,
+            AntiEntropyTotal::Hashes => Metric::AntiEntropy(AntiEntropyCount::Hashes),
+            AntiEntropyTotal::Keys => Metric::AntiEntropy(AntiEntropyCount::Keys),
+            AntiEntropyTotal::Unneeded => Metric::AntiEntropyUnneeded,
+        }
+    }
+}
+
+impl Metric {
+    /// If this is a total, returns the count that it sums over the windows `all` and `settle`.
+    #[doc(hidden)]
+    pub fn summed_count(&self) -> Option<Metric> {
+        match self {
+            Metric::HintsTotal(what) => Some(what.count()),
+            Metric::AntiEntropyTotal(what) => Some(what.count()),
+            Metric::AntiEntropyTotalBytes => Some(Metric::AntiEntropyBytes),
+            Metric::ReadRepairTotal => Some(Metric::ReadRepairWrites),
+            Metric::ReadRepairTotalToStandIns => Some(Metric::ReadRepairToStandIns),
+            _ => None,
+        }
+    }
+}

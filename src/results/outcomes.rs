@@ -76,6 +76,9 @@ record! {
         pub runs_with_failures: u64 [Sparse],
         /// Where figures compare the phases: the ends of the 95 % interval of each percentile with failures, or nothing.
         pub intervals_ms: Vec<Vec<Option<f64>>> [Sparse],
+        /// For all clients together: the requests that waited for a peer timeout. Those of puts include deletes. Since
+        /// format 15.
+        pub peer_timeouts: u64 [Sparse],
     }
 }
 

@@ -243,6 +243,8 @@ impl<'a> At<'a> {
             Metric::HintsForWrites => count(stats().hints_created - stats().hints_by_read_repair),
             Metric::HintsByReadRepair => count(stats().hints_by_read_repair),
             Metric::StandInsFraction => stand_in_share(&stats()),
+            Metric::PeerTimeoutReads => count(stats().reads_past_peer_timeout),
+            Metric::PeerTimeoutWrites => count(stats().writes_past_peer_timeout),
             Metric::HintsReplaced => count(stats().hints_replaced),
             Metric::HintsPastWindow => count(stats().hints_past_window),
             Metric::ReadsHedged => ratio(stats().hedged_reads as f64, stats().gets_coordinated as f64),

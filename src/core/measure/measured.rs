@@ -15,7 +15,6 @@ use super::regions::RegionBucket;
 use super::samples::{Samples, Weighted};
 use super::series::BucketValue;
 use super::setup::Setup;
-use super::sync::recovery_of;
 use super::tally::Tally;
 use super::timeline::Row;
 use super::window::WindowTotals;
@@ -96,6 +95,7 @@ pub struct Measured {
     moved_weight: f64,
     has_racks: bool,
     has_capacities: bool,
+    has_peer_timeout: bool,
     /// The numbers of the windows `before` and `settle`, if the run has them.
     pub(super) before_window: Option<u32>,
     pub(super) settle_window: Option<u32>,
@@ -127,6 +127,7 @@ impl Measured {
             has_capacities: config.node.capacity.iter().any(|capacity| ![0.0, 1.0].contains(capacity)),
             before_window: window_with(config, WindowSpan::Before),
             settle_window: window_with(config, WindowSpan::Settle),
+            has_peer_timeout: config.node.coordination.peer_timeout.is_some(),
             has_racks: config.has_racks(),
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
@@ -183,11 +184,6 @@ impl Measured {
     /// How many of those had begun before the fault, and so belong to other windows than its own.
     pub fn failures_begun_before(&self, fault: &FaultResult) -> u64 {
         self.recorder.outages.of_fault(fault.step, fault.from, fault.to).begun_before
-    }
-
-    /// How long after a fault the data were whole again; nothing if it did not end or the run had no judge.
-    pub fn recovery_from(&self, fault: &FaultResult) -> Option<MetricValue> {
-        recovery_of(fault, &self.judged.as_ref()?.recoveries)
     }
 
     /// The values by bucket of each series that the recorder was asked for.
@@ -326,6 +322,7 @@ impl Measured {
             Feature::Expiry => self.requests_expire,
             Feature::Admission => self.setup.admission_limit.is_some(),
             Feature::Capacities => self.has_capacities,
+            Feature::PeerTimeouts => self.has_peer_timeout,
             Feature::Racks => self.has_racks,
         }
     }

@@ -15,7 +15,7 @@ pub struct SyncStatus {
     pub state: SyncState,
     /// The longest time from the end of a fault until they had caught up, or else until the end of the run.
     pub elapsed: Span,
-    /// The keys of which some owner still lacks such a write.
+    /// The keys of which some owner lacks an acknowledged write, including later ones that are not in flight.
     pub keys_behind: u64,
 }
 
@@ -48,13 +48,18 @@ impl Measured {
         let judged = self.judged()?;
         let Some(unfinished) = judged.syncs.iter().find(|sync| sync.took.is_none()) else {
             let elapsed = judged.syncs.iter().filter_map(|sync| sync.took).max()?;
-            return Some(SyncStatus { state: SyncState::CaughtUp, elapsed, keys_behind: 0 });
+            return Some(SyncStatus { state: SyncState::CaughtUp, elapsed, keys_behind: judged.keys_behind });
         };
 
         let end = &self.end;
         let is_moving = end.moves.iter().any(|change| change.to.is_none() && !end.failed_joins.contains(&change.step));
         let state = if judged.is_sync_stalled && !is_moving { SyncState::Stalled } else { SyncState::CatchingUp };
         Some(SyncStatus { state, elapsed: end.ended_at.since(unfinished.from), keys_behind: judged.keys_behind })
+    }
+
+    /// Returns `recovery.time` for one fault, or `None` if it did not end or the run had no checker.
+    pub fn recovery_from(&self, fault: &FaultResult) -> Option<MetricValue> {
+        recovery_of(fault, &self.judged()?.recoveries)
     }
 
     /// Returns `sync.time` for one fault, or `None` if it did not end or the run had no checker.
@@ -64,7 +69,7 @@ impl Measured {
 }
 
 /// Finds the time of a fault among `recoveries`, which are sorted by the ends of their faults.
-pub(super) fn recovery_of(fault: &FaultResult, recoveries: &[Recovery]) -> Option<MetricValue> {
+fn recovery_of(fault: &FaultResult, recoveries: &[Recovery]) -> Option<MetricValue> {
     let end = fault.to?;
     let first = recoveries.partition_point(|span| span.from < end);
     let simultaneous = recoveries[first..].iter().take_while(|span| span.from == end);

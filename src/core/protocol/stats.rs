@@ -203,6 +203,11 @@ stats! {
     stand_in_repairs: Sum,
     /// Keys received through anti-entropy that did not change this node.
     exchange_unneeded: Sum,
+    /// Gets that were still unanswered at a peer timeout, and then asked another node. The first node also carries
+    /// those of coordinators within clients.
+    reads_past_peer_timeout: Sum,
+    /// Puts and deletes that did so, including those that were forwarded to a silent node.
+    writes_past_peer_timeout: Sum,
 }
 
 impl Stats {
@@ -217,6 +222,8 @@ impl Stats {
         self.client_sloppy_requests += client.sloppy_requests;
         self.client_repairs_sent += client.repairs_sent;
         self.client_stand_in_repairs += client.stand_in_repairs;
+        self.reads_past_peer_timeout += client.reads_past_peer_timeout;
+        self.writes_past_peer_timeout += client.writes_past_peer_timeout;
         self.client_clock_truncated += client.clock_truncated;
     }
 

@@ -130,7 +130,7 @@ fn has_only_whole_runs(aggregate: &Aggregate, settings: usize) -> io::Result<boo
 
 /// Takes what the aggregate has at hand. To read each run again would cost a tenth of a sweep of short runs.
 fn table_of_whole_runs(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
-    let mut metrics = vec![Metric::StaleFraction];
+    let mut metrics = vec![Metric::StaleFraction, Metric::PeerTimeoutReads, Metric::PeerTimeoutWrites];
     for class in [OPERATIONS, UPDATES].into_iter().chain(CLASSES) {
         metrics.extend([class.count(), class.success()]);
     }

@@ -54,6 +54,7 @@ struct ClassSum {
     /// The percentiles and the maximum of the first run, which do if there is no other.
     first_percentiles: [Option<f64>; PERCENTILES.len()],
     first_max: Option<f64>,
+    peer_timeouts: u64,
 }
 
 /// The intervals of the percentiles of one row's gets or puts. They need the estimates, and so a second look at each run.
@@ -280,6 +281,7 @@ impl ClassSum {
             pooled_runs: 0,
             first_percentiles,
             first_max: None,
+            peer_timeouts: 0,
         }
     }
 
@@ -294,8 +296,20 @@ impl ClassSum {
             self.first_max = stored(Stat::Max);
         }
         self.failures.push(failures);
+        self.add_peer_timeouts(run, parts);
         if add_latencies(&mut self.pool, run.latencies, self.class, parts) {
             self.pooled_runs += 1;
+        }
+    }
+
+    fn add_peer_timeouts(&mut self, run: &Run<'_>, parts: &[Narrow]) {
+        let metric = match self.class {
+            super::GETS => Metric::PeerTimeoutReads,
+            super::PUTS => Metric::PeerTimeoutWrites,
+            _ => return,
+        };
+        for part in parts.iter().filter(|part| part.client.is_none()) {
+            self.peer_timeouts += (run.number)(&metric, part).unwrap_or(0.0) as u64;
         }
     }
 
@@ -327,6 +341,7 @@ impl ClassSum {
             max_ms: None,
             runs_with_failures: runs_with_any(&self.failures),
             intervals_ms: Vec::new(),
+            peer_timeouts: self.peer_timeouts,
         };
         if self.is_pooled() {
             outcome.latencies_ms = PERCENTILES.map(|stat| self.pooled_ms(stat, 0)).to_vec();

@@ -1,7 +1,7 @@
 //! The phrases that say how to read a table of what the clients saw, and what it lacks.
 
-use super::SheetColumn;
 use super::measure::{Measure, class_word};
+use super::{SheetColumn, peer_timeouts};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::measure::metrics::{OpClass, Stat};
 use crate::measure::wording::{count, counted};
@@ -39,6 +39,8 @@ pub(super) fn cell_notes(
             notes.push(if mostly_fail { "– too few samples or successes" } else { "– too few samples" }.into());
         }
         notes.extend(missing_maximum(table, shown));
+        notes
+            .extend(peer_timeouts::note(table, shown, |class, stat| measures.contains(&Measure::Latency(class, stat))));
     }
     notes.extend(failing_updates(shown));
     notes

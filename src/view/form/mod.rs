@@ -9,6 +9,7 @@ pub(super) mod findings;
 pub(super) mod labels;
 pub(super) mod legend;
 pub(super) mod measure;
+pub(super) mod peer_timeouts;
 mod run_harms;
 pub(super) mod selection;
 pub(super) mod setup;

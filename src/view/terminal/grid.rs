@@ -19,9 +19,9 @@ use crate::scenario::sweep::written_name;
 use crate::view::cell::legend::NEVER;
 use crate::view::cell::{NO_DATA, text};
 use crate::view::form::labels::{Quorum, verdict_sign, window_label};
-use crate::view::form::legend;
 use crate::view::form::measure::Measure;
 use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
+use crate::view::form::{legend, peer_timeouts};
 use crate::view::harm_words::SomeRuns;
 use crate::view::numbers::{failed_range, range};
 use crate::view::percentile::{name_of, p999_hint};
@@ -166,6 +166,7 @@ impl<'a> Grids<'a> {
             phrases.push("in a percentile, failures count as slowest".into());
         }
         phrases.extend(legend::missing_maximum(&sweep.outcomes, &outcomes));
+        phrases.extend(peer_timeouts::note(&sweep.outcomes, &outcomes, |_, _| true));
         phrases.extend(legend::failing_updates(&outcomes));
         phrases.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All));
 

@@ -10,6 +10,7 @@ mod faults;
 mod form;
 mod headlines;
 mod latency;
+mod peer_timeouts;
 mod recovery;
 mod table;
 mod varying;

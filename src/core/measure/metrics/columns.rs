@@ -107,6 +107,7 @@ pub(in crate::measure) enum Feature {
     Racks,
     /// Nodes that hold data differ in capacity.
     Capacities,
+    PeerTimeouts,
 }
 
 /// How the value of a sampled run becomes that of the real cluster.
@@ -166,6 +167,7 @@ impl Metric {
             RetryBudget => Metric::RetriesDenied,
             QueueLimit => Metric::QueueRefused,
             Expiry => Metric::QueueExpired,
+            PeerTimeouts => Metric::PeerTimeoutReads,
             Admission => Metric::AdmissionWaited,
             Moves | MultiGets | Sample | Overwrites | Timestamps | Racks | Capacities => return None,
         })

@@ -634,7 +634,7 @@ metrics! {
     SyncTime = "sync.time" as "time to sync acknowledged writes",
         PerRun, Ms, WholeRun, Step, Descriptive, Same, Always, Judge,
         Durability, Shared(Quantity::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
-    /// Keys of which an owner still lacks, at the end, a write that was acknowledged before a fault ended.
+    /// Keys of which an owner lacks an acknowledged write at the end of a run with a fault, without writes in flight.
     SyncKeysBehind = "sync.keys_behind" as "keys behind at the end",
         Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
         Durability, Shared(Quantity::DifferingKeys), moved by VoidFault | LateFault;
@@ -707,4 +707,12 @@ metrics! {
     SuspicionsAfterFault = "suspicions.after_fault" as "suspicions just after their fault",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected, moved by VoidFault | LateFault;
+    /// Reads that waited for a peer timeout before their coordinator asked another node.
+    PeerTimeoutReads = "peer_timeouts.reads" as "reads that waited for a peer timeout",
+        Count, Count, Windows, Run, Descriptive, Sampled, With(PeerTimeouts), Recorder,
+        Of(Quorum), OfOperations;
+    /// Puts and deletes that waited for a peer timeout, at their coordinator or at the node that forwarded them.
+    PeerTimeoutWrites = "peer_timeouts.writes" as "writes that waited for a peer timeout",
+        Count, Count, Windows, Run, Descriptive, Sampled, With(PeerTimeouts), Recorder,
+        Of(Quorum), OfOperations;
 }

@@ -271,6 +271,9 @@ impl Requests {
             unreachable!("only a forward waits like this")
         };
         cx.out.reach(CoveragePoint::ForwardSilent);
+        if tried.len() == 1 && cx.shared.config.coordination.peer_timeout.is_some() {
+            super::probes::waited_for_peer(cx, false);
+        }
         heartbeat::on_peer_timeout(cx, *tried.last().expect("it went to somebody"));
         self.forward_again(cx, id);
     }

@@ -118,3 +118,18 @@ fn stand_in_asked(cx: &mut Context, request: &mut Request, stand_in: NodeId, own
     let is_write = matches!(request.work, Work::Put { .. });
     cx.out.record_quiet_work(QuietWork::StandInAsked { op, key, stand_in, owner, is_write });
 }
+
+/// Keeps a put from being counted twice: its forwarding node has already waited for another coordinator.
+#[cold]
+pub(super) fn forwarded_again(requests: &mut Requests, id: RequestId) {
+    requests.open.get_mut(id).expect("the caller has just opened it").is_wait_counted = true;
+}
+
+/// Counts a request whose client has waited for a peer timeout.
+pub(super) fn waited_for_peer(cx: &mut Context, is_read: bool) {
+    if is_read {
+        cx.stats.reads_past_peer_timeout += 1;
+    } else {
+        cx.stats.writes_past_peer_timeout += 1;
+    }
+}

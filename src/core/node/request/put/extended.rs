@@ -36,6 +36,9 @@ impl Requests {
         let request = Request::new(header, profile.w, cx.now, (plan.targets, plan.next), work);
         let id = self.open.insert(request.with_level(plan.level_state));
         self.admit(cx, id, arrival.began_at);
+        if arrival.again {
+            probes::forwarded_again(self, id);
+        }
         let pending = self.uncounted_pending(cx, id, placement, segment);
         hinting::hint_for_skipped(self, cx, id, placement);
         self.hold_other_copies(cx, id);

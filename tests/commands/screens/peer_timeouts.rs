@@ -1,0 +1,33 @@
+//! The note on operations that waited for a peer timeout.
+
+use crate::common::{folder, one_line};
+
+/// Every get needs all three owners. The client sends 100 a second through n1, which suspects n3 after the first
+/// timeout of 205 ms. So 21 of the 1,050 gets during the crash wait for it.
+const CRASH: &str = r#"{ "version": 2, "duration": "12s", "keys": { "K": { "first": "n1" } },
+  "cluster": { "nodes": 4, "ring": { "owners": ["n1", "n2", "n3", "n4"] }, "replication": { "r": 3 },
+    "coordination": { "peer_timeout": "205ms" }, "detector": { "local": { "retry_every": "1min" } },
+    "membership": { "gossip_every": "never" }, "anti_entropy": "off" },
+  "network": { "within_region": "1us" },
+  "clients": [{ "arrival": { "open": { "rate": "100/s", "spacing": "even" } }, "keys": { "only": ["K"] },
+    "mix": { "get": 1 }, "routing": { "load_balancer": { "among": "n1" } } }],
+  "script": [{ "at": "1005ms", "for": "10500ms", "crash": "n3" }] }"#;
+
+fn note(command: &str) -> Option<String> {
+    let screen = one_line(&folder(&[("s.json", CRASH)]).ok(command));
+    let (before, _) = screen.split_once("waited for a peer timeout")?;
+    before.split(' ').rfind(|word| word.ends_with('%')).map(String::from)
+}
+
+#[test]
+fn fraction_is_shown_when_it_reaches_a_percentile() {
+    assert_eq!(note("run s.json").as_deref(), Some("2%"));
+    assert_eq!(note("sweep s.json --seeds 2 --axis r=2,3").as_deref(), Some("2%"));
+    assert_eq!(note("sweep s.json --seeds 1 --axis r=1,2,3 --axis w=1,2,3").as_deref(), Some("2%"));
+}
+
+/// Six of 1,050 gets wait, and there are too few for P99.9.
+#[test]
+fn fraction_below_all_shown_percentiles_is_omitted() {
+    assert_eq!(note("run s.json --set cluster.coordination.peer_timeout=55ms"), None);
+}

@@ -7,7 +7,7 @@ use crate::common::{folder, run_text, three_owners};
 fn a_partial_read_counts_the_replicas_that_it_asks_after_a_timeout() {
     let file = r#"{ "version": 1, "duration": "10s", "clients": [{ "rate": "30/s", "mix": { "get": 1 } }],
       "cluster": { "nodes": 6, "reads": { "ask": "needed" }, "storage": { "read": "150ms" }, "detector": "perfect" } }"#;
-    folder(&[("s.json", file)]).exits("run s.json --details", 0, &["stand-ins per 100 requests"]);
+    folder(&[("s.json", file)]).exits("run s.json --details", 0, &["stand-ins added to the load"]);
 }
 
 /// Half of the multi-gets fail, so their CDF ends there.

@@ -62,7 +62,11 @@ fn a_time_that_has_not_ended_says_how_long_it_has_lasted() {
     let reported = one_line(&printed(&place.run("report run --text --show recovery.time")));
     assert_eq!(reported.matches("recovery.time > 1 s").count(), 2, "{reported}");
     assert_eq!(place.ok("sweep unhealed.json").matches("needs repair or requests").count(), 2);
-    place.exits("sweep unhealed.json --set n=2 --axis w=1,2", 0, &["runs ended before the replicas were in sync"]);
+    place.exits(
+        "sweep unhealed.json --set n=2 --axis w=1,2",
+        0,
+        &["runs ended before the acknowledged writes were in sync"],
+    );
 }
 
 /// An OR-set keeps each removal (Shapiro et al. 2011), and a union of siblings does not (Dynamo §4.4).
@@ -209,8 +213,7 @@ fn the_advised_seeds_give_p999_in_every_phase() {
 /// The fault ends 15 s before the load, and a minute of `settle` follows. The tombstones that n2 lacks are gone.
 #[test]
 fn no_longer_settle_is_advised_for_copies_that_may_not_return() {
-    let screen =
-        inputs().exits("run grace.json", 1, &["Copies still missing when the run ended, 75 s after n2 came back"]);
+    let screen = inputs().exits("run grace.json", 1, &["still not in sync 75 s after n2 came back"]);
     assert!(!screen.contains("raise `"), "{screen}");
 }
 

@@ -34,5 +34,5 @@ fn reads_that_find_nothing_do_not_count_as_less_than_one_sibling() {
     let blind = [r#"clients.app.mix={"get": 0.95, "put": 0.05}"#, "clients.app.context=none", "expect=null"];
     let wiped = run_file("judge/only-copy-wiped", &blind);
     assert!(wiped.metric("siblings.mean") < 1.0, "{}", wiped.screen);
-    wiped.must_say_in_detail("clocks 1.").must_say_in_detail("per read that found its key");
+    wiped.must_say_in_detail("clocks 1.").must_say_in_detail("per non-empty read");
 }

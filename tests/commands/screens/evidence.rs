@@ -72,9 +72,9 @@ impl Trial {
 
     /// `words` are about a time that, with a long `settle`, is `ms`.
     fn time_until_in_sync(&mut self, words: &str, ms: f64) {
-        if ["never", "without a repair", "needs repair", "stay missing"].iter().any(|claim| words.contains(claim)) {
+        if ["never", "needs repair", "will not restore"].iter().any(|claim| words.contains(claim)) {
             self.claim("never in sync", ms.is_infinite(), (words, ms));
-        } else if let Some((_, lasted)) = words.split_once("> ").or(words.split_once("when the run ended, ")) {
+        } else if let Some((_, lasted)) = words.split_once("> ").or(words.split_once("still not in sync ")) {
             self.claim("longer than", ms >= 0.99 * milliseconds(lasted).unwrap(), (words, ms));
         } else if let Some(took) = milliseconds(words.rsplit("in sync ").next().unwrap()) {
             self.claim("in sync", (ms - took).abs() <= 0.01 * took, (words, ms));
@@ -91,15 +91,18 @@ fn milliseconds(text: &str) -> Option<f64> {
     units.iter().find(|(name, _)| *name == unit).map(|(_, ms)| number * ms)
 }
 
-/// The last cell of a row in the block that ends with the time until the replicas are in sync.
-fn sync_cell<'a>(screen: &'a str, row: &str) -> Option<&'a str> {
-    let (_, below) = screen.split_once("are in sync")?;
-    below.lines().find(|line| line.starts_with(&format!("  {row}  ")))?.rsplit("  ").next().map(str::trim)
+/// The cell of a row below the heading of the time to sync. Both are aligned to the right.
+fn sync_cell(screen: &str, row: &str) -> Option<String> {
+    const HEADING: &str = "time to sync";
+    let mut lines = screen.lines().skip_while(|line| !line.contains(&format!("   {HEADING}")));
+    let width = lines.next()?.split_once(HEADING)?.0.chars().count() + HEADING.len();
+    let cells: String = lines.find(|line| line.starts_with(&format!("  {row}  ")))?.chars().take(width).collect();
+    cells.rsplit("  ").next().map(|cell| cell.trim().into())
 }
 
 fn settled_recovery(place: &Folder, setting: usize) -> Option<f64> {
     let mut runs = csv::Reader::from_path(place.join("settled/runs.csv")).unwrap();
-    let column = runs.headers().unwrap().iter().position(|name| name == "recovery.time_ms")?;
+    let column = runs.headers().unwrap().iter().position(|name| name == "sync.time_ms")?;
     runs.records().nth(setting).unwrap().unwrap()[column].parse().ok()
 }
 
@@ -124,10 +127,13 @@ fn trial(seed: u64) -> Trial {
         }
         if let Some(ms) = settled_recovery(&place, setting) {
             // Without the column, no copy seems to have been missing.
-            trial.time_until_in_sync(sync_cell(&screen, label).unwrap_or("0 s"), ms);
+            trial.time_until_in_sync(sync_cell(&screen, label).as_deref().unwrap_or("0 s"), ms);
         }
     }
-    if let (Some((_, line)), Some(ms)) = (run.split_once("\n  recovery "), settled_recovery(&place, 0)) {
+    if let (Some((_, line)), Some(ms)) = (
+        run.split_once("cknowledged writes of").or(run.split_once("cknowledged writes were")),
+        settled_recovery(&place, 0),
+    ) {
         trial.time_until_in_sync(&one_line(line.split("\n\n").next().unwrap()), ms);
     }
     if let Some(last) = trial.refuted.last_mut() {

@@ -110,5 +110,5 @@ fn no_failure_comes_before_its_fault_and_a_recovery_waits_for_a_flush() {
     };
     assert!(success(",before,") == 1.0 && success(",during,") < 0.9);
     let flushed = r#"run shop.json --set cluster.storage.flush=10s --set settle=1min"#;
-    place.exits(flushed, 0, &["Replicas were in sync"]);
+    place.exits(flushed, 0, &["Acknowledged writes were in sync"]);
 }

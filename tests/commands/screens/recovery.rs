@@ -34,12 +34,12 @@ fn a_run_that_is_only_too_short_is_not_said_to_never_recover() {
     let place = folder(&[("shop.json", SHOP)]);
     let run = "run shop.json --force --set cluster.read_repair=off --set cluster.hints=off";
     let repair = r#"--set cluster.anti_entropy={"every":"10s"}"#;
-    place.exits(&format!("{run} --set settle=1ms {repair}"), 0, &["Copies still missing when the run ended"]);
-    place.exits(&format!("{run} --set settle=5min {repair}"), 0, &["Replicas were in sync"]);
+    place.exits(&format!("{run} --set settle=1ms {repair}"), 0, &["still not in sync", "when the run ended"]);
+    place.exits(&format!("{run} --set settle=5min {repair}"), 0, &["Acknowledged writes were in sync"]);
     place.exits(
         &format!("{run} --set settle=5min --set cluster.anti_entropy=off"),
         0,
-        &["not in sync without a repair"],
+        &["background repair will not restore"],
     );
 }
 

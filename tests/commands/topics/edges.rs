@@ -15,7 +15,7 @@ fn crash() -> Folder {
 fn copies_that_wait_for_a_flush_are_not_missing() {
     let run = "run x.json --set cluster.storage.flush=1h --set settle=30s";
     let pause = r#"--set script=[{"at":"1s","for":"2s","pause":"n2"}]"#;
-    crash().exits(&format!("{run} {pause}"), 0, &["Replicas agree, but not all copies were on disk"]);
+    crash().exits(&format!("{run} {pause} --details"), 0, &["writes were in sync", "not all copies on disk"]);
 }
 
 #[test]
@@ -28,8 +28,8 @@ fn a_fault_without_effect_has_no_recovery() {
 #[test]
 fn requests_restore_copies_too() {
     let run = "run x.json --set cluster.hints=off --set cluster.anti_entropy=off";
-    crash().exits(run, 0, &["not in sync without a repair or more requests"]);
-    crash().exits(&format!("{run} --set duration=100s"), 0, &["Replicas were in sync"]);
+    crash().exits(run, 0, &["background repair will not restore"]);
+    crash().exits(&format!("{run} --set duration=100s"), 0, &["Acknowledged writes were in sync"]);
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn the_busiest_node_has_its_name_and_missing_copies_their_number() {
     crash().exits(&format!("run x.json {hot}"), 0, &["the busiest node (n4) served 6 times"]);
     let wiped = r#"--set script=[{"at":"1s","wipe":"n2"}] --set clients.0.mix={"get":1}"#;
     let unrepaired = r#"--set cluster={"nodes":3,"read_repair":"off","anti_entropy":"off"}"#;
-    crash().exits(&format!("run x.json {wiped} {unrepaired}"), 0, &["(500 keys)"]);
+    crash().exits(&format!("run x.json {wiped} {unrepaired}"), 0, &["of 500 keys"]);
 }
 
 /// Three nodes with N=3 serve every request. The fourth comes so late that it would make that 4/3 of the mean.

@@ -15,8 +15,8 @@ fn the_screen_and_the_reports_of_a_partition_have_all_six_mechanisms() {
         assert!(markdown.contains(&format!("{topic}  ")), "{markdown}");
     }
     // Three nodes suspect five, and five suspect three.
-    assert!(line(&screen, "gossip").contains("30 suspicions of cut-off nodes"), "{screen}");
-    assert!(screen.contains("Replicas were in sync"), "{screen}");
+    assert!(line(&screen, "gossip").contains("30 suspicions due to a partition"), "{screen}");
+    assert!(screen.contains("Acknowledged writes were in sync"), "{screen}");
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn a_join_says_which_share_of_the_copies_it_moved() {
     let held = place.json("out/summary.json")["nodes"]["n9"]["stored.share"].as_f64().unwrap();
     assert_eq!(number_before(&ring, ") moved"), (held * 15_000.0).round());
     assert!(ring.contains(&format!("{:.1}% of the copies", 100.0 * held)), "{ring}");
-    assert!(ring.contains("1,601 copies were sent (10.7%)"), "{ring}");
+    assert!(ring.contains("1,601 copies were sent"), "{ring}");
 }
 
 /// Both other replicas send each key.
@@ -57,11 +57,11 @@ fn hints_of_writes_stand_apart_from_those_of_read_repair() {
     assert_eq!(for_writes + number_before(&hints, "by read repair"), 254.0);
 }
 
-/// Two nodes have four rounds a second for a minute. One round comes before the first key, and has nothing to skip.
+/// Two nodes have four rounds a second for a minute and 20 s of settle. One round comes before the first key, and has nothing to skip.
 #[test]
 fn each_round_of_anti_entropy_is_an_exchange_or_is_skipped() {
     let merkle = line(&inputs().ok("run slow-link.json --set cluster.anti_entropy.every=250ms"), "merkle");
-    assert_eq!(number_before(&merkle, "exchanges") + number_before(&merkle, "rounds were skipped"), 480.0 - 1.0);
+    assert_eq!(number_before(&merkle, "exchanges") + number_before(&merkle, "rounds were skipped"), 640.0 - 1.0);
 }
 
 #[test]

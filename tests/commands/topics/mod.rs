@@ -1,10 +1,15 @@
 //! The six mechanisms on screens, in reports and in figures.
 
+mod ablation;
+mod agreement;
 mod edges;
 mod lines;
 mod names;
 mod recount;
+mod repair;
 mod sweeps;
+
+use serde_json::Value as Json;
 
 use crate::common::{Folder, copy_of, one_line};
 
@@ -29,4 +34,20 @@ fn number_before(text: &str, words: &str) -> f64 {
     let (before, _) = text.split_once(words).unwrap_or_else(|| panic!("no {words:?} in {text:?}"));
     let number = before.trim_end().rsplit([' ', '(']).next().unwrap();
     number.replace(',', "").parse().unwrap_or_else(|_| panic!("no number before {words:?} in {text:?}"))
+}
+
+/// The data of the HTML report that `report ARGUMENTS` writes.
+fn page_data(place: &Folder, arguments: &str) -> Json {
+    place.ok(&format!("report {arguments} -o page.html"));
+    let page = place.read("page.html");
+    let (_, data) = page.split_once(r#"<script type="application/json" id="data">"#).unwrap();
+    serde_json::from_str(data.split_once("</script>").unwrap().0).unwrap()
+}
+
+/// The value of a metric in each setting, from the columns that a summary lists under `key`.
+#[track_caller]
+fn column_values(summary: &Json, key: &str, metric: &str) -> Vec<f64> {
+    let column = summary[key].as_array().unwrap().iter().find(|column| column["of"] == metric);
+    let cells = column.unwrap_or_else(|| panic!("no column for {metric}"))["cells"].as_array().unwrap();
+    cells.iter().map(|cell| cell["value"].as_f64().unwrap_or(f64::INFINITY)).collect()
 }

@@ -21,7 +21,7 @@ fn a_topic_has_further_names() {
     ] {
         assert_eq!(shown(alias), shown(topic));
     }
-    place.exits("report out --text --show merkle", 0, &["anti_entropy.rounds off"]);
+    place.exits("report out --text --show merkle", 0, &["anti_entropy.total.rounds off"]);
     place.exits("report out --text --show ring,clocks", 0, &["movement.time", "siblings.max"]);
 }
 
@@ -39,7 +39,7 @@ fn a_topic_is_taken_wherever_a_list_of_numbers_is() {
     let scenario = Scenario::example("smallest").unwrap().show("clocks").unwrap();
     assert!(scenario.run().unwrap().text(100).contains("siblings.max"));
     let stored = Results::open(place.join("asked")).unwrap().show(["ring"]).unwrap();
-    assert!(stored.text(100).contains("load.max_over_mean"));
+    assert!(stored.text(100).contains("imbalance.requests"));
 }
 
 #[test]

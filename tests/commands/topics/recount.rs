@@ -24,6 +24,10 @@ fn field<'a>(event: &'a Json, name: &str) -> &'a str {
     event[name].as_str().unwrap_or_default()
 }
 
+fn time_node_and_key(event: &Json) -> (u64, &str, &str) {
+    (at(event).to_bits(), field(event, "node"), field(event, "key"))
+}
+
 fn keys(message: &Json) -> Vec<&str> {
     let several = message["keys"].as_array().into_iter().flatten();
     several.chain([&message["key"]]).filter_map(Json::as_str).collect()
@@ -43,10 +47,6 @@ fn positive<const N: usize>(counts: [usize; N]) -> Vec<String> {
 impl Trace {
     fn events(&self, name: &'static str) -> impl Iterator<Item = &Json> {
         self.0.iter().filter(move |event| event["event"] == name)
-    }
-
-    fn under_load(&self, name: &'static str) -> impl Iterator<Item = &Json> {
-        self.events(name).filter(|event| at(event) < LOAD_ENDS_MS)
     }
 
     fn sent(&self, words: &'static str) -> impl Iterator<Item = &Json> {
@@ -87,7 +87,7 @@ impl Trace {
             duration(at(self.events("change_in_place").next().unwrap()) - JOIN_MS),
         ];
         if sent.len() != moved {
-            numbers.extend([sent.len().to_string(), share(sent.len() as f64 / COPIES)]);
+            numbers.push(sent.len().to_string());
         }
         numbers
     }
@@ -113,10 +113,13 @@ impl Trace {
 
     fn quorum(&self) -> Vec<String> {
         // A coordinator's repair of itself has a line for each sibling.
-        let own = self.under_load("repair_sent").filter(|repair| repair["to"] == repair["node"]);
-        let own = BTreeSet::from_iter(own.map(|repair| format!("{} {} {}", at(repair), repair["node"], repair["key"])));
-        let remote = self.under_load("repair_sent").filter(|repair| repair["to"] != repair["node"]).count();
-        let mut numbers = positive([own.len() + remote]);
+        let own = self.events("repair_sent").filter(|repair| repair["to"] == repair["node"]);
+        let own: BTreeSet<_> = own.map(time_node_and_key).collect();
+        let remote = self.events("repair_sent").filter(|repair| repair["to"] != repair["node"]).count();
+        let owned: BTreeSet<_> = self.events("applied").map(|copy| (field(copy, "node"), field(copy, "key"))).collect();
+        let to_stand_ins = own.iter().filter(|(_, node, key)| !owned.contains(&(*node, *key))).count()
+            + self.sent("read repair").filter(|repair| field(repair, "text").contains("as a hint")).count();
+        let mut numbers = positive([own.len() + remote, to_stand_ins]);
         let shares = [0.0..LOAD_ENDS_MS, FAULTS_MS].map(|ms| self.share_with_stand_ins(&ms));
         if shares[0] > 0.0 {
             numbers.splice(..0, shares.map(share));
@@ -172,16 +175,12 @@ impl Trace {
     }
 
     fn merkle(&self) -> Vec<String> {
-        let exchanges = self.sent("anti-entropy: roots").filter(|roots| at(roots) < LOAD_ENDS_MS).count();
-        let hashes: u64 = self.under_load("hashes_compared").map(|level| level["hashes"].as_u64().unwrap()).sum();
-        let sent_keys = |is_late: bool| -> usize {
-            let batches = self.sent("anti-entropy: sends").filter(|batch| (at(batch) >= LOAD_ENDS_MS) == is_late);
-            batches.map(|batch| keys(batch).len()).sum()
-        };
-        let mut numbers = positive([exchanges, hashes as usize, sent_keys(false)]);
-        numbers.push(share(self.under_load("key_was_equal").count() as f64 / sent_keys(false) as f64));
-        numbers.extend(positive([self.under_load("round_skipped").count(), sent_keys(true)]));
-        numbers
+        let exchanges = self.sent("anti-entropy: roots").count();
+        let hashes: u64 = self.events("hashes_compared").map(|level| level["hashes"].as_u64().unwrap()).sum();
+        let sent: usize = self.sent("anti-entropy: sends").map(|batch| keys(batch).len()).sum();
+        let applied = self.events("applied").filter(|copy| copy["by"] == "anti_entropy");
+        let needed: BTreeSet<_> = applied.map(time_node_and_key).collect();
+        positive([exchanges, hashes as usize, sent, sent - needed.len(), self.events("round_skipped").count()])
     }
 
     fn gossip(&self) -> Vec<String> {
@@ -246,13 +245,13 @@ impl Trace {
     }
 }
 
-/// All numbers of a text, each with its unit of time. The exception is ownership, since a trace has no tokens.
+/// All numbers of a text, each with its unit of time. The exceptions are ownership and bytes, which a trace lacks.
 fn numbers(text: &str) -> Vec<String> {
     let mut numbers: Vec<String> = Vec::new();
     for word in text.split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {
         if word.starts_with(|first: char| first.is_ascii_digit()) {
             numbers.push(word.into());
-        } else if word == "ownership" {
+        } else if ["ownership", "B"].contains(&word) {
             numbers.pop();
         } else if ["ms", "s"].contains(&word) {
             *numbers.last_mut().unwrap() += &format!(" {word}");

@@ -43,7 +43,7 @@ fn a_sweep_with_a_detector_leads_to_the_time_of_detection() {
 fn suspicions_are_told_by_what_the_node_was_doing() {
     let place = inputs();
     let screen = place.ok("sweep phi.json -o out");
-    assert!(screen.contains("paused nodes") && !screen.contains("false"), "{screen}");
+    assert!(screen.contains("pauses") && !screen.contains("false"), "{screen}");
     assert_eq!(values(&place, "gossip", "suspicions.crashed"), [5.0; 3]);
     assert_eq!(values(&place, "gossip", "suspicions.paused"), [27.0 / 3.0, 0.0, 0.0]);
 }
@@ -66,7 +66,9 @@ fn the_scorecard_has_the_mechanisms_of_the_screen() {
 fn each_topic_is_one_figure() {
     let place = inputs();
     place.ok("sweep tour.json --set clients.0.rate=50/s --set clients.0.keys=50 --axis w=1,2 --seeds 2 -o out");
-    for (topic, word) in TOPICS.into_iter().zip(["imbalance", "stand-in", "siblings", "delivered", "Hashes", "cut"]) {
+    for (topic, word) in
+        TOPICS.into_iter().zip(["imbalance", "stand-in", "siblings", "delivered", "Hashes", "partition"])
+    {
         let files = place.ok(&format!("plot out --y {topic} --format svg --text -o figures"));
         assert_eq!(one_line(&files), format!("figures/{topic}.svg"));
         assert!(place.read(&format!("figures/{topic}.svg")).contains(word), "{topic}");

@@ -106,7 +106,7 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
 #[test]
 fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately() {
     let folder = fixture("outage");
-    let said = folder.exits("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["copies still missing"]);
+    let said = folder.exits("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["still not in sync"]);
     let summary = folder.json("out/summary.json");
     let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
     assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);
@@ -114,7 +114,9 @@ fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately(
     assert!(said.contains(&format!("Recovered after {took}")), "{said}");
     // Where nothing waits for the recovery, the other time does not take its name.
     folder.write("x.json", SMALL);
-    assert!(!folder.exits(COMMANDS[0].1, 0, &["Replicas were in sync"]).to_lowercase().contains("recovered"));
+    assert!(
+        !folder.exits(COMMANDS[0].1, 0, &["Acknowledged writes were in sync"]).to_lowercase().contains("recovered")
+    );
 }
 
 #[test]

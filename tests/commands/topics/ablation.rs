@@ -1,0 +1,108 @@
+//! Weakens each mechanism in turn. The default output must show the damage that theory predicts.
+
+use std::ops::RangeInclusive;
+
+use rayon::prelude::*;
+
+use super::number_before;
+use crate::common::{folder, one_line};
+
+/// Each of four nodes owns three quarters of the 400 keys, and the client sends exactly 1,000 operations.
+const BASE: &str = r#"{ "version": 2, "duration": "10s", "settle": "30s",
+  "cluster": { "nodes": 4, "ring": { "owners": ["n1", "n2", "n3", "n4"] }, "detector": "perfect",
+    "anti_entropy": { "every": "1s" } },
+  "clients": [{ "arrival": { "open": { "rate": "100/s", "spacing": "even" } }, "keys": 400, "mix": { "get": 1 } }] }"#;
+const NEW_KEYS: &str = r#"clients.0.keys=new clients.0.mix={"put":1}"#;
+const WIPE: &str = r#"script=[{"at":"1ms","wipe":"n2"}]"#;
+
+struct Case {
+    /// Overrides for both runs, separated by spaces.
+    setup: String,
+    weakening: &'static str,
+    /// The words that follow the damage in the output. Without them, the damage is zero.
+    unit: &'static str,
+    intact: RangeInclusive<f64>,
+    weakened: RangeInclusive<f64>,
+}
+
+fn cases() -> Vec<Case> {
+    let three_down = r#"script=[{"at":"2005ms","for":"4s","crash":["n1","n2","n3"]}]"#;
+    let via_n4 = r#"clients.0.routing={"load_balancer":{"among":"n4"}}"#;
+    vec![
+        // Ring: a node with five of eight partitions serves 4 × 5/8 of the mean load.
+        Case {
+            setup: "n=1 r=1 w=1".into(),
+            weakening: r#"cluster.ring.owners=["n1","n1","n1","n1","n1","n2","n3","n4"]"#,
+            unit: "times the mean load",
+            intact: 1.0..=1.25,
+            weakened: 2.25..=2.75,
+        },
+        // Sloppy quorum: a quarter of the 400 puts in the outage have no live owner.
+        Case {
+            setup: format!("{NEW_KEYS} w=1 {three_down} {via_n4}"),
+            weakening: "cluster.replication.quorum=strict",
+            unit: "no coordinator",
+            intact: 0.0..=0.0,
+            weakened: 75.0..=125.0,
+        },
+        // Hinted handoff: the same puts stay on the stand-in.
+        Case {
+            setup: format!("{NEW_KEYS} w=1 {three_down} {via_n4}"),
+            weakening: "cluster.hints=off",
+            unit: "acknowledged writes (",
+            intact: 0.0..=0.0,
+            weakened: 75.0..=125.0,
+        },
+        // Vector clocks: two clients update one key in lockstep, so timestamps keep one write of each of 100 pairs.
+        Case {
+            setup: r#"clients=[{"count":2,"arrival":"closed","operations":100,"keys":1,"mix":{"update":1}}]
+                network={"within_region":"1us","client":"10ms"}"#
+                .into(),
+            weakening: "cluster.versioning=last_write_wins",
+            unit: "acknowledged writes (",
+            intact: 0.0..=0.0,
+            weakened: 100.0..=100.0,
+        },
+        // Merkle sync: nothing else restores the 300 keys of a wiped node.
+        Case {
+            setup: format!("{WIPE} cluster.read_repair=off"),
+            weakening: "cluster.anti_entropy=off",
+            unit: "keys were still not in sync",
+            intact: 0.0..=0.0,
+            weakened: 274.0..=326.0,
+        },
+        // Read repair: 1,000 gets miss a key with probability e^-2.5, so 25 of the 300 keys stay behind even with it.
+        Case {
+            setup: format!("{WIPE} cluster.anti_entropy=off"),
+            weakening: "cluster.read_repair=off",
+            unit: "keys were still not in sync",
+            intact: 10.0..=40.0,
+            weakened: 274.0..=326.0,
+        },
+        // Gossip: phi reaches 2 after 2 × ln 10 = 4.6 heartbeat intervals, give or take the age of the last heartbeat.
+        Case {
+            setup: r#"settle=10min cluster.anti_entropy=off cluster.detector={"phi":{"threshold":2}}
+                script=[{"name":"start","at":"0s","inspect":{"key":"k1"}},{"after":"start","plus":"8min","crash":"n2"}]"#
+                .into(),
+            weakening: "cluster.membership.gossip_every=5s",
+            unit: "s on average",
+            intact: 3.5..=7.0,
+            weakened: 17.5..=35.0,
+        },
+    ]
+}
+
+fn assert_damage(overrides: &str, unit: &str, expected: &RangeInclusive<f64>) {
+    let options: Vec<String> = overrides.split_whitespace().map(|field| format!("--set {field}")).collect();
+    let screen = one_line(&folder(&[("s.json", BASE)]).ok(&format!("run s.json {}", options.join(" "))));
+    let damage = if screen.contains(unit) { number_before(&screen, unit) } else { 0.0 };
+    assert!(expected.contains(&damage), "{overrides}: {damage} is not in {expected:?}\n{screen}");
+}
+
+#[test]
+fn weakening_a_mechanism_shows_the_predicted_damage() {
+    cases().par_iter().for_each(|case| {
+        assert_damage(&case.setup, case.unit, &case.intact);
+        assert_damage(&format!("{} {}", case.setup, case.weakening), case.unit, &case.weakened);
+    });
+}

@@ -1,0 +1,102 @@
+//! A topic has the same numbers in every view. `python/tests/test_topics.py` checks the same scenarios from Python.
+
+use std::collections::BTreeMap;
+
+use dynamo_sim::measure::Metric;
+use dynamo_sim::measure::metrics::{Topic, Unit};
+use dynamo_sim::measure::wording::{brief, duration, share};
+use serde_json::Value as Json;
+
+use super::{TOPICS, line, page_data};
+use crate::common::{folder, read, root};
+
+/// Positive values by metric path.
+type Numbers = BTreeMap<String, f64>;
+
+fn positive(pairs: impl Iterator<Item = (String, Option<f64>)>) -> Numbers {
+    pairs.filter_map(|(name, value)| Some((name, value.filter(|value| *value > 0.0)?))).collect()
+}
+
+fn shown(summary: &Json) -> Numbers {
+    let columns = summary["columns"].as_array().unwrap().iter();
+    let visible = columns.filter(|column| column["asked"] == true && column["is_hidden"] != true);
+    positive(visible.map(|column| (column["of"].as_str().unwrap().into(), column["cells"][0]["value"].as_f64())))
+}
+
+fn on_page(page: &Json) -> Numbers {
+    let columns = page["asked"].as_array().unwrap().iter();
+    positive(columns.map(|column| (column["name"].as_str().unwrap().into(), column["cells"][0][0].as_f64())))
+}
+
+#[track_caller]
+fn assert_same(found: &Numbers, expected: &Numbers, scenario: &str) {
+    assert!(found.keys().eq(expected.keys()), "{found:?}\n{expected:?}\n{scenario}");
+    for (name, value) in expected {
+        assert!((found[name] - value).abs() <= 1e-6 + 1e-3 * value, "{name}: {} and {value}\n{scenario}", found[name]);
+    }
+}
+
+/// The digits with which a line writes a value.
+fn digits(metric: &Metric, value: f64) -> String {
+    match metric.unit() {
+        Unit::Ms => duration(value).split(' ').next().unwrap().into(),
+        Unit::Fraction => share(value),
+        _ => brief(value),
+    }
+}
+
+fn assert_line_has_only(text: &str, topic: Topic, numbers: &Numbers, summary: &Json) {
+    let mut allowed = vec!["0".to_string()];
+    for metric in topic.metrics() {
+        allowed.extend(numbers.get(&metric.to_string()).map(|value| digits(&metric, *value)));
+    }
+    allowed.extend(summary["windows"]["during"]["stand_ins.fraction"].as_f64().map(share));
+
+    for word in text.replace("under 1.01", "1").split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {
+        if word.starts_with(|first: char| first.is_ascii_digit()) {
+            assert!(allowed.iter().any(|number| number == word), "{word} of {text:?} is not in {allowed:?}");
+        }
+    }
+}
+
+fn assert_views_agree(scenario: &str) {
+    let place = folder(&[("s.json", scenario)]);
+    let show = format!("--show {}", TOPICS.join(","));
+    let screen = place.ok(&format!("run s.json {show} -o run"));
+    let summary = place.json("run/summary.json");
+    let numbers = shown(&summary);
+    place.ok(&format!("sweep s.json --seeds 1 {show} -o sweep"));
+    assert_same(&shown(&place.json("sweep/summary.json")), &numbers, scenario);
+
+    let page = page_data(&place, &format!("run {show}"));
+    assert_same(&on_page(&page), &numbers, scenario);
+    for entry in page["topics"].as_array().unwrap() {
+        assert_eq!(entry[1], line(&screen, entry[0].as_str().unwrap()));
+    }
+
+    let mut drawn = Numbers::new();
+    for &topic in Topic::ALL {
+        assert_line_has_only(&line(&screen, topic.name()), topic, &numbers, &summary);
+        place.ok(&format!("plot sweep --y {} -o figure.csv", topic.name()));
+        drawn.extend(positive(place.table("figure.csv").iter().map(|bar| {
+            let metric = topic.metrics().into_iter().find(|metric| topic.heading(metric) == Some(&bar["panel"]));
+            (metric.unwrap().to_string(), bar["x"].parse().ok())
+        })));
+    }
+    assert_same(&drawn, &numbers, scenario);
+}
+
+fn scenarios() -> String {
+    read(root().join("tests/data/topics/varied.jsonl"))
+}
+
+#[test]
+fn views_agree_for_a_partition() {
+    assert_views_agree(scenarios().lines().next().unwrap());
+}
+
+#[test]
+#[ignore = "slow"]
+fn views_agree_for_varied_scenarios() {
+    scenarios().lines().skip(1).for_each(assert_views_agree);
+}

@@ -54,7 +54,10 @@ impl WindowTotals {
         let mut sum = Stats::default();
         match nodes {
             None => self.nodes.iter().for_each(|stats| sum.add(stats)),
-            Some(nodes) => nodes.iter().for_each(|node| sum.add(&self.nodes[node.index()])),
+            // A window that never opened has no counters.
+            Some(nodes) => {
+                nodes.iter().filter_map(|node| self.nodes.get(node.index())).for_each(|stats| sum.add(stats))
+            }
         }
         sum
     }

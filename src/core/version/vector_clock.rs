@@ -53,7 +53,6 @@ pub enum Order {
 
 impl Order {
     /// The order with the operands exchanged.
-    #[cfg(any(test, debug_assertions))]
     pub const fn reversed(self) -> Order {
         match self {
             Order::Before => Order::After,
@@ -126,7 +125,6 @@ impl Clock {
     }
 
     /// Whether this clock descends from `other` and has at least one greater counter.
-    #[cfg(any(test, debug_assertions))]
     pub fn dominates(&self, other: &Clock) -> bool {
         self.compare(other) == Order::After
     }
@@ -149,7 +147,6 @@ impl Clock {
     }
 
     /// Returns the least clock that descends from both `self` and `other`.
-    #[cfg(any(test, debug_assertions))]
     pub fn merged(&self, other: &Clock) -> Clock {
         let mut clock = self.clone();
         clock.merge(other);

@@ -10,12 +10,51 @@ pub struct Notice {
     pub kind: NoticeKind,
     /// The sentence.
     pub text: String,
+    /// The facts in the sentence that other code depends on, if there are any.
+    pub subject: Option<NoticeSubject>,
+}
+
+/// The facts that a notice states, for code that groups or filters notices. Unlike the kind, they do not change when a
+/// sweep lowers the notice's weight.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum NoticeSubject {
+    /// A resource, such as `disk`, was nearly saturated.
+    BusyResource(String),
+    /// A resource was saturated.
+    SaturatedResource {
+        /// The type of resource, such as `disk`.
+        resource: String,
+        /// The windows in which it was saturated; empty if it was over the whole run, or if they are unknown.
+        windows: Vec<String>,
+    },
+    /// The offered load is predicted to need most or all of the disks' time.
+    OfferedLoad,
+    /// A sampled run is too small for precise numbers.
+    SampleSize,
+    /// The scenario has `failures` but no `duration`.
+    FailuresWithoutDuration,
+    /// The scenario field with this path.
+    Field(String),
+    /// A property that is asserted but not guaranteed.
+    Property {
+        /// The name of the property.
+        name: String,
+        /// Its violated preconditions, formatted for display.
+        reasons: String,
+    },
 }
 
 impl Notice {
     /// A notice of a kind.
     pub fn new(kind: NoticeKind, text: String) -> Notice {
-        Notice { kind, text }
+        Notice { kind, text, subject: None }
+    }
+
+    /// Sets the subject.
+    #[must_use]
+    pub fn about(self, subject: NoticeSubject) -> Notice {
+        Notice { subject: Some(subject), ..self }
     }
 }
 
@@ -108,25 +147,46 @@ impl NoticeKind {
 /// stand beside those lists.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
-pub struct NoticeKinds(BTreeMap<String, NoticeKind>);
+pub struct NoticeKinds {
+    kinds: BTreeMap<String, NoticeKind>,
+    subjects: BTreeMap<String, NoticeSubject>,
+}
 
 impl NoticeKinds {
     /// Records the kind of a notice, and returns the notice.
     pub fn tag(&mut self, kind: NoticeKind, notice: String) -> String {
         if kind != NoticeKind::Other {
-            self.0.insert(notice.clone(), kind);
+            self.kinds.insert(notice.clone(), kind);
         }
         notice
     }
 
+    /// Records the kind and the subject of a notice, and returns its text.
+    pub fn record(&mut self, notice: Notice) -> String {
+        if let Some(subject) = notice.subject {
+            self.subjects.insert(notice.text.clone(), subject);
+        }
+        self.tag(notice.kind, notice.text)
+    }
+
+    /// Returns the notice with this text, with its recorded kind and subject.
+    pub fn notice(&self, text: &str) -> Notice {
+        Notice { kind: self.of(text), text: text.into(), subject: self.subjects.get(text).cloned() }
+    }
+
+    /// The notices that have a subject.
+    pub fn subjects(&self) -> impl Iterator<Item = (&str, &NoticeSubject)> {
+        self.subjects.iter().map(|(notice, subject)| (notice.as_str(), subject))
+    }
+
     /// The kind of a notice.
     pub fn of(&self, notice: &str) -> NoticeKind {
-        self.0.get(notice).copied().unwrap_or(NoticeKind::Other)
+        self.kinds.get(notice).copied().unwrap_or(NoticeKind::Other)
     }
 
     /// The notices whose kind is not [`NoticeKind::Other`].
     pub fn iter(&self) -> impl Iterator<Item = (&str, NoticeKind)> {
-        self.0.iter().map(|(notice, kind)| (notice.as_str(), *kind))
+        self.kinds.iter().map(|(notice, kind)| (notice.as_str(), *kind))
     }
 }
 
@@ -143,14 +203,14 @@ macro_rules! has_notices {
                     self.typed(&self.notices)
                 }
                 fn typed(&self, texts: &[String]) -> Vec<Notice> {
-                    texts.iter().map(|text| Notice::new(self.notice_kinds.of(text), text.clone())).collect()
+                    texts.iter().map(|text| self.notice_kinds.notice(text)).collect()
                 }
                 fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
                     let texts = self.texts_for_part(notices);
                     self.notices.extend(texts);
                 }
                 fn texts_for_part(&mut self, notices: impl IntoIterator<Item = Notice>) -> Vec<String> {
-                    notices.into_iter().map(|notice| self.notice_kinds.tag(notice.kind, notice.text)).collect()
+                    notices.into_iter().map(|notice| self.notice_kinds.record(notice)).collect()
                 }
             }
         };

@@ -9,6 +9,7 @@ use std::rc::Rc;
 use super::inspector::{Inspected, Inspector};
 use super::outcome::UnfinishedOperation;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{self, Leg, MessageFate};
 use crate::node::geography::Geography;
@@ -325,7 +326,15 @@ pub struct Ending<'a> {
     pub unfinished: &'a [UnfinishedOperation],
     /// Where the work of clients still waits, if it does.
     pub backlog: Option<Queue>,
+    /// Whether each node is down after a crash, as opposed to running or paused.
+    pub(crate) crashed: &'a [bool],
+    /// Whether each node has yet to learn of a membership change that is in force in `placement`.
+    pub(crate) has_old_ring: &'a [bool],
+    pub(crate) writes_in_flight: &'a WritesInFlight,
 }
+
+/// For each key, the versions that have been sent to a replica and not yet stored, with their receivers.
+pub(crate) type WritesInFlight = Map<KeyId, Vec<(NodeId, Version)>>;
 
 /// A place where requests wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -12,6 +12,7 @@ use crate::store::InitialValues;
 use super::environment::{Environment, Listener};
 use super::event::Delivery;
 use super::outcome::UnfinishedOperation;
+use super::processes::State;
 
 impl Environment<'_> {
     /// Notifies the observers of the initial value of every key. These values are created on demand, so this is skipped
@@ -89,11 +90,21 @@ impl Environment<'_> {
         if !self.interest.changes {
             return;
         }
-        // Before the count below empties the agenda.
+        // This reads the agenda, so it must precede `take_deliveries`.
         let backlog = super::settling::backlog(self);
-        let (arrived, under_way) = self.arrived_and_under_way();
+        let deliveries = self.take_deliveries();
+        let (arrived, under_way) = self.arrived_and_under_way(&deliveries);
+        let writes_in_flight = self.writes_in_flight(&deliveries);
+        let crashed =
+            Vec::from_iter((0..self.members as u32).map(|node| self.processes.state(NodeId(node)) == State::Down));
         let up: Vec<bool> = (0..self.members as u32).map(|node| self.processes.is_up(NodeId(node))).collect();
         let placement = self.newest_placement();
+        let mut has_old_ring = Vec::new();
+        if let Some(newest) = &placement {
+            has_old_ring.extend(
+                (0..self.members as u32).map(|node| self.placement_of(NodeId(node)).in_force != newest.in_force),
+            );
+        }
         let ending = Ending {
             nodes: Inspector { nodes: &self.nodes[..self.members], keys: &self.shared.keys },
             up: &up,
@@ -103,6 +114,9 @@ impl Environment<'_> {
             under_way,
             unfinished,
             backlog,
+            crashed: &crashed,
+            has_old_ring: &has_old_ring,
+            writes_in_flight: &writes_in_flight,
         };
         notify_all(self.observers, self.now, &Observation::Over(&ending));
     }

@@ -29,6 +29,7 @@ pub(super) fn lost_to(cause: LossCause) -> &'static str {
         LossCause::Tombstone => " under a tombstone",
         LossCause::Cleanup => " in a cleanup",
         LossCause::Banned => " with a node that was replaced and banned",
+        LossCause::Stranded => " on non-owners that never hand off",
         LossCause::NeverStored => " without ever being stored",
         LossCause::Unexplained => " for no known cause",
     }

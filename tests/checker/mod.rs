@@ -14,3 +14,4 @@ mod profile;
 mod sessions;
 mod statuses;
 mod stories;
+mod stranded_writes;

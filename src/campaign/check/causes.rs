@@ -30,6 +30,7 @@ impl Cause {
             Cause::Loss(LossCause::Tombstone) => "the tombstone of a delete that had not seen them replaced them",
             Cause::Loss(LossCause::Cleanup) => "a cleanup deleted their last copy",
             Cause::Loss(LossCause::Banned) => "the only node that holds them was replaced, and is banned",
+            Cause::Loss(LossCause::Stranded) => "only non-owners hold them, and nothing delivers them to an owner",
             Cause::Loss(LossCause::NeverStored) => "the level `any` acknowledged them without a copy",
             Cause::Loss(LossCause::Unexplained) => "none is known, which is a bug of the simulator",
             Cause::Failure(FailureReason::Timeout) | Cause::Unrecorded => return None,

@@ -286,7 +286,9 @@ pub(crate) fn guarantees_of_zero(metric: &Metric) -> Vec<Property> {
 pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
     use Metric::*;
     match metric {
-        Lost(_) | LostByCleanup | LostNeverStored | LostByBan | ShadowedLost => ruled_out_by(&LostWrites),
+        Lost(_) | LostByCleanup | LostNeverStored | LostByBan | LostStranded | ShadowedLost => {
+            ruled_out_by(&LostWrites)
+        }
         RegularViolations => Some(Property::Regular),
         LinearizableViolations => Some(Property::Linearizable),
         SessionViolations(guarantee) | SessionPerMillion(guarantee) => Property::from_name(guarantee.word()),

@@ -130,6 +130,8 @@ threats! {
     TimestampsOfForwards = "a put that is forwarded again after `peer_timeout` gets a second, later timestamp",
     ReplacedNodesBanned = "a replaced node is banned, with the writes that only it holds",
     ForeignContexts = "a write carries the context of another key",
+    HintsUndelivered = "a write may be acknowledged with hints alone, and some hints are never sent",
+    LeftoversKept = "nodes join or leave, and a former owner keeps writes that only it holds",
 }
 
 use Threat::*;
@@ -205,8 +207,9 @@ impl Property {
         match self {
             // The copies of a node that never comes back are gone.
             NoLostAcknowledgedWrites => {
-                const STRANDED: &[Threat] = &[FaultsStay, AcksWithoutCopy, ReplacedNodesBanned];
-                &[ALIKE, MISORDERED, LOSS, &[HintsLimited, NoHints, TombstonesExpire], STRANDED]
+                const GONE: &[Threat] = &[FaultsStay, AcksWithoutCopy, ReplacedNodesBanned];
+                const STRANDED: &[Threat] = &[HintsUndelivered, LeftoversKept, CopiesBeyondOwners];
+                &[ALIKE, MISORDERED, LOSS, &[HintsLimited, NoHints, TombstonesExpire], GONE, STRANDED]
             }
             NewestWriteWins => &[LOSS, UNREPAIRED, &[TombstonesExpire, NoHints, StrandedCopies], STRAYS],
             Regular => &[

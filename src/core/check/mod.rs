@@ -5,6 +5,7 @@
 pub mod assumptions;
 pub mod audit;
 pub(crate) mod coverage;
+pub mod delivery;
 pub mod evaluate;
 pub mod expectation;
 pub mod judge;

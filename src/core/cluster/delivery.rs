@@ -2,7 +2,7 @@
 //!
 //! `transport` decides whether and when a message arrives. `connections` handles messages that a cut stops in flight.
 
-use crate::cluster::observation::{Header, Observation, Reception};
+use crate::cluster::observation::{Header, Observation, Reception, WritesInFlight};
 use crate::kernel::agenda::Due;
 use crate::kernel::ids::{Endpoint, NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
@@ -292,15 +292,49 @@ impl Environment<'_> {
         }
     }
 
-    /// Returns the number of messages that have arrived and the number still in flight, without messages from an
-    /// endpoint to itself. This empties the agenda, so call it only at the end of a run.
-    pub fn arrived_and_under_way(&mut self) -> (u64, u64) {
-        let mut under_way = self.held_messages().count() as u64;
+    /// Returns the messages that are scheduled to arrive. This empties the event queue, so call it only at the end of a
+    /// run.
+    pub fn take_deliveries(&mut self) -> Vec<Delivery> {
+        let mut deliveries = Vec::new();
         while let Some((_, _, due)) = self.agenda.next() {
-            let sent =
-                matches!(&due, Due::Event(Event::Deliver(delivery)) if delivery.header.from != delivery.header.to);
-            under_way += u64::from(sent);
+            if let Due::Event(Event::Deliver(delivery)) = due {
+                deliveries.push(delivery);
+            }
         }
-        (self.arrived, under_way)
+        deliveries
+    }
+
+    /// Returns the number of messages that have arrived and the number still in flight, without messages from an
+    /// endpoint to itself.
+    pub fn arrived_and_under_way(&self, scheduled: &[Delivery]) -> (u64, u64) {
+        let remote = scheduled.iter().filter(|delivery| delivery.header.from != delivery.header.to);
+        (self.arrived, (remote.count() + self.held_messages().count()) as u64)
+    }
+
+    /// Collects the writes in the `scheduled` messages, in stalled connections and in the queues of nodes.
+    pub fn writes_in_flight(&self, scheduled: &[Delivery]) -> WritesInFlight {
+        let mut writes = WritesInFlight::default();
+        let mut add = |receiver: NodeId, message: &Message| {
+            if let Message::Write { key, version, .. } | Message::Repair { key, version, .. } = message {
+                writes.entry(*key).or_default().push((receiver, version.clone()));
+            }
+        };
+
+        let nodes = &self.nodes[..self.members];
+        let paused = nodes.iter().flat_map(|node| self.processes.held_messages(node.id()));
+        let awaiting_cpu = self.backlogs.iter().flatten().map(|(_, delivery)| delivery);
+        for delivery in scheduled.iter().chain(self.held_messages()).chain(paused).chain(awaiting_cpu) {
+            if let Some(receiver) = delivery.header.to.as_node()
+                && self.processes.state(receiver) != State::Down
+            {
+                add(receiver, &delivery.message);
+            }
+        }
+        for node in nodes {
+            for message in node.requests_in_storage() {
+                add(node.id(), message);
+            }
+        }
+        writes
     }
 }

@@ -6,8 +6,7 @@ use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::SimTime;
 use crate::node::outputs::Timer;
 use crate::node::{Hardware, Node};
-use crate::protocol::config::Config;
-use crate::protocol::config::Stage;
+use crate::protocol::config::{Config, Idle, Stage};
 use crate::protocol::operation::RequestId;
 use crate::protocol::stats::Stats;
 use crate::ring::{Directory, View};
@@ -107,6 +106,22 @@ impl<'a> Inspected<'a> {
     /// hands over the writes that it receives for the range.
     pub fn answers_for(self, segment: SegmentId) -> bool {
         self.0.answers_for(segment)
+    }
+
+    pub(crate) fn has_leftover(self, segment: SegmentId) -> bool {
+        self.0.has_leftover(segment)
+    }
+
+    pub(crate) fn has_surplus(self, segment: SegmentId) -> bool {
+        self.0.has_surplus(segment)
+    }
+
+    pub(crate) fn is_sending_hints(self, owner: NodeId) -> bool {
+        self.0.is_sending_hints(owner)
+    }
+
+    pub(crate) fn can_become_idle(self, config: &Config, rule: Idle, segment: SegmentId) -> bool {
+        self.0.can_become_idle(config, rule, segment)
     }
 
     /// Whether the node has restarted, and serves no reads until its peers have delivered their hints to it.

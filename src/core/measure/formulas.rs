@@ -399,6 +399,7 @@ impl<'a> At<'a> {
             Metric::LostByCleanup => self.lost_by(LossCause::Cleanup),
             Metric::LostNeverStored => self.lost_by(LossCause::NeverStored),
             Metric::LostByBan => self.lost_by(LossCause::Banned),
+            Metric::LostStranded => self.lost_by(LossCause::Stranded),
             Metric::LostInitialValues => {
                 self.judged(|judged| option(judged.lost_initial_values.map(|lost| lost as f64)))
             }

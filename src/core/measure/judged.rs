@@ -86,6 +86,8 @@ pub struct Judged {
     pub lost: [u64; LossCause::ALL.len()],
     /// Further lost writes, which only a banned node holds.
     pub lost_by_ban: u64,
+    /// Further lost writes, which never reach an owner.
+    pub(crate) lost_stranded: u64,
     /// Acknowledged writes that are not lost only because an overwrite that had not seen them stands for them.
     pub overwritten: u64,
     /// Acknowledged writes that only crashed or paused nodes hold in the end.
@@ -150,16 +152,24 @@ impl Judged {
 
     /// The lost writes with a cause.
     pub fn lost_by(&self, cause: LossCause) -> u64 {
-        self.lost.get(cause as usize).copied().unwrap_or(self.lost_by_ban)
+        match cause {
+            LossCause::Banned => self.lost_by_ban,
+            LossCause::Stranded => self.lost_stranded,
+            _ => self.lost[cause as usize],
+        }
     }
 
     /// The lost writes of all causes.
     pub fn all_lost(&self) -> u64 {
-        self.lost.iter().sum::<u64>() + self.lost_by_ban
+        self.lost.iter().sum::<u64>() + self.lost_by_ban + self.lost_stranded
     }
 
     pub(crate) fn count_lost(&mut self, cause: LossCause, writes: u64) {
-        *self.lost.get_mut(cause as usize).unwrap_or(&mut self.lost_by_ban) += writes;
+        match cause {
+            LossCause::Banned => self.lost_by_ban += writes,
+            LossCause::Stranded => self.lost_stranded += writes,
+            _ => self.lost[cause as usize] += writes,
+        }
     }
 
     pub(crate) fn count_by_bucket(&mut self, length: Span) {

@@ -184,6 +184,12 @@ impl Handoff {
         }
     }
 
+    /// Whether a batch of the hints for `owner` is in flight or waits for the throttle.
+    pub fn is_sending(&self, owner: NodeId) -> bool {
+        self.throttle.has_batch_for(owner)
+            || self.batches.values().any(|batch| batch.route.owner == owner && !batch.is_late)
+    }
+
     /// Selects the hints for the next batch of a route. The batch is empty if no hint is due.
     fn next_batch(&self, cx: &mut Context, route: HintRoute, after: Option<HintKey>) -> Vec<(HintKey, Version)> {
         let placement = cx.placement();

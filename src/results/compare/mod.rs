@@ -19,6 +19,7 @@ mod second_tier;
 mod setting;
 mod shifts;
 mod side;
+mod stranded;
 #[cfg(test)]
 mod tests;
 
@@ -171,6 +172,8 @@ record! {
         pub(crate) warnings: Vec<String> [Sparse],
         /// The settings and directories that have no verdict.
         pub(crate) left_out: Vec<Omission> [Sparse],
+        /// Whether a number was not compared because the two builds count it differently.
+        pub(crate) recounted: bool [Sparse],
     }
     and {
         status: Status,
@@ -205,7 +208,7 @@ impl Changes {
             Some(verdict) if verdict > ChangeVerdict::Undecided && self.unfinished().is_some() => {
                 "Undecided: a sweep has not finished".into()
             }
-            _ if self.are_identical() && self.notes.iter().any(|note| note.contains(setting::RECOUNTED)) => {
+            _ if self.are_identical() && self.recounted => {
                 "The same events, which the two builds count differently".into()
             }
             _ if self.are_identical() => "Identical: the same events and the same values".into(),
@@ -282,6 +285,7 @@ impl Changes {
             notes: merged_notes(&compared),
             warnings: Vec::from_iter(warnings),
             left_out: left_out.collect(),
+            recounted: compared.iter().any(|comparison| comparison.is_recounted),
         };
         if sides[1].has_cases() {
             changes.notes.push(DRILLS_NOTE.into());

@@ -27,6 +27,8 @@ pub(super) struct StoredRun {
     pub digest: String,
     /// The measured harms. A harm without a share is given 1 operation, so that its fraction is its count per run.
     pub harms: BTreeMap<CheckHarmKind, Events>,
+    /// `lost.stranded`, if the run has that metric.
+    pub stranded: Option<u64>,
     /// The properties that its counts refute.
     pub violated: Vec<Property>,
     /// Whether the keys that differ at the end are not known to stay different.
@@ -70,6 +72,7 @@ impl StoredRun {
             seed,
             digest: digest.into(),
             harms,
+            stranded: number(&Metric::LostStranded).map(|count| count as u64),
             violated: evidence()
                 .filter(|(_, metric)| number(metric) > Some(0.0))
                 .map(|(property, _)| property)

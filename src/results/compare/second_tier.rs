@@ -162,7 +162,7 @@ impl SecondTier {
         use Metric::*;
         let is_detail = matches!(
             entry.shift.metric,
-            Failures(..) | Lost(_) | LostByCleanup | LostNeverStored | LostByBan | StaleAge(_)
+            Failures(..) | Lost(_) | LostByCleanup | LostNeverStored | LostByBan | LostStranded | StaleAge(_)
         );
         let mut relatives =
             self.large.iter().filter(|other| (&other.family, &other.shift.part) == (&entry.family, &entry.shift.part));

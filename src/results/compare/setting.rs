@@ -14,7 +14,7 @@ use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun};
 use super::second_tier::SecondTier;
 use super::side::{Side, StoredSetting};
-use super::{Change, QUANTILES, SIDES};
+use super::{Change, QUANTILES, SIDES, stranded};
 use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_of};
 use crate::campaign::harms::{Among, CheckHarmKind, LOST_IS_NOT_STALE};
@@ -48,7 +48,7 @@ fn has_faults(setting: &StoredSetting) -> bool {
     has_random_faults(spec) || spec.script.iter().any(|step| step.action.is_fault())
 }
 
-pub(super) const RECOUNTED: &str = "the two builds count them differently, so run the baseline again";
+const RECOUNTED: &str = "the two builds count them differently, so run the baseline again";
 
 /// The comparison of one setting's old and new runs.
 pub(super) struct Comparison<'a> {
@@ -65,6 +65,8 @@ pub(super) struct Comparison<'a> {
     pub notes: Vec<String>,
     /// Those of the notes that are about guarantees.
     pub warnings: Vec<String>,
+    /// Whether a number is left out because the two builds count it differently.
+    pub is_recounted: bool,
 }
 
 impl<'a> Comparison<'a> {
@@ -73,7 +75,8 @@ impl<'a> Comparison<'a> {
         settings: [&'a StoredSetting; 2],
         tolerance: f64,
     ) -> Result<Comparison<'a>, StoredError> {
-        let runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
+        let mut runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
+        let stranded_note = stranded::exclude_if_one_sided(&mut runs);
         let mut pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
         for (parts, setting) in pairs.parts.iter_mut().zip(settings) {
             if let Some(spec) = &setting.spec {
@@ -105,7 +108,9 @@ impl<'a> Comparison<'a> {
             not_compared: Vec::new(),
             notes: Vec::from_iter(notes),
             warnings: Vec::new(),
+            is_recounted: stranded_note.is_some(),
         };
+        comparison.notes.extend(stranded_note);
         if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|at| SIDES[at]) {
             comparison.notes.push(format!(
                 "{side} has more seeds, and those without a partner count only where many are harmed, or data is lost"
@@ -121,6 +126,7 @@ impl<'a> Comparison<'a> {
         comparison.add_new_notices();
         comparison.add_latencies(&pairs);
         let recounted = comparison.drop_uninformative_rows(&runs);
+        comparison.is_recounted |= !recounted.is_empty();
         comparison.add_groups(&runs);
         // What the builds count differently for all clients, they do for each group.
         comparison.rows.retain(|measured| !recounted.contains(&measured.subject));

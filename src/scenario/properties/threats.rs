@@ -49,10 +49,8 @@ impl Facts<'_> {
                     || cluster.transfer.cleanup_before_leave && joins && self.leaves()
             }
             CopiesChange => any_action(self.spec, |action| matches!(action, Action::Replicate(_))),
-            StrandedCopies => {
-                self.changes_membership() && cluster.transfer.leftovers == Leftovers::Kept
-                    || self.has(ReplacedNodesBanned)
-            }
+            StrandedCopies => self.has(LeftoversKept) || self.has(ReplacedNodesBanned),
+            LeftoversKept => self.changes_membership() && cluster.transfer.leftovers == Leftovers::Kept,
             ReplacedNodesBanned => {
                 cluster.membership.replaced_nodes == ReplacedNodes::Banned
                     && any_action(self.spec, |action| matches!(action, Action::Replace(_)))
@@ -107,9 +105,11 @@ impl Facts<'_> {
             NoAntiEntropy => cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none()),
             FewRepairRounds => self.has_few_repairs(),
             NoHints => hints.is_none() && self.demands.all().any(|demand| demand.quorum == Quorum::Sloppy),
-            // Where only owners count, no acknowledged write depends on a hint.
+            HintsUndelivered => {
+                hints.is_some_and(|hints| hints.scan_every.is_none() || hints.deliver.may_stall())
+                    && self.demands.all().any(may_rest_on_hints)
+            }
             HintsLimited => {
-                let may_rest_on_hints = |write: &Demand| write.quorum == Quorum::Sloppy || write.has(Scope::HintsToo);
                 hints.is_some_and(|hints| {
                     hints.ttl.is_some_and(|ttl| self.outlives(ttl))
                         || hints.max_per_node.is_some_and(|most| self.may_hold(most))
@@ -182,6 +182,11 @@ impl Facts<'_> {
             }
         }
     }
+}
+
+/// Whether hints count towards the acknowledgement of a write.
+fn may_rest_on_hints(write: &Demand) -> bool {
+    write.quorum == Quorum::Sloppy || write.has(Scope::HintsToo)
 }
 
 /// How many scans, one in `every`, deliver all hints.

@@ -230,6 +230,8 @@ impl WriteTracker<'_> {
             Fate::Destroyed(_) => Some("acknowledged but not yet flushed when its node went down"),
             Fate::Discarded | Fate::CleanedUp => Some("discarded"),
             Fate::HintDropped => Some("a hint that expired before it was delivered"),
+            Fate::Stored => Some("left on a non-owner that never hands it off"),
+            Fate::Hinted(_) => Some("a hint that never reaches an owner"),
             _ => None,
         });
         match Vec::from_iter(std::collections::BTreeSet::from_iter(ends)) {

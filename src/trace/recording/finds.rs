@@ -1,7 +1,7 @@
 //! The analysis after a run: which writes are lost, which writes reads missed, and which operations are notable
 //! ("finds").
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::overwrites::Overwrites;
 use super::{Find, FindKind, Operation, Recording};
@@ -11,11 +11,22 @@ use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::staleness::{MISSED_SHOWN, ReadVerdict};
-use crate::version::Scheme;
+use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
 /// How many of the slowest operations are among the finds.
 const SLOWEST: usize = 10;
+
+/// The copies and hints at the end of a run that will never reach an owner of their key.
+#[derive(Debug, Default)]
+pub(super) struct Stranded {
+    /// Indices into [`Recording::stored`].
+    pub copies: BTreeSet<usize>,
+    /// Indices into [`Recording::hints`].
+    pub hints: BTreeSet<usize>,
+    /// Versions of the same keys that are still in flight to an owner.
+    pub arriving: Vec<Version>,
+}
 
 impl Operation {
     /// The time from the operation's intended start until its end.
@@ -55,10 +66,16 @@ impl Recording {
     }
 
     /// Fills in the missed and the lost writes, and the list of finds.
-    pub(super) fn collect_finds(&mut self, config: &RunConfig, stale: &[(u32, ReadVerdict)], overwrites: &Overwrites) {
+    pub(super) fn collect_finds(
+        &mut self,
+        config: &RunConfig,
+        stale: &[(u32, ReadVerdict)],
+        overwrites: &Overwrites,
+        stranded: &Stranded,
+    ) {
         self.find_missed(stale);
         let overwrites = if config.node.versioning.scheme == Scheme::LastWriteWins { Some(overwrites) } else { None };
-        self.find_lost(config.node.deletes.are_forgotten(), overwrites);
+        self.find_lost(config.node.deletes.are_forgotten(), overwrites, stranded);
         let stale = stale.iter().map(|(operation, _)| (FindKind::StaleRead, *operation));
         let failed =
             (0..).zip(&self.operations).filter(|(_, of)| !of.part && of.outcome.is_some_and(|of| of != Outcome::Ok));
@@ -101,29 +118,40 @@ impl Recording {
         }
     }
 
-    /// Until when each version was held, as a copy or as a hint; [`SimTime::MAX`] if it still is.
-    fn held_until(&self) -> Vec<SimTime> {
+    /// Until when each version was held, as a copy or as a hint; [`SimTime::MAX`] if it still is. A stranded copy
+    /// counts only until it was stored.
+    fn held_until(&self, stranded: &Stranded) -> Vec<SimTime> {
         let mut until: Vec<SimTime> = self.versions.iter().map(|made| made.at).collect();
         let mut next = Map::default();
-        for stored in self.stored.iter().rev() {
-            let replaced = next.insert((stored.node, stored.key), stored.at).unwrap_or(SimTime::MAX);
+        for (position, stored) in self.stored.iter().enumerate().rev() {
+            let mut replaced = next.insert((stored.node, stored.key), stored.at).unwrap_or(SimTime::MAX);
+            if stranded.copies.contains(&position) {
+                replaced = stored.at;
+            }
             for index in stored.versions.iter().filter_map(|version| self.index_of(version)) {
                 until[index as usize] = until[index as usize].max(replaced);
             }
         }
-        for hint in &self.hints {
+        for (position, hint) in self.hints.iter().enumerate() {
             if let Some(index) = self.index_of(&hint.version) {
-                let ended = hint.ends.map_or(SimTime::MAX, |(at, _)| at);
+                let ended = match hint.ends {
+                    Some((at, _)) => at,
+                    None if stranded.hints.contains(&position) => hint.at,
+                    None => SimTime::MAX,
+                };
                 until[index as usize] = until[index as usize].max(ended);
             }
+        }
+        for index in stranded.arriving.iter().filter_map(|version| self.index_of(version)) {
+            until[index as usize] = SimTime::MAX;
         }
         until
     }
 
     /// Marks the acknowledged writes of which neither a copy nor a superseding version is left anywhere. Vector clocks
     /// are not consulted, since they may claim ancestry that does not exist.
-    fn find_lost(&mut self, collects_tombstones: bool, overwrites: Option<&Overwrites>) {
-        let mut until = self.held_until();
+    fn find_lost(&mut self, collects_tombstones: bool, overwrites: Option<&Overwrites>, stranded: &Stranded) {
+        let mut until = self.held_until(stranded);
         // A version is created after its ancestors, so in reverse order all its descendants have already been visited.
         for index in (0..self.versions.len() as u32).rev() {
             let made = &self.versions[index as usize];

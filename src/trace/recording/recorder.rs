@@ -5,15 +5,17 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
+use super::finds::Stranded;
 use super::overwrites::Overwrites;
 use super::tokens::Tokens;
 use super::{
     Batch, CreatedVersion, Hint, HintEnd, Listing, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording,
     Role, SpanKind, StateSpan, Stored,
 };
+use crate::check::delivery::DeliveryForecast;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer, Reception};
+use crate::cluster::observation::{Ending, Finished, Header, Interest, Observation, Observer, Reception};
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -62,6 +64,7 @@ pub(crate) struct Recorder<'a> {
     /// Stale reads and what they missed.
     stale: Vec<(u32, ReadVerdict)>,
     overwrites: Overwrites,
+    stranded: Stranded,
     /// Whether to leave out what only diagrams, pages and exports show.
     pub(super) is_for_finds: bool,
     /// The keys whose events reach this recorder, unless all do.
@@ -87,6 +90,7 @@ impl<'a> Recorder<'a> {
             asked: Map::default(),
             stale: Vec::new(),
             overwrites: Overwrites::default(),
+            stranded: Stranded::default(),
             is_for_finds: false,
             watched_keys: None,
         }
@@ -99,8 +103,25 @@ impl<'a> Recorder<'a> {
             span.has_ended = span.to != SimTime::MAX;
             span.to = span.to.min(end);
         }
-        self.recording.collect_finds(self.config, &self.stale, &self.overwrites);
+        self.recording.collect_finds(self.config, &self.stale, &self.overwrites, &self.stranded);
         self.recording
+    }
+
+    /// Records the copies and hints that will never reach an owner.
+    fn on_over(&mut self, ending: &Ending<'_>) {
+        let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return };
+        for (&(holder, key), &index) in &self.held {
+            if !forecast.delivers_copy(holder, key) {
+                self.stranded.copies.insert(index as usize);
+                self.stranded.arriving.extend(forecast.arriving(key).cloned());
+            }
+        }
+        for (&(holder, hint), &index) in &self.hints {
+            if !forecast.delivers_hint(holder, hint.owner, hint.key) {
+                self.stranded.hints.insert(index as usize);
+                self.stranded.arriving.extend(forecast.arriving(hint.key).cloned());
+            }
+        }
     }
 
     fn operation(&mut self, op: OpId) -> Option<&mut Operation> {
@@ -620,8 +641,8 @@ impl Observer for Recorder<'_> {
                 self.poll_suspects((now, node), nodes);
             }
             Observation::DataLost { node, crash, nodes } => self.on_data_lost((now, node), crash, nodes),
-            Observation::Over(_)
-            | Observation::WindowOpens { .. }
+            Observation::Over(ending) => self.on_over(ending),
+            Observation::WindowOpens { .. }
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }

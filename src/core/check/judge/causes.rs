@@ -2,7 +2,7 @@
 
 use crate::cluster::config::{Action, ContextSource, RunConfig, ScriptedKind, Step};
 use crate::measure::metrics::LossCause;
-use crate::protocol::config::{Flush, ReplacedNodes};
+use crate::protocol::config::{Flush, Leftovers, ReplacedNodes};
 use crate::version::{NextCounter, Scheme};
 
 /// Whether a write may be lost for this cause. Causes that are faults are recorded only when the fault has happened.
@@ -28,8 +28,20 @@ pub(super) fn is_allowed(cause: LossCause, run: &RunConfig) -> bool {
         LossCause::Unflushed => config.storage.flush != Flush::BeforeAck || config.storage.buffer.is_some(),
         LossCause::NeverStored => config.profiles.iter().any(|profile| profile.copies_at_ack() == 0),
         LossCause::Banned => config.membership.replaced_nodes == ReplacedNodes::Banned,
+        LossCause::Stranded => may_strand_writes(run),
         LossCause::StandInCrash | LossCause::DiskLoss | LossCause::Cleanup => true,
     }
+}
+
+/// Whether the configuration lacks a mechanism that moves writes from some non-owners to the owners.
+fn may_strand_writes(run: &RunConfig) -> bool {
+    let config = &run.node;
+    let sends_all_hints = config.hints.is_some_and(|hints| hints.scan_every.is_some() && !hints.deliver.may_stall());
+    !sends_all_hints
+        || !config.membership.redirects_hints
+        || config.transfer.leftovers == Leftovers::Kept
+        || config.profiles.iter().any(|profile| profile.n > config.n)
+        || run.steps.iter().any(|step| matches!(step.action, Action::Replicate { .. }))
 }
 
 /// Whether a scripted write carries the context of another key.

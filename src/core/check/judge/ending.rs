@@ -1,6 +1,6 @@
 //! The state at the end of a run: lost writes and their causes, replicas that differ, pending hints, leaks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::ground_truth::{Content, Delete, EarlyLoss, Fate, Write};
 use super::widening::Widenings;
@@ -44,7 +44,7 @@ impl Judge<'_> {
             self.check_replicas(ending, placement);
             self.check_newest_survives(nodes, up, placement);
         }
-        self.check_for_lost_writes(up);
+        self.check_for_lost_writes(ending);
         self.sessions.items.count_lasting_at_the_end(&|key| self.replicas.reconciled(key, self.scheme));
         self.count_copies_at_the_end();
         self.end_vulnerable();
@@ -319,8 +319,9 @@ impl Judge<'_> {
     }
 
     /// Acknowledged writes that no node has, directly or in a version that stands for them. What is on the disk of a
-    /// crashed or paused node is out of reach, and not lost, unless the node is banned.
-    fn check_for_lost_writes(&mut self, up: &[bool]) {
+    /// crashed or paused node is out of reach, and not lost, unless the node is banned. Stranded writes are lost too.
+    fn check_for_lost_writes(&mut self, ending: &Ending<'_>) {
+        let up = ending.up;
         self.put_banned_copies_at_risk();
         let mut lost = BTreeMap::new();
         let mut masked = BTreeMap::new();
@@ -336,10 +337,18 @@ impl Judge<'_> {
                 !(self.tombstones_go && truth.is_deleted(write.put))
                     || self.scheme == Scheme::LastWriteWins && truth.cause(write.put) != LossCause::Unexplained
             };
+            let mut stranded = BTreeSet::new();
+            if self.replicas.has_copies_off_owners(key) {
+                for write in self.stranded_writes(key, truth, ending) {
+                    stranded.insert(write.put);
+                    lost.entry((key, LossCause::Stranded, false)).or_insert((0, write.dot, write.op)).0 += write.acked;
+                }
+            }
             if up.contains(&false) {
                 let held = self.replicas.anywhere(key, |node| up[node.index()] && !self.is_banned(node));
                 let in_reach = truth.effects_of(held, self.tombstones_go, &self.memo);
-                let is_away = |write: &&Write| there.has(write.put) && !in_reach.has(write.put);
+                let is_away =
+                    |write: &&Write| there.has(write.put) && !in_reach.has(write.put) && !stranded.contains(&write.put);
                 let away = truth.acked_without(&in_reach.seen).filter(is_kept).filter(is_away);
                 self.numbers.unreachable += away.map(|write| u64::from(write.acked)).sum::<u64>();
             }
@@ -348,6 +357,9 @@ impl Judge<'_> {
                     u64::from(truth.lost_initial_value(&there.seen, self.tombstones_go)) * self.config.keys.weight(key);
             }
             for put in truth.acked_without(&there.seen).filter(is_kept) {
+                if stranded.contains(&put.put) {
+                    continue;
+                }
                 if there.has(put.put) {
                     self.numbers.overwritten += u64::from(put.acked);
                     continue;
@@ -362,7 +374,7 @@ impl Judge<'_> {
             }
             let masked_before = (self.numbers.masked, masked.len());
             for (put, how) in truth.early_losses() {
-                match (how, is_kept(&put) && !there.has(put.put)) {
+                match (how, is_kept(&put) && !there.has(put.put) || stranded.contains(&put.put)) {
                     (EarlyLoss::Shadowed, true) => self.numbers.shadowed_and_lost += u64::from(put.acked),
                     // `shadowed.writes` lacks them, and they have violated the property already.
                     (EarlyLoss::ShadowedUnmeasured, false) => self.numbers.masked += u64::from(put.acked),
@@ -399,7 +411,11 @@ impl Judge<'_> {
                 } else {
                     String::new()
                 };
-                format!("no node holds write {dot} of {key}, acknowledged to {session}{more} (cause: {})", cause.word())
+                let holder = if cause == LossCause::Stranded { "owner" } else { "node" };
+                format!(
+                    "no {holder} holds write {dot} of {key}, acknowledged to {session}{more} (cause: {})",
+                    cause.word()
+                )
             };
             let involved = [key, self.write_name(op)];
             self.found.add_at(Property::NoLostAcknowledgedWrites, None, &involved, example);

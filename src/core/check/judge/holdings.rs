@@ -248,6 +248,12 @@ impl Replicas {
             .chain(nodes.iter().map(move |&node| (node, first)))
     }
 
+    /// Whether any node other than an owner may hold a copy of a key, or any node a hint.
+    pub fn has_copies_off_owners(&self, key: KeyId) -> bool {
+        let holders = self.keys.get(key).map_or(&[][..], |replicated| &replicated.holders);
+        holders.iter().any(|holder| !holder.is_owner) || self.hints.get(key).is_some()
+    }
+
     /// All versions of a key at any replica.
     pub fn held(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         self.holders(key).flat_map(|(_, held)| held)

@@ -15,17 +15,17 @@ pub(super) trait PathPart: Sized {
     fn in_files() -> Vec<Self>;
 }
 
-/// Variants after `apart` are no part of a path: each has a metric of its own, at the end of the table. Nor is
-/// the one after `later`, which `ALL` omits, because released programs index arrays by that list.
+/// Variants after `apart` are no part of a path: each has a metric of its own, at the end of the table. Nor are
+/// those after `later`, which `ALL` omits, because released programs index arrays by that list.
 macro_rules! part {
     (
         $(#[doc = $doc:literal])+ pub enum $name:ident $place:literal { $( $variant:ident = $word:literal ),+ $(,)? }
         $(apart { $( $other:ident = $other_word:literal ),+ })?
-        $(later { $later:ident = $later_word:literal })?
+        $(later { $( $later:ident = $later_word:literal ),+ })?
     ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? $(#[doc = $later_word] $later)? }
+        pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? $($( #[doc = $later_word] $later, )+)? }
 
         impl $name {
             /// All of them, in the order of results.
@@ -33,7 +33,7 @@ macro_rules! part {
 
             /// How a path writes it.
             pub const fn word(self) -> &'static str {
-                match self { $( $name::$variant => $word, )+ $($( $name::$other => $other_word, )+)? $($name::$later => $later_word)? }
+                match self { $( $name::$variant => $word, )+ $($( $name::$other => $other_word, )+)? $($( $name::$later => $later_word, )+)? }
             }
         }
 
@@ -79,14 +79,15 @@ part! {
         HintExpired = "hint_expired", DiskLoss = "disk_loss", Unflushed = "unflushed", Tombstone = "tombstone", Unexplained = "unexplained",
     }
     apart { Cleanup = "cleanup", NeverStored = "never_stored" }
-    later { Banned = "banned" }
+    later { Banned = "banned", Stranded = "stranded" }
 }
 
 impl LossCause {
     /// All of them, with those that [`LossCause::ALL`] omits.
-    pub const EACH: [LossCause; LossCause::ALL.len() + 1] = {
+    pub const EACH: [LossCause; LossCause::ALL.len() + 2] = {
         let mut each = [LossCause::Banned; _];
         each.split_at_mut(LossCause::ALL.len()).0.copy_from_slice(LossCause::ALL);
+        each[LossCause::Stranded as usize] = LossCause::Stranded;
         each
     };
 
@@ -96,6 +97,7 @@ impl LossCause {
             LossCause::Cleanup => Metric::LostByCleanup,
             LossCause::NeverStored => Metric::LostNeverStored,
             LossCause::Banned => Metric::LostByBan,
+            LossCause::Stranded => Metric::LostStranded,
             cause => Metric::Lost(cause),
         }
     }

@@ -631,4 +631,8 @@ metrics! {
     SuspicionsHealthy = "suspicions.healthy" as "suspicions of healthy nodes",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected, compared as FalseAlarms.rank(1), moved by VoidFault;
+    /// Acknowledged writes that only non-owners hold, and that no enabled mechanism will deliver to an owner.
+    LostStranded = "lost.stranded" as "lost writes: stranded",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
 }

@@ -1,11 +1,11 @@
 //! Handoff after idleness, as in Riak: a stand-in keeps the hints of a range as long as it receives requests for that
 //! range.
 
-use crate::kernel::ids::{KeyId, SegmentId};
-use crate::kernel::rng::{Purpose, derive, tag, unit};
+use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::kernel::rng::{Keyed, Purpose, derive, tag, unit};
 use crate::kernel::time::{SimTime, Span};
-use crate::node::Context;
-use crate::protocol::config::{Deliver, Idle};
+use crate::node::{Context, Node};
+use crate::protocol::config::{Config, Deliver, Idle};
 
 /// The events that restart a stand-in's inactivity timeout for one range.
 #[derive(Clone, Copy, Debug)]
@@ -53,7 +53,7 @@ impl Context<'_> {
         let Some(rule) = rule_of(self) else { return true };
         let bits = self.bits_of(segment);
         let started_at = self.memory.started_at;
-        let wait = rule.idle.0.saturating_add(((u128::from(bits) * u128::from(rule.idle.0)) >> 64) as u64);
+        let wait = inactivity_timeout(rule, bits).0;
         let (mut since, mut next) = match self.memory.stood_in.get(&segment) {
             Some(activity) => (activity.requested_at, activity.housekeeping_at),
             None => (started_at, housekeeping_after(rule, bits, started_at)),
@@ -65,9 +65,26 @@ impl Context<'_> {
         self.now.since(since).0 >= wait
     }
 
-    /// Random bits that are fixed for this node, its incarnation and the segment.
     fn bits_of(&self, segment: SegmentId) -> u64 {
-        let entity = u64::from(self.id.0) << 32 | u64::from(segment.0);
-        self.shared.draws.bits(Purpose::Idleness, entity, tag(0, self.disk.incarnation, 0))
+        range_bits(&self.shared.draws, self.id, self.disk.incarnation, segment)
     }
+}
+
+impl Node {
+    /// Whether the inactivity timeout of a range can elapse between two rounds of housekeeping.
+    pub(crate) fn can_become_idle(&self, config: &Config, rule: Idle, segment: SegmentId) -> bool {
+        let Some(period) = rule.restarted_every else { return true };
+        let bits = range_bits(&Keyed::new(config.seed), self.id, self.disk.incarnation, segment);
+        inactivity_timeout(rule, bits).0 as f64 <= period.0 as f64 * (1.0 + Idle::JITTER)
+    }
+}
+
+/// Random bits that are fixed for a node, its incarnation and a segment.
+fn range_bits(draws: &Keyed, node: NodeId, incarnation: u32, segment: SegmentId) -> u64 {
+    let entity = u64::from(node.0) << 32 | u64::from(segment.0);
+    draws.bits(Purpose::Idleness, entity, tag(0, incarnation, 0))
+}
+
+fn inactivity_timeout(rule: Idle, bits: u64) -> Span {
+    Span(rule.idle.0.saturating_add(((u128::from(bits) * u128::from(rule.idle.0)) >> 64) as u64))
 }

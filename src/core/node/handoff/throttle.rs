@@ -31,6 +31,12 @@ pub(super) struct Throttle {
     free_for: Map<NodeId, SimTime>,
 }
 
+impl Throttle {
+    pub fn has_batch_for(&self, owner: NodeId) -> bool {
+        self.waiting.iter().any(|(route, _)| route.owner == owner)
+    }
+}
+
 impl Handoff {
     pub(super) fn is_queued(&self, route: HintRoute) -> bool {
         self.throttle.waiting.iter().any(|(queued, _)| *queued == route)

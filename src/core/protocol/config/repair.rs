@@ -25,6 +25,13 @@ pub enum Deliver {
     Idle(Idle),
 }
 
+impl Deliver {
+    /// Whether scans may skip some hints indefinitely, because their range never becomes idle.
+    pub fn may_stall(self) -> bool {
+        matches!(self, Deliver::Idle(rule) if rule.longest().is_none())
+    }
+}
+
 /// How long a stand-in must see no activity on a range before it hands off the hints of that range.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Idle {

@@ -1,0 +1,87 @@
+//! Decides which copies and hints will still reach an owner of their key after the end of a run.
+//!
+//! Reads in a healthy cluster ask only owners, so a copy that never reaches one is *stranded*. The forecast assumes that
+//! active faults heal and that no new fault or command follows. It therefore ignores read repair, which sees a
+//! non-owner's copy only during a fault.
+
+use crate::cluster::observation::Ending;
+use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::protocol::config::{Config, Deliver, HintHolder, Hints, Leftovers, RecoveredNode};
+use crate::ring::Placement;
+use crate::version::Version;
+
+/// A forecast of deliveries from the final state of a run.
+#[derive(Clone, Copy)]
+pub struct DeliveryForecast<'a> {
+    config: &'a Config,
+    ending: &'a Ending<'a>,
+    placement: &'a Placement,
+}
+
+impl<'a> DeliveryForecast<'a> {
+    /// Returns `None` if the ring has no members.
+    pub fn new(config: &'a Config, ending: &'a Ending<'a>) -> Option<DeliveryForecast<'a>> {
+        Some(DeliveryForecast { config, ending, placement: ending.placement? })
+    }
+
+    /// Whether the copy of `key` in the table of `holder` is on an owner, or will be transferred to one.
+    pub fn delivers_copy(self, holder: NodeId, key: KeyId) -> bool {
+        let segment = self.ending.nodes.keys.segment(key);
+        if self.is_owner(holder, segment) {
+            return true;
+        }
+        // A node searches its table for keys that it does not own when it restarts, and when its ring changes.
+        let node = self.ending.nodes.of(holder);
+        let will_change_ring = !self.placement.pending.is_empty() || self.ending.has_old_ring[holder.index()];
+        let will_search = self.ending.crashed[holder.index()] || will_change_ring;
+        self.may_hand_over(holder, segment) && (will_search || node.has_leftover(segment))
+    }
+
+    /// Whether a hint for `target` that `holder` stores is readable on an owner of `key`, or will reach one.
+    pub fn delivers_hint(self, holder: NodeId, target: NodeId, key: KeyId) -> bool {
+        let Some(hints) = self.config.hints else { return false };
+        let segment = self.ending.nodes.keys.segment(key);
+        if hints.holder == HintHolder::StandIn && self.is_owner(holder, segment) {
+            return true;
+        }
+        let has_route = if self.placement.ring.is_member(target) {
+            self.may_hand_over(target, segment)
+        } else {
+            self.config.membership.redirects_hints
+        };
+        (has_route || self.is_owner(target, segment)) && self.will_send_hints(hints, holder, target, segment)
+    }
+
+    /// The versions of `key` that are in flight to an owner, or queued there.
+    pub fn arriving(self, key: KeyId) -> impl Iterator<Item = &'a Version> {
+        let segment = self.ending.nodes.keys.segment(key);
+        let writes = self.ending.writes_in_flight.get(&key).into_iter().flatten();
+        writes.filter(move |(receiver, _)| self.is_owner(*receiver, segment)).map(|(_, version)| version)
+    }
+
+    /// Whether `node` owns the segment, or will when the membership change in progress completes.
+    fn is_owner(self, node: NodeId, segment: SegmentId) -> bool {
+        let is_gaining = self.placement.gaining.get(&segment).is_some_and(|nodes| nodes.contains(&node));
+        is_gaining || self.placement.ring.holds(node, segment)
+    }
+
+    /// Whether `node` transfers its keys in a segment to their owners once it notices that it does not own them.
+    fn may_hand_over(self, node: NodeId, segment: SegmentId) -> bool {
+        self.config.transfer.leftovers == Leftovers::HandedOver && !self.ending.nodes.of(node).has_surplus(segment)
+    }
+
+    fn will_send_hints(self, hints: Hints, holder: NodeId, target: NodeId, segment: SegmentId) -> bool {
+        let sender = self.ending.nodes.of(holder);
+        let will_restart = self.ending.crashed[target.index()] && self.placement.ring.is_member(target);
+        let will_ask = will_restart && hints.recovered_node == RecoveredNode::Waits;
+        if will_ask || self.ending.nodes.of(target).waits_for_hints() || sender.is_sending_hints(target) {
+            return true;
+        }
+        let is_scanned = hints.scan_every.is_some();
+        match hints.deliver {
+            Deliver::Scan | Deliver::SecondScan => is_scanned,
+            Deliver::Recovery => is_scanned || !sender.trusts(target),
+            Deliver::Idle(rule) => is_scanned && sender.can_become_idle(self.config, rule, segment),
+        }
+    }
+}

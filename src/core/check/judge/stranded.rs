@@ -1,0 +1,52 @@
+//! Finds acknowledged writes that only non-owners hold, and that no mechanism will deliver to an owner.
+
+use super::Judge;
+use super::ground_truth::{Content, EarlyLoss, KeyTruth, Write, covers};
+use crate::check::delivery::DeliveryForecast;
+use crate::cluster::observation::Ending;
+use crate::kernel::ids::KeyId;
+use crate::version::Version;
+
+impl Judge<'_> {
+    /// Returns the stranded writes of a key. A write that no node holds is lost for another cause, and is not included.
+    #[inline(never)]
+    pub(super) fn stranded_writes<'t>(&self, key: KeyId, truth: &'t KeyTruth, ending: &Ending<'_>) -> Vec<&'t Write> {
+        let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return Vec::new() };
+        let mut delivered: Vec<&Version> = forecast.arriving(key).collect();
+        for (holder, versions) in self.replicas.holders(key) {
+            if !self.is_banned(holder) && forecast.delivers_copy(holder, key) {
+                delivered.extend(versions);
+            }
+        }
+        for (holder, _) in self.replicas.hints(key) {
+            for (hint_key, hint) in ending.nodes.of(holder).hints().iter_key(key) {
+                if !self.is_banned(holder) && forecast.delivers_hint(holder, hint_key.owner, key) {
+                    delivered.push(&hint.version);
+                }
+            }
+        }
+
+        let held = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
+        let readable = truth.effects_of(delivered.iter().copied(), self.tombstones_go, &self.memo);
+        let mut stranded = Vec::new();
+        for write in truth.acked_without(&readable.seen) {
+            if held.has(write.put) && !readable.has(write.put) && self.is_missed(write, truth, &delivered) {
+                stranded.push(write);
+            }
+        }
+        stranded
+    }
+
+    /// Whether readers can tell that a write is not among the `delivered` versions.
+    fn is_missed(&self, write: &Write, truth: &KeyTruth, delivered: &[&Version]) -> bool {
+        if write.content != Content::Tombstone {
+            // A deleted value leaves no successor once its tombstone has been purged.
+            return !(self.tombstones_go && truth.is_deleted(write.put));
+        }
+        // A delete is missed only if a value survives.
+        let (tombstones, values): (Vec<&Version>, Vec<&Version>) =
+            delivered.iter().partition(|version| version.is_tombstone());
+        let survives = |value: &&Version| !tombstones.iter().any(|tombstone| covers(tombstone, value, self.scheme));
+        write.early_loss != Some(EarlyLoss::Redundant) && values.iter().any(survives)
+    }
+}

@@ -1,0 +1,95 @@
+//! A write that only non-owners hold is lost, unless an enabled mechanism will deliver it.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{Invocation, copy, folder, released, run_text};
+
+/// A and B own K. They are cut off during the only put, so the stand-ins C and D acknowledge it.
+const ON_STAND_INS: &str = r#"{ "version": 2, "duration": "3s", "settle": "1s",
+  "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "replication": { "n": 2, "r": 2, "w": 2 },
+    "coordination": { "peer_timeout": "50ms", "write_coordinator": "contacted" } },
+  "network": { "within_region": "1ms" }, "keys": { "K": { "first": "A", "value": "v0" } },
+  "script": [ { "at": "0s", "for": "2s", "cut": [["A", "B"], ["C", "D"]] },
+    { "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "C" }, "expect": { "outcome": "ok" } } ] }"#;
+
+fn is_guaranteed(run: &Invocation) -> bool {
+    let summary = run.summary();
+    let mut guarantees = summary["guarantees"].as_array().unwrap().iter();
+    let guarantee = guarantees.find(|guarantee| guarantee["property"] == "no_lost_acknowledged_writes").unwrap();
+    // A guarantee that only the run itself has withdrawn was wrong.
+    guarantee["reasons"].as_array().into_iter().flatten().all(|reason| reason["origin"] == "runs")
+}
+
+#[test]
+fn write_on_stand_ins_is_lost_unless_it_will_be_delivered() {
+    let lasting_partition = "script.0.for=null";
+    let paused_owners = r#"script.0={"at": "0s", "pause": ["A", "B"]}"#;
+    let crashed_owners = r#"script.0={"at": "0s", "crash": ["A", "B"]}"#;
+    let never_scanned = "cluster.hints.scan_every=never";
+    let cases: [(&[&str], f64); 10] = [
+        (&["cluster.hints=off"], 1.0),
+        (&["cluster.hints=off", "cluster.anti_entropy.every=50ms"], 1.0),
+        (&["cluster.hints=off", paused_owners], 0.0),
+        (&["cluster.hints.scan_every=1h"], 0.0),
+        (&[lasting_partition], 0.0),
+        (&[never_scanned], 1.0),
+        (&[never_scanned, crashed_owners], 1.0),
+        (&[never_scanned, crashed_owners, "cluster.hints.recovered_node=waits"], 0.0),
+        (&[never_scanned, lasting_partition, "cluster.hints.deliver=recovery", "cluster.detector=perfect"], 0.0),
+        (&[r#"cluster.hints.deliver={"idle": "60s", "restarted_every": "10s"}"#], 1.0),
+    ];
+    for (set, lost) in cases {
+        let run = run_text(ON_STAND_INS, set);
+        assert_eq!(run.metric("lost.writes"), lost, "{set:?}");
+        assert_eq!(run.metric("lost.stranded"), lost, "{set:?}");
+        assert!(lost == 0.0 || !is_guaranteed(&run), "{set:?}");
+    }
+}
+
+fn with_step(step: Json) -> String {
+    let mut scenario: Json = serde_json::from_str(ON_STAND_INS).unwrap();
+    scenario["script"].as_array_mut().unwrap().push(step);
+    scenario.to_string()
+}
+
+#[test]
+fn crashed_stand_in_hands_over_after_its_restart_unless_leftovers_are_kept() {
+    for crash in [json!({ "at": "2100ms", "crash": "C" }), json!({ "at": "2100ms", "for": "100ms", "crash": "C" })] {
+        let scenario = with_step(crash);
+        assert_eq!(run_text(&scenario, &["cluster.hints=off"]).metric("lost.writes"), 0.0);
+        assert_eq!(
+            run_text(&scenario, &["cluster.hints=off", "cluster.transfer.leftovers=kept"]).metric("lost.writes"),
+            1.0
+        );
+    }
+}
+
+#[test]
+fn stranded_delete_is_lost() {
+    let delete = r#"script.1={"at": "1s", "client": "ann", "delete": {"key": "K", "via": "C"}}"#;
+    let run = run_text(ON_STAND_INS, &["cluster.hints=off", "cluster.versioning=last_write_wins", delete]);
+    assert_eq!(run.metric("lost.writes"), 1.0);
+}
+
+#[test]
+fn trace_finds_stranded_write() {
+    for set in ["cluster.hints=off", "cluster.hints.scan_every=never"] {
+        Invocation::of("trace x.json --lost", ON_STAND_INS, &[set]).must_pass().must_say("v1");
+    }
+}
+
+#[test]
+fn compare_ignores_stranded_writes_only_against_older_baselines() {
+    let folder = folder(&[]);
+    copy(&released("0.13-repair"), folder.path());
+    folder.ok("run stranded.json -o run");
+    assert!(folder.json("run/summary.json")["metrics"]["lost.writes"].as_u64() > Some(0));
+    folder.exits("compare stranded-run run", 0, &["lost.stranded"]);
+
+    // The edit changes the events, so that the runs are not simply recognized as the same.
+    folder.ok("sweep stranded.json --seeds 6 --set cluster.membership.gossip_every=999ms -o edited");
+    folder.exits("compare stranded-sweep edited", 0, &["lost.stranded"]);
+
+    folder.ok("sweep stranded.json --seeds 6 --set cluster.hints=on -o hinted");
+    assert!(!folder.exits("compare hinted edited", 1, &["lost writes"]).contains("lost.stranded"));
+}

@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use super::{Error, Results, Scenario, Source};
-use crate::results::provenance::DataHashes;
+use crate::results::provenance::{Build, DataHashes};
 use crate::results::{data_copies, untrusted};
 use crate::scenario::files::COPY_MAX;
 use crate::scenario::{identity, text};
@@ -23,8 +23,8 @@ pub(super) struct StoredSource {
     hashes: DataHashes,
     /// The data files of results in memory.
     copies: Arc<BTreeMap<String, Vec<u8>>>,
-    /// The major and minor version of the program that played the runs. A later one may have merged its shards.
-    version: Vec<u32>,
+    /// The program that simulated the runs. A later one may have merged its shards.
+    build: Build,
 }
 
 impl StoredSource {
@@ -45,9 +45,8 @@ impl StoredSource {
                 .filter(|(file, _)| !hashes.contains_key(file))
                 .map(|(file, text)| (file.clone(), text.clone().into_bytes())),
         );
-        let program = results.manifest.provenance().build().program;
         Ok(StoredSource {
-            version: program.split([' ', '.']).filter_map(|part| part.parse().ok()).take(2).collect(),
+            build: results.manifest.provenance().build(),
             name: directory.join("scenario.json").display().to_string(),
             stem: results.name().into(),
             text: String::from_utf8_lossy(&results.file("scenario.json")?).into(),
@@ -104,10 +103,13 @@ impl Source for StoredSource {
         &self.stem
     }
     fn is_before_0_11(&self) -> bool {
-        self.version[..] < [0, 11][..]
+        self.build.version()[..] < [0, 11][..]
     }
     fn is_of_0_11(&self) -> bool {
-        self.version == [0, 11]
+        self.build.version() == [0, 11]
+    }
+    fn is_before_0_14(&self) -> bool {
+        self.build.resets_switched_mechanisms()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         let copy = self.path_of_copy(name);

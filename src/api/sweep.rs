@@ -14,12 +14,13 @@ use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::rounds::Rounds;
 use crate::campaign::runs::result::RunSummary;
 use crate::results::journal::{Codec, Shelf};
-use crate::results::merge::{MergedRuns, join, withdraw_unpaired};
+use crate::results::merge::{MergedRuns, build_of_shard, join, withdraw_unpaired};
 use crate::results::ongoing::{self, OpenSweep, SET_ASIDE};
 use crate::results::provenance::Provenance;
 use crate::results::run_dir::{RunDir, StoredResults};
 use crate::results::{journal, sweep, untrusted};
 use crate::scenario::examples;
+use crate::scenario::switches::WithResettingSwitches;
 
 /// A finished sweep. It dereferences to its [`Results`].
 pub struct Sweep {
@@ -143,6 +144,11 @@ impl Plan {
     ) -> Result<Sweep, Error> {
         let destination = destination.into();
         let mut plan = self.of_earlier_example(shards).unwrap_or_else(|| self.clone());
+        let build = shards.first().and_then(|shard| build_of_shard(&plan.campaign, shard));
+        if build.is_some_and(|build| build.resets_switched_mechanisms()) {
+            let source = Scenario::from_source(WithResettingSwitches(Arc::clone(&plan.scenario.source))).source;
+            plan = plan.scenario.clone().with_source(source).validate()?;
+        }
         let merged = join(Arc::make_mut(&mut plan.campaign), shards, coverage);
         let MergedRuns { aggregate, provenance, notices } = merged.map_err(|error| self.stored_error(error.into()))?;
         plan.notices.extend(notices);

@@ -112,6 +112,11 @@ pub(crate) fn join(
     Ok(MergedRuns { aggregate, provenance, notices })
 }
 
+/// The build that simulated the runs in the directory of a shard or an interrupted sweep, if its journal is readable.
+pub(crate) fn build_of_shard(campaign: &Campaign, directory: &Path) -> Option<Build> {
+    Some(part(campaign, directory, Coverage::Partial).ok()?.provenance.build())
+}
+
 fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<ShardJournal<'a>, StoredError> {
     let complete = directory.join(journal::COMPLETE);
     let interrupted = directory.join(journal::NAME);

@@ -4,11 +4,14 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::{Campaign, SummaryOptions};
 use crate::kernel::digest::ContextHash;
 use crate::scenario::policies::HASH_PREFIX;
+use crate::scenario::source::{Memory, Source};
+use crate::scenario::switches::WithResettingSwitches;
 
 /// Marks what this source simulates and measures: a hash of the files in `tests/golden` that pin runs, metrics and stores,
 /// and of the names of the metrics. A test in `tests/compat/stored.rs` prints the new value when one changes.
@@ -39,6 +42,26 @@ impl Build {
     /// This program.
     pub fn current() -> Build {
         Build { program: program(), mark: BUILD.into() }
+    }
+
+    /// The major and minor version.
+    pub(crate) fn version(&self) -> Vec<u32> {
+        self.program.split([' ', '.']).filter_map(|part| part.parse().ok()).take(2).collect()
+    }
+
+    /// Whether `on` reset the settings of a mechanism in this build.
+    pub(crate) fn resets_switched_mechanisms(&self) -> bool {
+        self.version()[..] < [0, 14][..]
+    }
+
+    /// The source for a scenario text that this build has stored, without its data files.
+    pub(super) fn scenario_source(&self, text: &str) -> Box<dyn Source> {
+        let source = Memory::new("scenario.jsonc", text);
+        if self.resets_switched_mechanisms() {
+            Box::new(WithResettingSwitches(Arc::new(source)))
+        } else {
+            Box::new(source)
+        }
     }
 
     /// How this build hashed large contexts into its digests.

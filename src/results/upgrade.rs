@@ -40,7 +40,6 @@ use crate::measure::{Metric, MetricValue};
 use crate::protocol::config::QuorumSettings;
 use crate::results::legacy_text::{decision_from_legacy_text, kinds_from_legacy_text, rankings_from_legacy_text};
 
-use crate::scenario::source::Memory;
 use crate::scenario::{Draft, Loaded};
 
 /// What the stored scenario says about its settings.
@@ -54,8 +53,8 @@ struct Setup {
 /// Parses the stored scenario and passes it to `then`. The `Loaded` is `None` if the scenario needs data files, which
 /// these results do not hold.
 fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Option<&Draft>, Option<Loaded>) -> T) -> T {
-    let source = Memory::new("scenario.jsonc", text);
-    let draft = Draft::read(&source, &manifest.set.0).ok();
+    let source = manifest.provenance().build().scenario_source(text);
+    let draft = Draft::read(&*source, &manifest.set.0).ok();
     then(draft.as_ref(), draft.as_ref().and_then(|draft| draft.understand().ok()))
 }
 

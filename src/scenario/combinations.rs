@@ -12,7 +12,7 @@ pub(crate) fn labels(values: &[AxisValue]) -> Vec<String> {
 
 impl<'a> Draft<'a> {
     pub(super) fn combination(&self, number: u64, axes: &Sweep, cx: &mut Errors) -> Option<Combination> {
-        sweep::combination_of(number, axes, (&self.tree, &|axis| self.replaces_objects(axis)), &self.schema, cx)
+        sweep::combination_of(number, axes, (&self.tree, &|axis| self.axis_rules(axis)), &self.schema, cx)
     }
 
     /// Each combination of the axes with its [`labels`], as a scenario without axes and expectations.

@@ -74,6 +74,8 @@ pub struct Bases {
     pub(super) places: BTreeMap<u32, (usize, Origin)>,
     /// The `clients` and the `chaos` of the nearest base that has clients, as overrides.
     pub(crate) workload: Vec<(String, String)>,
+    /// Warnings from merging the files.
+    pub(super) notices: Vec<String>,
 }
 
 impl Bases {

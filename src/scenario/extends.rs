@@ -13,6 +13,7 @@ use super::policies::Policies;
 use super::shapes::Shapes;
 use super::source::{ParsedFiles, Source};
 use super::spec::forget_origins;
+use super::switches::{SwitchRule, kept_settings};
 use super::{layout, paths, shared_schema, short_forms, text};
 
 const FIELD: &str = "extends";
@@ -215,6 +216,8 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
     let mut bases = Bases { files: vec![(source.name().into(), source.text().into())], ..Bases::default() };
     let chain = read_chain(source, tree, &mut bases.files)?;
     let schema = shared_schema();
+    let version = chain.iter().find_map(|(_, tree)| field(tree, "version"));
+    let rule = SwitchRule::new(source, version.and_then(|version| version.to_json().as_f64()) == Some(1.0));
     let layers = chain.into_iter().enumerate().rev().map(|(file, (path, mut tree))| {
         without(&mut tree, &[FIELD]);
         if file > 0 {
@@ -223,13 +226,15 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
         }
         (Written::new(&tree, &tree.origin, file), tree)
     });
-    let merged = layers.reduce(|(mut written, mut base), (layer_written, layer)| {
+    let merged = layers.reduce(|(mut written, mut base), (layer_written, mut layer)| {
         if field(&base, "clients").is_some() {
             let written = |name: &str| Some((name.into(), field(&base, name)?.to_json().to_string()));
             bases.workload = ["clients", "chaos"].into_iter().filter_map(written).collect();
         }
+        let shapes = Shapes::new(&schema, [&*schema]);
+        resolve_switches((&mut base, &mut written), &mut layer, (&shapes, ""), rule, &mut bases.notices);
         forget_replaced_origins(&mut base, &mut written, &layer);
-        merge((&mut base, &mut written), (layer, layer_written), &Shapes::new(&schema, [&*schema]));
+        merge((&mut base, &mut written), (layer, layer_written), &shapes);
         (written, base)
     });
     let (written, tree) = merged.expect("a chain has the scenario itself");
@@ -239,6 +244,36 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
         *text = text::with_line_feeds(text).into();
     }
     Ok((text, bases))
+}
+
+/// Replaces each `on` in `layer` that keeps settings of the base by an empty object, which merges without a change.
+fn resolve_switches(
+    (base, written): (&mut Node, &mut Written),
+    layer: &mut Node,
+    (shapes, path): (&Shapes, &str),
+    rule: SwitchRule,
+    notices: &mut Vec<String>,
+) {
+    if let Some(kept) = kept_settings(layer, base, shapes) {
+        if let Some(notice) = rule.reset_notice(path) {
+            notices.push(format!("{FIELD}: {notice}"));
+            return;
+        }
+        if kept != *base {
+            *written = Written::new(&kept, &written.name.1, written.place.0);
+            *base = kept;
+        }
+        layer.value = Value::Map(Vec::new());
+    }
+
+    let (Value::Map(inherited), Value::Map(entries)) = (&mut base.value, &mut layer.value) else { return };
+    for entry in entries {
+        let Some(name) = shapes.field_name(&entry.name) else { continue };
+        let Some(index) = inherited.iter().position(|known| known.name.eq_ignore_ascii_case(name)) else { continue };
+        let path = if path.is_empty() { name.into() } else { format!("{path}.{name}") };
+        let base = (&mut inherited[index].node, &mut written.parts[index]);
+        resolve_switches(base, &mut entry.node, (&shapes.field(name), &path), rule, notices);
+    }
 }
 
 /// Gives the data files of the base at `path` their names from the scenario's folder.
@@ -383,6 +418,9 @@ impl Source for Merged {
     }
     fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {
         Some(&self.bases)
+    }
+    fn is_before_0_14(&self) -> bool {
+        self.own.is_before_0_14()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.own.file(name)

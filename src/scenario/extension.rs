@@ -27,6 +27,10 @@ fn of_fields(base: &Map<String, Json>, wanted: &Map<String, Json>, shapes: &Shap
             (Some(Json::Object(old)), Json::Object(new)) => {
                 Some(of_fields(old, new, &shapes.field(name))).filter(|fields| !fields.is_empty())?.into()
             }
+            // `on` would keep the settings of the base, so each of them is removed.
+            (Some(Json::Object(old)), Json::String(word)) if word == "on" => {
+                of_fields(old, &Map::new(), &shapes.field(name)).into()
+            }
             _ => value.clone(),
         };
         Some((name.clone(), change))

@@ -56,6 +56,7 @@ pub(crate) mod stores;
 pub(crate) mod story_file;
 pub mod swarm;
 pub mod sweep;
+pub(crate) mod switches;
 mod synonyms;
 mod version;
 pub mod visit;
@@ -220,7 +221,7 @@ impl<'a> Draft<'a> {
             if value.contains(',') {
                 draft.with_commas.push((spelling::respell_path(&field, &draft.schema), value.clone()));
             }
-            if let Err(message) = paths::set(&mut draft.tree, &field, node, &draft.schema) {
+            if let Err(message) = apply_override(&mut draft.tree, &field, node, source, &draft.schema) {
                 cx.error_at(path.clone(), &origin, message);
             }
             draft.overrides.push(path, value);
@@ -252,10 +253,12 @@ impl<'a> Draft<'a> {
         path_lookup::canonical(&self.tree, &left) == path_lookup::canonical(&self.tree, &right)
     }
 
-    /// Whether a short form in an axis replaces a whole object, and not only the field that it stands for.
-    fn replaces_objects(&self, axis: &spec::Axis) -> bool {
+    fn axis_rules(&self, axis: &spec::Axis) -> sweep::AxisRules {
         let is_of_version_1 = !version::is_second(&self.tree) && self.file_axes.has(axis);
-        self.source.is_before_0_11() || is_of_version_1 && !self.source.is_of_0_11()
+        sweep::AxisRules {
+            replaces_objects: self.source.is_before_0_11() || is_of_version_1 && !self.source.is_of_0_11(),
+            switches: switches::SwitchRule::new(self.source, is_of_version_1),
+        }
     }
 
     /// The store that the scenario names.
@@ -357,6 +360,9 @@ impl<'a> Draft<'a> {
         axis_notices::of_null_values(tree, cx);
         for bases in source.bases().into_iter().flatten() {
             axis_notices::of_an_unused_seed(tree, &base.sweep, bases, cx);
+            for notice in &bases.notices {
+                cx.notice(notice);
+            }
         }
         if !cx.is_empty() {
             return None;
@@ -461,6 +467,14 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
         write_coordinator::derive(&mut spec, &with_defaults);
     }
     Some((spec, with_defaults))
+}
+
+/// Sets a field as `--set` does.
+fn apply_override(tree: &mut Node, field: &str, value: Node, source: &dyn Source, schema: &Json) -> Result<(), String> {
+    match switches::kept_settings_at(&value, field, tree, schema) {
+        Some(kept) if !source.is_before_0_14() => Ok(paths::vary(tree, field, kept, schema)?),
+        _ => paths::set(tree, field, value, schema),
+    }
 }
 
 /// Parses a command-line value as JSON, or else takes it as a string.

@@ -6,7 +6,7 @@ use super::edit::rename_files;
 use super::errors::Errors;
 use super::json::{self, Origin};
 use super::source::{Source, errors_of};
-use super::{command_value, layout, paths, schema, spelling};
+use super::{apply_override, command_value, layout, schema, spelling};
 
 /// Applies overrides to a scenario's text. With `folder`, the data files that it names are looked for there.
 ///
@@ -24,7 +24,7 @@ pub fn rewritten(source: &dyn Source, overrides: &[(String, String)], folder: Op
         let origin = Origin::Command(format!("{path}={value}").into());
         let value = command_value(value, &origin);
         let field = super::short_forms::path_for(&value, path, &tree, &schema);
-        if let Err(message) = paths::set(&mut tree, &field, value, &schema) {
+        if let Err(message) = apply_override(&mut tree, &field, value, source, &schema) {
             errors.error_at(path.clone(), &origin, message);
             return Err(errors);
         }

@@ -56,6 +56,11 @@ pub trait Source: Sync {
     fn is_of_0_11(&self) -> bool {
         false
     }
+    /// Whether it is of results before version 0.14, where `on` reset the settings of a mechanism.
+    #[doc(hidden)]
+    fn is_before_0_14(&self) -> bool {
+        false
+    }
     /// The content of a data file. `name` is relative to the scenario.
     ///
     /// # Errors
@@ -144,6 +149,9 @@ impl Source for Edited<'_> {
     fn is_of_0_11(&self) -> bool {
         self.of.is_of_0_11()
     }
+    fn is_before_0_14(&self) -> bool {
+        self.of.is_before_0_14()
+    }
 }
 
 /// A source as the public API holds it: with its policies, and a cache of its parsed data files.
@@ -191,6 +199,9 @@ impl Source for CachingSource {
     }
     fn is_of_0_11(&self) -> bool {
         self.0.is_of_0_11()
+    }
+    fn is_before_0_14(&self) -> bool {
+        self.0.is_before_0_14()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.0.file(name)

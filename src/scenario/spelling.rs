@@ -59,7 +59,7 @@ fn members(node: Option<&mut Node>) -> &mut [Node] {
 }
 
 impl Shapes<'_> {
-    fn respell(&self, node: &mut Node) {
+    pub fn respell(&self, node: &mut Node) {
         if self.all.is_empty() {
             return;
         }

@@ -9,6 +9,7 @@ use super::json::{Node, Origin, Value};
 use super::paths;
 use super::short_forms::{has_other_fields, long_path, path_for};
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
+use super::switches::{SwitchRule, kept_settings_at};
 use super::text::printable;
 use super::{Setting, Skipped};
 use crate::measure::Metric;
@@ -194,14 +195,23 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
 
 /// The combination with this index. Returns `None`, with an error in `cx`, if an axis has an invalid path.
 pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Combination> {
-    combination_of(number, sweep, (tree, &|_| !super::version::is_second(tree)), schema, cx)
+    let is_version_1 = !super::version::is_second(tree);
+    let switches = if is_version_1 { SwitchRule::ResetInVersion1 } else { SwitchRule::Keep };
+    combination_of(number, sweep, (tree, &|_| AxisRules { replaces_objects: is_version_1, switches }), schema, cx)
 }
 
-/// As [`combination`]. `replaces` tells of an axis whether its short forms replace whole objects.
+/// How the values of an axis apply. This depends on the versions of the file and of the program that stored it.
+pub(super) struct AxisRules {
+    /// Whether a short form replaces a whole object, and not only the field that it stands for.
+    pub replaces_objects: bool,
+    pub switches: SwitchRule,
+}
+
+/// As [`combination`], with the `rules` of each axis.
 pub(super) fn combination_of(
     number: u64,
     sweep: &Sweep,
-    (tree, replaces): (&Node, &dyn Fn(&Axis) -> bool),
+    (tree, rules): (&Node, &dyn Fn(&Axis) -> AxisRules),
     schema: &Json,
     cx: &mut Errors,
 ) -> Option<Combination> {
@@ -225,7 +235,7 @@ pub(super) fn combination_of(
             if axis.cases || axis.name.0 == "fit" && axis.points.is_some() { paths::vary } else { paths::set_as_given };
         for (path, node) in settings_of(axis, at, &value, &origin) {
             let mut field = path_for(&node, path, &tree, schema);
-            if field != path && replaces(axis) {
+            if field != path && rules(axis).replaces_objects {
                 if has_other_fields(&tree, &field) {
                     cx.notice(format!(
                         "sweep.axes.{}: in version 1, a short form replaces all of {path}, whose other fields then have \
@@ -235,13 +245,25 @@ pub(super) fn combination_of(
                 }
                 field = path.into();
             }
-            if let Some(given) = paths::get(&tree, &field).and_then(|value| overridden_by_axis(axis, path, value)) {
+            if let Some(given) = paths::get(&tree, &field).and_then(|value| overridden_by_axis(axis, path, value))
+                && !(rules(axis).switches == SwitchRule::Keep && switches_on(axis, path, &tree, schema))
+            {
                 let reason =
                     format!("the axis {:?} of the sweep sets this field, so --set would have no effect", axis.name.0);
                 cx.error_at(path.to_string(), &given, reason);
                 complete = false;
             }
-            if let Err(message) = set(&mut tree, &field, node, schema) {
+            let result = match kept_settings_at(&node, &field, &tree, schema) {
+                Some(kept) => match rules(axis).switches.reset_notice(path) {
+                    Some(notice) => {
+                        cx.notice(format!("sweep.axes.{}: {notice}", axis.name));
+                        set(&mut tree, &field, node, schema)
+                    }
+                    None => paths::vary(&mut tree, &field, kept, schema),
+                },
+                None => set(&mut tree, &field, node, schema),
+            };
+            if let Err(message) = result {
                 cx.error_at(path.to_string(), &origin, message);
                 complete = false;
             }
@@ -249,6 +271,13 @@ pub(super) fn combination_of(
         values.push(AxisValue { axis: axis.name.to_string(), value });
     }
     complete.then_some(Combination { values, tree })
+}
+
+/// Whether some point of the axis switches on the mechanism at `path`, and so uses its settings in `tree`.
+fn switches_on(axis: &Axis, path: &str, tree: &Node, schema: &Json) -> bool {
+    let points = points_of(axis);
+    let mut settings = points.iter().enumerate().flat_map(|(at, value)| settings_of(axis, at, value, &Origin::Nowhere));
+    settings.any(|(set, node)| set == path && kept_settings_at(&node, path, tree, schema).is_some())
 }
 
 /// The source of a command-line override that has no effect, because every point of the axis sets the same field.

@@ -33,6 +33,12 @@ export async function fromLink(hash) {
   }
 }
 
+/** Whether `on` in the axes of a link resets the settings of a mechanism, as it did before version 0.14. */
+export function hasOldAxes(shared) {
+  const [, minor] = / 0\.(\d+)\./.exec(shared.program) ?? [];
+  return shared.hasOldAxes === true || Number(minor) < 14;
+}
+
 /** What a link to the live cluster carries. */
 export const clusterLink = (current) => ({ ...current, seeds: ["1", "1"], tab: "cluster" });
 

@@ -5,7 +5,7 @@ import { showControls, single, withSeeds } from "./controls.js";
 import { fileName, save } from "./download.js";
 import { editor } from "./editor.js";
 import { Hand } from "./hand.js";
-import { comparedWithLink } from "./link.js";
+import { comparedWithLink, hasOldAxes } from "./link.js";
 import { opened } from "./opening.js";
 import { checkWords, kindOf, ofCheck, ofRun } from "./outcome.js";
 import { offer, pngOf } from "./saving.js";
@@ -29,6 +29,8 @@ const UNKEPT = {
   text: "This browser does not keep your text: its storage is full or forbidden. Download it before you leave the page.",
   files: "This browser keeps your text, but has no room for its files. Open them again next time.",
 };
+const axesOf = (text) => JSON.stringify(parse(text)?.sweep?.axes);
+
 /** In a frame without an address, a link to a section would load the outer page. */
 const SECTION_LINKS = `<script>addEventListener("click", (event) => {
   const href = event.target.closest("a[href^='#']")?.getAttribute("href");
@@ -124,7 +126,12 @@ export class Workbench {
 
   /** The scenario as the module takes it. It has the name of its download, so the commands in answers work on that. */
   get request() {
-    return { name: fileName(this.name, this.text), text: this.text, files: this.source.files };
+    return { name: fileName(this.name, this.text), text: this.text, files: this.source.files, hasOldAxes: this.hasOldAxes };
+  }
+
+  /** The axes of an old link keep their old meaning until they are edited. */
+  get hasOldAxes() {
+    return this.source.oldAxes !== undefined && this.source.oldAxes === axesOf(this.text);
   }
 
   get hasCluster() {
@@ -146,7 +153,8 @@ export class Workbench {
   current() {
     const { name, text, shown, playedRun } = this;
     if (playedRun) return { name: playedRun.name, text: playedRun.text, seeds: playedRun.seeds, digest: playedRun.digest, tab: "playback" };
-    return shown && !this.isOutdated ? { name, text, seeds: shown.seeds, digest: shown.digest, isCheck: shown.isCheck } : { name, text };
+    const scenario = this.hasOldAxes ? { name, text, hasOldAxes: true } : { name, text };
+    return shown && !this.isOutdated ? { ...scenario, seeds: shown.seeds, digest: shown.digest, isCheck: shown.isCheck } : scenario;
   }
 
   /** Says what is going on, or what has gone wrong. */
@@ -256,7 +264,7 @@ export class Workbench {
   /** A link of the manual has no digest, and may leave the seeds to its scenario. */
   async openLink(shared) {
     const { files } = DATA.examples.find(({ name }) => name === shared.name) ?? { files: {} };
-    this.put({ name: shared.name, text: shared.text, files, ofExample: files });
+    this.put({ name: shared.name, text: shared.text, files, ofExample: files, oldAxes: hasOldAxes(shared) ? axesOf(shared.text) : undefined });
     $("example").value = shared.name;
     if (shared.isCheck) return this.checkProperties(shared);
     return (shared.seeds ? this.runWithSeeds(() => shared.seeds.map(String), shared) : this.run(shared));

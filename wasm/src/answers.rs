@@ -24,6 +24,8 @@ struct TypedScenario {
     /// For each of those names, the path that has asked for it.
     #[expect(clippy::disallowed_types, reason = "a source must be `Sync`, and no run sees this")]
     paths: std::sync::Mutex<BTreeMap<String, String>>,
+    /// Whether its axes come from a link that a release before 0.14 has made.
+    has_old_axes: bool,
 }
 
 impl Source for TypedScenario {
@@ -35,6 +37,9 @@ impl Source for TypedScenario {
     }
     fn text(&self) -> &str {
         &self.text
+    }
+    fn is_before_0_14(&self) -> bool {
+        self.has_old_axes
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         let last = name.rsplit(['/', '\\']).next().unwrap_or(name);
@@ -137,9 +142,15 @@ fn scenario(request: &Json) -> Scenario {
     let bytes = |content: &Json| content.as_str().unwrap_or_default().chars().map(|byte| byte as u8).collect();
     let files =
         request["files"].as_object().into_iter().flatten().map(|(name, content)| (name.clone(), bytes(content)));
-    let scenario =
-        Scenario::from_source(TypedScenario { name, text, files: files.collect(), paths: Default::default() })
-            .max_memory(MEMORY);
+    let has_old_axes = request["hasOldAxes"] == true;
+    let scenario = Scenario::from_source(TypedScenario {
+        name,
+        text,
+        files: files.collect(),
+        paths: Default::default(),
+        has_old_axes,
+    })
+    .max_memory(MEMORY);
     match (seed(0), seed(1)) {
         (Some(first), Some(last)) => scenario.seeds(first..=last),
         _ => scenario,
@@ -170,7 +181,7 @@ fn seeds(plan: &Plan) -> [String; 2] {
 }
 
 /// The fields of a request that say what runs, with its plan and its results.
-type Kept = ([Json; 4], Plan, Box<dyn Deref<Target = Results>>);
+type Kept = ([Json; 5], Plan, Box<dyn Deref<Target = Results>>);
 
 /// Answers from the results of a scenario. The last ones are kept, so that saving a figure need not run it again.
 fn with_results(
@@ -181,7 +192,7 @@ fn with_results(
     thread_local! {
         static LAST: Cell<Option<Kept>> = const { Cell::new(None) };
     }
-    let asked = ["name", "text", "files", "seeds"].map(|field| request[field].clone());
+    let asked = ["name", "text", "files", "seeds", "hasOldAxes"].map(|field| request[field].clone());
     let last = LAST.take().filter(|(known, ..)| *known == asked && request["do"] != "run");
     let (asked, plan, results) = last.map_or_else(
         || {

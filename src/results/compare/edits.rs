@@ -7,7 +7,6 @@ use serde_json::Value as Json;
 use super::Side;
 use crate::scenario::Draft;
 use crate::scenario::quantity::same_label;
-use crate::scenario::source::Memory;
 
 /// Fields that hold text, even if it looks like a quantity.
 const TEXTS: [&str; 9] = ["name", "key", "key_prefix", "only", "value", "add", "remove", "file", "tag"];
@@ -35,9 +34,9 @@ pub(super) fn changed_files(sides: [&Side<'_>; 2]) -> Vec<String> {
 
 /// The stored scenario with its overrides.
 pub(super) fn scenario(side: &Side<'_>) -> Option<Json> {
-    Some(
-        Draft::read(&Memory::new("scenario.jsonc", side.scenario()), side.files.manifest().overrides()).ok()?.to_json(),
-    )
+    let manifest = side.files.manifest();
+    let source = manifest.provenance().build().scenario_source(side.scenario());
+    Some(Draft::read(&*source, manifest.overrides()).ok()?.to_json())
 }
 
 fn differences(path: &str, old: &Json, new: &Json, edits: &mut Vec<String>) {

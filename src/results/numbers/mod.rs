@@ -31,7 +31,6 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::POOLED;
 use crate::scenario::show::name::ShownName;
 use crate::scenario::show::parts::Parts;
-use crate::scenario::source::Memory;
 use crate::scenario::sweep::axis_paths;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -116,10 +115,10 @@ impl<'a> Numbers<'a> {
             Files::Run(run) => (&run.scenario, &run.origin, &run.store),
             Files::Sweep(sweep) => (&sweep.scenario, &sweep.origin, &sweep.store),
         };
-        let source = Memory::new("scenario.jsonc", text);
+        let source = manifest.provenance().build().scenario_source(text);
         let mut parts = Parts::default();
         let mut written_series = Vec::new();
-        let draft = Draft::read(&source, manifest.overrides());
+        let draft = Draft::read(&*source, manifest.overrides());
         let mut has_references = false;
         parts.axis_paths = draft.iter().filter_map(Draft::base).flat_map(|base| axis_paths(&base)).collect();
         for spec in draft.iter().flat_map(Draft::combinations).filter_map(|(_, draft)| draft.base()) {

@@ -1,0 +1,130 @@
+//! Switching a mechanism `on` keeps the settings that it already has, in overrides, axes and `extends`.
+//!
+//! Before version 0.14, `on` reset them to their defaults. That rule still applies to what those versions stored, and to
+//! the axes and bases of version 1 files.
+
+use std::sync::Arc;
+
+use serde_json::Value as Json;
+
+use super::json::{Entry, Node, Value};
+use super::policies::Policies;
+use super::shapes::Shapes;
+use super::source::Source;
+use super::spec::Chaos;
+use super::{paths, spelling};
+
+/// Returns the settings to keep if `value` switches on a mechanism that has settings in `present`.
+pub(super) fn kept_settings(value: &Node, present: &Node, shapes: &Shapes<'_>) -> Option<Node> {
+    let is_switch = shapes.is("Chaos") || shapes.allowed_words().any(|word| word == "on");
+    if !is_switch || !is_on(value) {
+        return None;
+    }
+    let mut kept = present.clone();
+    shapes.respell(&mut kept);
+    let Value::Map(entries) = &mut kept.value else { return None };
+
+    // Settings that amount to `off` must go, or the switch would have no effect.
+    if shapes.is("AntiEntropy") {
+        entries.retain(|entry| entry.name != "every" || entry.node.as_text() != Some("never"));
+    } else if shapes.is("Chaos") && disables_all_faults(entries) {
+        entries.retain(|entry| !Chaos::USUAL.contains(&entry.name.as_str()));
+    }
+    if entries.is_empty() { None } else { Some(kept) }
+}
+
+/// As [`kept_settings`], for the mechanism at `path`.
+pub(super) fn kept_settings_at(value: &Node, path: &str, tree: &Node, schema: &Json) -> Option<Node> {
+    if !is_on(value) {
+        return None;
+    }
+    let path = spelling::respell_path(path, schema);
+    let shapes = path.split('.').fold(Shapes::new(schema, [schema]), |shapes, step| shapes.step(step));
+    kept_settings(value, paths::get(tree, &path)?, &shapes)
+}
+
+fn is_on(value: &Node) -> bool {
+    match &value.value {
+        Value::Bool(is_on) => *is_on,
+        Value::Text(text) => {
+            text.eq_ignore_ascii_case("on") || value.origin.is_typed() && text.eq_ignore_ascii_case("true")
+        }
+        Value::Null | Value::Number(_) | Value::List(_) | Value::Map(_) => false,
+    }
+}
+
+fn disables_all_faults(chaos: &[Entry]) -> bool {
+    let class = |name: &str| chaos.iter().find(|entry| entry.name == name && entry.node.value != Value::Null);
+    let is_off = |entry: &Entry| entry.node.as_text() == Some("off");
+    Chaos::USUAL.iter().all(|name| class(name).is_some_and(is_off))
+        && Chaos::ON_REQUEST.iter().filter_map(|name| class(name)).all(is_off)
+}
+
+/// What `on` does to the existing settings of a mechanism.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum SwitchRule {
+    Keep,
+    ResetInVersion1,
+    ResetBefore0_14,
+}
+
+impl SwitchRule {
+    pub fn new(source: &dyn Source, is_in_version_1_file: bool) -> SwitchRule {
+        if is_in_version_1_file {
+            SwitchRule::ResetInVersion1
+        } else if source.is_before_0_14() {
+            SwitchRule::ResetBefore0_14
+        } else {
+            SwitchRule::Keep
+        }
+    }
+
+    /// The warning that the settings at `path` are reset; `None` if they are kept.
+    pub fn reset_notice(self, path: &str) -> Option<String> {
+        let reason = match self {
+            SwitchRule::Keep => return None,
+            SwitchRule::ResetInVersion1 => "in a version 1 file; version 2 keeps them",
+            SwitchRule::ResetBefore0_14 => "because this scenario comes from a release before 0.14",
+        };
+        Some(format!("`on` resets the settings of {path} to their defaults {reason}"))
+    }
+}
+
+/// A scenario as releases before 0.14 read its switches. Its bases are not merged in yet.
+pub(crate) struct WithResettingSwitches(pub Arc<dyn Source + Send>);
+
+impl Source for WithResettingSwitches {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+    fn text(&self) -> &str {
+        match self.0.bases() {
+            Some(Ok(bases)) => &bases.files[0].1,
+            Some(Err(_)) | None => self.0.text(),
+        }
+    }
+    fn comments(&self) -> bool {
+        self.0.comments()
+    }
+    fn stem(&self) -> &str {
+        self.0.stem()
+    }
+    fn notice(&self) -> Option<&str> {
+        self.0.notice()
+    }
+    fn policies(&self) -> Policies {
+        self.0.policies()
+    }
+    fn is_before_0_11(&self) -> bool {
+        self.0.is_before_0_11()
+    }
+    fn is_of_0_11(&self) -> bool {
+        self.0.is_of_0_11()
+    }
+    fn is_before_0_14(&self) -> bool {
+        true
+    }
+    fn file(&self, name: &str) -> Result<Vec<u8>, String> {
+        self.0.file(name)
+    }
+}

@@ -1,0 +1,100 @@
+//! `on` keeps the settings of a mechanism, except in version 1 files and in what earlier releases stored.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{Folder, copy, folder, load_text, released};
+
+/// Has `switch.json`, which runs anti-entropy every 100 ms and has an axis `on`, `off` for it, and `child.json`, which
+/// extends that file with `on`. The other entries are results of version 0.13.
+fn samples() -> Folder {
+    let folder = folder(&[]);
+    copy(&released("0.13-repair"), folder.path());
+    folder
+}
+
+fn digest(folder: &Folder, arguments: &str) -> Json {
+    folder.ok(&format!("run {arguments} -o out --force"));
+    folder.json("out/summary.json")["digest"].clone()
+}
+
+#[test]
+fn on_keeps_settings_in_overrides_axes_and_extends() {
+    let folder = samples();
+    let unchanged = digest(&folder, "switch.json --set sweep=null");
+    assert_ne!(unchanged, folder.json("set/summary.json")["digest"]);
+    for arguments in [
+        "switch.json --set sweep=null --set cluster.anti_entropy=on",
+        "switch.json --set sweep=null --set Cluster.Anti_Entropy=True",
+        "switch.json --where anti_entropy=on",
+        r#"switch.json --set cluster.anti_entropy={"every":"100ms"} --where anti_entropy=on"#,
+        "child.json",
+    ] {
+        assert_eq!(digest(&folder, arguments), unchanged, "{arguments}");
+    }
+}
+
+#[test]
+fn new_results_replay_with_kept_settings() {
+    let folder = samples();
+    folder.ok("sweep switch.json -o out");
+    folder.ok("replay out");
+}
+
+#[test]
+fn on_keeps_settings_of_every_kind_of_switch() {
+    let text = json!({ "version": 2, "duration": "10s",
+        "cluster": { "nodes": 3, "hints": { "scan_every": "1s" }, "read_repair": { "chance": 0.5 } },
+        "network": { "connections": { "give_up_after": "5s" } },
+        "clients": [{ "name": "app", "rate": "1/s", "retries": { "times": 1, "backoff": { "jitter": "none" } } }],
+        "chaos": { "crash": { "every": "3s" }, "cut": "off" } })
+    .to_string();
+    let unchanged = load_text(&text, &[]).base;
+    for path in [
+        "cluster.hints",
+        "cluster.read_repair",
+        "network.connections",
+        "clients.app.retries.backoff",
+        "chaos",
+        "chaos.crash",
+    ] {
+        assert!(load_text(&text, &[(path, "on")]).base == unchanged, "{path}");
+    }
+}
+
+#[test]
+fn on_drops_settings_that_amount_to_off() {
+    let text = r#"{ "version": 2, "duration": "10s", "chaos": "off",
+        "cluster": { "nodes": 3, "anti_entropy": { "every": "never", "depth": 4 } } }"#;
+    for (path, expected) in [("chaos", "{}"), ("cluster.anti_entropy", r#"{ "depth": 4 }"#)] {
+        assert!(load_text(text, &[(path, "on")]).base == load_text(text, &[(path, expected)]).base, "{path}");
+    }
+}
+
+#[test]
+fn version_1_files_reset_settings_with_a_notice_but_their_command_line_does_not() {
+    let folder = samples();
+    folder.write("switch.json", folder.read("switch.json").replace(r#""version": 2"#, r#""version": 1"#));
+    let reset = digest(&folder, "switch.json --set sweep=null --set cluster.anti_entropy={}");
+    for arguments in ["switch.json --where anti_entropy=on", "child.json"] {
+        assert_eq!(digest(&folder, arguments), reset, "{arguments}");
+        assert!(folder.json("out/summary.json")["notices"].to_string().contains("cluster.anti_entropy"));
+    }
+
+    let kept = digest(&folder, "switch.json --set sweep=null");
+    assert_eq!(digest(&folder, "switch.json --set sweep=null --set cluster.anti_entropy=on"), kept);
+    let mut without_axes = folder.json("switch.json");
+    without_axes["sweep"] = Json::Null;
+    folder.write("plain.json", without_axes.to_string());
+    folder.ok("sweep plain.json --axis cluster.anti_entropy=on,off -o swept");
+    assert!(folder.read("swept/runs.csv").contains(kept.as_str().unwrap()));
+}
+
+#[test]
+fn results_and_shards_of_earlier_releases_replay_with_their_digests() {
+    let folder = samples();
+    folder.ok("merge switch.json axis-shard -o merged-axis");
+    folder.ok("merge child.json child-shard -o merged-child");
+    for results in ["set", "axis", "merged-axis", "merged-child"] {
+        folder.ok(&format!("replay {results}"));
+    }
+}

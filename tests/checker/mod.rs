@@ -11,6 +11,7 @@ mod judge_watched;
 mod lost_writes;
 mod overwrites;
 mod profile;
+mod read_back;
 mod sessions;
 mod statuses;
 mod stories;

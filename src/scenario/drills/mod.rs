@@ -179,9 +179,9 @@ pub(crate) fn write(
     let not_run = not_run.iter().map(|(why, names)| format!("{} ({why})", names.join(", ")));
     let not_run: Vec<String> =
         not_run.chain((!subject.spec.sweep.axes.is_empty()).then(|| "the axes of the file".into())).collect();
-    let not_run = if not_run.is_empty() { String::new() } else { format!(" Not run: {}.", not_run.join("; ")) };
+    let not_run = if not_run.is_empty() { String::new() } else { format!("Not run: {}.", not_run.join("; ")) };
     remove_faults(&mut file, keeps);
-    file["about"] = json!(format!("{}.{not_run}", subject.about()));
+    file["about"] = json!(not_run);
     file["settle"] = span(subject.spec.settle.max(SETTLE));
     file["sweep"] = json!({ "axes": [{ "name": AXIS, "cases": true, "points": points }] });
     Ok(Written { text: super::layout::text(&file), operations, rate: subject.rate() })

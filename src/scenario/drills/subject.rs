@@ -5,14 +5,11 @@ use serde_json::{Value as Json, json};
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
-use crate::measure::wording::{brief, counted, list};
 use crate::network::{Place, Site};
-use crate::protocol::level::Level;
 use crate::ring::shares_any;
 use crate::scenario::files::Files;
-use crate::scenario::levels::label;
 use crate::scenario::name_table::{NameTable, NodeInfo};
-use crate::scenario::spec::{Arrival, Spec};
+use crate::scenario::spec::Spec;
 
 /// A cluster under its steady load.
 #[derive(Clone)]
@@ -119,49 +116,4 @@ impl<'a> Subject<'a> {
     pub(super) fn detection_time(&self) -> Span {
         crate::scenario::effects::detection_time(self.config.node.detector)
     }
-
-    /// `12 nodes in dub, fra; 3 copies in each; R=local_quorum W=local_quorum; 1,000/s`.
-    pub(super) fn about(&self) -> String {
-        let replication = &self.spec.cluster.replication;
-        let regions = &self.name_table.regions;
-        let place = if regions.len() > 1 {
-            format!(" in {}", list(regions.iter().map(String::as_str), 4))
-        } else {
-            String::new()
-        };
-        let copies = match &self.config.node.per_region[..] {
-            [first, others @ ..] if !others.is_empty() && others.iter().all(|copies| copies == first) => {
-                format!("{first} in each")
-            }
-            _ => self.config.node.n.to_string(),
-        };
-        let groups = || self.spec.clients.iter();
-        let r = levels(
-            groups().filter(|group| group.reads()).map(|group| (group.r, group.read_level)),
-            label(replication.r, replication.read_level),
-        );
-        let w = levels(
-            groups().filter(|group| group.writes()).map(|group| (group.w, group.write_level)),
-            label(replication.w, replication.write_level),
-        );
-        let are_open = self.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_)));
-        let nodes = counted(self.members().count(), "node");
-        let about = if are_open { "" } else { "about " };
-        let has_policy = self.spec.clients.iter().any(|group| group.levels.is_some());
-        let levels = if has_policy { "levels by a policy".into() } else { format!("R={r}, W={w}") };
-        format!("{nodes}{place}; N={copies}, {levels}; {about}{} operations a second", brief(self.rate()))
-    }
-}
-
-/// The distinct consistency levels of some client groups: each group's own, or else the cluster's.
-fn levels(of_groups: impl Iterator<Item = (Option<u32>, Option<Level>)>, of_cluster: String) -> String {
-    let mut distinct_levels = Vec::new();
-    for (count, level) in of_groups {
-        let used =
-            if count.is_none() && level.is_none() { of_cluster.clone() } else { label(count.unwrap_or(0), level) };
-        if !distinct_levels.contains(&used) {
-            distinct_levels.push(used);
-        }
-    }
-    if distinct_levels.is_empty() { of_cluster } else { distinct_levels.join(" and ") }
 }

@@ -59,7 +59,7 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, wid
     let ran = setup::sweep_lines(sweep);
     let printed = first_line(out, &sweep.scenario, ruling, &ran, width);
     out.push_str(lead);
-    what_ran(out, about(sweep), &ran, printed, width);
+    what_ran(out, &sweep.about, &ran, printed, width);
 }
 
 /// A pass says what it does not cover, and so does a verdict that is inconclusive for no other reason.
@@ -71,14 +71,6 @@ fn with_omissions(ruling: Ruling, status: Status, verdicts: &[Verdict], left_out
         _ if status == Status::Passed => (sign, text + &omissions::reservation(left_out)),
         _ => (sign, text),
     })
-}
-
-/// The `about` of drills is generated, and its first sentence has the facts of the line that says what ran.
-pub(super) fn about(sweep: &SummaryOfSweep) -> &str {
-    match sweep.about.split_once(" operations a second.") {
-        Some((_, rest)) if sweep.has_cases() => rest.trim_start(),
-        _ => &sweep.about,
-    }
 }
 
 /// The property that the first line names, because it passed and nothing else is expected.

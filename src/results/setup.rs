@@ -5,9 +5,10 @@ use crate::campaign::ClientLevels;
 use crate::encoding::record;
 use crate::measure::wording::{brief, counted, length};
 use crate::protocol::config::Quorum;
+use crate::scenario::decode::defaults;
 use crate::scenario::effects::Timeline;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Arrival, DistSpec, Spec, Store};
+use crate::scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
 use crate::scenario::{Loaded, step_words};
 
 record! {
@@ -44,10 +45,11 @@ impl Setup {
                 part.clear();
             }
         }
-        let [store, nodes, n, r, w, quorum, delays, load, duration] = shared;
+        let [store, nodes, n, r, w, quorum, delays, client_delay, load, duration] = shared;
         let worker = if loaded.assumes_one_worker { "1 storage worker (default)" } else { "" };
         let duration = if load.is_empty() { duration.split_once(' ').unwrap_or_default().1.into() } else { duration };
-        let facts = [store, nodes, joined([n, r, w, quorum]), delays, worker.into(), joined([load, duration])];
+        let facts =
+            [store, nodes, joined([n, r, w, quorum]), delays, client_delay, worker.into(), joined([load, duration])];
         let mut steps = sentences(first);
         let others =
             Vec::from_iter(specs.iter().filter(|spec| spec.script != first.script).map(|spec| sentences(spec)));
@@ -81,7 +83,7 @@ fn has_several_faults(spec: &Spec) -> bool {
 }
 
 /// The phrases of one setting; those that do not apply are empty.
-fn phrases(spec: &Spec) -> [String; 9] {
+fn phrases(spec: &Spec) -> [String; 10] {
     let names = NameTable::of(spec);
     let levels = ClientLevels::from_spec(spec);
     let members = names.nodes.iter().filter(|node| node.member).count();
@@ -103,6 +105,7 @@ fn phrases(spec: &Spec) -> [String; 9] {
         format!("W={w}"),
         quorum.into(),
         if spec.clients.is_empty() { "" } else { delays(spec) }.into(),
+        if clients_inherit_delay(spec) { "client delay as within_region" } else { "" }.into(),
         load(spec),
         duration.map_or(String::new(), |duration| format!("{preposition} {}", length(duration))),
     ]
@@ -124,6 +127,20 @@ fn delays(spec: &Spec) -> &'static str {
         (false, true) => "assumed network delays",
         (false, false) if !assumed.is_empty() => "assumed delays",
         (false, false) => "",
+    }
+}
+
+/// Whether a delay that the scenario gives for messages between nodes also applies to clients, only by default.
+fn clients_inherit_delay(spec: &Spec) -> bool {
+    let network = &spec.network;
+    if spec.clients.is_empty() || network.client.is_some() {
+        return false;
+    }
+    match &network.within_region {
+        // Such a delay has legs for clients of its own.
+        DistSpec::ByLeg(_) => false,
+        DistSpec::Constant(delay) => delay.0 > 0,
+        delay => *delay != defaults::<Network>().within_region,
     }
 }
 

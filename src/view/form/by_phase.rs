@@ -3,7 +3,7 @@
 use super::clients::ClientRows;
 use super::labels::window_label;
 use super::measure::{self, Measure, RowSource};
-use super::{Contents, Sheet, SheetRow, findings, legend};
+use super::{Contents, Sheet, SheetRow, findings, legend, whole_run};
 use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, of_setting, windows};
 use crate::results::setup::Setup;
 use crate::results::summary::{SettingOfSweep, SummaryOfRun, SummaryOfSweep};
@@ -54,6 +54,9 @@ fn phase_rows(table: &[Outcome], setting: Option<&SettingOfSweep>, setup: Option
         for name in clients.names(&[*window]) {
             shown.extend(table.iter().find(|outcome| outcome.window == *window && outcome.clients == name));
         }
+    }
+    if contents == Contents::Usual && !whole_run::extra_percentiles(table).is_empty() {
+        shown.extend(table.iter().find(|outcome| outcome.window == Window::Whole && outcome.is_of_all_clients()));
     }
 
     let mut measures = measure::harms(&shown);

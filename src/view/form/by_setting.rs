@@ -4,7 +4,7 @@ use super::clients::ClientRows;
 use super::labels::{RowKey, labelled_sheet, window_label};
 use super::measure::{self, Measure, RowSource};
 use super::selection::shown_settings;
-use super::{Contents, Sheet, findings, legend, run_harms};
+use super::{Contents, Sheet, findings, legend, run_harms, whole_run};
 use crate::measure::metrics::OpClass;
 use crate::measure::wording::counted;
 use crate::results::outcomes::{ALL_CLIENTS, OPERATIONS_MIN, Outcome, Window, evidence, find, windows};
@@ -65,7 +65,11 @@ impl<'a> Layout<'a> {
     }
 
     fn rows(&self, window: Window) -> Vec<RowSource<'a>> {
-        let listed = self.clients.names(&[window]);
+        self.rows_among(window, &self.clients.names(&[window]))
+    }
+
+    /// The rows of a window, blank for the clients that are not `listed`.
+    fn rows_among(&self, window: Window, listed: &[&str]) -> Vec<RowSource<'a>> {
         let row = |key: &RowKey<'_>| match find(&self.sweep.outcomes, key.setting, window, key.clients) {
             _ if !listed.contains(&key.clients) => RowSource::Blank,
             Some(outcome) => RowSource::OfSetting(outcome, &self.sweep.settings[key.setting]),
@@ -94,6 +98,14 @@ impl<'a> Layout<'a> {
             let rows = self.rows(window);
             sheet.columns.extend(measures.iter().map(|measure| measure.column(phase, &rows)));
             all_measures.extend(measures);
+        }
+        if self.contents != Contents::Harms {
+            let rows = self.rows_among(Window::Whole, &self.clients.names(&self.windows));
+            for (class, stat) in whole_run::extra_percentiles(&self.sweep.outcomes) {
+                let measure = Measure::Latency(class, stat);
+                sheet.columns.push(measure.column(window_label(Window::Whole, None), &rows));
+                all_measures.push(measure);
+            }
         }
         sheet.legend = legend::cell_notes(&self.sweep.outcomes, &sheet.columns, &all_measures, &shown);
         sheet.legend.extend(note_on_unchanged);

@@ -7,7 +7,7 @@ use crate::measure::metrics::{OpClass, Stat};
 use crate::measure::wording::{count, counted};
 use crate::results::numbers::Gap;
 use crate::results::outcomes::evidence::Counted;
-use crate::results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, evidence, windows};
+use crate::results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, evidence};
 use crate::results::setup::Setup;
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::view::cell::NO_DATA;
@@ -132,8 +132,7 @@ pub(super) fn seeds_note(sweep: &SummaryOfSweep, runs: usize) -> Option<String> 
 
 /// Says why a run has no column for P99.9. How to get more gets depends on its clients and its script.
 pub(super) fn p999_in_run(table: &[Outcome]) -> Option<String> {
-    let shown = windows(table);
-    let outcomes = table.iter().filter(|outcome| outcome.is_of_all_clients() && shown.contains(&outcome.window));
+    let outcomes = table.iter().filter(|outcome| outcome.is_of_all_clients());
     let values = Vec::from_iter(outcomes.map(|outcome| outcome.latency(GETS, Stat::P999).value));
     let is_missing = values.contains(&Err(Gap::TooFewSamples)) && values.iter().all(Result::is_err);
     is_missing.then(|| "P99.9 needs 10,000 gets".into())

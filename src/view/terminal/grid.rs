@@ -22,6 +22,7 @@ use crate::view::form::labels::{Quorum, verdict_sign, window_label};
 use crate::view::form::legend;
 use crate::view::form::measure::Measure;
 use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
+use crate::view::form::whole_run::extra_percentiles;
 use crate::view::harm_words::SomeRuns;
 use crate::view::numbers::{failed_range, range};
 use crate::view::percentile::{name_of, p999_hint};
@@ -232,11 +233,21 @@ impl<'a> Grids<'a> {
             }
         }
 
+        if self.whole_run_has_higher_percentile(panel) {
+            let kind = if has_reads { HarmKind::StaleReads } else { HarmKind::FailedOperations };
+            rows.push(vec![Block { kind, window: Window::Whole }]);
+        }
+
         let lost = Block { kind: HarmKind::LostWrites, window: Window::Whole };
         if self.occurs(panel, lost) {
             rows.push(vec![lost]);
         }
         rows
+    }
+
+    fn whole_run_has_higher_percentile(&self, panel: &[&'a SettingOfSweep]) -> bool {
+        let mut tables = panel.iter().map(|setting| outcomes::of_setting(&self.sweep.outcomes, setting.setting));
+        self.windows_of(panel) != [Window::Whole] && tables.any(|table| !extra_percentiles(table).is_empty())
     }
 
     fn occurs(&self, panel: &[&SettingOfSweep], block: Block) -> bool {
@@ -281,15 +292,17 @@ impl<'a> Grids<'a> {
             SIDES.map(|op| if has_margins { self.margins(panel, op, block.window) } else { Vec::new() });
 
         let is_first = has_margins || block.kind == HarmKind::LostWrites || self.is_narrow;
-        let (separator, subject) = match block.window {
-            Window::Whole => (":", block.kind.words()),
-            window => (",", window_label(window, self.sweep.setup.as_ref())),
+        let names_window = block.kind != HarmKind::LostWrites && self.windows_of(panel) != [Window::Whole];
+        let (separator, subject) = if names_window {
+            (",", window_label(block.window, self.sweep.setup.as_ref()))
+        } else {
+            (":", block.kind.words())
         };
         let mut header =
             vec![if self.has_short_titles() { subject.into() } else { format!("{title}{separator} {subject}") }];
         header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
         if let Some(adjective) = block.kind.words().split(' ').next()
-            && (block.window != Window::Whole || !is_first)
+            && (names_window || !is_first)
         {
             header[1].insert_str(0, &format!("{adjective}: "));
         }

@@ -1,0 +1,24 @@
+//! Finds the percentiles for which a whole run has enough samples and one of its phases does not. A table of phases
+//! alone would hide a tail that comes from a short fault.
+
+use crate::measure::metrics::{OpClass, Stat};
+use crate::results::numbers::Gap;
+use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, find, windows};
+
+/// The percentiles of all clients that, in some setting, the whole run has and a displayed phase lacks.
+pub(in crate::view) fn extra_percentiles(table: &[Outcome]) -> Vec<(OpClass, Stat)> {
+    let shown = windows(table);
+    let phases =
+        Vec::from_iter(table.iter().filter(|outcome| outcome.is_of_all_clients() && shown.contains(&outcome.window)));
+    let mut percentiles = Vec::new();
+    for class in CLASSES {
+        for stat in PERCENTILES {
+            let lacking = phases.iter().filter(|phase| phase.latency(class, stat).value == Err(Gap::TooFewSamples));
+            let mut whole_runs = lacking.filter_map(|phase| find(table, phase.setting, Window::Whole, ALL_CLIENTS));
+            if whole_runs.any(|whole| whole.latency(class, stat).value.is_ok()) {
+                percentiles.push((class, stat));
+            }
+        }
+    }
+    percentiles
+}

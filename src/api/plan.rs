@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::{Error, Host, OutputError, Scenario};
 use crate::campaign::runs::result::RunSummary;
 use crate::campaign::{Campaign, Replication};
+use crate::cluster::notice::HasNotices;
 use crate::protocol::plugin;
 use crate::results::files::is_provisional;
 #[cfg(feature = "cli")]
@@ -34,8 +35,9 @@ impl Scenario {
         self.plan(self.sweep_campaign()?)
     }
 
-    pub(super) fn plan(&self, campaign: Campaign) -> Result<Plan, Error> {
-        let (replication, mut notices) = campaign.first_runs().map_err(|reason| self.error(reason))?;
+    pub(super) fn plan(&self, mut campaign: Campaign) -> Result<Plan, Error> {
+        let (replication, notices) = campaign.configure_first_runs().map_err(|reason| self.error(reason))?;
+        let mut notices = campaign.loaded.texts_for_part(notices);
         if !campaign.is_single() && (self.history || campaign.loaded.base.measure.history) {
             notices.push("a history is written only for a single run; --seed picks one".into());
         }

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use super::{Nines, Policies, Results, Scenario};
+use crate::cluster::notice::{HasNotices, NoticeSubject};
 use crate::results::command::{assignments, quoted, replay};
 use crate::results::summary::Summary;
-use crate::scenario::build::NO_FAILURES_WITHOUT_DURATION;
 
 /// The width of a screen in a pipe.
 const LINE_MAX: usize = 100;
@@ -40,7 +40,11 @@ impl Results {
 
     /// The risks of a scenario that has nothing to run, because it is one for `nines`.
     pub(crate) fn nines_in_place_of_runs(&self, policies: &Policies) -> Option<Nines> {
-        let is_for_nines = self.notices().iter().any(|notice| notice.starts_with(NO_FAILURES_WITHOUT_DURATION));
+        let notices = match &self.summary {
+            Summary::Run(run) => run.typed_notices(),
+            Summary::Sweep(sweep) => sweep.typed_notices(),
+        };
+        let is_for_nines = notices.iter().any(|notice| notice.subject == Some(NoticeSubject::FailuresWithoutDuration));
         let has_more = match &self.summary {
             Summary::Run(run) => !run.steps.is_empty() || !run.expect.is_empty() || !run.columns.is_empty(),
             Summary::Sweep(sweep) => {

@@ -1,9 +1,11 @@
 //! Reads what earlier formats stored only in sentences. The phrases are those of stored files, and stay however today's
 //! sentences are worded.
 
+use super::summary::expectation_words::ExpectationWords;
+use super::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
-use crate::cluster::notice::{NoticeKind, NoticeKinds};
+use crate::cluster::notice::{NoticeKind, NoticeKinds, NoticeSubject};
 
 /// What `--by` may have been, the likeliest first, from the order of an answer before format 13. A metric is named with its
 /// direction, and an axis without.
@@ -32,6 +34,76 @@ pub(crate) fn kinds_from_legacy_text<'a>(notices: impl IntoIterator<Item = &'a S
         kinds.tag(kind, text.clone());
     }
     kinds
+}
+
+/// Adds the subjects of notices in results before format 15 and journals before format 17.
+pub(crate) fn add_subjects_from_legacy_text<'a>(
+    kinds: &mut NoticeKinds,
+    notices: impl IntoIterator<Item = &'a String>,
+) {
+    for text in notices {
+        let mut notice = kinds.notice(text);
+        if notice.subject.is_none() {
+            notice.subject = subject_from_legacy_text(text);
+        }
+        if notice.kind == NoticeKind::Other && text.starts_with("violations of session guarantees") {
+            notice.kind = NoticeKind::ForgottenSessions;
+        }
+        kinds.record(notice);
+    }
+}
+
+fn subject_from_legacy_text(text: &str) -> Option<NoticeSubject> {
+    for resource in ["disk", "CPU", "link", "coordinator"] {
+        if text.contains(&format!("the {resource} is saturated")) {
+            return Some(NoticeSubject::SaturatedResource { resource: resource.into(), windows: Vec::new() });
+        }
+        if text.contains(&format!("the {resource} is nearly saturated")) {
+            return Some(NoticeSubject::BusyResource(resource.into()));
+        }
+    }
+    if text.contains("the load alone takes") {
+        Some(NoticeSubject::OfferedLoad)
+    } else if text.starts_with("sample: ") {
+        Some(NoticeSubject::SampleSize)
+    } else if text.starts_with("failures: a run without `duration` has none") {
+        Some(NoticeSubject::FailuresWithoutDuration)
+    } else {
+        let (name, reasons) = text.strip_prefix("property ")?.split_once(" can fail in this configuration: ")?;
+        Some(NoticeSubject::Property { name: name.into(), reasons: reasons.into() })
+    }
+}
+
+/// Adds the fields that a run's summary before format 15 has only in its sentences.
+pub(super) fn add_run_fields_from_legacy_text(run: &mut SummaryOfRun) {
+    add_subjects_from_legacy_text(&mut run.notice_kinds, &run.notices);
+    for expectation in &mut run.expect {
+        expectation.short_reason = short_reason_from_legacy_text(&expectation.because, None);
+        expectation.words.iter_mut().for_each(add_query_from_legacy_text);
+    }
+}
+
+/// Adds the fields that a sweep's summary before format 15 has only in its sentences.
+pub(super) fn add_sweep_fields_from_legacy_text(sweep: &mut SummaryOfSweep) {
+    let setting_notices = sweep.settings.iter().flat_map(|setting| &setting.notices);
+    add_subjects_from_legacy_text(&mut sweep.notice_kinds, sweep.notices.iter().chain(setting_notices));
+    for expectation in &mut sweep.expect {
+        let property = expectation.subject.as_ref().and_then(|subject| subject.property.as_deref());
+        expectation.short_reason = short_reason_from_legacy_text(&expectation.because, property);
+        expectation.words.iter_mut().for_each(add_query_from_legacy_text);
+    }
+}
+
+fn short_reason_from_legacy_text(because: &str, property: Option<&str>) -> Option<String> {
+    if let Some(name) = property {
+        return because.strip_prefix(name)?.strip_prefix(" was ").map(String::from);
+    }
+    let value = because.strip_prefix("measured ")?;
+    if value.contains(' ') { None } else { Some(String::new()) }
+}
+
+fn add_query_from_legacy_text(words: &mut ExpectationWords) {
+    words.query = words.measure.split(", ").next().unwrap_or_default().into();
 }
 
 /// The decision on an expectation in results up to format 10.

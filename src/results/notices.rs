@@ -7,8 +7,10 @@ use super::summary::SummaryOfSweep;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::ineffective_faults;
-use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, Weight, topic};
-use crate::campaign::runs::notices::load::saturated_resource;
+use crate::campaign::runs::notices::kind::{
+    HasNotices, Notice, NoticeKind, NoticeSubject, Weight, saturated_windows, topic,
+};
+use crate::campaign::runs::notices::load::in_windows;
 use crate::kernel::sort;
 use crate::measure::wording::{count, counted, list};
 use crate::scenario::spec::Spec;
@@ -46,6 +48,8 @@ struct Group {
     varies: bool,
     /// For a notice about runs, the number of runs that had it.
     runs: Option<usize>,
+    /// The windows that any notice in the group reports as saturated.
+    saturated_windows: BTreeSet<String>,
 }
 
 /// The topic of a notice, and how many notices on that topic came before it in its run.
@@ -89,8 +93,8 @@ impl SettingNotices {
                 all.add(setting, key, notice, false);
             }
             // Group configuration notices by their full text, since their numbers, such as the load, are their message.
-            for text in campaign.configuration_notices(setting).map_err(io::Error::other)? {
-                all.add(setting, (text.clone(), 0), &text.into(), false);
+            for notice in campaign.configuration_notices(setting).map_err(io::Error::other)? {
+                all.add(setting, (notice.text.clone(), 0), &notice, false);
             }
         }
         if !aggregate.has_notices {
@@ -125,6 +129,7 @@ impl SettingNotices {
                 settings: Vec::new(),
                 varies: false,
                 runs,
+                saturated_windows: BTreeSet::new(),
             });
             self.groups.len() - 1
         });
@@ -135,7 +140,8 @@ impl SettingNotices {
             group.notice = notice.clone();
             group.is_of_chosen = true;
         }
-        let is_worse = saturated_resource(&notice.text).is_some() && saturated_resource(&group.notice.text).is_none();
+        group.saturated_windows.extend(saturated_windows(notice).into_iter().flatten().cloned());
+        let is_worse = saturated_windows(notice).is_some() && saturated_windows(&group.notice).is_none();
         if is_worse && group.is_of_chosen == self.chosen.contains(&setting) {
             group.notice = notice.clone();
         }
@@ -145,9 +151,9 @@ impl SettingNotices {
         }
     }
 
-    /// Whether an axis sets the field whose path begins the notice.
+    /// Whether an axis sets the field that the notice is about.
     fn is_about_swept_field(&self, notice: &Notice) -> bool {
-        let Some((field, _)) = notice.text.split_once(": ") else { return false };
+        let Some(NoticeSubject::Field(field)) = &notice.subject else { return false };
         self.swept_paths.iter().any(|path| is_within(path, field) || is_within(field, path))
     }
 
@@ -167,7 +173,9 @@ impl SettingNotices {
         let unlisted = others.split_off(others.len().min(LISTED_MAX));
         let mut notices = Vec::new();
         for group in common.into_iter().chain(others) {
-            notices.push(Notice::new(self.kind_of(group), group.sentence(names, runs)));
+            let mut notice = Notice::new(self.kind_of(group), group.sentence(names, runs));
+            notice.subject.clone_from(&group.notice.subject);
+            notices.push(notice);
         }
         if let Some(heaviest) = unlisted.first() {
             let more = counted(unlisted.len(), "more notice");
@@ -218,6 +226,11 @@ impl Group {
             && affected < all_runs
         {
             details.push(format!("{} of {}", count(affected as u64), counted(all_runs, "run")));
+        }
+        let named = saturated_windows(&self.notice).unwrap_or_default();
+        let others = Vec::from_iter(self.saturated_windows.iter().filter(|window| !named.contains(window)).cloned());
+        if !others.is_empty() {
+            details.push(format!("in some runs saturated {}", in_windows(&others)));
         }
         if self.varies {
             details.push("the numbers vary".into());

@@ -515,6 +515,7 @@ fn violating_runs(runs: &crate::campaign::RunSummaries) -> Vec<super::summary::V
 }
 
 fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaign::RunSummaries) -> ExpectationOfSweep {
+    let subject = campaign.expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation);
     ExpectationOfSweep {
         text: judgement.text.clone(),
         setting: judgement.setting as usize,
@@ -525,7 +526,8 @@ fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaig
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
         expectation: judgement.expectation as usize,
-        subject: campaign.expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation),
+        short_reason: judgement.short_reason(subject.as_ref().and_then(|subject| subject.property.as_deref())),
+        subject,
         words: ExpectationWords::from_judgement(judgement, campaign),
         seeds_range: SeedValue::range(judgement, campaign, runs),
         seed: judgement.broken_by.and_then(|at| Some(runs.of_setting(judgement.setting).get(at as usize)?.seed)),

@@ -38,7 +38,10 @@ use crate::encoding::Encoded;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::protocol::config::QuorumSettings;
-use crate::results::legacy_text::{decision_from_legacy_text, kinds_from_legacy_text, rankings_from_legacy_text};
+use crate::results::legacy_text::{
+    add_run_fields_from_legacy_text, add_sweep_fields_from_legacy_text, decision_from_legacy_text,
+    kinds_from_legacy_text, rankings_from_legacy_text,
+};
 
 use crate::scenario::{Draft, Loaded};
 
@@ -67,6 +70,9 @@ pub(super) fn run(run: &mut RunFiles) {
             verdict.subject = Some(ExpectationSubject::from_legacy_text(&verdict.text));
         }
         run.values.notice_kinds = kinds_from_legacy_text(&run.values.notices);
+    }
+    if run.origin.format() < 15 {
+        add_run_fields_from_legacy_text(&mut run.values);
     }
     if run.origin.format() < 7 {
         add_from_scenario(run);
@@ -117,6 +123,9 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
         }
         let of_settings = sweep.values.settings.iter().flat_map(|setting| &setting.notices);
         sweep.values.notice_kinds = kinds_from_legacy_text(sweep.values.notices.iter().chain(of_settings));
+    }
+    if sweep.origin.format() < 15 {
+        add_sweep_fields_from_legacy_text(&mut sweep.values);
     }
     if sweep.origin.format() < 11 {
         withdraw_violated_guarantees(sweep);

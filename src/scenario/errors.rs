@@ -13,7 +13,7 @@ pub use dynamo_sim_data::suggestions::{nearest, suggestion};
 
 use super::json::{Node, Origin, nearest_place};
 use super::text::{printable, with_line_feeds};
-use crate::cluster::notice::{Notice, NoticeKind};
+use crate::cluster::notice::{Notice, NoticeKind, NoticeKinds};
 
 /// Longest path and longest message, in characters. A name or value in a file may have megabytes.
 const LONGEST_PATH: usize = 200;
@@ -107,7 +107,7 @@ struct Remarks {
     notices: Vec<String>,
     known: BTreeSet<String>,
     /// The kind of each of `notices`.
-    kinds: Vec<NoticeKind>,
+    kinds: NoticeKinds,
 }
 
 impl Errors {
@@ -240,15 +240,18 @@ impl Errors {
 
     /// Records a notice with a kind, which lets output and sweeps treat it specially.
     pub(crate) fn notice_of_kind(&mut self, kind: NoticeKind, text: &str) {
-        let text = printable(text).into_owned();
-        if self.remarks.known.insert(text.clone()) {
-            self.remarks.notices.push(text);
-            self.remarks.kinds.push(kind);
+        self.add_notice(Notice::new(kind, text.into()));
+    }
+
+    pub(super) fn add_notice(&mut self, mut notice: Notice) {
+        notice.text = printable(&notice.text).into_owned();
+        if self.remarks.known.insert(notice.text.clone()) {
+            self.remarks.notices.push(self.remarks.kinds.record(notice));
         }
     }
 
     pub(super) fn typed_notices(&self) -> Vec<Notice> {
-        self.remarks.kinds.iter().zip(self.notices()).map(|(kind, text)| Notice::new(*kind, text.clone())).collect()
+        self.remarks.notices.iter().map(|text| self.remarks.kinds.notice(text)).collect()
     }
 
     /// Runs `inner` with `step` appended to the current path.

@@ -15,7 +15,7 @@ use super::synonyms::nearest_by_words;
 use crate::check::Property;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Comparison, Over, Within};
-use crate::cluster::notice::NoticeKind;
+use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::measure::metrics::{Metric, Narrowing, Unit};
 use crate::measure::wording::counted;
 
@@ -392,7 +392,7 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
                     property.threats().filter(|threat| threats.has(*threat)).map(|threat| threat.reason()),
                 )
                 .join("; ");
-                checker.cx.notice_of_kind(NoticeKind::Unguaranteed, &can_fail_notice(name, &reason));
+                checker.cx.add_notice(can_fail_notice(name, &reason));
             }
             Guarantee::Guaranteed => {}
         }
@@ -490,6 +490,7 @@ fn check_settings(checker: &mut Checker<'_>, expectation: &Expectation, settings
 pub(crate) const CAN_FAIL: &str = "can fail in this configuration";
 
 /// The notice for a property that is asserted without a guarantee.
-pub(crate) fn can_fail_notice(property: &str, reasons: &str) -> String {
-    format!("property {property} {CAN_FAIL}: {reasons}")
+fn can_fail_notice(property: &str, reasons: &str) -> Notice {
+    Notice::new(NoticeKind::Unguaranteed, format!("property {property} {CAN_FAIL}: {reasons}"))
+        .about(NoticeSubject::Property { name: property.into(), reasons: reasons.into() })
 }

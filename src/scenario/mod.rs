@@ -600,7 +600,7 @@ fn lift_common_notices(by_setting: &mut [Vec<Notice>], cx: &mut Errors) {
     let texts = by_setting.iter().map(|notices| BTreeSet::from_iter(notices.iter().map(|notice| notice.text.clone())));
     let common = texts.reduce(|common, texts| &common & &texts).unwrap_or_default();
     for notice in by_setting[0].iter().filter(|notice| common.contains(&notice.text)) {
-        cx.notice_of_kind(notice.kind, &notice.text);
+        cx.add_notice(notice.clone());
     }
     for notices in by_setting.iter_mut() {
         notices.retain(|notice| !common.contains(&notice.text));

@@ -4,8 +4,8 @@ use super::omissions::sentences;
 use super::{ONE_WORKER, assumed_delays};
 use crate::campaign::harms::total::few_seeds;
 use crate::campaign::harms::uncounted_losses;
-use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, Weight};
-use crate::campaign::runs::notices::load::{is_about_busy_disks, is_about_offered_load, saturated_resource};
+use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeSubject, Weight, saturated_windows};
+use crate::campaign::runs::notices::load::is_about_busy_disks;
 use crate::check::Verdict;
 use crate::measure::Metric;
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
@@ -79,16 +79,16 @@ impl Caveats {
         let (gaps, others): (Vec<Notice>, Vec<Notice>) = notices.partition(|notice| notice.kind == NoticeKind::Gap);
         let mut caveats = Caveats::default();
         // One load explains busy disks. Of several loads, the notice about the disks is the summary.
-        let loads = others.iter().filter(|notice| is_about_offered_load(&notice.text)).count();
+        let loads = others.iter().filter(|notice| is_about_offered_load(notice)).count();
         let summary = others.iter().find(|notice| is_about_busy_disks(notice) && notice.kind == NoticeKind::Saturated);
         let has_summary = summary.is_some();
-        let is_summary_mild = summary.is_some_and(|summary| saturated_resource(&summary.text).is_none());
+        let is_summary_mild = summary.is_some_and(|summary| saturated_windows(summary).is_none());
         let is_repeated = |notice: &Notice| match loads {
             1 => is_about_busy_disks(notice),
-            _ if is_summary_mild && saturated_resource(&notice.text).is_some() => false,
+            _ if is_summary_mild && saturated_windows(notice).is_some() => false,
             _ => {
                 has_summary
-                    && (is_about_offered_load(&notice.text)
+                    && (is_about_offered_load(notice)
                         || is_about_busy_disks(notice) && notice.kind != NoticeKind::Saturated)
             }
         };
@@ -108,6 +108,10 @@ impl Caveats {
     pub fn affecting_answer(&self) -> impl Iterator<Item = &String> {
         [&self.left_out, &self.voiding, &self.warnings, &self.weakening].into_iter().flatten()
     }
+}
+
+fn is_about_offered_load(notice: &Notice) -> bool {
+    notice.subject == Some(NoticeSubject::OfferedLoad)
 }
 
 /// The count of a harm says "at least" by itself. An expectation or a number that was asked for does not.
@@ -145,7 +149,7 @@ fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
 fn is_beside_the_cases(sweep: &SummaryOfSweep, notice: &Notice) -> bool {
     let is_only_a_table = sweep.has_cases() && sweep.expect.is_empty() && sweep.answer.is_none();
     is_only_a_table
-        && ["sample: ", "violations of session guarantees"].iter().any(|start| notice.text.starts_with(start))
+        && (notice.subject == Some(NoticeSubject::SampleSize) || notice.kind == NoticeKind::ForgottenSessions)
 }
 
 /// Names the losses that a metric does not count, if an expectation passed because that metric is zero.

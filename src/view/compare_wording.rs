@@ -1,7 +1,6 @@
 //! Puts a comparison into words that the terminal and the CI reports share.
 
 use super::cell::{NO_DATA, ZERO_LABELS, in_brackets, shelf, text};
-use crate::campaign::harms::CheckHarmKind;
 use crate::check::Property;
 use crate::measure::Metric;
 use crate::measure::wording::{brief, count, counted, duration, list, share};
@@ -83,12 +82,9 @@ pub(super) fn changed_and_unchanged_rows(changes: &Changes) -> (Vec<&Change>, Ve
     // Harms that occurred are listed before harms that have only become possible.
     let is_only_possible = |row: &Change| row.lost_guarantee.is_some() && !has_seen_more_harm(row);
     let has_possible = notable.iter().any(|row| is_only_possible(row));
-    let is_permanent = |row: &Change| {
-        CheckHarmKind::ALL.iter().any(|kind| kind.declaration().is_permanent && kind.words() == row.measure)
-    };
     notable.sort_by_key(|row| {
         let leads = has_possible && has_seen_more_harm(row);
-        (!leads, leads && !is_permanent(row), row.verdict)
+        (!leads, leads && !row.is_permanent_harm, row.verdict)
     });
     notable.extend(&changes.also_changed);
     (notable, quiet)
@@ -119,8 +115,7 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
     };
     let separator = match row.reason.as_str() {
         "" => "",
-        // A size continues the verdict, as in "worse by 20%".
-        size if size.starts_with("by ") => " ",
+        _ if row.reason_is_size => " ",
         _ => "; ",
     };
     let verdict = format!("{}{separator}{}", row.verdict.words(), row.reason);

@@ -1,15 +1,15 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::cases::candidates;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
+use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeSubject};
 use crate::campaign::runs::notices::load::{
-    RESOURCES, SATURATED, STRAINED, saturated_resource, saturation, whole_percent,
+    RESOURCES, SATURATED, STRAINED, in_windows, saturation, utilization_subject, whole_percent,
 };
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;
@@ -28,7 +28,7 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
     warn_of_busy_choice(advice, &shares);
     let kind = if advice.chosen().is_empty() { NoticeKind::Saturated } else { NoticeKind::OfOtherSettings };
     let is_any_strained = shares.iter().flatten().any(|share| *share >= STRAINED);
-    let saturated = if is_any_strained { saturated_resources(aggregate)? } else { BTreeSet::new() };
+    let saturated = if is_any_strained { saturated_resources(aggregate)? } else { BTreeMap::new() };
     let notice = |(shares, (_, what)): (Vec<f64>, (Metric, &'static str))| {
         let strained: Vec<(f64, &Setting)> =
             shares.into_iter().zip(&loaded.settings).filter(|(share, _)| *share >= STRAINED).collect();
@@ -38,16 +38,20 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
         let others = if strained.len() > 1 { format!(" and {} more", strained.len() - 1) } else { String::new() };
         let up_to = if strained.len() > 1 { "up to " } else { "" };
         let busy = whole_percent(*share);
-        let has_saturated_window = strained.iter().any(|(_, setting)| saturated.contains(&(setting.number, what)));
-        let meaning = if *share < SATURATED && has_saturated_window {
-            format!("{} in the worst window", saturation(what, SATURATED))
-        } else {
-            saturation(what, *share)
-        };
-        Some(format!("the busiest {what} was in use {up_to}{busy} of the time{setting}{others}: {meaning}"))
+        let text = format!("the busiest {what} was in use {up_to}{busy} of the time{setting}{others}");
+        let by_setting =
+            Vec::from_iter(strained.iter().filter_map(|(_, setting)| saturated.get(&(setting.number, what.into()))));
+        if *share >= SATURATED || by_setting.is_empty() {
+            let text = format!("{text}: {}", saturation(what, *share));
+            return Some(Notice::new(kind, text).about(utilization_subject(what, *share, Vec::new())));
+        }
+        let windows = Vec::from_iter(BTreeSet::from_iter(by_setting.into_iter().flatten().cloned()));
+        // Older journals do not name the windows.
+        let when = if windows.is_empty() { "in the worst window".into() } else { in_windows(&windows) };
+        let text = format!("{text}: {} {when}", saturation(what, SATURATED));
+        Some(Notice::new(kind, text).about(utilization_subject(what, SATURATED, windows)))
     };
-    let mut notices =
-        Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice).map(|text| Notice::new(kind, text)));
+    let mut notices = Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice));
     // The table of cases reports this for each case, and so do the notices of the runs, if these are stored.
     let incomplete =
         if loaded.base.has_cases() || aggregate.has_notices { None } else { incomplete_changes(aggregate)? };
@@ -55,14 +59,14 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
     Ok(notices)
 }
 
-/// Each setting with each resource that one of its runs found saturated. Only a run knows which of its windows were long
+/// The windows in which some run was saturated, by setting and resource. Only a run knows which of its windows were long
 /// enough to count.
-fn saturated_resources(aggregate: &Aggregate) -> io::Result<BTreeSet<(u32, &'static str)>> {
-    let mut saturated = BTreeSet::new();
+fn saturated_resources(aggregate: &Aggregate) -> io::Result<BTreeMap<(u32, String), BTreeSet<String>>> {
+    let mut saturated = BTreeMap::<_, BTreeSet<String>>::new();
     aggregate.visit(|run, row| {
-        for notice in row.course.iter().flat_map(|timeline| &timeline.notices) {
-            if let Some(resource) = saturated_resource(notice) {
-                saturated.insert((run.setting, resource));
+        for notice in row.course.iter().flat_map(|timeline| timeline.typed_notices()) {
+            if let Some(NoticeSubject::SaturatedResource { resource, windows }) = notice.subject {
+                saturated.entry((run.setting, resource)).or_default().extend(windows);
             }
         }
     })?;

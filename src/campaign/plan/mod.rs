@@ -20,7 +20,7 @@ use super::advice::sampling::Sampling;
 use super::advice::trial::Trial;
 use super::aggregate::Aggregate;
 use super::nines::Risks;
-use super::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeKinds};
+use super::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSubject};
 use super::runs::notices::load::overload;
 use super::runs::result::Checks;
 use super::runs::status::Status;
@@ -100,6 +100,12 @@ pub struct Results {
     /// The kinds of `notices`.
     pub notice_kinds: NoticeKinds,
     pub(crate) checklist: Checklist,
+}
+
+/// The notices from building a run, and a prediction of overload.
+fn notices_before_run(config: &RunConfig, built: Vec<String>) -> Vec<Notice> {
+    let overload = overload(config).map(|text| Notice::from(text).about(NoticeSubject::OfferedLoad));
+    built.into_iter().map(build::typed_notice).chain(overload).collect()
 }
 
 impl Campaign {
@@ -219,14 +225,20 @@ impl Campaign {
     /// # Errors
     /// A setting passes validation but cannot be turned into a run.
     pub fn first_runs(&self) -> Result<(Vec<Replication>, Vec<String>), String> {
-        let mut notices = [self.loaded.notices.clone(), self.risks.notices()].concat();
-        let mut known: BTreeSet<String> = notices.iter().cloned().collect();
+        let (replication, notices) = self.configure_first_runs()?;
+        Ok((replication, notices.into_iter().map(|notice| notice.text).collect()))
+    }
+
+    /// As [`Campaign::first_runs`], with typed notices.
+    pub(crate) fn configure_first_runs(&self) -> Result<(Vec<Replication>, Vec<Notice>), String> {
+        let mut notices = self.loaded.typed(&[self.loaded.notices.clone(), self.risks.notices()].concat());
+        let mut known: BTreeSet<String> = notices.iter().map(|notice| notice.text.clone()).collect();
         let mut replication = Vec::new();
         for setting in 0..self.loaded.settings.len() {
-            let (config, mut more) = self.config(setting, self.seeds.0)?;
-            more.extend(overload(&config));
+            let (config, built) = self.config(setting, self.seeds.0)?;
+            let more = notices_before_run(&config, built);
             replication.push(Replication::of_setting(&self.loaded.settings[setting].spec, &config));
-            notices.extend(more.into_iter().filter(|notice| known.insert(notice.clone())));
+            notices.extend(more.into_iter().filter(|notice| known.insert(notice.text.clone())));
         }
         Ok((replication, notices))
     }
@@ -235,9 +247,9 @@ impl Campaign {
     ///
     /// # Errors
     /// The setting passes validation but cannot be turned into a run.
-    pub(crate) fn configuration_notices(&self, setting: usize) -> Result<Vec<String>, InputError> {
+    pub(crate) fn configuration_notices(&self, setting: usize) -> Result<Vec<Notice>, InputError> {
         let (config, built) = self.config(setting, self.seeds.0).map_err(InputError::new)?;
-        Ok(built.into_iter().chain(overload(&config)).collect())
+        Ok(notices_before_run(&config, built))
     }
 
     /// Judges the runs that were simulated.
@@ -255,7 +267,7 @@ impl Campaign {
         self.pass_by_pooled_runs(&mut judgements, &kept, &contenders, &evidence);
         self.name_open_runs(&mut judgements, &kept);
         let mut advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
-        let of_samples = doubts::notices(&self.loaded, &self.expectations, &judgements);
+        let of_samples = doubts::notices(&self.loaded, &self.expectations, &kept, &judgements);
         let mut notices = Vec::from_iter(of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)));
         notices.extend(
             advice::notices::of_settings(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::notices::kind::{Notice, NoticeKind};
+use super::notices::kind::{Notice, NoticeKind, NoticeSubject};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
@@ -53,7 +53,10 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
     if words.is_empty() {
         return None;
     }
-    Some(Notice::new(kind, format!("sample: too small for more than a rough measure of {words}")))
+    Some(
+        Notice::new(kind, format!("sample: too small for more than a rough measure of {words}"))
+            .about(NoticeSubject::SampleSize),
+    )
 }
 
 pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {

@@ -137,7 +137,7 @@ pub fn shrink(
     search.take(script::renamed(&search.best));
     let result = conclude(case, search.best.clone(), before, search.runs, is_smallest)?;
     Ok(if case.is_test {
-        ShrinkResult { spec: regression::test(case, &search.best, &result.spec), ..result }
+        ShrinkResult { spec: regression::test(case, &search.best, &result), ..result }
     } else {
         result
     })

@@ -2,6 +2,7 @@
 
 use super::case::{Case, Target};
 use super::search::Verdict;
+use super::{ShrinkResult, one_line};
 use crate::campaign::harms::ruled_out_by;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
@@ -11,10 +12,11 @@ use crate::workload::config::ContextRule;
 /// The time that the control operations have before the first step of the counterexample.
 const CONTROL: Span = Span::from_secs(1);
 
-/// `smallest` has the user's own expectation, and `described` has the description of its violation.
-pub(super) fn test(case: &Case<'_>, smallest: &Spec, described: &Spec) -> Spec {
-    let about =
-        described.about.replacen("Violates", "A regression test for", 1).replacen(": ", ", which had failed with: ", 1);
+/// `smallest` has the user's own expectation, and `result` describes its violation.
+pub(super) fn test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult) -> Spec {
+    let ending =
+        if result.example.is_empty() { ".".into() } else { format!(", which had failed with: {}", result.example) };
+    let about = one_line(&format!("A regression test for {}{ending}", result.broken));
     let metric = smallest.expect.first().and_then(|expectation| Metric::from_path(expectation.metric.as_deref()?));
     let expect = match case.target {
         Target::Property(property) => vec![Expectation::of_property(property.name(), None)],

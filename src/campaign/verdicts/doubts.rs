@@ -86,7 +86,12 @@ pub(super) fn lacks_full_load(loaded: &Loaded, expectation: &Expectation, settin
 }
 
 /// For each expectation, names the sampled cases that passed in spite of a doubt.
-pub(crate) fn notices(loaded: &Loaded, expectations: &[Expectation], judgements: &[Judgement]) -> Vec<String> {
+pub(crate) fn notices(
+    loaded: &Loaded,
+    expectations: &[Expectation],
+    runs: &dyn RunsWithFacts,
+    judgements: &[Judgement],
+) -> Vec<String> {
     let mut notices = Vec::new();
     if !loaded.base.has_cases() {
         return notices;
@@ -107,7 +112,10 @@ pub(crate) fn notices(loaded: &Loaded, expectations: &[Expectation], judgements:
 
         let text = &of_expectation[0].text;
         let cases = list(names.iter().map(String::as_str), NAMED_MAX);
-        notices.push(if of_expectation.iter().any(|judgement| judgement.because == Doubt::Rough.words()) {
+        let passed = of_expectation.iter().filter(|judgement| judgement.verdict == Verdict::Held);
+        let mut doubts =
+            passed.filter_map(|judgement| doubt(loaded, &expectations[number as usize], judgement.setting, runs));
+        notices.push(if doubts.any(|doubt| matches!(doubt, Doubt::Rough)) {
             format!("{text}: {} ({cases})", Doubt::Rough.words())
         } else {
             format!("{text}: {}, which can miss rare events ({cases})", Doubt::NoneSeen.words())

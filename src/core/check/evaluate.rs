@@ -326,7 +326,7 @@ fn of_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerd
         match finding {
             Finding::Violated { .. } if must_break => return HELD,
             Finding::Violated { violations, example } => {
-                let because = format!("{} was violated {}: {example}", property.name(), times(*violations));
+                let because = format!("{}violated {}: {example}", reason_prefix(property.name()), times(*violations));
                 return (Verdict::Broken, because);
             }
             Finding::NotJudged(because) => {
@@ -449,7 +449,7 @@ fn holds(
             }
         };
         if !ok {
-            return (Verdict::Broken, format!("measured {}", shown(value, unit)));
+            return (Verdict::Broken, value_as_reason(value, unit));
         }
     }
     HELD
@@ -463,6 +463,25 @@ pub fn median(values: &[f64]) -> f64 {
         0 => f64::NAN,
         odd if odd % 2 == 1 => sorted[odd / 2],
         even => (sorted[even / 2 - 1] + sorted[even / 2]) / 2.0,
+    }
+}
+
+fn value_as_reason(value: f64, unit: Unit) -> String {
+    format!("measured {}", shown(value, unit))
+}
+
+fn reason_prefix(property: &str) -> String {
+    format!("{property} was ")
+}
+
+impl Judgement {
+    /// The reason for a violation without the measured value or the name of `property`, for output that shows these
+    /// separately. Returns `None` if the reason repeats neither.
+    pub fn short_reason(&self, property: Option<&str>) -> Option<String> {
+        match property {
+            Some(name) => self.because.strip_prefix(&reason_prefix(name)).map(String::from),
+            None => (self.because == value_as_reason(self.value?, self.unit)).then(String::new),
+        }
     }
 }
 

@@ -105,6 +105,7 @@ impl Conditions {
                     if self.is_only_settle {
                         measured.row.verdict = NoChangeSeen;
                         measured.row.reason = "new only had a longer `settle`".into();
+                        measured.row.reason_is_size = false;
                         continue;
                     }
                     "new had a longer `settle`".into()
@@ -117,6 +118,7 @@ impl Conditions {
             };
             measured.row.verdict = Undecided;
             measured.row.reason = doubt;
+            measured.row.reason_is_size = false;
             measured.row.worst_seed = None;
         }
     }

@@ -100,6 +100,8 @@ record! {
         /// Such as `lost writes` or `get P99`. It is `runs` if the new results lack runs, `full load`
         /// for what a sample cannot judge, and `clients NAME` for a changed group without a partner.
         pub measure: String,
+        /// Whether it counts a harm that no repair undoes, such as lost writes.
+        pub(crate) is_permanent_harm: bool [Sparse],
         /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), `number`, or `guarantee` for a row without values.
         pub unit: String,
         /// Of the paired runs, as tables have it. A percentile that failures reach is that of the successes. A time that never ended
@@ -114,6 +116,8 @@ record! {
         pub verdict: ChangeVerdict,
         /// What the screen says after the verdict.
         pub reason: String,
+        /// Whether `reason` begins with the size of the change, and so continues the verdict: `worse by 20%`.
+        pub(crate) reason_is_size: bool [Sparse],
         /// The mean difference in standard errors, and what it must exceed.
         pub t: Option<f64>,
         pub t_critical: Option<f64>,

@@ -73,6 +73,8 @@ pub(super) fn judge(table: Vec<&mut Measurement>, tolerance: f64) {
     let tail = TAIL / table.iter().filter(|row| row.differs()).count().max(1) as f64;
     for measured in table {
         (measured.row.verdict, measured.row.reason) = measured.verdict(tail, tolerance);
+        measured.row.is_permanent_harm =
+            matches!(measured.subject, Subject::Harm(kind) if kind.declaration().is_permanent);
         measured.show_unfinished();
         if let Some(cells) = measured.cells {
             measured.row.show(cells);
@@ -167,6 +169,7 @@ impl Measurement {
         }
 
         if trend.is_worse && (mean > margin || self.harms_more_runs(tail)) {
+            self.row.reason_is_size = trend.is_relative;
             return (Worse, self.reason_for_worse(trend));
         }
         // A percentile at the edge of a slow mode doubles by chance.
@@ -182,6 +185,7 @@ impl Measurement {
             return (TooRare, reason.into());
         }
         if -mean > margin && trend.is_better && !self.is_only_shorter {
+            self.row.reason_is_size = trend.is_relative;
             return (Better, trend.size.unwrap_or_default());
         }
         if failing.is_some() {
@@ -205,8 +209,10 @@ impl Measurement {
 
         let cells = if self.has_unfinished.contains(&true) { None } else { self.cells };
         let ([from, to], qualifier) = moved([old, new], cells);
-        let mut trend = Trend { is_worse, is_better, baseline: from, size: None, signed_size: None };
+        let mut trend =
+            Trend { is_worse, is_better, baseline: from, size: None, is_relative: false, signed_size: None };
         if self.row.old_runs_with.is_none() && from > 0.0 {
+            trend.is_relative = true;
             trend.size = Some(by_share(from, to) + qualifier);
             trend.signed_size = Some(signed_percent(from, to) + qualifier);
         }
@@ -231,6 +237,7 @@ impl Measurement {
         } else {
             format!("{} of operations failed, and now {}", share(before.failed), share(after.failed))
         };
+        trend.is_relative = false;
         trend.size = Some(words.clone());
         trend.signed_size = Some(words);
     }
@@ -285,6 +292,8 @@ struct Trend {
     baseline: f64,
     /// Such as `by 12%`.
     size: Option<String>,
+    /// Whether `size` is a relative change, and not a sentence about failures.
+    is_relative: bool,
     /// Such as `+12.0%`.
     signed_size: Option<String>,
 }

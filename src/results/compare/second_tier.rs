@@ -137,6 +137,7 @@ impl SecondTier {
 
         let [old, new] =
             [0, 1].map(|side| if shift.never_ended[side] > 0 { Some(f64::INFINITY) } else { shift.means[side] });
+        let (size, reason_is_size) = size(entry, verdict);
         let mut row = Change {
             measure: format!("{}{}", shift.metric, words(&shift.part)),
             unit: unit(&shift.metric).into(),
@@ -144,7 +145,8 @@ impl SecondTier {
             new,
             seeds: shift.pairs,
             verdict,
-            reason: Vec::from_iter(size(entry, verdict).into_iter().chain(doubt.map(String::from))).join(", "),
+            reason_is_size,
+            reason: Vec::from_iter(size.into_iter().chain(doubt.map(String::from))).join(", "),
             t: (shift.error > 0.0).then(|| shift.mean / shift.error),
             t_critical: Some(student(tail, shift.pairs - 1)),
             worst_seed: (is_bad && doubt.is_none()).then_some(shift.worst_seed),
@@ -250,9 +252,10 @@ fn unit(metric: &Metric) -> &'static str {
     }
 }
 
-fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> Option<String> {
+/// Describes the change, and returns whether the description continues the verdict, as `by 20%` does.
+fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> (Option<String>, bool) {
     let open = if shift.metric.cause_of_lower_bound().is_some() { "only a lower bound" } else { "unfinished" };
-    match (shift.never_ended, shift.means) {
+    let text = match (shift.never_ended, shift.means) {
         ([0, new @ (1..)], _) => Some(format!("{open} in {}", counted(new, "run"))),
         ([old @ (1..), 0], _) => Some(format!("{open} in {}", counted(old, "old run"))),
         ([old @ (1..), new], _) => Some(format!("{open} in {} and {old} old", counted(new, "new run"))),
@@ -260,11 +263,12 @@ fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> O
         _ if shift.metric.unit() == Unit::Fraction || cells.iter().flatten().any(|cell| cell.value.is_err()) => None,
         (_, [Some(old), Some(new)]) => match moved([old, new], *cells) {
             ([0.0, _], _) => None,
-            ([old, new], of) if matches!(verdict, Worse | Better) => Some(by_share(old, new) + of),
+            ([old, new], of) if matches!(verdict, Worse | Better) => return (Some(by_share(old, new) + of), true),
             ([old, new], of) => Some(format!("{:+.0}%{of}", 100.0 * (new / old - 1.0))),
         },
         _ => None,
-    }
+    };
+    (text, false)
 }
 
 #[cfg(test)]

@@ -20,7 +20,6 @@ use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_of};
 use crate::campaign::harms::{Among, CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::{NoticeKind, topic};
 use crate::check::Property;
-use crate::cluster::notice::Notice;
 use crate::measure::wording::list;
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
@@ -136,10 +135,10 @@ impl<'a> Comparison<'a> {
 
     fn add_new_notices(&mut self) {
         let [old, new] = self.settings;
-        let old_topics = Vec::from_iter(old.notices.iter().map(stored_topic));
+        let old_topics = Vec::from_iter(old.notices.iter().map(topic));
         for notice in &new.notices {
             // Skip the notice about partial quorums, since the comparison of guarantees covers them.
-            if notice.kind != NoticeKind::PartialQuorum && !old_topics.contains(&stored_topic(notice)) {
+            if notice.kind != NoticeKind::PartialQuorum && !old_topics.contains(&topic(notice)) {
                 self.notes.push(format!("only in new: {}", notice.text));
             }
         }
@@ -460,9 +459,4 @@ fn affected<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &Pairs<'_
 fn has_closed_clients(setting: &StoredSetting, name: Option<&str>) -> bool {
     let mut groups = setting.spec.iter().flat_map(|spec| &spec.clients);
     groups.any(|group| matches!(group.arrival, Arrival::Closed(_)) && name.is_none_or(|name| *group.name == *name))
-}
-
-/// Results store a notice as text, which says in how many runs it arose, unless it did in all.
-fn stored_topic(notice: &Notice) -> String {
-    topic(notice).replace("in  of  runs ", "")
 }

@@ -26,7 +26,9 @@ use crate::encoding::Encoded;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{Distribution, MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
-use crate::results::legacy_text::{ineffective_faults_from_legacy_text, kinds_from_legacy_text};
+use crate::results::legacy_text::{
+    add_subjects_from_legacy_text, ineffective_faults_from_legacy_text, kinds_from_legacy_text,
+};
 
 /// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]
@@ -290,6 +292,9 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         }
         if !matches!(layout.schema.format, Format::Fourteen | Format::Fifteen | Format::Sixteen) {
             timeline.ineffective_faults = ineffective_faults_from_legacy_text(&timeline.notices);
+        }
+        if layout.schema.format as u32 <= Format::Sixteen as u32 {
+            add_subjects_from_legacy_text(&mut timeline.notice_kinds, &timeline.notices);
         }
         stored.row.course = Some(Box::new(timeline));
     }

@@ -18,6 +18,8 @@ record! {
     pub(crate) struct ExpectationWords {
         /// The number, with its baseline if it has one: `get.latency.p99, buffer=on / buffer=off`.
         pub measure: String,
+        /// The number alone; empty if its baseline is another number. Since format 15.
+        pub query: String [Sparse],
         /// The axes on which the baseline differs.
         pub compared_axes: Vec<String> [Sparse],
         /// The value with its unit, and with the digits that tell it from its limit.
@@ -79,6 +81,7 @@ impl ExpectationWords {
             Vec::from_iter(bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, index)?))));
         let mut words = ExpectationWords {
             measure: query.to_string(),
+            query: query.to_string(),
             compared_axes: Vec::new(),
             measured: judgement.value.map_or(String::new(), |value| measured(value, &bounds, *within, judgement.unit)),
             target: target(&bounds, *within, judgement.unit) + &over_seeds(expectation.over),
@@ -98,6 +101,7 @@ impl ExpectationWords {
     fn name_baseline(&mut self, queries: [&Query; 2], [judged, other]: [&Setting; 2], comparison: Comparison) {
         let sign = if comparison == Comparison::Ratio { "/" } else { "−" };
         if queries[0] != queries[1] {
+            self.query.clear();
             self.measure += &format!(" {sign} {}", queries[1]);
         }
         let pairs = judged

@@ -187,6 +187,8 @@ record! {
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// Of a metric. Since format 10.
         pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
+        /// `because` without the value or the name of the property, if it repeats either. Since format 15.
+        pub(crate) short_reason: Option<String> [Sparse],
         /// `held` in more detail. Since format 11.
         pub(crate) decision: Option<Decision> [Sparse],
     }
@@ -407,6 +409,8 @@ record! {
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// Of a metric. Since format 10.
         pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
+        /// `because` without the value or the name of the property, if it repeats either. Since format 15.
+        pub(crate) short_reason: Option<String> [Sparse],
         /// `held` in more detail. Since format 11.
         pub(crate) decision: Option<Decision> [Sparse],
         /// The lowest and the highest value, if seeds were judged one by one and none is named. Since format 11.

@@ -317,6 +317,7 @@ fn expectation(judgement: &Judgement) -> ExpectationOfRun {
         claim: judgement.claim.clone(),
         subject: None,
         words: None,
+        short_reason: judgement.short_reason(None),
     }
 }
 

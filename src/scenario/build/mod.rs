@@ -34,6 +34,7 @@ use super::name_table::{NameTable, step_numbers};
 use super::spec::{self, Spec};
 use crate::cluster::config::{Action, Fault, RunConfig, Step};
 use crate::cluster::known_keys::{KnownKeys, Literal};
+use crate::cluster::notice::{Notice, NoticeSubject};
 use crate::kernel::ids::{ActorId, NodeId, SessionId};
 use crate::kernel::time::SimTime;
 use crate::node::request::INCARNATIONS_MAX;
@@ -42,8 +43,17 @@ use crate::protocol::disk::DiskFate;
 use crate::ring::{Layout, Ring};
 use crate::scenario::input_error::InputError;
 
-pub(crate) const NO_FAILURES_WITHOUT_DURATION: &str =
+const NO_FAILURES_WITHOUT_DURATION: &str =
     "failures: a run without `duration` has none; `dynamo-sim nines` computes their risks without one";
+
+/// Adds the subject to one of [`Built::notices`], whose released type holds only texts.
+pub(crate) fn typed_notice(text: String) -> Notice {
+    if text == NO_FAILURES_WITHOUT_DURATION {
+        Notice::from(text).about(NoticeSubject::FailuresWithoutDuration)
+    } else {
+        text.into()
+    }
+}
 
 /// One run of one setting, ready to be simulated.
 #[derive(Clone, Debug)]

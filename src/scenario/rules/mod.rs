@@ -25,7 +25,7 @@ use super::json::{Node, Value};
 use super::name_table::{NameTable, step_numbers};
 use super::names::{Select, Selector};
 use super::spec::Spec;
-use crate::cluster::notice::NoticeKind;
+use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::kernel::time::Span;
 use crate::measure::wording::list;
 
@@ -82,7 +82,8 @@ impl Rules<'_> {
 
     /// Records that a field is set and changes nothing.
     fn idle_field(&mut self, path: &str, message: impl AsRef<str>) {
-        self.cx.notice_of_kind(NoticeKind::IdleField, &format!("{path}: {}", message.as_ref()));
+        let notice = Notice::new(NoticeKind::IdleField, format!("{path}: {}", message.as_ref()));
+        self.cx.add_notice(notice.about(NoticeSubject::Field(path.into())));
     }
 
     fn partial_quorum(&mut self, path: &str, message: String) {

@@ -310,7 +310,7 @@ class Chooser {
     if (fit) {
       const [name, said] = { meets: ["meets-all", "Meets the bounds"], undecided: ["undecided", "Undecided"], fails: ["fails", "Violates a bound"] }[fit.fit];
       const caveat = fit.bounds.find(({ note }) => note);
-      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : ".", fit.fit === "meets" && caveat && (caveat.note.startsWith("based on") ? ` B${caveat.note.slice(1)}.` : ` After ${plain(fit.seeds)} runs, ${caveat.note}.`)));
+      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : ".", fit.fit === "meets" && caveat && ` ${caveat.note[0].toUpperCase()}${caveat.note.slice(1)}.`));
     }
     if (sweep.frontier && sweep.frontier.conclusive !== false) {
       const { best, dominated, trade_offs = [] } = sweep.frontier;

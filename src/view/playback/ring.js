@@ -50,7 +50,8 @@ class Ring {
     const hints = player.space.hints.filter((hint) => hint.from <= at && at < hint.to);
     const texts = owners.map((owner) => String(held.get(owner) || []));
     const siblings = (held.get(owners[0]) || []).length;
-    const state = texts.every((text) => text === texts[0]) ? (siblings > 1 ? `agree, ${siblings} siblings` : siblings ? "copies agree" : words.key(player.key) && "not stored") : "copies differ";
+    const agree = texts.every((text) => text === texts[0]);
+    const state = agree ? (siblings > 1 ? `agree, ${siblings} siblings` : siblings ? "copies agree" : words.key(player.key) && "not stored") : "copies differ";
     refill(this.title, ...(words.key(player.key) ? ["Who holds ", el("b", {}, words.key(player.key))] : ["Nodes"]));
     this.circle.draw(player.key, owners, at);
     refill(this.root,
@@ -62,7 +63,7 @@ class Ring {
       this.nodes.map((node) => this.node(node, { versions: held.get(node.at) || [], cut, spans, doubts: areFew ? 0 : suspicions.filter(([, whom]) => whom === node.at).length })),
       owners.map((owner, place) => this.badge(owner, place + 1)),
       this.pills(hints),
-      svg("text", { class: state === "copies differ" ? "state differ" : "state", x: 0, y: 11 }, state));
+      svg("text", { class: agree ? "state" : "state differ", x: 0, y: 11 }, state));
     const said = owners.map((owner) => `${words.lane(owner)} has ${words.versions(held.get(owner) || [])}`).join("; ");
     this.root.setAttribute("aria-label", `${words.key(player.key)}, ${state}: ${said}`);
     this.note.textContent = [this.circle.note, "discs: nodes, evenly spaced", "numbers: position in the preference list", "colours: versions", cut && "coloured outlines: sides of the cut (network partition)", suspicions.length > 0 && (areFew ? "dotted: who suspects whom" : "?2: suspected by 2 others"), hints.length > 0 && "pill: a stand-in (fallback node) stores a hint for that node"].filter(Boolean).join(" · ");

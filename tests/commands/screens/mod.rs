@@ -8,10 +8,12 @@ mod drawn;
 mod evidence;
 mod faults;
 mod form;
+mod header;
 mod headlines;
 mod latency;
 mod recovery;
 mod table;
+mod tail_warnings;
 mod varying;
 
 use super::topics::TOPICS;

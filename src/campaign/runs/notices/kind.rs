@@ -1,14 +1,73 @@
 //! How the kinds of notices are stored, and which notices count as the same.
 
-pub(crate) use crate::cluster::notice::{HasNotices, Notice, NoticeKind, NoticeKinds, Weight};
+use std::collections::BTreeMap;
+
+pub(crate) use crate::cluster::notice::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSubject, Weight};
 use crate::encoding::{Encoded, Json, Mismatch, Named};
 
-/// A key that is equal for notices that differ only in their numbers, or in the random faults that they list.
+/// A key that is equal for notices that differ only in their numbers, or in the faults or windows that they list.
 pub(crate) fn topic(notice: &Notice) -> String {
-    match notice.kind {
-        NoticeKind::IneffectiveFaults | NoticeKind::FewIneffectiveFaults => String::new(),
-        _ => notice.text.replace("nearly ", "").replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', ""),
+    if let Some(resource) = busy_resource(notice) {
+        let is_overall = notice.kind == NoticeKind::Saturated;
+        return format!("{resource}:{is_overall}");
     }
+    match notice.kind {
+        NoticeKind::Unrecovered => "unrecovered".into(),
+        NoticeKind::IneffectiveFaults | NoticeKind::FewIneffectiveFaults => String::new(),
+        _ => notice.text.replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', ""),
+    }
+}
+
+/// The resource that a notice reports as saturated or nearly saturated.
+pub(crate) fn busy_resource(notice: &Notice) -> Option<&str> {
+    match notice.subject.as_ref()? {
+        NoticeSubject::BusyResource(resource) | NoticeSubject::SaturatedResource { resource, .. } => Some(resource),
+        _ => None,
+    }
+}
+
+/// The windows that a notice reports as saturated; `None` if it reports no saturation.
+pub(crate) fn saturated_windows(notice: &Notice) -> Option<&[String]> {
+    match notice.subject.as_ref()? {
+        NoticeSubject::SaturatedResource { windows, .. } => Some(windows),
+        _ => None,
+    }
+}
+
+/// The key under which files list the notices with a subject: its name, and its fields after colons.
+fn subject_key(subject: &NoticeSubject) -> String {
+    match subject {
+        NoticeSubject::BusyResource(resource) => format!("busy_resource:{resource}"),
+        NoticeSubject::SaturatedResource { resource, windows } => {
+            format!("saturated_resource:{resource}:{}", windows.join(","))
+        }
+        NoticeSubject::OfferedLoad => "offered_load".into(),
+        NoticeSubject::SampleSize => "sample_size".into(),
+        NoticeSubject::FailuresWithoutDuration => "failures_without_duration".into(),
+        NoticeSubject::Field(path) => format!("field:{path}"),
+        NoticeSubject::Property { name, reasons } => format!("property:{name}:{reasons}"),
+        _ => unreachable!("{subject:?} has no key"),
+    }
+}
+
+fn parse_subject(key: &str) -> Option<NoticeSubject> {
+    Some(match key.split_once(':').unwrap_or((key, "")) {
+        ("busy_resource", resource) => NoticeSubject::BusyResource(resource.into()),
+        ("saturated_resource", fields) => {
+            let (resource, windows) = fields.split_once(':')?;
+            let windows = windows.split_terminator(',').map(String::from).collect();
+            NoticeSubject::SaturatedResource { resource: resource.into(), windows }
+        }
+        ("offered_load", _) => NoticeSubject::OfferedLoad,
+        ("sample_size", _) => NoticeSubject::SampleSize,
+        ("failures_without_duration", _) => NoticeSubject::FailuresWithoutDuration,
+        ("field", path) => NoticeSubject::Field(path.into()),
+        ("property", fields) => {
+            let (name, reasons) = fields.split_once(':')?;
+            NoticeSubject::Property { name: name.into(), reasons: reasons.into() }
+        }
+        _ => return None,
+    })
 }
 
 const KEYS: [(NoticeKind, &str); 17] = [
@@ -31,14 +90,19 @@ const KEYS: [(NoticeKind, &str); 17] = [
     (NoticeKind::ForgottenSessions, "forgotten_sessions"),
 ];
 
-/// The notices of each kind. A kind that only a later version knows is read as [`NoticeKind::Other`].
+/// The notices of each kind and subject. A kind that only a later version knows is read as [`NoticeKind::Other`].
 impl Encoded for NoticeKinds {
     fn encode(&self) -> Json {
         let of_kind = |(kind, key): (NoticeKind, &'static str)| {
             let notices = Vec::from_iter(self.iter().filter(|(_, listed)| *listed == kind).map(|(text, _)| text));
             (!notices.as_slice().is_empty()).then_some((key, notices))
         };
-        KEYS.into_iter().filter_map(of_kind).collect()
+        let mut by_subject = BTreeMap::<String, Vec<&str>>::new();
+        for (text, subject) in self.subjects() {
+            by_subject.entry(subject_key(subject)).or_default().push(text);
+        }
+        let by_kind = KEYS.into_iter().filter_map(of_kind).map(|(key, notices)| (key.to_string(), notices));
+        by_kind.chain(by_subject).collect()
     }
 
     fn decode(json: &Json) -> Result<NoticeKinds, Mismatch> {
@@ -46,6 +110,12 @@ impl Encoded for NoticeKinds {
         let mut kinds = NoticeKinds::default();
         for (kind, key) in KEYS {
             stored.get(key).into_iter().flatten().for_each(|text| _ = kinds.tag(kind, text.clone()));
+        }
+        for (key, texts) in &stored.0 {
+            let Some(subject) = parse_subject(key) else { continue };
+            for text in texts {
+                kinds.record(kinds.notice(text).about(subject.clone()));
+            }
         }
         Ok(kinds)
     }
@@ -59,7 +129,7 @@ impl Encoded for NoticeKinds {
     }
 
     fn is_empty(&self) -> bool {
-        self.iter().next().is_none()
+        *self == NoticeKinds::default()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::campaign::runs::names::is_unnamed;
 
-use super::kind::{Notice, NoticeKind};
+use super::kind::{Notice, NoticeKind, NoticeSubject, busy_resource};
 use super::phases::{Phase, phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
@@ -29,28 +29,41 @@ pub(crate) const RESOURCES: [(Metric, &str); 4] = [
     (Metric::AdmissionUtilization, "coordinator"),
 ];
 
-/// How the notice about the offered load begins, after the words that say when.
-const OFFERED_LOAD: &str = "the load alone takes";
-
 /// What a utilization of at least [`STRAINED`] means for a resource of [`RESOURCES`]. It names no remedy, as that depends
 /// on the cause: more nodes do nothing for a hot key, and more workers nothing for a disk's throughput.
 pub(crate) fn saturation(resource: &str, share: f64) -> String {
     format!("the {resource} is {}saturated", if share < SATURATED { "nearly " } else { "" })
 }
 
-/// The resource that a notice calls saturated, and not only nearly so.
-pub(crate) fn saturated_resource(notice: &str) -> Option<&'static str> {
-    let mut resources = RESOURCES.into_iter().map(|(_, resource)| resource);
-    resources.find(|resource| notice.contains(&saturation(resource, SATURATED)))
+/// The subject of a notice about a resource with this utilization.
+pub(crate) fn utilization_subject(resource: &str, share: f64, windows: Vec<String>) -> NoticeSubject {
+    if share < SATURATED {
+        NoticeSubject::BusyResource(resource.into())
+    } else {
+        NoticeSubject::SaturatedResource { resource: resource.into(), windows }
+    }
 }
 
-pub(crate) fn is_about_offered_load(notice: &str) -> bool {
-    notice.contains(OFFERED_LOAD)
+/// Names windows in a sentence: `in windows backup, power`. The window `during` stands for faults without a name.
+pub(crate) fn in_windows(windows: &[String]) -> String {
+    let named = Vec::from_iter(windows.iter().map(String::as_str).filter(|name| *name != DURING));
+    let mut phrases = Vec::new();
+    if named.len() < windows.len() {
+        phrases.push("during a fault".into());
+    }
+    match named[..] {
+        [] => {}
+        [name] => phrases.push(format!("in window {name}")),
+        _ => phrases.push(format!("in windows {}", named.join(", "))),
+    }
+    phrases.join(" and ")
 }
 
 pub(crate) fn is_about_busy_disks(notice: &Notice) -> bool {
-    [STRAINED, 1.0].iter().any(|share| notice.text.contains(&saturation("disk", *share)))
+    busy_resource(notice) == Some("disk")
 }
+
+const DURING: &str = "during";
 
 /// An overload shorter than this is absorbed by queues.
 const BRIEF: Span = Span::from_secs(1);
@@ -94,7 +107,8 @@ struct Strain {
     share: f64,
 }
 
-/// A notice if a resource was too busy over the whole run, or in its worst window if that says more.
+/// A notice if a resource was too busy over the whole run, or in its worst window if that says more. It then also
+/// names the other windows in which the resource was saturated.
 fn strained(
     config: &RunConfig,
     measured: &Measured,
@@ -107,7 +121,14 @@ fn strained(
     };
     let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
     let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
-    let worst = lasting.filter_map(|(_, number)| strain_in(number)).max_by(|a, b| a.share.total_cmp(&b.share));
+    let mut strains = Vec::from_iter(lasting.filter_map(|(_, number)| strain_in(number)));
+    let saturated = saturated_window_names(config, &strains);
+    // A saturation that clients did not notice must not hide one that they did.
+    let hurts_clients = |strain: &Strain| strain.share >= SATURATED && !is_unnoticed(config, measured, strain.window);
+    if strains.iter().any(hurts_clients) {
+        strains.retain(hurts_clients);
+    }
+    let worst = strains.into_iter().max_by(|a, b| a.share.total_cmp(&b.share));
     let overall = strain_in(0);
     let is_strained_overall = overall.is_some();
     let Strain { window, instance, share } = match (overall, worst) {
@@ -116,20 +137,50 @@ fn strained(
         (None, worst) => worst?,
     };
 
+    let mut text = format!("{instance} was in use {} of the time", whole_percent(share));
+    let mut windows = Vec::new();
+    if window != 0 {
+        let name = window_name(config, window);
+        windows.push(name.to_string());
+        text += &format!(" {}", in_windows(&windows));
+        windows.extend(saturated.into_iter().filter(|other| other != name));
+    }
+    if !is_strained_overall && is_unnoticed(config, measured, window) {
+        return Some(Notice::new(NoticeKind::Unnoticed, format!("{text}: clients were not slower then")));
+    }
+
+    text += &format!(": {}", saturation(resource, share));
+    if windows.len() > 1 {
+        text += &format!(", as is a {resource} {}", in_windows(&windows[1..]));
+    }
+    let kind = if is_strained_overall { NoticeKind::Saturated } else { NoticeKind::Other };
+    Some(Notice::new(kind, text).about(utilization_subject(resource, share, windows)))
+}
+
+fn window_name(config: &RunConfig, window: u32) -> &str {
     let name = &config.windows[window as usize].name;
-    let when = match window {
-        0 => String::new(),
-        _ if is_unnamed(name) || name == "during" => " during a fault".into(),
-        _ => format!(" in window {name}"),
-    };
-    let (kind, meaning) = if is_strained_overall {
-        (NoticeKind::Saturated, saturation(resource, share))
-    } else if is_unnoticed(config, measured, window) {
-        (NoticeKind::Unnoticed, "clients were not slower then".into())
-    } else {
-        (NoticeKind::Other, saturation(resource, share))
-    };
-    Some(Notice::new(kind, format!("{instance} was in use {} of the time{when}: {meaning}", whole_percent(share))))
+    if is_unnamed(name) { DURING } else { name }
+}
+
+/// The distinct names of the saturated windows. `during` is omitted if a fault's own window is more specific, and
+/// `recovery` if `after` includes it.
+fn saturated_window_names(config: &RunConfig, strains: &[Strain]) -> Vec<String> {
+    let saturated =
+        Vec::from_iter(strains.iter().filter(|strain| strain.share >= SATURATED).map(|strain| strain.window));
+    let spans = Vec::from_iter(saturated.iter().map(|window| config.windows[*window as usize].span));
+    let mut names = Vec::new();
+    for (window, span) in saturated.into_iter().zip(&spans) {
+        let is_redundant = match span {
+            WindowSpan::During => spans.iter().any(|span| matches!(span, WindowSpan::Step(_))),
+            WindowSpan::Recovery => spans.contains(&WindowSpan::After),
+            _ => false,
+        };
+        let name = window_name(config, window).to_string();
+        if !is_redundant && !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
 }
 
 /// Whether the clients of a window fared as before the faults, as when only a transfer waits for a disk.
@@ -306,7 +357,7 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
         None => format!(" or raise {}", pool.field(storage)),
     };
     Some(format!(
-        "{}{OFFERED_LOAD} {} of {} ({offered:.0} of {:.0} ops/s){}: lower it{more_workers}",
+        "{}the load alone takes {} of {} ({offered:.0} of {:.0} ops/s){}: lower it{more_workers}",
         when(config, phase),
         whole_percent(share),
         pool.name(),

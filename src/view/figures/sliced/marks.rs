@@ -6,9 +6,9 @@ use super::{Content, Subject, Trace};
 use crate::measure::wording::significant;
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle};
 use crate::results::numbers::Cell;
+use crate::results::numbers::Gap;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension, Plotted};
 use crate::scenario::show::options::Kind;
-use crate::view::cell::NO_DATA;
 use crate::view::figures::common::{Estimate, axis, distinct};
 use crate::view::figures::metric::{scale_of, scale_of_steps};
 use crate::view::figures::units::NumericAxis;
@@ -88,6 +88,8 @@ fn along_dimension(
 }
 
 fn gap_label(value: &Cell, number: &Plotted) -> String {
-    let reason = cell(value, number.unit(), 0).text;
-    if value.value.is_err() && reason != NO_DATA { reason } else { "no value".into() }
+    match value.value {
+        Ok(_) | Err(Gap::NoData) => "no value".into(),
+        Err(_) => cell(value, number.unit(), 0).text,
+    }
 }

@@ -197,7 +197,7 @@ fn write(out: &mut String, all: &[(ExpectationRow, String)], width: usize) {
 fn reasons(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
     // A reason that all settings share is printed once.
     if all.iter().all(|verdict| verdict.held != Verdict::Held && verdict.because == all[0].because) {
-        if !rows::only_repeats_the_value(all[0].held, &all[0].because) {
+        if !all[0].short_reason.as_ref().is_some_and(String::is_empty) {
             paragraph(out, &" ".repeat(6), 6, &reason_with_seed(&all[0], sweep), width, DIM);
         }
         return;
@@ -230,9 +230,7 @@ fn reasons(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep,
 /// The reason of a property tells of one run, so it names the seed.
 fn reason_with_seed(verdict: &ExpectationOfSweep, sweep: &SummaryOfSweep) -> String {
     // The line above has the name of the property.
-    let text =
-        asserted(verdict.subject.as_ref()).and_then(|name| verdict.because.strip_prefix(name)?.strip_prefix(" was "));
-    let text = text.unwrap_or(&verdict.because);
+    let text = verdict.short_reason.as_deref().filter(|reason| !reason.is_empty()).unwrap_or(&verdict.because);
     match verdict.seed {
         Some(seed) if sweep.seeds.len() > 1 && verdict.value.number().is_none() => format!("seed {seed}: {text}"),
         _ => text.into(),

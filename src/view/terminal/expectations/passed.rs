@@ -2,12 +2,12 @@
 
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::guarantees::PropertyGuarantee;
-use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
+use crate::campaign::runs::notices::kind::{Notice, NoticeKind, NoticeSubject};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::expectation_words::ExpectationWords;
-use crate::scenario::expectations::{CAN_FAIL, can_fail_notice};
+use crate::scenario::expectations::CAN_FAIL;
 
 /// The numbers on a screen.
 pub(super) struct Shown<'a> {
@@ -29,7 +29,7 @@ impl Shown<'_> {
             ExpectationKind::Holds(_) => return true,
             ExpectationKind::Metric => {}
         }
-        let query = words.and_then(|words| Query::as_written(words.measure.split(", ").next()?).ok()?.checked().ok());
+        let query = words.and_then(|words| Query::as_written(&words.query).ok()?.checked().ok());
         // The screen has each harm that occurred.
         let is_said = |query: &Query| match query.metric {
             Metric::Success(_) => value == Some(1.0),
@@ -47,7 +47,10 @@ impl Shown<'_> {
 /// of the setting in question.
 pub(super) fn can_fail(property: &str, guarantees: &[PropertyGuarantee], notices: &[Notice]) -> Option<String> {
     let mut said = notices.iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
-    let of_any_setting = said.find_map(|notice| notice.text.strip_prefix(&can_fail_notice(property, "")))?;
+    let of_any_setting = said.find_map(|notice| match &notice.subject {
+        Some(NoticeSubject::Property { name, reasons }) if name == property => Some(reasons.as_str()),
+        _ => None,
+    })?;
     let guarantee = guarantees.iter().find(|guarantee| guarantee.property == property && !guarantee.reasons.is_empty());
     let reasons =
         guarantee.map(|guarantee| Vec::from_iter(guarantee.reasons.iter().map(|reason| &reason.text[..])).join("; "));

@@ -55,7 +55,7 @@ pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (Exp
         (_, ExpectationKind::Metric) => {
             let ExpectationWords { measure, measured, target, .. } =
                 words_of(expectation.words.as_ref(), &expectation.text, expectation.value, expectation.unit);
-            let is_plain = only_repeats_the_value(expectation.held, &expectation.because);
+            let is_plain = expectation.short_reason.as_ref().is_some_and(String::is_empty);
             let because = if is_plain && !measured.is_empty() { String::new() } else { because };
             return (ExpectationRow { measured, target: expected(&target), ..row(measure) }, because);
         }
@@ -218,9 +218,4 @@ fn outcome(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
         _ if counts.is_empty() => format!("{passed} in {each} settings"),
         _ => format!("{} of {about} settings", counts.join(" and ")),
     }
-}
-
-/// Whether a reason says no more than the measured value, which has a column of its own.
-pub(super) fn only_repeats_the_value(verdict: Verdict, because: &str) -> bool {
-    verdict == Verdict::Broken && because.strip_prefix("measured ").is_some_and(|value| !value.contains(' '))
 }

@@ -48,7 +48,7 @@ struct Group {
     varies: bool,
     /// For a notice about runs, the number of runs that had it.
     runs: Option<usize>,
-    /// The windows that any notice in the group reports as saturated.
+    /// The windows that any notice of saturation in the group names.
     saturated_windows: BTreeSet<String>,
 }
 
@@ -230,7 +230,7 @@ impl Group {
         let named = saturated_windows(&self.notice).unwrap_or_default();
         let others = Vec::from_iter(self.saturated_windows.iter().filter(|window| !named.contains(window)).cloned());
         if !others.is_empty() {
-            details.push(format!("in some runs saturated {}", in_windows(&others)));
+            details.push(format!("in some runs also {}", in_windows(&others)));
         }
         if self.varies {
             details.push("the numbers vary".into());

@@ -10,9 +10,11 @@ use serde_json::{Value as Json, json};
 use super::json::{Entry, Node, Origin, Value};
 use super::shapes::Shapes;
 use super::spec::{Chaos, percentiles};
-use super::sweep::MAX_AXES;
 use super::{paths, requirement, spelling};
 use crate::kernel::sort;
+
+/// The maximum number of axes in a sweep.
+pub(super) const MAX_AXES: usize = 256;
 
 /// The types of actions that may be written as the value of one field, with that field.
 const ACTIONS: [(&str, &str); 6] = [

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use super::errors::Errors;
 use super::json::{Node, Origin, Value};
 use super::paths;
-use super::short_forms::{has_other_fields, long_path, path_for};
+use super::short_forms::{MAX_AXES, has_other_fields, long_path, path_for};
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
 use super::switches::{SwitchRule, kept_settings_at};
 use super::text::printable;
@@ -16,7 +16,6 @@ use crate::measure::Metric;
 
 /// The most settings that a sweep may have.
 pub const MAX_SETTINGS: u64 = 10_000;
-pub(super) const MAX_AXES: usize = 256;
 /// The most JSON values in all settings together. Each setting is a copy of the scenario.
 const MAX_VALUES_OF_SETTINGS: u64 = 1 << 25;
 

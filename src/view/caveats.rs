@@ -4,8 +4,9 @@ use super::omissions::sentences;
 use super::{ONE_WORKER, assumed_delays};
 use crate::campaign::harms::total::few_seeds;
 use crate::campaign::harms::uncounted_losses;
-use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeSubject, Weight, saturated_windows};
-use crate::campaign::runs::notices::load::is_about_busy_disks;
+use crate::campaign::runs::notices::kind::{
+    HasNotices, Notice, NoticeKind, NoticeSubject, Weight, busy_resource, saturated_windows,
+};
 use crate::check::Verdict;
 use crate::measure::Metric;
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
@@ -108,6 +109,10 @@ impl Caveats {
     pub fn affecting_answer(&self) -> impl Iterator<Item = &String> {
         [&self.left_out, &self.voiding, &self.warnings, &self.weakening].into_iter().flatten()
     }
+}
+
+fn is_about_busy_disks(notice: &Notice) -> bool {
+    busy_resource(notice) == Some("disk")
 }
 
 fn is_about_offered_load(notice: &Notice) -> bool {

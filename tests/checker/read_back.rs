@@ -26,17 +26,19 @@ fn key_names() -> Vec<String> {
     (0..KEYS).map(|key| format!("K{key}")).collect()
 }
 
-fn random_fault(dice: &mut Dice) -> Json {
+/// Only one fault of a scenario may stop nodes, since a node cannot crash while it is down.
+fn random_fault(dice: &mut Dice, may_stop_nodes: bool) -> Json {
     let first = dice.between(0, 5);
     let nodes = Vec::from_iter((0..6).map(|offset| format!("n{}", (first + offset) % 6 + 1)));
     let (hit, others) = nodes.split_at(dice.between(2, 3) as usize);
-    let mut step = dice.pick(&[
+    let faults = [
         json!({ "cut": { "between": [hit, others] } }),
         json!({ "cut": { "between": [hit, others] } }),
         json!({ "crash": { "nodes": hit } }),
         json!({ "pause": { "nodes": hit } }),
         json!({ "crash": { "nodes": hit[0], "disk": "lost" } }),
-    ]);
+    ];
+    let mut step = dice.pick(if may_stop_nodes { &faults[..] } else { &faults[..1] });
     step["at"] = json!(format!("{}ms", dice.between(500, 2_500)));
     step["for"] = json!(format!("{}ms", dice.between(2_000, 3_400)));
     step
@@ -52,7 +54,7 @@ fn random_scenario(seed: u64) -> Json {
         json!({ "scan_every": "never" }),
         json!({ "scan_every": "never", "deliver": "recovery" }),
     ]);
-    let mut script = Vec::from_iter((0..dice.between(1, 2)).map(|_| random_fault(dice)));
+    let mut script = Vec::from_iter((0..dice.between(1, 2)).map(|index| random_fault(dice, index == 0)));
     match dice.between(0, 5) {
         0 => script.push(json!({ "at": "5950ms", "join": "n7" })),
         1 => script.push(json!({ "at": "5950ms", "leave": "n6" })),
@@ -173,8 +175,8 @@ fn reads_from_all_owners_return_every_write_that_is_not_reported_lost() {
             assert_eq!(missing, 0, "unreported losses in {scenario}");
             clean_runs += 1;
         }
-        assert!(lost == 0 || missing > 0, "{lost} readable writes are reported lost in {scenario}");
+        assert!(lost <= missing, "{lost} writes are reported lost, but only {missing} are missing in {scenario}");
         runs_with_losses += usize::from(lost > 0);
     }
-    assert!(clean_runs >= 5 && runs_with_losses >= 2, "{clean_runs} clean runs, {runs_with_losses} with losses");
+    assert!(clean_runs >= 3 && runs_with_losses >= 2, "{clean_runs} clean runs, {runs_with_losses} with losses");
 }

@@ -65,7 +65,11 @@ fn saturated_resources(aggregate: &Aggregate) -> io::Result<BTreeMap<(u32, Strin
     let mut saturated = BTreeMap::<_, BTreeSet<String>>::new();
     aggregate.visit(|run, row| {
         for notice in row.course.iter().flat_map(|timeline| timeline.typed_notices()) {
-            if let Some(NoticeSubject::SaturatedResource { resource, windows }) = notice.subject {
+            if let Some(NoticeSubject::SaturatedResource { resource, mut windows }) = notice.subject {
+                // The further windows of other notices may be only nearly saturated.
+                if notice.kind != NoticeKind::Saturated {
+                    windows.truncate(1);
+                }
                 saturated.entry((run.setting, resource)).or_default().extend(windows);
             }
         }

@@ -9,7 +9,7 @@ const SLOW_DISK: &str = r#"duration=4s cluster.reads.ask=needed cluster.storage.
 #[test]
 fn a_disk_that_a_fault_saturates_is_not_nearly_saturated() {
     run(SLOW_DISK).must_say("during a fault: the disk is saturated").must_not_say("nearly");
-    invoke("sweep x.json --seeds 2", SLOW_DISK).must_say("is saturated in the worst window").must_not_say("nearly");
+    invoke("sweep x.json --seeds 2", SLOW_DISK).must_say("is saturated during a fault").must_not_say("nearly");
 }
 
 #[test]

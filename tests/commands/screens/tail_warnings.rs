@@ -34,7 +34,7 @@ const TWO_SLOW_DISKS: &str = r#"{ "version": 2, "duration": "12s",
 fn saturation_warning_names_every_saturated_window() {
     let nearly_saturated = ["cluster.storage.read=8ms", "script.0.slow.storage=2", "script.1.slow.storage=2"];
     for command in ["run x.json --out out", "sweep x.json --seeds 3 --out out"] {
-        for set in [&[][..], &nearly_saturated] {
+        for set in [&[][..], &nearly_saturated, &["script.1.slow.storage=9"]] {
             let summary = Invocation::of(command, TWO_SLOW_DISKS, set).summary();
             let mut notices = summary["notices"].as_array().unwrap().iter().filter_map(|notice| notice.as_str());
             assert!(

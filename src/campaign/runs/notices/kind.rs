@@ -26,7 +26,7 @@ pub(crate) fn busy_resource(notice: &Notice) -> Option<&str> {
     }
 }
 
-/// The windows that a notice reports as saturated; `None` if it reports no saturation.
+/// The windows that a notice of saturation names; `None` for other notices.
 pub(crate) fn saturated_windows(notice: &Notice) -> Option<&[String]> {
     match notice.subject.as_ref()? {
         NoticeSubject::SaturatedResource { windows, .. } => Some(windows),

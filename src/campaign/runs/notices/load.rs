@@ -2,7 +2,7 @@
 
 use crate::campaign::runs::names::is_unnamed;
 
-use super::kind::{Notice, NoticeKind, NoticeSubject, busy_resource};
+use super::kind::{Notice, NoticeKind, NoticeSubject};
 use super::phases::{Phase, phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
@@ -59,10 +59,6 @@ pub(crate) fn in_windows(windows: &[String]) -> String {
     phrases.join(" and ")
 }
 
-pub(crate) fn is_about_busy_disks(notice: &Notice) -> bool {
-    busy_resource(notice) == Some("disk")
-}
-
 const DURING: &str = "during";
 
 /// An overload shorter than this is absorbed by queues.
@@ -108,7 +104,7 @@ struct Strain {
 }
 
 /// A notice if a resource was too busy over the whole run, or in its worst window if that says more. It then also
-/// names the other windows in which the resource was saturated.
+/// names the other windows in which the resource was too busy.
 fn strained(
     config: &RunConfig,
     measured: &Measured,
@@ -122,15 +118,18 @@ fn strained(
     let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
     let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
     let mut strains = Vec::from_iter(lasting.filter_map(|(_, number)| strain_in(number)));
-    let saturated = saturated_window_names(config, &strains);
-    // A saturation that clients did not notice must not hide one that they did.
-    let hurts_clients = |strain: &Strain| strain.share >= SATURATED && !is_unnoticed(config, measured, strain.window);
+    let overall = strain_in(0);
+    let is_strained_overall = overall.is_some();
+    // If the resource is busy throughout, only saturated windows stand out.
+    let threshold = if is_strained_overall { SATURATED } else { STRAINED };
+    let busy_windows = busy_window_names(config, &strains, threshold);
+
+    // A window in which clients noticed nothing must not hide one in which they did.
+    let hurts_clients = |strain: &Strain| strain.share >= threshold && !is_unnoticed(config, measured, strain.window);
     if strains.iter().any(hurts_clients) {
         strains.retain(hurts_clients);
     }
     let worst = strains.into_iter().max_by(|a, b| a.share.total_cmp(&b.share));
-    let overall = strain_in(0);
-    let is_strained_overall = overall.is_some();
     let Strain { window, instance, share } = match (overall, worst) {
         (Some(overall), Some(worst)) if overall.share < SATURATED && worst.share >= SATURATED => worst,
         (Some(overall), _) => overall,
@@ -143,7 +142,7 @@ fn strained(
         let name = window_name(config, window);
         windows.push(name.to_string());
         text += &format!(" {}", in_windows(&windows));
-        windows.extend(saturated.into_iter().filter(|other| other != name));
+        windows.extend(busy_windows.into_iter().filter(|other| other != name));
     }
     if !is_strained_overall && is_unnoticed(config, measured, window) {
         return Some(Notice::new(NoticeKind::Unnoticed, format!("{text}: clients were not slower then")));
@@ -151,7 +150,7 @@ fn strained(
 
     text += &format!(": {}", saturation(resource, share));
     if windows.len() > 1 {
-        text += &format!(", as is a {resource} {}", in_windows(&windows[1..]));
+        text += &format!("; also over {} {}", whole_percent(threshold), in_windows(&windows[1..]));
     }
     let kind = if is_strained_overall { NoticeKind::Saturated } else { NoticeKind::Other };
     Some(Notice::new(kind, text).about(utilization_subject(resource, share, windows)))
@@ -162,14 +161,13 @@ fn window_name(config: &RunConfig, window: u32) -> &str {
     if is_unnamed(name) { DURING } else { name }
 }
 
-/// The distinct names of the saturated windows. `during` is omitted if a fault's own window is more specific, and
-/// `recovery` if `after` includes it.
-fn saturated_window_names(config: &RunConfig, strains: &[Strain]) -> Vec<String> {
-    let saturated =
-        Vec::from_iter(strains.iter().filter(|strain| strain.share >= SATURATED).map(|strain| strain.window));
-    let spans = Vec::from_iter(saturated.iter().map(|window| config.windows[*window as usize].span));
+/// The distinct names of the windows with a utilization of at least `threshold`. `during` is omitted if a fault's own
+/// window is more specific, and `recovery` if `after` includes it.
+fn busy_window_names(config: &RunConfig, strains: &[Strain], threshold: f64) -> Vec<String> {
+    let busy = Vec::from_iter(strains.iter().filter(|strain| strain.share >= threshold).map(|strain| strain.window));
+    let spans = Vec::from_iter(busy.iter().map(|window| config.windows[*window as usize].span));
     let mut names = Vec::new();
-    for (window, span) in saturated.into_iter().zip(&spans) {
+    for (window, span) in busy.into_iter().zip(&spans) {
         let is_redundant = match span {
             WindowSpan::During => spans.iter().any(|span| matches!(span, WindowSpan::Step(_))),
             WindowSpan::Recovery => spans.contains(&WindowSpan::After),

@@ -91,6 +91,8 @@ struct Write {
 #[derive(Default)]
 struct ClientLog {
     writes: BTreeMap<OpId, Write>,
+    /// When each write was first returned by a read.
+    first_read_at: BTreeMap<OpId, SimTime>,
     /// The writes that the final read of each key returned.
     read_back: BTreeMap<KeyId, Vec<OpId>>,
 }
@@ -103,6 +105,9 @@ impl Observer for ClientLog {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         let Observation::Finished(op) = observation else { return };
         let succeeded = op.outcome == Outcome::Ok;
+        for version in op.read.iter() {
+            self.first_read_at.entry(operation_of(version.write())).or_insert(now);
+        }
         if op.kind == OpKind::Put {
             let parents = op.context.iter().map(|version| operation_of(version.write())).collect();
             let acknowledged_at = succeeded.then_some(now);
@@ -127,10 +132,11 @@ impl ClientLog {
             if covered.insert(id) {
                 pending.extend(&write.parents);
             }
-            // With timestamps, a plain put also succeeds all writes that began before it ended.
+            // With timestamps, a plain put also succeeds all writes that began before it was acknowledged or read.
             if scheme == Scheme::LastWriteWins && !write.is_update {
                 let until = overwritten_until.entry(write.key).or_insert(SimTime::ZERO);
-                *until = write.acknowledged_at.unwrap_or(SimTime::MAX).max(*until);
+                let observed_at = write.acknowledged_at.into_iter().chain(self.first_read_at.get(id).copied()).min();
+                *until = observed_at.unwrap_or(SimTime::MAX).max(*until);
             }
         }
         let is_overwritten =

@@ -25,7 +25,7 @@ pub enum NoticeSubject {
     SaturatedResource {
         /// The type of resource, such as `disk`.
         resource: String,
-        /// The windows in which it was saturated; empty if it was over the whole run, or if they are unknown.
+        /// The windows that the notice names, the worst first; empty for the whole run, or if they are unknown.
         windows: Vec<String>,
     },
     /// The offered load is predicted to need most or all of the disks' time.

@@ -12,7 +12,7 @@ pub(super) mod measure;
 mod run_harms;
 pub(super) mod selection;
 pub(super) mod setup;
-pub(super) mod whole_run;
+mod whole_run;
 mod worst_step;
 
 use crate::check::expectation::Query;

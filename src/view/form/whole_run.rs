@@ -6,7 +6,7 @@ use crate::results::numbers::Gap;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, find, windows};
 
 /// The percentiles of all clients that, in some setting, the whole run has and a displayed phase lacks.
-pub(in crate::view) fn extra_percentiles(table: &[Outcome]) -> Vec<(OpClass, Stat)> {
+pub(super) fn extra_percentiles(table: &[Outcome]) -> Vec<(OpClass, Stat)> {
     let shown = windows(table);
     let phases =
         Vec::from_iter(table.iter().filter(|outcome| outcome.is_of_all_clients() && shown.contains(&outcome.window)));

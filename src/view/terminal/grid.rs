@@ -22,7 +22,6 @@ use crate::view::form::labels::{Quorum, verdict_sign, window_label};
 use crate::view::form::legend;
 use crate::view::form::measure::Measure;
 use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
-use crate::view::form::whole_run::extra_percentiles;
 use crate::view::harm_words::SomeRuns;
 use crate::view::numbers::{failed_range, range};
 use crate::view::percentile::{name_of, p999_hint};
@@ -246,8 +245,15 @@ impl<'a> Grids<'a> {
     }
 
     fn whole_run_has_higher_percentile(&self, panel: &[&'a SettingOfSweep]) -> bool {
-        let mut tables = panel.iter().map(|setting| outcomes::of_setting(&self.sweep.outcomes, setting.setting));
-        self.windows_of(panel) != [Window::Whole] && tables.any(|table| !extra_percentiles(table).is_empty())
+        let samples_needed = |window: Window, class: OpClass| {
+            let outcomes = Vec::from_iter(panel.iter().filter_map(|setting| self.outcome(setting.setting, window)));
+            evidence::common_percentile(&outcomes, class).map_or(0, |stat| class.latency(stat).samples_needed())
+        };
+        let phases = self.windows_of(panel);
+        SIDES.into_iter().any(|class| {
+            let whole_run = samples_needed(Window::Whole, class);
+            phases.iter().any(|phase| samples_needed(*phase, class) < whole_run)
+        })
     }
 
     fn occurs(&self, panel: &[&SettingOfSweep], block: Block) -> bool {

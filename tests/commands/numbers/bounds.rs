@@ -117,7 +117,7 @@ fn writes_that_only_a_banned_node_holds_are_lost_even_if_it_runs() {
 #[test]
 fn a_percentile_of_a_constant_latency_is_that_constant() {
     let folder = inputs();
-    says(&folder, "run at-its-limit.json", 0, &["get.latency.p99 10 ms"]);
+    says(&folder, "run at-its-limit.json --details", 0, &["get.latency.p99 10 ms"]);
     says(&folder, "run at-its-limit.json --set expect=[\"get.latency.p99<10ms\"]", 1, &[]);
     says(&folder, "sweep at-its-limit.json --seeds 5 --axis r=2,3", 0, &["meets the bound"]);
 }

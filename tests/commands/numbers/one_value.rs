@@ -175,7 +175,7 @@ fn an_expectation_on_each_seed_shows_the_range_of_the_seeds() {
     let folder = inputs();
     let said = says(
         &folder,
-        r#"sweep part.json --seeds 3 --where w=1 -o out --set expect=[{"metric":"ops.count","at_least":1}]"#,
+        r#"sweep part.json --seeds 3 --where w=1 --details -o out --set expect=[{"metric":"ops.count","at_least":1}]"#,
         0,
         &[],
     );

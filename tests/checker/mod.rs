@@ -11,6 +11,8 @@ mod judge_watched;
 mod lost_writes;
 mod overwrites;
 mod profile;
+mod read_back;
 mod sessions;
 mod statuses;
 mod stories;
+mod stranded_writes;

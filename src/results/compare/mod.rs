@@ -19,6 +19,7 @@ mod second_tier;
 mod setting;
 mod shifts;
 mod side;
+mod stranded;
 #[cfg(test)]
 mod tests;
 
@@ -99,6 +100,8 @@ record! {
         /// Such as `lost writes` or `get P99`. It is `runs` if the new results lack runs, `full load`
         /// for what a sample cannot judge, and `clients NAME` for a changed group without a partner.
         pub measure: String,
+        /// Whether it counts a harm that no repair undoes, such as lost writes.
+        pub(crate) is_permanent_harm: bool [Sparse],
         /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), `number`, or `guarantee` for a row without values.
         pub unit: String,
         /// Of the paired runs, as tables have it. A percentile that failures reach is that of the successes. A time that never ended
@@ -113,6 +116,8 @@ record! {
         pub verdict: ChangeVerdict,
         /// What the screen says after the verdict.
         pub reason: String,
+        /// Whether `reason` begins with the size of the change, and so continues the verdict: `worse by 20%`.
+        pub(crate) reason_is_size: bool [Sparse],
         /// The mean difference in standard errors, and what it must exceed.
         pub t: Option<f64>,
         pub t_critical: Option<f64>,
@@ -171,6 +176,8 @@ record! {
         pub(crate) warnings: Vec<String> [Sparse],
         /// The settings and directories that have no verdict.
         pub(crate) left_out: Vec<Omission> [Sparse],
+        /// Whether a number was not compared because the two builds count it differently.
+        pub(crate) recounted: bool [Sparse],
     }
     and {
         status: Status,
@@ -205,7 +212,7 @@ impl Changes {
             Some(verdict) if verdict > ChangeVerdict::Undecided && self.unfinished().is_some() => {
                 "Undecided: a sweep has not finished".into()
             }
-            _ if self.are_identical() && self.notes.iter().any(|note| note.contains(setting::RECOUNTED)) => {
+            _ if self.are_identical() && self.recounted => {
                 "The same events, which the two builds count differently".into()
             }
             _ if self.are_identical() => "Identical: the same events and the same values".into(),
@@ -282,6 +289,7 @@ impl Changes {
             notes: merged_notes(&compared),
             warnings: Vec::from_iter(warnings),
             left_out: left_out.collect(),
+            recounted: compared.iter().any(|comparison| comparison.is_recounted),
         };
         if sides[1].has_cases() {
             changes.notes.push(DRILLS_NOTE.into());

@@ -233,11 +233,28 @@ impl<'a> Grids<'a> {
             }
         }
 
+        if self.whole_run_has_higher_percentile(panel) {
+            let kind = if has_reads { HarmKind::StaleReads } else { HarmKind::FailedOperations };
+            rows.push(vec![Block { kind, window: Window::Whole }]);
+        }
+
         let lost = Block { kind: HarmKind::LostWrites, window: Window::Whole };
         if self.occurs(panel, lost) {
             rows.push(vec![lost]);
         }
         rows
+    }
+
+    fn whole_run_has_higher_percentile(&self, panel: &[&'a SettingOfSweep]) -> bool {
+        let samples_needed = |window: Window, class: OpClass| {
+            let outcomes = Vec::from_iter(panel.iter().filter_map(|setting| self.outcome(setting.setting, window)));
+            evidence::common_percentile(&outcomes, class).map_or(0, |stat| class.latency(stat).samples_needed())
+        };
+        let phases = self.windows_of(panel);
+        SIDES.into_iter().any(|class| {
+            let whole_run = samples_needed(Window::Whole, class);
+            phases.iter().any(|phase| samples_needed(*phase, class) < whole_run)
+        })
     }
 
     fn occurs(&self, panel: &[&SettingOfSweep], block: Block) -> bool {
@@ -282,15 +299,17 @@ impl<'a> Grids<'a> {
             SIDES.map(|op| if has_margins { self.margins(panel, op, block.window) } else { Vec::new() });
 
         let is_first = has_margins || block.kind == HarmKind::LostWrites || self.is_narrow;
-        let (separator, subject) = match block.window {
-            Window::Whole => (":", block.kind.words()),
-            window => (",", window_label(window, self.sweep.setup.as_ref())),
+        let names_window = block.kind != HarmKind::LostWrites && self.windows_of(panel) != [Window::Whole];
+        let (separator, subject) = if names_window {
+            (",", window_label(block.window, self.sweep.setup.as_ref()))
+        } else {
+            (":", block.kind.words())
         };
         let mut header =
             vec![if self.has_short_titles() { subject.into() } else { format!("{title}{separator} {subject}") }];
         header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
         if let Some(adjective) = block.kind.words().split(' ').next()
-            && (block.window != Window::Whole || !is_first)
+            && (names_window || !is_first)
         {
             header[1].insert_str(0, &format!("{adjective}: "));
         }

@@ -8,11 +8,13 @@ mod drawn;
 mod evidence;
 mod faults;
 mod form;
+mod header;
 mod headlines;
 mod latency;
 mod peer_timeouts;
 mod recovery;
 mod table;
+mod tail_warnings;
 mod varying;
 
 use super::topics::TOPICS;

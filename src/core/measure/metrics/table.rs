@@ -715,4 +715,8 @@ metrics! {
     PeerTimeoutWrites = "peer_timeouts.writes" as "writes that waited for a peer timeout",
         Count, Count, Windows, Run, Descriptive, Sampled, With(PeerTimeouts), Recorder,
         Of(Quorum), OfOperations;
+    /// Acknowledged writes that only non-owners hold, and that no enabled mechanism will deliver to an owner.
+    LostStranded = "lost.stranded" as "lost writes: stranded",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
 }

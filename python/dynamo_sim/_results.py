@@ -188,6 +188,16 @@ class Result:
         return self._table("latency.csv")
 
     @cached_property
+    def tail(self) -> Table:
+        """Where operations spent their time: a row for each setting, window, operation, band and component."""
+        if "tail" not in self.summary:
+            raise ValueError('these results lack the latency breakdown; run with overrides={"show.metrics": ["tail"]}')
+        labels = [*self._texts, *self.summary.get("setting", ())]
+        texts = [*labels, *(f"{name}_axis" for name in labels), "component", "node"]
+        integers = [*self._integers, "failed", "operations", "largest_in"]
+        return Table(self.files["tail.csv"], texts, integers, self.summary.get("axes", ()))
+
+    @cached_property
     def staleness(self) -> Table:
         """The share of fresh reads by the time since the last write was acknowledged, with intervals."""
         return self._table("staleness.csv")

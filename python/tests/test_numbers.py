@@ -44,3 +44,11 @@ def test_each_kind_of_cell_has_the_text_of_the_screen(tmp_path):
     for row in csv.DictReader((data / "cells.csv").read_text(encoding="utf-8").splitlines()):
         table = sweep.figure(y=row["number"], kind="table").save(tmp_path / "table.md")
         assert f"| on | {row['text']}" in table.read_text(encoding="utf-8"), row["kind"]
+
+
+def test_tail_has_a_row_for_each_component() -> None:
+    overrides = {"network.client": "1ms", "network.within_region": "2ms", "show.metrics": ["tail"]}
+    rows = [row for row in dynamo_sim.run(EVEN, overrides=overrides).tail if (row["window"], row["slowest"]) == ("all", 1)]
+    assert {row["component"]: row["mean_ms"] for row in rows} == {"client network": 2, "local network": 4}
+    with pytest.raises(ValueError, match="lack the latency breakdown"):
+        _ = dynamo_sim.run(EVEN).tail

@@ -13,6 +13,7 @@ use crate::scenario::show::custom::{Plotted, Source};
 use crate::scenario::show::options::{
     FigureOptions, Kind, StyleChange, UNWINDOWED_FIGURES, WINDOWED_FIGURES, no_window_error, percentile,
 };
+use crate::scenario::show::tail;
 use crate::view::figures::{self, Request};
 
 #[derive(Default)]
@@ -74,8 +75,9 @@ impl Results {
             |name: &Option<String>| matches!(name.as_deref(), Some("time" | "region" | "client" | "window" | "node"));
         let are_distributions = !y.is_empty()
             && y.iter().all(|y| Plotted::named(y, &[]).is_ok_and(|y| matches!(y.source, Source::Samples(_))));
+        let has_tail = y.iter().any(|name| !matches!(tail::parse_window(name), Ok(None)));
         // A directory may hold single runs beside the sweep that is meant.
-        if !self.is_sweep() && !are_distributions && !is_of_runs(if x.is_some() { &x } else { &by }) {
+        if !self.is_sweep() && !are_distributions && !has_tail && !is_of_runs(if x.is_some() { &x } else { &by }) {
             return Ok(chosen);
         }
         let is_over_time = x.as_deref() == Some("time") && !is_axis("time");
@@ -241,17 +243,24 @@ impl Results {
                 drawings
             }
         };
-        drawings.retain(|drawing| {
+        let is_named = |drawing: &Drawing| {
             names.is_none_or(|names| names.iter().any(|name| figures::matches_name(drawing.caption().name, name)))
-        });
+        };
+        drawings.retain(is_named);
         for drawing in &mut drawings {
             drawing.name_mut().extend(options.window.iter().map(|name| format!("-in-{name}")));
         }
+        drawings.splice(..0, self.default_tail_figures(&request, &options.window).into_iter().filter(is_named));
         Ok(drawings)
     }
 
     fn custom(&self, options: &FigureOptions, notes: &mut Vec<String>) -> Result<Drawing, Error> {
         let request = self.request(options, true)?;
+        if let Some(window) =
+            tail::figure_window(options).map_err(|(field, error)| error.field(format!("--{field}")))?
+        {
+            return self.tail_figure(&request, &window);
+        }
         let (drawing, warnings) =
             figures::sliced(self.tables()?, &request, options).map_err(|error| self.unanswered(error))?;
         notes.extend(warnings);

@@ -62,6 +62,7 @@ mod story_files;
 mod suggestions;
 mod summary;
 mod sweep;
+mod tail;
 mod trace;
 mod writer;
 
@@ -106,6 +107,7 @@ pub(crate) use crate::results::folders::{
 };
 pub use crate::results::merge::Coverage;
 pub use crate::results::numbers::series::SeriesPoint;
+pub use crate::results::summary::tail::{ComponentTime, LatencyBand, LatencyBreakdown, LatencyComponent};
 pub use crate::scenario::numbers::Seeds;
 pub use crate::scenario::policies::{Parameters, Policies};
 pub use crate::scenario::source::Source;

@@ -69,9 +69,17 @@ impl Results {
     /// No file changes.
     pub fn show(mut self, names: impl IntoIterator<Item: Display>) -> Result<Results, Error> {
         let mut parsed = Vec::new();
+        let mut tail_windows = Vec::new();
         for name in names {
             let text = name.to_string();
-            parsed.push(ShownName::parse(&text).map_err(cannot_show(&text))?);
+            match ShownName::parse(&text).map_err(cannot_show(&text))? {
+                ShownName::Tail { window } if tail_windows.contains(&window) => {}
+                ShownName::Tail { window } => tail_windows.push(window),
+                other => parsed.push(other),
+            }
+        }
+        if !tail_windows.is_empty() {
+            self.show_tail(&tail_windows)?;
         }
         if parsed.is_empty() {
             return Ok(self);

@@ -162,7 +162,7 @@ impl Scenario {
     }
 
     /// Adds a number to the screen, such as `anti_entropy.bytes` or `ops.success in cut of region:ap`. The runs store it.
-    /// A topic, such as `hints`, adds its numbers.
+    /// A topic, such as `hints`, adds its numbers. `tail` adds the [latency breakdown](super::Results::tail).
     ///
     /// # Errors
     /// The text is neither a [`Query`](crate::Query) nor a topic.

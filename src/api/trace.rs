@@ -26,6 +26,8 @@ pub struct Trace {
     recording: OnceCell<Recording>,
     /// The keys of the selected operations, while these are the result of [`Trace::find`].
     found_keys: Option<BTreeSet<KeyId>>,
+    /// Whether the lines include the critical path of each operation.
+    explains_latencies: bool,
 }
 
 /// The forms of a trace.
@@ -63,7 +65,7 @@ pub struct Finds {
     pub failed: bool,
     /// Writes that became siblings, with the writes concurrent with them.
     pub conflicts: bool,
-    /// How many of the slowest successful operations to find.
+    /// How many of the slowest successful operations to find. Their lines include their critical paths.
     pub slowest: usize,
     /// Keeps only the first match, so that the trace fits into a diagram.
     pub first_only: bool,
@@ -77,6 +79,7 @@ impl Scenario {
             filter: TraceFilter::default(),
             recording: OnceCell::new(),
             found_keys: None,
+            explains_latencies: false,
         })
     }
 }
@@ -149,6 +152,7 @@ impl Trace {
         let found = self.filter.select_finds(&find_filter, recording, config);
         let (description, keys) = found.map_err(|error| scenario.error(error.into()))?.unzip();
         self.found_keys = keys;
+        self.explains_latencies = finds.slowest > 0;
         Ok(description)
     }
 
@@ -181,6 +185,9 @@ impl Trace {
         let trace = trace::Trace::new(config, &self.filter, style, &Lines::default());
         let mut trace = trace.map_err(|reason| scenario.error(reason))?;
         trace.found_keys = self.found_keys.clone();
+        if self.explains_latencies {
+            trace.explain_latencies();
+        }
         let ended = trace.simulate(self.filter.to.unwrap_or(SimTime::MAX), |line| {
             if scenario.host.is_stopped() {
                 Err(Some(Error::interrupted()))

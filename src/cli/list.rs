@@ -22,6 +22,7 @@ pub(super) fn metrics() -> Result<u8, Stop> {
     }
     sections
         .push("`--show` and `plot --y` take a metric, or one of the first six headings for its main numbers.\n".into());
+    sections.push("They also take `tail`, which breaks latency down into queues, network and timeouts.\n".into());
     print_data(sections.join("\n").as_bytes())
 }
 

@@ -64,7 +64,7 @@ pub(super) struct Where {
 
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct Show {
-    /// Also show a topic (ring, quorum, clocks, hints, merkle, gossip) or a number of `list --metrics`, like
+    /// Also show a topic (ring, quorum, clocks, hints, merkle, gossip, tail) or a number of `list --metrics`, like
     /// 'ops.success in cut of region:ap'; may be repeated
     #[arg(id = "show", long = "show", value_name = "METRIC", value_delimiter = ',')]
     pub names: Vec<String>,

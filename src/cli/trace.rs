@@ -115,7 +115,7 @@ struct FindArguments {
     /// Writes that became siblings, with the writes concurrent with them
     #[arg(long, conflicts_with = "op")]
     conflicts: bool,
-    /// The N slowest operations that succeeded
+    /// The N slowest operations that succeeded, and where they spent their time
     #[arg(long, value_name = "N", conflicts_with = "op", value_parser = super::count::<u32>(1..=u32::MAX.into()))]
     slowest: Option<u32>,
 }

@@ -16,6 +16,7 @@ pub mod json_text;
 pub mod narration;
 pub mod packed;
 pub mod packed_run;
+pub mod packed_tail;
 pub mod page_columns;
 pub mod quantity;
 pub mod run_numbers;

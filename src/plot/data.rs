@@ -114,6 +114,16 @@ impl Drawing {
                     }
                 }
             }
+            Drawing::Stacks(figure) => {
+                for panel in &figure.panels {
+                    for (row, bar) in figure.rows.iter().zip(&panel.bars) {
+                        for (layer, value) in figure.layers.iter().zip(&bar.values) {
+                            let x = Coordinate::number(&figure.x_label, Some(*value), None);
+                            add(&panel.title, &layer.name, row.setting, (x, Coordinate::named("", Some(&row.label))));
+                        }
+                    }
+                }
+            }
             Drawing::Strips(figure) => {
                 for (group, strip) in pairs(&figure.groups, |group| &group.strips) {
                     for slice in &strip.slices {

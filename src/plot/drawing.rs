@@ -8,6 +8,7 @@ use crate::figure::Figure;
 use crate::grids::{self, Grids};
 use crate::layout::{Frame, Layout, Presentation, Sheet};
 use crate::scorecard::{self, Scorecard};
+use crate::stacks::{self, Stacks};
 use crate::strips::{self, Strips};
 use crate::svg::Svg;
 use crate::table::{self, Table};
@@ -28,6 +29,8 @@ pub enum Drawing {
     Grids(Grids),
     /// Numbers with their intervals.
     Table(Table),
+    /// Stacked bars.
+    Stacks(Stacks),
 }
 
 /// The texts around a drawing.
@@ -54,6 +57,7 @@ impl Drawing {
             Drawing::Facets(figure) => &mut figure.name,
             Drawing::Grids(figure) => &mut figure.name,
             Drawing::Scorecard(figure) => &mut figure.name,
+            Drawing::Stacks(figure) => &mut figure.name,
             Drawing::Strips(figure) => &mut figure.name,
             Drawing::Table(figure) => &mut figure.name,
         }
@@ -66,6 +70,7 @@ impl Drawing {
             | Drawing::Facets(Facets { name, title, about, notes, .. })
             | Drawing::Grids(Grids { name, title, about, notes, .. })
             | Drawing::Table(Table { name, title, about, notes, .. })
+            | Drawing::Stacks(Stacks { name, title, about, notes, .. })
             | Drawing::Strips(Strips { name, title, about, notes, .. })
             | Drawing::Scorecard(Scorecard { name, title, about, notes, .. }) => Caption { name, title, about, notes },
         }
@@ -78,6 +83,7 @@ impl Drawing {
             | Drawing::Facets(Facets { notes, .. })
             | Drawing::Grids(Grids { notes, .. })
             | Drawing::Table(Table { notes, .. })
+            | Drawing::Stacks(Stacks { notes, .. })
             | Drawing::Strips(Strips { notes, .. })
             | Drawing::Scorecard(Scorecard { notes, .. }) => notes,
         }
@@ -137,6 +143,9 @@ impl Drawing {
             }
             Drawing::Grids(figure) => {
                 self.framed(sheet, move |frame, stretch, canvas| grids::paint(figure, frame, stretch, canvas))
+            }
+            Drawing::Stacks(figure) => {
+                self.framed(sheet, move |frame, stretch, canvas| stacks::paint(figure, frame, stretch, canvas))
             }
             Drawing::Table(table) => self.framed(sheet, move |frame, _, canvas| table::paint(table, frame, canvas)),
             Drawing::Chart(figure) => {

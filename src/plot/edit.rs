@@ -6,6 +6,7 @@ use crate::figure::{Axis, Figure, Scale, Series, SeriesStyle};
 use crate::grids::Grids;
 use crate::legend::{Key, Sign};
 use crate::scorecard::Scorecard;
+use crate::stacks::{Layer, Stacks};
 use crate::strips::Strips;
 use crate::table::Table;
 
@@ -77,6 +78,12 @@ impl Drawing {
                 labels.extend(columns.iter_mut().map(|column| &mut column.heading));
                 labels.extend(rows.iter_mut().flat_map(|row| &mut row.labels));
             }
+            Drawing::Stacks(Stacks { name: _, title, about, x_label, layers, rows, panels, notes }) => {
+                labels.extend([title, about, x_label].into_iter().chain(notes));
+                labels.extend(layers.iter_mut().map(|layer| &mut layer.name));
+                labels.extend(rows.iter_mut().map(|row| &mut row.label));
+                labels.extend(panels.iter_mut().map(|panel| &mut panel.title));
+            }
             Drawing::Strips(Strips { name: _, title, about, legend, groups, notes }) => {
                 labels.extend([title, about].into_iter().chain(notes).chain(legend));
                 for group in groups {
@@ -111,6 +118,11 @@ impl Drawing {
                     }
                 }
             }
+            Drawing::Stacks(Stacks { layers, .. }) => {
+                for Layer { name, style } in layers {
+                    styles.push((name, style));
+                }
+            }
             Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Table(_) => {}
         }
         styles
@@ -123,7 +135,9 @@ impl Drawing {
                 [vec![x], panels.iter_mut().map(|panel| &mut panel.y).collect()]
             }
             Drawing::Facets(Facets { x, y, .. }) => [x.iter_mut().collect(), vec![y]],
-            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Table(_) => Default::default(),
+            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Stacks(_) | Drawing::Table(_) => {
+                Default::default()
+            }
         };
         all.map(|axes| axes.into_iter().filter(|axis| is_numeric(axis)).collect())
     }

@@ -29,6 +29,7 @@ mod pixels;
 mod reference;
 mod released;
 pub mod scorecard;
+pub mod stacks;
 pub mod strips;
 mod style;
 mod svg;

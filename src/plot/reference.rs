@@ -37,7 +37,9 @@ impl Drawing {
                 let settings = panels.map(|panel| panel.dots().filter_map(|dot| dot.point.setting).collect());
                 (figure.x.first()?, &figure.y, settings.collect())
             }
-            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Table(_) => return None,
+            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Stacks(_) | Drawing::Table(_) => {
+                return None;
+            }
         };
         if is_numeric(x) && is_numeric(y) { Some(ReferenceArea { x: x.clone(), y: y.clone(), panels }) } else { None }
     }
@@ -80,7 +82,8 @@ impl Drawing {
                 }
                 panel.lines.push(Line { name: name.into(), style, stroke: Stroke::Reference, dots });
             }
-            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Table(_) => {}
+            Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Stacks(_) | Drawing::Table(_) => {
+            }
         }
     }
 }

@@ -16,6 +16,7 @@ mod formats_to_13;
 mod head;
 mod layout;
 mod shelf;
+mod tail;
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom, Write};

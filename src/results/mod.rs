@@ -36,6 +36,7 @@ mod stored;
 pub(crate) mod summary;
 pub mod sweep;
 pub mod tables;
+mod tail;
 mod unfinished;
 pub(crate) mod untrusted;
 mod upgrade;

@@ -100,5 +100,6 @@ fn has_same_columns_and_figures(path: &Path, shown: &Shown) -> bool {
     let Ok(stored) = Store::open(path).and_then(|store| store.value::<SummaryOfSweep>(SUMMARY)) else { return true };
     let columns = stored.columns.iter().filter(|column| column.asked).filter_map(|column| column.query());
     (&stored.figures, &stored.styles) == (&shown.figures, &shown.styles)
+        && stored.tail.iter().flat_map(|tail| &tail.shown_windows).eq(&shown.tail_windows)
         && BTreeSet::from_iter(columns) == shown.columns.iter().cloned().collect()
 }

@@ -73,6 +73,9 @@ impl<'a> SingleRun<'a> {
             files.push(table(TidyTable::Slices));
         }
         files.push(super::numbers::distributions::file(self.config, measured, &row));
+        if let Some(tail) = super::summary::tail_bands::summarize_run(&self.campaign.loaded, self.run) {
+            files.push(super::tail::file(&self.campaign.loaded, &tail));
+        }
         if row.series.is_some() {
             files.push(table(TidyTable::Series));
         }

@@ -33,6 +33,9 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         let numbers = Vec::from_iter(topic.metrics().iter().map(Metric::to_string));
         return Err(format!("{path:?} is a topic, and one number is needed here: {}", numbers.join(", ")));
     }
+    if path == "tail" {
+        return Err("`tail` is a table, and one number is needed here, such as get.latency.p999".into());
+    }
     if let Some(name) = path.strip_prefix("marks.") {
         let hint = suggestion(name, CoveragePoint::ALL.iter().map(|mark| mark.name()));
         return Err(format!("unknown coverage point {name:?}{hint}"));

@@ -4,6 +4,7 @@
 //! operations, the latest writes of each key, each node's view of the membership, and the messages that wait at paused
 //! nodes.
 
+mod critical_path;
 pub(crate) mod diagram;
 pub(crate) mod explain;
 pub(crate) mod exports;
@@ -28,6 +29,7 @@ pub(crate) use picked::FindFilter;
 use crate::campaign::runs::simulate::SLICE;
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
+use crate::cluster::critical_path::CriticalPaths;
 use crate::cluster::known_keys::FirstValue;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer, Resend};
 use crate::cluster::outcome::RunEnd;
@@ -65,6 +67,7 @@ pub struct Trace<'a> {
     lines: Lines,
     judge: Staleness,
     tracker: WriteTracker<'a>,
+    paths: Option<CriticalPaths>,
     recent: Recent,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
@@ -158,6 +161,7 @@ impl<'a> Trace<'a> {
             lines: lines.clone(),
             judge: Staleness::of(&config.node.versioning),
             tracker: WriteTracker::new(config, None),
+            paths: None,
             recent: Recent::default(),
             next_step: Map::default(),
             held: None,
@@ -388,11 +392,14 @@ impl<'a> Trace<'a> {
 
 impl Observer for Trace<'_> {
     fn interest(&self) -> Interest {
-        self.tracker.interest()
+        Interest { steps: self.paths.is_some(), ..self.tracker.interest() }
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         self.tracker.observe(now, observation);
+        if let Some(paths) = &mut self.paths {
+            paths.observe(now, observation);
+        }
         match observation {
             Observation::FirstValue { key, version } => self.on_first_value(now, *key, version),
             Observation::Started { op, kind, session, key, part, .. } => {
@@ -401,7 +408,10 @@ impl Observer for Trace<'_> {
             Observation::LevelChosen { op, key, level, .. } => self.on_level(now, (*op, *key), *level),
             Observation::Resent { op, key, resend, .. } => self.on_resent(now, (*op, *key), *resend),
             &Observation::UpdateRestarts { put, get, key, after, .. } => self.on_restart(now, [put, get], key, after),
-            Observation::Finished(finished) => self.on_finished(now, finished),
+            Observation::Finished(finished) => {
+                self.on_finished(now, finished);
+                self.write_critical_path(now, finished);
+            }
             Observation::Node { node, note, nodes, .. } => self.on_node_event((now, *node), note, *nodes),
             Observation::Sent { header, message, fate, .. } => self.on_sent(now, *header, message, *fate),
             Observation::Arrived { header, sent_at, message, end } => {

@@ -27,6 +27,7 @@ pub mod playback;
 pub mod predict;
 pub(crate) mod stories;
 pub(crate) mod table_files;
+mod tail;
 #[cfg(feature = "cli")]
 pub(crate) mod terminal;
 mod topics;

@@ -20,6 +20,7 @@ mod script;
 mod settings;
 mod sheet;
 mod sweep;
+mod tail;
 
 use crate::campaign::verdicts::checklist::Omission;
 use crate::scenario::text::printable;

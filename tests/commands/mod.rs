@@ -34,6 +34,7 @@ mod signals;
 mod stopped_suites;
 mod suites;
 mod sweep;
+mod tail;
 mod topics;
 mod trace;
 mod untested_properties;

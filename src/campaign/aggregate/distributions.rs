@@ -6,6 +6,7 @@ use crate::campaign::statistics::latencies::{Percentile, Pool, Population, Times
 use crate::measure::buckets::Buckets;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};
+use crate::measure::tail::TailSums;
 
 /// The latency and freshness distributions of one run, or their sum over the runs of a setting.
 #[derive(Clone, Debug, Default)]
@@ -22,6 +23,8 @@ pub struct Distributions {
     /// sending. Stored for bounded percentiles, for the windows before, during and after faults, and for each group and
     /// region.
     pub pools: BTreeMap<Population, Pool>,
+    /// The latency breakdown; empty unless it was requested. Since journal format 17.
+    pub tail: TailSums,
 }
 
 impl Distributions {
@@ -39,6 +42,7 @@ impl Distributions {
             *sum += other;
         }
         self.unfinished_multi_gets += other.unfinished_multi_gets;
+        self.tail.merge(&other.tail);
         self.freshness.add_run(&other.freshness, seed);
     }
 

@@ -294,6 +294,7 @@ impl Record {
             distributions: Distributions {
                 latency,
                 freshness: tally.freshness.clone(),
+                tail: result.tail.clone(),
                 unfinished: std::array::from_fn(|kind| tally.unfinished(kind)),
                 unfinished_multi_gets: tally.unfinished(OpClass::MultiGet.index()),
                 pools,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::facts::{Fact, FactValue, Facts};
+use crate::measure::tail::TailSums;
 
 use crate::check::expectation::{Expectation, Narrow, Query, Subject};
 use crate::check::properties::{Finding, Property};
@@ -80,6 +81,8 @@ pub(crate) struct RunResult {
     pub marks: Option<Coverage>,
     /// All measurements, if they were requested.
     pub measured: Option<Measured>,
+    /// The latency breakdown; empty unless it was requested.
+    pub tail: TailSums,
     /// The name of the first script step whose own expectations were violated.
     pub broken_step: Option<String>,
 }

@@ -18,6 +18,7 @@ use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::kernel::time::SimTime;
+use crate::measure::tail::TailRecorder;
 use crate::measure::{Metric, MetricValue, Recorder, Scope};
 
 /// Simulates a run and measures it.
@@ -66,7 +67,7 @@ pub(crate) fn simulate_while(
         }
         simulation.finish()
     };
-    let Observers { recorder, judge, auditor, marker } = built_in;
+    let Observers { recorder, judge, auditor, marker, tail } = built_in;
     // At this point, all notices are about steps that did not have their intended effect.
     let of_steps = end.notices.drain(..).map(|text| Notice::new(NoticeKind::Untested, text));
     let mut notices = Vec::from_iter(of_steps);
@@ -117,6 +118,7 @@ pub(crate) fn simulate_while(
             .collect(),
         freshness,
         marks,
+        tail: tail.map(|recorder| recorder.finish(config, &end)).unwrap_or_default(),
         measured: if keeps_all { measured } else { None },
         broken_step: end
             .steps
@@ -144,6 +146,7 @@ struct Observers<'a> {
     judge: Option<Judge<'a>>,
     auditor: Option<Auditor<'a>>,
     marker: Option<Marker<'a>>,
+    tail: Option<TailRecorder>,
 }
 
 impl<'a> Observers<'a> {
@@ -154,7 +157,7 @@ impl<'a> Observers<'a> {
         let counts_marks =
             checks.marks || requests.numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
 
-        let mut observers = Observers { recorder: None, judge: None, auditor: None, marker: None };
+        let mut observers = Observers { recorder: None, judge: None, auditor: None, marker: None, tail: None };
         if keeps_all || recounts || !checks.queries.is_empty() {
             observers.recorder = Some(requests.recorder(config));
         }
@@ -163,6 +166,9 @@ impl<'a> Observers<'a> {
         }
         if is_audited {
             observers.auditor = Some(Auditor::new(config));
+        }
+        if keeps_all && config.records_tail && config.sample == 1 {
+            observers.tail = Some(TailRecorder::new(config));
         }
         if counts_marks {
             observers.marker = Some(Marker::new(config));
@@ -176,6 +182,7 @@ impl<'a> Observers<'a> {
         all.extend(self.judge.as_mut().map(|judge| judge as &mut dyn Observer));
         all.extend(self.auditor.as_mut().map(|auditor| auditor as &mut dyn Observer));
         all.extend(self.marker.as_mut().map(|marker| marker as &mut dyn Observer));
+        all.extend(self.tail.as_mut().map(|tail| tail as &mut dyn Observer));
         all
     }
 }

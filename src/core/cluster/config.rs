@@ -506,6 +506,8 @@ pub struct RunConfig {
     pub series: Vec<String>,
     /// The names of the numbers that results store besides the usual ones.
     pub numbers: Vec<String>,
+    /// Whether results store the latency breakdown along the critical path.
+    pub records_tail: bool,
     /// The sampling factor: each simulated operation represents this number of real ones, and rates are already
     /// divided by it. Keys have [their own weights](KnownKeys::weight).
     pub sample: u32,
@@ -677,6 +679,7 @@ impl RunConfig {
             region_totals: false,
             series: Vec::new(),
             numbers: Vec::new(),
+            records_tail: false,
             sample: 1,
             bulk: None,
             settle: Span::ZERO,

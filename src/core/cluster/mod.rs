@@ -8,6 +8,7 @@ mod commands;
 pub mod config;
 mod connections;
 mod cpu;
+pub mod critical_path;
 mod delivery;
 mod drain;
 mod environment;

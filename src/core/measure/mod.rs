@@ -32,6 +32,7 @@ mod setup;
 pub mod share;
 mod slots;
 mod suspicions;
+pub mod tail;
 pub mod tally;
 pub(crate) mod timeline;
 pub(crate) mod trials;

@@ -113,6 +113,7 @@ impl Played {
         let (answers, facts) = separated(answers.iter());
         RunResult {
             freshness: Default::default(),
+            tail: Default::default(),
             setting,
             seed,
             end,

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// The files that a run, a sweep or a shard may write, apart from the copies of data files.
-pub(crate) const FILES_OF_RESULTS: [&str; 21] = [
+pub(crate) const FILES_OF_RESULTS: [&str; 22] = [
     "differences.csv",
     "distributions.csv",
     "histograms.csv",
@@ -22,6 +22,7 @@ pub(crate) const FILES_OF_RESULTS: [&str; 21] = [
     "staleness.csv",
     "summary.csv",
     "summary.json",
+    "tail.csv",
     "timeline.csv",
     "timelines.csv",
     "windows.csv",

@@ -5,6 +5,7 @@ pub(crate) mod layout;
 pub(crate) mod name;
 pub(crate) mod options;
 pub(crate) mod parts;
+pub(crate) mod tail;
 
 use super::files::curves;
 use super::input_error::InputError;
@@ -47,14 +48,18 @@ pub(crate) struct Shown {
     pub numbers: Vec<Query>,
     /// Usual numbers whose histograms runs must store too, each as the P99 of its distribution.
     pub pooled: Vec<Query>,
+    /// Whether runs record the latency breakdown, for a table or a figure.
+    pub records_tail: bool,
+    /// The windows whose breakdown is printed.
+    pub tail_windows: Vec<String>,
 }
 
 /// The path of a field that is wrong, and why.
 pub(super) type FieldProblem = (String, InputError);
 
-fn add(list: &mut Vec<Query>, query: Query) {
-    if !list.contains(&query) {
-        list.push(query);
+fn add<T: PartialEq>(list: &mut Vec<T>, item: T) {
+    if !list.contains(&item) {
+        list.push(item);
     }
 }
 
@@ -124,6 +129,12 @@ impl Shown {
     }
 
     pub fn add_columns(&mut self, name: &ShownName, parts: &Parts) -> Result<(), InputError> {
+        if let ShownName::Tail { window } = name {
+            parts.check_window(window)?;
+            self.records_tail = true;
+            add(&mut self.tail_windows, window.clone());
+            return Ok(());
+        }
         let queries = name.queries(parts)?;
         for query in &queries {
             self.store(query, parts);
@@ -192,7 +203,10 @@ impl Shown {
                 .map_err(|error| (field, error))?;
         }
         options.window.iter().try_for_each(|name| parts.check_window(name)).map_err(|error| ("window", error))?;
-        if !options.y.is_empty() {
+        if let Some(window) = tail::figure_window(&options)? {
+            parts.check_window(&window).map_err(|error| ("y", error))?;
+            self.records_tail = true;
+        } else if !options.y.is_empty() {
             let axes = Vec::from_iter(base.sweep.axes.iter().map(|axis| (&*axis.name, points_of(axis).len())));
             let figure = CustomFigure::from_options(&options, &axes, parts)?;
             match figure.x {
@@ -207,7 +221,12 @@ impl Shown {
     /// The names of all that runs record on demand.
     pub fn recorded(&self) -> Vec<String> {
         let series = self.series.iter().map(|query| format!("{query} over time"));
-        series.chain(self.numbers.iter().map(Query::to_string)).chain(self.histograms()).collect()
+        let mut names: Vec<String> =
+            series.chain(self.numbers.iter().map(Query::to_string)).chain(self.histograms()).collect();
+        if self.records_tail {
+            names.push(tail::TAIL.into());
+        }
+        names
     }
 
     /// The names of the histograms among those.

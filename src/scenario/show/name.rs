@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::parts::Parts;
+use super::tail;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::metrics::{Metric, Topic};
 use crate::scenario::input_error::InputError;
@@ -12,6 +13,10 @@ use crate::scenario::metrics::query;
 pub(crate) enum ShownName {
     Number(Query),
     Topic(Topic, Narrow),
+    /// The latency breakdown.
+    Tail {
+        window: String,
+    },
 }
 
 impl ShownName {
@@ -21,12 +26,16 @@ impl ShownName {
         {
             return Ok(ShownName::Topic(topic, narrow));
         }
+        if let Some(window) = tail::parse_window(text)? {
+            return Ok(ShownName::Tail { window });
+        }
         query(text).map(ShownName::Number)
     }
 
     /// Its numbers. A topic leaves out those that these runs cannot have, and fails only if none is left.
     pub fn queries(&self, parts: &Parts) -> Result<Vec<Query>, InputError> {
         let names = match self {
+            ShownName::Tail { .. } => return Err(InputError::new("`tail` is a table, and a number is needed here")),
             ShownName::Number(number) => {
                 parts.check(number)?;
                 return Ok(vec![number.clone()]);
@@ -76,6 +85,7 @@ pub(crate) fn successes<T, E>(attempts: impl IntoIterator<Item = Result<T, E>>) 
 impl fmt::Display for ShownName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            ShownName::Tail { window } => f.write_str(&tail::name_in(window)),
             ShownName::Number(number) => number.fmt(f),
             ShownName::Topic(topic, narrow) => write!(f, "{}{narrow}", topic.name()),
         }

@@ -24,6 +24,7 @@ mod settings;
 mod sliced;
 mod styles;
 pub(crate) mod table;
+pub(crate) mod tail;
 mod timeline;
 mod trade_off;
 mod units;
@@ -115,7 +116,7 @@ fn half(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
 /// Whether `name` means the figure whose files have this stem.
 pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
     let is_of_a_value = stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !HALVES.contains(&stem);
-    stem == name || [CURVES, GRIDS, FAULT_CURVES, FAULT_GRIDS].contains(&name) && is_of_a_value
+    stem == name || [CURVES, GRIDS, FAULT_CURVES, FAULT_GRIDS, tail::NAME].contains(&name) && is_of_a_value
 }
 
 /// What a sweep must have for the figure `name` to exist, where that is not obvious.
@@ -128,6 +129,7 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
             "it needs an axis on R or W, and operations both without a fault and from one on, in results of version 0.11 or later, or 0.13 with cases",
         ),
         "visibility" => Some(visibility::ADVICE),
+        tail::NAME => Some("it needs runs with `--show tail`"),
         _ => None,
     }
 }

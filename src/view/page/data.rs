@@ -11,6 +11,7 @@ use crate::results::summary::SummaryOfSweep;
 use crate::scenario::sweep::written_name;
 use crate::view::cases::{CaseSheet, Selection};
 use crate::view::caveats::Caveats;
+use crate::view::form::tail::TailTable;
 use crate::view::form::{self, Contents, Sheet};
 use crate::view::{ONE_WORKER, assumed_delays};
 
@@ -41,6 +42,7 @@ fn of_run(run: &RunFiles) -> Json {
         "summary": run.values.encode(),
         "manifest": run.origin.encode(),
         "scenario": run.scenario,
+        "tail": tail_tables(form::tail::run_tables(&run.values)),
     })
 }
 
@@ -77,6 +79,8 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
     data["summary"] = shown.encode();
     // The page has those of them that it shows, in words.
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("outcomes"));
+    data["summary"].as_object_mut().map(|summary| summary.shift_remove("tail"));
+    data["tail"] = tail_tables(form::tail::sweep_tables(&shown));
     data["staleness"] = rows(&sweep.path.join("staleness.csv"), &sweep.staleness)?;
     Ok(data)
 }
@@ -111,6 +115,13 @@ fn sheet(mut sheet: Sheet) -> Json {
         "unseen": sheet.findings.unseen,
         "legend": sheet.full_legend().join("; "),
     })
+}
+
+fn tail_tables(tables: Vec<TailTable>) -> Json {
+    tables
+        .into_iter()
+        .map(|table| json!({ "above": table.above, "sheet": sheet(table.sheet), "below": table.below }))
+        .collect()
 }
 
 fn notices(Caveats { left_out, voiding, warnings, weakening, informing, .. }: Caveats) -> Json {

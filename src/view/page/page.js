@@ -64,9 +64,24 @@ function header(sweep) {
     DATA.assumed_delays && el("p", { class: "warning", id: "assumed-delays" }, `${DATA.assumed_delays}.`),
     DATA.one_worker && el("p", { class: "warning", id: "one-worker" }, DATA.one_worker),
     DATA.notices.weakening.length > 0 && el("ul", { class: "notices" }, DATA.notices.weakening.map((text) => el("li", {}, withCode(text)))),
+    DATA.tail.length > 0 && el("div", { id: "tail" }, DATA.tail.map(tailTable)),
     el("dl", { class: "facts" }, facts),
     DATA.omissions && el("p", { class: "hint", id: "omissions" }, DATA.omissions),
   ]);
+}
+
+/** One table of the latency breakdown, with the sentences around it. */
+function tailTable({ above, sheet: { labels, rows, columns }, below }) {
+  const head = el("tr", {},
+    labels.map((text) => el(text ? "th" : "td", { scope: text && "col" }, text)),
+    columns.map(({ name }) => el("th", { scope: "col", class: "number" }, name.replace("- ", "-"))));
+  const row = (names, index) => el("tr", {},
+    names.map((text) => el("th", { scope: "row" }, text)),
+    columns.map(({ cells }) => el("td", { class: "number" }, cells[index])));
+  return el("div", {},
+    above.map((text) => el("p", {}, text)),
+    columns.length > 0 && scroller(above.at(-1) ?? labels[0], el("table", {}, el("thead", {}, head), el("tbody", {}, rows.map(row)))),
+    below.map((text) => el("p", { class: "hint" }, text)));
 }
 
 /** What the clients saw, as the terminal has it. With many columns each phase gets a table, so that none is out of sight. */

@@ -52,6 +52,7 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     settings::settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
     settings::zero_note(&mut out, &run.columns, width);
     facts::write(&mut out, &facts::of_run(run, verbosity), width);
+    super::tail::write(&mut out, &form::tail::run_tables(run), width);
     out.push('\n');
     if is_detailed && run.expect.is_empty() && run.steps.iter().all(|step| step.held.is_none()) {
         let _ = writeln!(out, "  {DIM}{NOTHING_TESTED}{RESET}");

@@ -7,7 +7,7 @@ use crate::common::{Folder, one_line};
 fn advised_screen(place: &Folder, sweep: &str) -> String {
     let screen = place.ok(sweep);
     let (_, more) = screen.split_once("More: dynamo-sim ").unwrap_or_else(|| panic!("{screen}"));
-    place.ok(more.split("(or").next().unwrap())
+    place.ok(more.split(['(', '\n']).next().unwrap())
 }
 
 /// The values of a number in the table of a topic, by setting.

@@ -45,6 +45,12 @@ impl Admission {
         self.waiting.len()
     }
 
+    /// The request that is admitted next, with its arrival time.
+    pub fn oldest_waiting(&self) -> Option<(SimTime, RequestHeader)> {
+        let (arrived_at, Incoming::Get(header) | Incoming::Put(_, Arrival { header, .. })) = self.waiting.front()?;
+        Some((*arrived_at, *header))
+    }
+
     /// The waiting requests that came straight from a client. The node that has forwarded a put still answers for it.
     pub fn waiting_of_clients(&self) -> impl Iterator<Item = RequestHeader> {
         self.waiting.iter().filter_map(|(_, incoming)| match incoming {

@@ -17,6 +17,9 @@ impl Context<'_> {
         }
         let transfer_ns = (self.shared.config.storage.transfer_ns(bytes as f64) * slowdown).round() as u64;
         self.stats.pipe_busy = self.stats.pipe_busy.saturating_add(transfer_ns);
+        if self.out.interest.steps {
+            self.memory.storage.note_pipe_entry(slot);
+        }
         let free_at = &mut self.memory.storage.pipe_free_at;
         let wait = free_at.0.saturating_sub(self.now.0);
         let time = Span(wait.saturating_add(transfer_ns)).min(Span::MAX);

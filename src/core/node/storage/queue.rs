@@ -137,6 +137,17 @@ pub struct Access<'a> {
     pub since: SimTime,
 }
 
+/// The timeline of an access that is in service.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct AccessTimes {
+    pub queued_at: SimTime,
+    /// When it got a worker.
+    pub started_at: SimTime,
+    /// When the bytes of earlier accesses had passed the disk's throughput limit.
+    pub pipe_entered_at: SimTime,
+    pub ends_at: SimTime,
+}
+
 /// A job whose last access is over.
 #[derive(Debug)]
 pub struct Finished {
@@ -164,6 +175,8 @@ pub struct StorageQueue {
     pub slices: Option<u32>,
     /// When the disk will have transferred the bytes of all accesses in service.
     pub(super) pipe_free_at: SimTime,
+    /// By slot, when the latest access entered the pipe. Kept only for observers of node steps.
+    pub(super) pipe_entries: Vec<SimTime>,
 }
 
 impl StorageQueue {
@@ -179,6 +192,7 @@ impl StorageQueue {
             lanes: None,
             slices,
             pipe_free_at: SimTime::ZERO,
+            pipe_entries: Vec::new(),
         }
     }
 
@@ -320,6 +334,24 @@ impl StorageQueue {
     pub(in crate::node) fn in_service(&self, slot: u32) -> (&Job, u32) {
         let Queued { job, done, .. } = &self.slots[slot as usize];
         (job, *done)
+    }
+
+    pub(in crate::node) fn access_times(&self, slot: u32) -> AccessTimes {
+        let Queued { since, served_at, ends_at, .. } = self.slots[slot as usize];
+        // An entry that an earlier access has left in this slot is not after `served_at`.
+        let pipe_entered_at =
+            self.pipe_entries.get(slot as usize).map_or(served_at, |&at| at.clamp(served_at, ends_at));
+        AccessTimes { queued_at: since, started_at: served_at, pipe_entered_at, ends_at }
+    }
+
+    /// Records that the access in `slot` enters the pipe as soon as it is free.
+    #[cold]
+    pub(super) fn note_pipe_entry(&mut self, slot: u32) {
+        let slot = slot as usize;
+        if self.pipe_entries.len() <= slot {
+            self.pipe_entries.resize(slot + 1, SimTime::ZERO);
+        }
+        self.pipe_entries[slot] = self.pipe_free_at;
     }
 
     /// Records when the access in `slot` will end.

@@ -33,6 +33,9 @@ impl Node {
             self.stats
                 .change_busy_time(storage.separate_stage(slot), |busy| busy.wrapping_sub(from.0).wrapping_add(to.0));
         }
+        for entry in storage.pipe_entries.iter_mut().filter(|entry| **entry > now) {
+            *entry = new_end(entry.since(now));
+        }
         if storage.pipe_free_at > now {
             let from = storage.pipe_free_at;
             let to = new_end(storage.pipe_free_at.since(now));

@@ -1,0 +1,83 @@
+//! Selects the slowest operations from the sums, and totals their components.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::sums::{BucketSums, OperationSums};
+use crate::cluster::critical_path::Component;
+use crate::kernel::ids::NodeId;
+use crate::kernel::sort;
+
+/// The fewest operations that a band of the slowest ones may have.
+const BAND_OPERATIONS_MIN: u64 = 10;
+
+/// The successful operations above some latency.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Band {
+    /// The number of operations.
+    pub operations: u64,
+    /// The components that took any time, the largest first.
+    pub components: Vec<ComponentTotal>,
+}
+
+/// The time that the operations of a band spent in one component.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ComponentTotal {
+    /// The component.
+    pub component: Component,
+    /// The sum over all operations.
+    pub time_ns: u128,
+    /// The number of operations in which this component was the largest.
+    pub largest_in: u64,
+    /// The node with the largest part of the time, and that part.
+    pub top_node: Option<(NodeId, u128)>,
+}
+
+impl OperationSums {
+    /// Returns about the slowest `1 / one_in` of the successful operations, or `None` if they are too few.
+    ///
+    /// A band has whole buckets, so it ends at the bucket boundary that is nearest to the wanted count.
+    pub fn band(&self, one_in: u64) -> Option<Band> {
+        let wanted = self.succeeded() / one_in;
+        let needed = if one_in == 1 { 1 } else { BAND_OPERATIONS_MIN };
+        if wanted < needed {
+            return None;
+        }
+
+        let mut buckets = Vec::new();
+        let mut operations = 0;
+        for bucket in self.buckets.values().rev() {
+            let with_bucket = operations + bucket.operations;
+            if operations >= needed && wanted.abs_diff(operations) < wanted.abs_diff(with_bucket) {
+                break;
+            }
+            buckets.push(bucket);
+            operations = with_bucket;
+        }
+
+        let mut components = Vec::from_iter(Component::ALL.iter().map(|&component| total(component, &buckets)));
+        components.retain(|total| total.time_ns > 0);
+        sort::by_key(&mut components, |total| Reverse(total.time_ns));
+        Some(Band { operations, components })
+    }
+}
+
+fn total(component: Component, buckets: &[&BucketSums]) -> ComponentTotal {
+    let mut total = ComponentTotal { component, time_ns: 0, largest_in: 0, top_node: None };
+    let mut by_node: BTreeMap<NodeId, u128> = BTreeMap::new();
+    for bucket in buckets {
+        if let Some((_, operations)) = bucket.largest().iter().find(|(largest, _)| *largest == component) {
+            total.largest_in += operations;
+        }
+        for (_, node, time_ns) in bucket.times().filter(|(other, ..)| *other == component) {
+            total.time_ns += u128::from(time_ns);
+            if let Some(node) = node {
+                *by_node.entry(node).or_default() += u128::from(time_ns);
+            }
+        }
+    }
+    total.top_node = by_node.into_iter().min_by_key(|(_, time_ns)| Reverse(*time_ns));
+    total
+}

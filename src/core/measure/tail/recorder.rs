@@ -1,0 +1,161 @@
+//! Adds the critical paths of a run to its sums. Operations count in the same windows as in the latency metrics.
+
+use std::collections::BTreeMap;
+
+use super::sums::{OperationSums, TailSums};
+use crate::cluster::config::{RunConfig, WindowSpan};
+use crate::cluster::critical_path::{CriticalPaths, Segment};
+use crate::cluster::observation::{Finished, Interest, Observation, Observer};
+use crate::cluster::outcome::RunEnd;
+use crate::kernel::ids::SessionId;
+use crate::kernel::map::Map;
+use crate::kernel::time::SimTime;
+use crate::measure::metrics::OpClass;
+use crate::protocol::operation::Outcome;
+
+/// An observer that records the latency breakdown of a run.
+#[derive(Debug)]
+pub struct TailRecorder {
+    paths: CriticalPaths,
+    groups: Groups,
+    /// The bit of the window `before` until the first fault, then 0.
+    undecided_before: u64,
+    during: u64,
+    /// When the operation that is reported next was due.
+    due_at: SimTime,
+    /// Finished operations that may still drop out of `before`; see `measure::before`.
+    held: Vec<HeldOperation>,
+    /// The number of open parts of each operation in `before`.
+    open_parts: Map<(SimTime, SessionId), u32>,
+}
+
+/// Sums by [`OpClass::index`] and bit mask of windows.
+#[derive(Debug, Default)]
+struct Groups(BTreeMap<(usize, u64), OperationSums>);
+
+#[derive(Debug)]
+struct HeldOperation {
+    due_at: SimTime,
+    session: SessionId,
+    class: usize,
+    windows: u64,
+    path: Option<Vec<Segment>>,
+}
+
+impl Groups {
+    /// Counts an operation. One without a path has failed.
+    fn add(&mut self, class: usize, windows: u64, path: Option<&[Segment]>) {
+        if windows == 0 {
+            return;
+        }
+        let sums = self.0.entry((class, windows)).or_default();
+        match path {
+            Some(path) => sums.add_path(path),
+            None => sums.failed += 1,
+        }
+    }
+}
+
+impl TailRecorder {
+    /// Creates the recorder for one run.
+    pub fn new(config: &RunConfig) -> TailRecorder {
+        TailRecorder {
+            paths: CriticalPaths::new(config),
+            groups: Groups::default(),
+            undecided_before: config.mask_of(WindowSpan::Before),
+            during: config.mask_of(WindowSpan::During),
+            due_at: SimTime::ZERO,
+            held: Vec::new(),
+            open_parts: Map::default(),
+        }
+    }
+
+    /// Returns the sums of the finished run.
+    pub fn finish(mut self, config: &RunConfig, end: &RunEnd) -> TailSums {
+        self.release_held(SimTime::MAX);
+        for unfinished in &end.unfinished {
+            self.groups.add(unfinished.kind as usize, unfinished.windows, None);
+        }
+
+        let mut groups = BTreeMap::new();
+        for ((class, mask), sums) in self.groups.0 {
+            let windows = config.windows.iter().enumerate().filter(|(index, _)| mask >> index & 1 == 1);
+            groups.insert((class, windows.map(|(_, window)| window.name.clone()).collect()), sums);
+        }
+        TailSums { runs: 1, groups }
+    }
+
+    fn count(&mut self, class: usize, session: SessionId, windows: u64, has_succeeded: bool) {
+        let path = has_succeeded.then(|| self.paths.latest());
+        if windows & self.undecided_before == 0 {
+            self.groups.add(class, windows, path);
+        } else {
+            self.held.push(HeldOperation { due_at: self.due_at, session, class, windows, path: path.map(Vec::from) });
+        }
+    }
+
+    fn on_finished(&mut self, finished: &Finished<'_>) {
+        let &Finished { kind, session, windows, outcome, never_tried, .. } = finished;
+        self.count(kind as usize, session, windows, outcome == Outcome::Ok);
+        if let Some(skipped) = never_tried {
+            self.count(skipped as usize, session, windows, false);
+        }
+
+        let key = (self.due_at, session);
+        if windows & self.undecided_before != 0
+            && let Some(parts @ 2..) = self.open_parts.remove(&key)
+        {
+            self.open_parts.insert(key, parts - 1);
+        }
+    }
+
+    fn release_held(&mut self, until: SimTime) {
+        for held in self.held.extract_if(.., |held| held.due_at < until) {
+            self.groups.add(held.class, held.windows, held.path.as_deref());
+        }
+    }
+
+    /// Takes the remaining operations out of `before`. The finished parts of open operations move to `during`.
+    fn on_first_fault(&mut self) {
+        let before = std::mem::take(&mut self.undecided_before);
+        for held in std::mem::take(&mut self.held) {
+            let mut windows = held.windows & !before;
+            if self.open_parts.contains_key(&(held.due_at, held.session)) {
+                windows |= self.during;
+            }
+            self.groups.add(held.class, windows, held.path.as_deref());
+        }
+    }
+}
+
+impl Observer for TailRecorder {
+    fn interest(&self) -> Interest {
+        self.paths.interest()
+    }
+
+    fn wants_first_values(&self) -> bool {
+        false
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        self.paths.observe(now, observation);
+        match *observation {
+            Observation::Due { at } => self.due_at = at,
+            Observation::Started { session, windows, .. } if windows & self.undecided_before != 0 => {
+                *self.open_parts.entry((self.due_at, session)).or_default() += 1;
+            }
+            Observation::Finished(finished) => self.on_finished(finished),
+            // A multi-get has the critical path of its last get, which has just finished.
+            Observation::MultiGetEnded(end) => {
+                self.count(OpClass::MultiGet.index(), end.session, end.windows, end.outcome == Some(Outcome::Ok));
+            }
+            Observation::BeforeReaches { until, is_final } => {
+                self.release_held(until);
+                if is_final {
+                    self.on_first_fault();
+                }
+            }
+            _ => {}
+        }
+    }
+}

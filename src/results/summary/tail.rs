@@ -1,0 +1,89 @@
+//! The latency breakdown as `summary.json` stores it.
+
+pub use crate::cluster::critical_path::Component as LatencyComponent;
+use crate::encoding::{keyed, record};
+
+keyed!(LatencyComponent, LatencyComponent::ALL, LatencyComponent::name);
+
+record! {
+    /// The latency breakdowns of a run or a sweep.
+    #[derive(Clone, PartialEq, Debug, Default)]
+    pub(crate) struct TailSummary {
+        /// The windows that were asked for.
+        pub shown_windows: Vec<String>,
+        /// By setting, window and type of operation.
+        pub breakdowns: Vec<LatencyBreakdown>,
+        /// The settings that have no breakdown because they are sampled.
+        pub sampled_settings: Vec<usize> [Sparse],
+        /// The settings that have no breakdown because some of their runs did not record it.
+        pub incomplete_settings: Vec<usize> [Sparse],
+    }
+}
+
+record! {
+    /// Where one type of operation spent its time, pooled over the runs of a setting.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct LatencyBreakdown {
+        /// The index of the setting.
+        pub setting: usize,
+        /// `all`, or the name of a window such as `during`.
+        pub window: String,
+        /// `get`, `put`, `update`, `delete` or `multi_get`. Gets and puts include those within updates.
+        pub operation: String,
+        /// The number of successful operations.
+        pub succeeded: u64,
+        /// The number of operations that failed or never ended. No band includes them.
+        pub failed: u64,
+        /// All successful operations, then their slowest 10 %, 1 % and 0.1 %, as far as each has ten.
+        pub bands: Vec<LatencyBand>,
+    }
+}
+
+record! {
+    /// The slowest of the successful operations.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct LatencyBand {
+        /// The nominal fraction of the operations: 1, 0.1, 0.01 or 0.001.
+        pub slowest: f64,
+        /// The actual count. A band has whole latency buckets, so it may differ from the nominal one.
+        pub operations: u64,
+        /// The mean latency, which is the sum of the components' means.
+        pub mean_ms: f64,
+        /// The components that took any time, the largest first.
+        pub components: Vec<ComponentTime>,
+    }
+}
+
+record! {
+    /// The time that the operations of a band spent in one component.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct ComponentTime {
+        /// The kind of wait.
+        pub component: LatencyComponent,
+        /// The mean over all operations of the band.
+        pub mean_ms: f64,
+        /// The number of operations in which this component was the largest.
+        pub largest_in: u64,
+        /// The node that accounts for the largest part of the time.
+        pub node: Option<String> [Sparse],
+        /// That part, from 0 to 1.
+        pub node_fraction: Option<f64> [Sparse],
+    }
+}
+
+impl LatencyBreakdown {
+    /// The fraction of the operations that failed or never ended.
+    pub fn failure_rate(&self) -> f64 {
+        self.failed as f64 / (self.failed as f64 + self.succeeded as f64).max(1.0)
+    }
+}
+
+impl LatencyBand {
+    /// The mean time in a component, which is 0 if no operation waited there.
+    pub fn component_ms(&self, component: LatencyComponent) -> f64 {
+        self.components.iter().find(|time| time.component == component).map_or(0.0, |time| time.mean_ms)
+    }
+}

@@ -1,0 +1,56 @@
+//! Parses requests for the latency breakdown: `tail` and `tail in WINDOW`.
+
+use super::custom::OptionError;
+use super::options::{FigureOptions, Kind};
+use crate::check::expectation::Narrow;
+use crate::scenario::input_error::InputError;
+
+pub(crate) const TAIL: &str = "tail";
+
+/// Returns the window that `text` selects, or `None` if it does not name the breakdown.
+pub(crate) fn parse_window(text: &str) -> Result<Option<String>, InputError> {
+    let Ok((name, mut narrow)) = Narrow::split(text) else { return Ok(None) };
+    if !name.eq_ignore_ascii_case(TAIL) {
+        return Ok(None);
+    }
+    let window = narrow.window.take().unwrap_or_else(|| "all".into());
+    if narrow != Narrow::default() {
+        return Err(InputError::new("`tail` can be narrowed only to a window, like `tail in during`"));
+    }
+    Ok(Some(window))
+}
+
+/// The inverse of [`parse_window`].
+pub(crate) fn name_in(window: &str) -> String {
+    if window == "all" { TAIL.into() } else { format!("{TAIL} in {window}") }
+}
+
+/// Returns the window of a figure of the breakdown, or `None` for any other figure.
+pub(crate) fn figure_window(options: &FigureOptions) -> Result<Option<String>, OptionError> {
+    let mut windows = Vec::new();
+    for name in &options.y {
+        windows.extend(parse_window(name).map_err(|error| ("y", error))?);
+    }
+    let Some(window) = windows.pop() else { return Ok(None) };
+    if options.y.len() > 1 {
+        return Err(("y", InputError::new("`tail` cannot share a figure with other numbers")));
+    }
+
+    let unsupported = [
+        ("x", options.x.is_some()),
+        ("by", options.by.is_some()),
+        ("kind", !matches!(options.kind()?, Kind::Marks | Kind::Bars)),
+        ("baseline", !options.baseline.is_empty()),
+        ("medians", options.medians),
+        ("tail", options.tail),
+    ];
+    if let Some((field, _)) = unsupported.into_iter().find(|(_, is_given)| *is_given) {
+        let error = InputError::new("does not apply to the stacked bars of `tail`");
+        return Err((field, error.hint("`where` selects settings, and tail.csv has all numbers")));
+    }
+    match &options.window {
+        None => Ok(Some(window)),
+        Some(other) if window == "all" || window == *other => Ok(Some(other.clone())),
+        Some(_) => Err(("window", InputError::new(format!("contradicts `{}`", name_in(&window))))),
+    }
+}

@@ -1,0 +1,86 @@
+//! The lines that say where an operation spent its time.
+
+use std::cmp::Reverse;
+
+use serde_json::{Value as Json, json};
+
+use super::filter::LineTags;
+use super::{Kind, Text, Trace};
+use crate::cluster::critical_path::{Component, CriticalPaths, Segment, time_by_component};
+use crate::cluster::observation::Finished;
+use crate::kernel::sort;
+use crate::kernel::time::{SimTime, Span};
+use crate::protocol::operation::Outcome;
+
+impl Trace<'_> {
+    /// Makes the trace follow each successful operation with its critical path.
+    pub(crate) fn explain_latencies(&mut self) {
+        self.paths = Some(CriticalPaths::new(self.names.config));
+    }
+
+    pub(super) fn write_critical_path(&mut self, now: SimTime, finished: &Finished<'_>) {
+        let Some(paths) = &self.paths else { return };
+        let tags = |event| LineTags::new(Kind::Operations, event).key(finished.key).op(Some(finished.op));
+        if finished.part || finished.outcome != Outcome::Ok || !self.wants(now, &tags("latency")) {
+            return;
+        }
+
+        let mut lines = Vec::new();
+        for segment in paths.latest() {
+            // The lines of messages already have their network delays.
+            let is_network = matches!(
+                segment.component,
+                Component::ClientNetwork | Component::LocalNetwork | Component::CrossRegionNetwork
+            );
+            if !is_network {
+                lines.push((tags("critical_wait"), self.wait_text(segment)));
+            }
+        }
+        lines.push((tags("latency"), sum_text(paths.latest())));
+
+        let client = self.names.session(finished.session);
+        for (tags, text) in lines {
+            self.emit_line(now, &tags, client.clone(), self.op_name(&tags), text);
+        }
+    }
+
+    fn wait_text(&self, segment: &Segment) -> Text {
+        let component = segment.component.name();
+        let node = segment.node.map(|node| self.names.node(node));
+        let place = node.as_ref().map_or(String::new(), |node| format!(" {} {node}", segment.component.preposition()));
+        let from_ms = segment.from.as_ms();
+        let duration_ms = segment.duration().as_ms();
+
+        let text = format!(
+            "critical path: {component}{place}, {} ms from {} ms",
+            milliseconds(segment.duration().0),
+            milliseconds(segment.from.0)
+        );
+        let fields = vec![
+            ("component", json!(component)),
+            ("node", json!(node)),
+            ("from_ms", json!(from_ms)),
+            ("duration_ms", json!(duration_ms)),
+        ];
+        (text, fields)
+    }
+}
+
+/// Truncates to microseconds, like the other times of a trace.
+fn milliseconds(ns: u64) -> String {
+    format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
+}
+
+fn sum_text(path: &[Segment]) -> Text {
+    let mut times = Vec::from_iter(time_by_component(path));
+    sort::by_key(&mut times, |(_, time)| Reverse(*time));
+    let latency = Span(times.iter().map(|(_, time)| time.0).sum());
+
+    let mut text = format!("latency {} ms", milliseconds(latency.0));
+    for (index, (component, time)) in times.iter().enumerate() {
+        let sign = if index == 0 { '=' } else { '+' };
+        text += &format!(" {sign} {} {}", component.name(), milliseconds(time.0));
+    }
+    let components = Json::from_iter(times.iter().map(|(component, time)| (component.name(), time.as_ms())));
+    (text, vec![("latency_ms", json!(latency.as_ms())), ("components_ms", components)])
+}

@@ -1,0 +1,159 @@
+//! The latency breakdown as stacked bars: one for each setting, or for each band of a single setting.
+
+use super::common::{NAMES_MAX, capital, file_name, plural, run_subtitle};
+use super::request::Request;
+use super::settings::Settings;
+use crate::kernel::sort;
+use crate::measure::wording::{brief, count, share};
+use crate::plot::stacks::{Layer, StackPanel, StackRow, StackedBar, Stacks};
+use crate::plot::{Drawing, Style};
+use crate::results::reader::Results;
+use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
+use crate::scenario::input_error::InputError;
+use crate::view::tail::{
+    band_name, by_operation, common_band, failing_percentile, gap_notes, ranked_components, window_suffix,
+};
+
+/// Not `tail`, which scenarios use for figures of their own.
+pub(super) const NAME: &str = "tail-breakdown";
+
+const METHOD: &str = "Mean time on the critical path of successful requests.";
+
+/// Draws the breakdown in one window. Fails if it has no operations.
+pub(crate) fn figure(
+    results: &Results,
+    tail: &TailSummary,
+    request: &Request,
+    window: &str,
+) -> Result<Drawing, InputError> {
+    let mut figure = Stacks {
+        name: if window == "all" { NAME.into() } else { format!("{NAME}-in-{}", file_name(window)) },
+        title: format!("Where the slowest requests spend their time{}", window_suffix(window)),
+        x_label: "Mean latency (ms)".into(),
+        notes: gap_notes(tail, window),
+        ..Stacks::default()
+    };
+    match results {
+        Results::Run(run) => {
+            figure.about = run_subtitle(run, METHOD);
+            add_band_bars(&mut figure, &by_operation(tail, window, |_| true).concat());
+        }
+        Results::Sweep(sweep) => {
+            let settings = Settings::new(sweep, request);
+            let operations = by_operation(tail, window, |setting| settings.numbered(setting).is_some());
+            if settings.list.len() == 1 {
+                figure.about = settings.about(METHOD);
+                add_band_bars(&mut figure, &operations.concat());
+            } else {
+                figure.about = settings.subtitle_with_keys(METHOD);
+                add_setting_bars(&mut figure, &settings, &operations);
+            }
+        }
+    }
+
+    if figure.layers.is_empty() {
+        let reason =
+            figure.notes.first().map_or("no successful operation took any time", |note| note.trim_end_matches('.'));
+        return Err(InputError::new(reason));
+    }
+    Ok(Drawing::Stacks(figure))
+}
+
+fn add_band_bars(figure: &mut Stacks, breakdowns: &[&LatencyBreakdown]) {
+    let Some(most_bands) = breakdowns.iter().map(|breakdown| &breakdown.bands).max_by_key(|bands| bands.len()) else {
+        return;
+    };
+    figure.rows = most_bands.iter().map(|band| StackRow { label: band_name(band), setting: None }).collect();
+    let components = add_layers(figure, breakdowns.iter().flat_map(|breakdown| &breakdown.bands));
+
+    for breakdown in breakdowns {
+        let mut bars = Vec::from_iter((0..most_bands.len()).map(|index| bar(breakdown, index, &components)));
+        for slower in bars.iter_mut().skip(1) {
+            slower.warning.clear();
+        }
+        figure.panels.push(StackPanel { title: capital(&plural(&breakdown.operation)), bars });
+    }
+}
+
+fn add_setting_bars(figure: &mut Stacks, settings: &Settings<'_>, operations: &[Vec<&LatencyBreakdown>]) {
+    let drawn = &settings.list[..settings.list.len().min(NAMES_MAX)];
+    if drawn.len() < settings.list.len() {
+        figure.notes.push(format!("Only the first {NAMES_MAX} settings are drawn; --where selects others."));
+    }
+    for setting in drawn {
+        figure.rows.push(StackRow { label: settings.label(setting), setting: Some(setting.number as u64) });
+    }
+    let bands = Vec::from_iter(operations.iter().flat_map(|breakdowns| compared_bands(breakdowns)));
+    let components = add_layers(figure, bands.iter().copied());
+    if let Some(fewest) = bands.iter().map(|band| band.operations).min() {
+        figure.notes.push(format!("Requests in each bar: {} or more.", count(fewest)));
+    }
+
+    for breakdowns in operations {
+        let band_index = common_band(breakdowns);
+        let mut panel = StackPanel { title: capital(&plural(&breakdowns[0].operation)), bars: Vec::new() };
+        if let Some(band) = compared_bands(breakdowns).first() {
+            panel.title += &format!(", {}", band_name(band));
+        }
+        for setting in drawn {
+            panel.bars.push(match breakdowns.iter().find(|breakdown| breakdown.setting == setting.number) {
+                Some(breakdown) => bar(breakdown, band_index, &components),
+                None => StackedBar { label: "no data".into(), ..StackedBar::default() },
+            });
+        }
+        figure.panels.push(panel);
+    }
+}
+
+fn compared_bands<'a>(breakdowns: &[&'a LatencyBreakdown]) -> Vec<&'a LatencyBand> {
+    let index = common_band(breakdowns);
+    breakdowns.iter().filter_map(|breakdown| breakdown.bands.get(index)).collect()
+}
+
+/// Adds a layer for each component of the bands, and returns the components in the same order.
+fn add_layers<'a>(figure: &mut Stacks, bands: impl Iterator<Item = &'a LatencyBand>) -> Vec<LatencyComponent> {
+    let mut components = ranked_components(bands);
+    sort::ascending(&mut components);
+    for &component in &components {
+        figure.layers.push(Layer { name: component.name().into(), style: style(component).number() });
+    }
+    components
+}
+
+fn bar(breakdown: &LatencyBreakdown, band_index: usize, components: &[LatencyComponent]) -> StackedBar {
+    let mut bar = StackedBar::default();
+    if let Some(band) = breakdown.bands.get(band_index) {
+        bar.values = components.iter().map(|&component| band.component_ms(component)).collect();
+        bar.label = brief(band.mean_ms);
+    } else if breakdown.succeeded > breakdown.failed {
+        bar.label = "too few".into();
+    }
+    if failing_percentile(breakdown).is_some() {
+        bar.warning = format!("{} failed", share(breakdown.failure_rate()));
+    }
+    bar
+}
+
+/// A component looks the same in every figure. There are more components than colours, so the rarer ones are hatched.
+fn style(component: LatencyComponent) -> Style {
+    let [blue, red, green, pink, orange, sky, black] = [0, 1, 2, 3, 4, 5, 6];
+    let (color, is_hatched) = match component {
+        LatencyComponent::ClientNetwork => (sky, false),
+        LatencyComponent::LocalNetwork => (blue, false),
+        LatencyComponent::CrossRegionNetwork => (green, false),
+        LatencyComponent::PeerTimeout => (pink, false),
+        LatencyComponent::DiskQueue => (red, false),
+        LatencyComponent::DiskService => (orange, false),
+        LatencyComponent::ClientWait => (sky, true),
+        LatencyComponent::ClientRetry => (green, true),
+        LatencyComponent::Retransmission => (blue, true),
+        LatencyComponent::HedgeDelay => (pink, true),
+        LatencyComponent::AdmissionQueue => (red, true),
+        LatencyComponent::Cpu => (orange, true),
+        LatencyComponent::Pause => (black, true),
+        _ => (black, false),
+    };
+    let mut style = Style::numbered(color);
+    style.0[1] = usize::from(is_hatched);
+    style
+}

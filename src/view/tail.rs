@@ -1,0 +1,87 @@
+//! The choice of bands and the wording that the tables and the figure of the latency breakdown share.
+
+use std::collections::BTreeMap;
+
+use super::place::window_words;
+use crate::kernel::sort;
+use crate::measure::metrics::OpClass;
+use crate::measure::wording::{counted, percent};
+use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
+
+/// Returns the breakdowns of the chosen settings in a window, in one non-empty list for each type of operation.
+pub(super) fn by_operation<'a>(
+    tail: &'a TailSummary,
+    window: &str,
+    is_chosen: impl Fn(usize) -> bool,
+) -> Vec<Vec<&'a LatencyBreakdown>> {
+    let mut lists = Vec::new();
+    for class in OpClass::ALL {
+        let mut list = Vec::from_iter(tail.breakdowns.iter().filter(|breakdown| breakdown.window == window));
+        list.retain(|breakdown| breakdown.operation == class.word() && is_chosen(breakdown.setting));
+        if !list.is_empty() {
+            lists.push(list);
+        }
+    }
+    lists
+}
+
+/// Returns the index of the slowest band that all settings have. A setting in which most operations fail does not
+/// limit the others.
+pub(super) fn common_band(breakdowns: &[&LatencyBreakdown]) -> usize {
+    let working = breakdowns.iter().filter(|breakdown| breakdown.succeeded > breakdown.failed);
+    let shared = working.map(|breakdown| breakdown.bands.len()).min();
+    let most = breakdowns.iter().map(|breakdown| breakdown.bands.len()).max();
+    shared.or(most).unwrap_or(0).saturating_sub(1)
+}
+
+/// Returns the components of the bands, ordered by the sum of their fractions of each band's latency.
+pub(super) fn ranked_components<'a>(bands: impl IntoIterator<Item = &'a LatencyBand>) -> Vec<LatencyComponent> {
+    let mut weights: BTreeMap<LatencyComponent, f64> = BTreeMap::new();
+    for band in bands {
+        for time in &band.components {
+            *weights.entry(time.component).or_default() += time.mean_ms / band.mean_ms;
+        }
+    }
+    let mut components = Vec::from_iter(weights.keys().copied());
+    sort::by(&mut components, |left, right| weights[right].total_cmp(&weights[left]));
+    components
+}
+
+/// `all` or `slowest 0.1%`.
+pub(super) fn band_name(band: &LatencyBand) -> String {
+    if band.slowest < 1.0 { format!("slowest {}", percent(band.slowest)) } else { "all".into() }
+}
+
+/// The words for a window with a leading space, or nothing for the whole run.
+pub(super) fn window_suffix(window: &str) -> String {
+    if window == "all" { String::new() } else { format!(" {}", window_words(window)) }
+}
+
+/// Returns the lowest of the usual percentiles that falls among the failed operations.
+pub(super) fn failing_percentile(breakdown: &LatencyBreakdown) -> Option<&'static str> {
+    let percentiles = [("P50", 0.5), ("P99", 0.01), ("P99.9", 0.001)];
+    let (name, _) = percentiles.into_iter().find(|(_, above)| breakdown.failure_rate() > *above)?;
+    Some(name)
+}
+
+/// Sentences that say which breakdowns are missing in a window, and why.
+pub(super) fn gap_notes(tail: &TailSummary, window: &str) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (settings, reason) in [
+        (&tail.sampled_settings, "sampled runs have no latencies"),
+        (&tail.incomplete_settings, "some runs did not record it"),
+    ] {
+        if settings.is_empty() {
+            continue;
+        }
+        if tail.breakdowns.is_empty() {
+            notes.push(format!("No latency breakdown: {reason}."));
+        } else {
+            notes.push(format!("No latency breakdown for {}: {reason}.", counted(settings.len(), "setting")));
+        }
+    }
+    if notes.is_empty() && tail.breakdowns.iter().all(|breakdown| breakdown.window != window) {
+        notes.push(format!("No latency breakdown: there were no operations{}.", window_suffix(window)));
+    }
+    notes
+}

@@ -86,7 +86,7 @@ impl Plan {
     #[cfg(feature = "cli")]
     pub(crate) fn stores_more(&self) -> bool {
         let shown = &self.campaign.loaded.shown;
-        !shown.numbers.is_empty() || !shown.pooled.is_empty()
+        !shown.numbers.is_empty() || !shown.pooled.is_empty() || shown.records_tail
     }
 
     /// The hash of the scenario and its overrides.

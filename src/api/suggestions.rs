@@ -3,12 +3,16 @@
 use std::path::Path;
 
 use super::{Nines, Policies, Results, Scenario};
+use crate::measure::Metric;
 use crate::results::command::{assignments, quoted, replay};
 use crate::results::summary::Summary;
 use crate::scenario::build::NO_FAILURES_WITHOUT_DURATION;
 
 /// The width of a screen in a pipe.
 const LINE_MAX: usize = 100;
+
+/// The operations that a P99 needs.
+const TAIL_HINT_OPERATIONS: u64 = 1_000;
 
 impl Results {
     /// The command to go on with. The details have one for each of the first violating runs, too.
@@ -17,7 +21,22 @@ impl Results {
         let all = repeats.chain([self.usual_next_step(policies)]);
         let mut lines = Vec::from_iter(all.take(if has_details { usize::MAX } else { 1 }));
         lines.extend(self.way_to_the_topics());
+        lines.extend(self.tail_hint());
         lines.join("\n")
+    }
+
+    /// Suggests the latency breakdown if the results lack it, and have enough operations for a tail.
+    fn tail_hint(&self) -> Option<String> {
+        let (verb, outcomes, is_sampled) = match &self.summary {
+            Summary::Run(run) => ("run", &run.outcomes, run.metric(&Metric::RunSample).is_some()),
+            Summary::Sweep(sweep) if sweep.has_cases() || self.manifest.is_choice() => return None,
+            Summary::Sweep(sweep) => ("sweep", &sweep.outcomes, sweep.is_sampled),
+        };
+        let has_load = outcomes.iter().any(|outcome| outcome.count >= TAIL_HINT_OPERATIONS);
+        if is_sampled || !has_load || self.stored_tail().is_some() {
+            return None;
+        }
+        Some(format!("Tail: {verb} again with --show tail to see where the slowest requests spent their time"))
     }
 
     /// The command that shows the mechanisms of a sweep with a load, unless it has been told what to show.

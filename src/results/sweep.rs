@@ -135,15 +135,19 @@ impl Sweep<'_> {
         let of_whole_runs: Vec<_> =
             self.results.advice.pooled.iter().map(|latencies| (&latencies[..], "all")).collect();
         tables::append_pooled(&mut settings, &of_whole_runs);
+        let summary = self.values()?;
         let mut files = vec![
             ("summary.csv", csv(settings)),
-            ("summary.json", pretty(&self.values()?.encode()).into_bytes()),
+            ("summary.json", pretty(&summary.encode()).into_bytes()),
             ("latency.csv", self.latency()),
             super::histograms::file(&self.campaign.loaded, aggregate),
             ("staleness.csv", self.staleness()),
             ("windows.csv", self.windows()?),
             ("differences.csv", self.differences()?),
         ];
+        if let Some(tail) = &summary.tail {
+            files.push(super::tail::file(&self.campaign.loaded, tail));
+        }
         if self.campaign.loaded.base.measures_regions() {
             files.extend(super::region_timelines::files(aggregate)?);
         }
@@ -222,6 +226,7 @@ impl Sweep<'_> {
             figures: loaded.shown.figures.clone(),
             styles: loaded.shown.styles.clone(),
             has_show: loaded.shown.is_declared(),
+            tail: super::summary::tail_bands::summarize_sweep(loaded, aggregate),
             tail_latencies: settings_table::tail_latencies(&self.campaign.loaded, self.results)?,
             seeds_for_p999: if has_curves { seeds_for_p999.into_iter().flatten().max() } else { None },
             assumes_one_worker: loaded.assumes_one_worker,

@@ -208,6 +208,7 @@ impl Campaign {
         let shown = &self.loaded.shown;
         [config.series, config.numbers] = [&shown.series, &[&shown.numbers[..], &shown.pooled].concat()]
             .map(|all| all.iter().map(ToString::to_string).collect());
+        config.records_tail = shown.records_tail;
         config.region_totals =
             aggregate::parts::has_regions(config) || shown.numbers.iter().any(|query| query.narrow.region().is_some());
         Ok((built.config, built.notices))

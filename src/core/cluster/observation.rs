@@ -11,6 +11,7 @@ use super::outcome::UnfinishedOperation;
 use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{self, Leg, MessageFate};
+use crate::node::ended_wait::EndedWait;
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, LocalMessage, Output};
@@ -282,6 +283,9 @@ pub struct NodeStep<'a> {
     /// The node after the step.
     pub here: Inspected<'a>,
     pub input: &'a Input,
+    /// The [`Header::number`] of the input, if it is a message from the network.
+    pub(crate) message_number: Option<u32>,
+    pub(crate) ended_wait: Option<EndedWait>,
     pub outputs: &'a [Output],
     pub local: &'a [LocalMessage],
     /// The replica placement that follows from the node's membership view after the step.

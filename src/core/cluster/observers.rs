@@ -111,12 +111,15 @@ impl Environment<'_> {
     /// outputs take effect.
     #[inline(never)]
     pub fn dispatch_observed(&mut self, listener: &mut impl Listener, node: NodeId, input: Input) {
+        let ended_wait = self.nodes[node.index()].wait_ended_by(&input);
         self.nodes[node.index()].handle(&mut self.shared, self.now, input.clone(), &mut self.outputs);
         let placement = self.placement_of(node);
         let keys = &self.shared.keys;
         let step = NodeStep {
             here: Inspector { nodes: &self.nodes, keys }.of(node),
             input: &input,
+            message_number: self.handled,
+            ended_wait,
             outputs: self.outputs.items(),
             local: &self.outputs.local,
             placement: &placement,

@@ -167,6 +167,7 @@ impl Codec {
         line.put("fresh", packed(&|to| pack_freshness(to, &distributions.freshness)));
         line.put("pools", distributions.pools.iter().map(encode_pool).collect());
 
+        line.put("tail", super::tail::encode(&distributions.tail));
         line.put("groups", row.groups.encode());
         line.put("parts", row.parts.iter().map(|part| self.encode_part(part)).collect());
         line.put("weights", row.weights.iter().map(|part| self.encode_part(part)).collect());
@@ -210,6 +211,7 @@ impl Codec {
             Format::One => (format1::answers(json)?, format1::broken_step(json)),
             _ => {
                 distributions.freshness = unpack_freshness(text("fresh"))?;
+                distributions.tail = super::tail::decode(&json["tail"])?;
                 (unpack_answers(text("answers"))?, json["broken_step"].as_str().map(String::from))
             }
         };
@@ -348,6 +350,7 @@ pub(super) fn latencies_of(json: &Json, layout: &Layout, row: &Row) -> Option<Di
     Some(Distributions {
         latency: unpack_latency(json["latency"].as_str().unwrap_or_default())?,
         freshness: Freshness::default(),
+        tail: Default::default(),
         unfinished: std::array::from_fn(|kind| count(Metric::Unfinished(MetricOp::ALL[kind]))),
         unfinished_multi_gets: count(Metric::MultiGetUnfinished),
         pools: json["pools"].as_array().into_iter().flatten().map(decode_pool).collect::<Option<_>>()?,

@@ -7,6 +7,8 @@ pub(crate) mod expectation_kind;
 pub(crate) mod expectation_words;
 pub(crate) mod of_run;
 pub(crate) mod script;
+pub(crate) mod tail;
+pub(super) mod tail_bands;
 
 use crate::campaign::verdicts::checklist::Omission;
 use std::borrow::Cow;
@@ -106,6 +108,8 @@ record! {
         pub(crate) has_show: bool [Sparse],
         /// With series or changes of the members: the faults and changes that figures shade. Since format 10.
         pub shaded: Vec<FaultSpan> [Sparse],
+        /// The latency breakdown, if it was asked for. Since format 15.
+        pub(crate) tail: Option<tail::TailSummary> [Sparse],
         /// The steps of a script with up to 15 operations. Since format 10.
         pub(crate) script: Vec<script::ScriptLine> [Sparse],
         /// What ran, in words. Since format 13.
@@ -270,6 +274,8 @@ record! {
         pub violated_steps: Vec<ViolatedStep> [Sparse],
         /// The first ten runs that by themselves violate an expectation or a step. Since format 12.
         pub violating_runs: Vec<ViolatingRun> [Sparse],
+        /// The latency breakdown, if it was asked for. Since format 15.
+        pub(crate) tail: Option<tail::TailSummary> [Sparse],
         /// Those of `show`. Since format 10.
         pub(crate) figures: Vec<FigureOptions> [Sparse],
         /// The rules of `show.style`. Since format 12.

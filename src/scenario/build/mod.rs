@@ -140,6 +140,7 @@ fn build(mut builder: Builder<'_>, like: Option<&RunConfig>) -> Result<Built, Ve
         region_totals: false,
         series: Vec::new(),
         numbers: Vec::new(),
+        records_tail: false,
         sample: 1,
         context_hash: Default::default(),
         bulk: None,

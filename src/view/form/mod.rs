@@ -12,6 +12,7 @@ pub(super) mod measure;
 mod run_harms;
 pub(super) mod selection;
 pub(super) mod setup;
+pub(super) mod tail;
 mod worst_step;
 
 use crate::check::expectation::Query;

@@ -31,6 +31,7 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     // Grids show no intervals, which a precision asks for.
     let grids = if !is_choice && sweep.precision.is_none() { Grids::from_sweep(sweep, width) } else { None };
     let shown = numbers(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
+    super::tail::write(&mut out, &form::tail::sweep_tables(sweep), width);
     out.push('\n');
     if let Some(found) = &sweep.answer {
         answer::others(&mut out, sweep, found, is_choice, verbosity, width);

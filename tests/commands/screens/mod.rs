@@ -41,7 +41,7 @@ fn lines_beside_topics(screen: &str) -> usize {
     let mut count = 0;
     let mut wraps_left = 0;
     for line in screen.lines() {
-        if is_topic(line) || line.starts_with("More: ") {
+        if is_topic(line) || line.starts_with("More: ") || line.starts_with("Tail: ") {
             wraps_left = 2;
         } else if wraps_left > 0 && line.starts_with("      ") {
             wraps_left -= 1;

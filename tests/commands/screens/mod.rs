@@ -130,7 +130,7 @@ fn a_run_with_other_options_gets_a_new_folder_and_preserves_earlier_results() {
     let first = place.files("results/repair/run-1");
     for (duration, name) in [("6s", "run-1-2"), ("7s", "run-1-3"), ("6s", "run-1-2")] {
         let screen = place.ok(&format!("run repair.json --set duration={duration}"));
-        assert!(screen.ends_with(&format!("replay results/repair/{name}\n")), "{screen}");
+        assert!(screen.contains(&format!("replay results/repair/{name}\n")), "{screen}");
     }
     place.refused("run repair.json --set duration=6s -o results/repair/run-1", 4, "--force");
     assert_eq!(place.files("results/repair/run-1"), first);

@@ -28,6 +28,7 @@ pub mod predict;
 mod replicas;
 pub(crate) mod stories;
 pub(crate) mod table_files;
+mod tail;
 #[cfg(feature = "cli")]
 pub(crate) mod terminal;
 mod topics;

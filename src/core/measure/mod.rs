@@ -33,6 +33,7 @@ pub mod share;
 mod slots;
 mod suspicions;
 pub mod sync;
+pub mod tail;
 pub mod tally;
 pub(crate) mod timeline;
 pub(crate) mod trials;

@@ -13,6 +13,7 @@ pub(super) mod peer_timeouts;
 mod run_harms;
 pub(super) mod selection;
 pub(super) mod setup;
+pub(super) mod tail;
 mod whole_run;
 mod worst_step;
 

@@ -44,7 +44,7 @@ fn lines_beside_topics(screen: &str) -> usize {
     let mut count = 0;
     let mut wraps_left = 0;
     for line in screen.lines() {
-        if is_topic(line) || line.starts_with("More: ") {
+        if is_topic(line) || line.starts_with("More: ") || line.starts_with("Tail: ") {
             wraps_left = 2;
         } else if wraps_left > 0 && line.starts_with("      ") {
             wraps_left -= 1;
@@ -133,7 +133,7 @@ fn a_run_with_other_options_gets_a_new_folder_and_preserves_earlier_results() {
     let first = place.files("results/repair/run-1");
     for (duration, name) in [("6s", "run-1-2"), ("7s", "run-1-3"), ("6s", "run-1-2")] {
         let screen = place.ok(&format!("run repair.json --set duration={duration}"));
-        assert!(screen.ends_with(&format!("replay results/repair/{name}\n")), "{screen}");
+        assert!(screen.contains(&format!("replay results/repair/{name}\n")), "{screen}");
     }
     place.refused("run repair.json --set duration=6s -o results/repair/run-1", 4, "--force");
     assert_eq!(place.files("results/repair/run-1"), first);

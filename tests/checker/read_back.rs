@@ -164,7 +164,7 @@ fn read_back(mut scenario: Json, seed: u64) -> usize {
 }
 
 fn replicas_have_caught_up(run: &Invocation) -> bool {
-    run.metric("divergent_keys.end") == 0.0
+    run.summary()["replicas"]["state"] == "caught_up" || run.metric("divergent_keys.end") == 0.0
 }
 
 #[test]

@@ -188,3 +188,9 @@ fn quorum_line_counts_repairs_of_stand_ins() {
     let to_stand_ins = number_before(&run.line("quorum"), "to stand-ins");
     assert!((to_stand_ins - during).abs() < 0.1 * during, "{to_stand_ins} and {during}");
 }
+
+#[test]
+fn hints_that_are_never_sent_stall_the_sync() {
+    let options = "--set cluster.anti_entropy=off --set cluster.hints.scan_every=never";
+    assert_eq!(Run::new(&format!("run crash.json {LIGHT_LOAD} {options}")).summary["replicas"]["state"], "stalled");
+}

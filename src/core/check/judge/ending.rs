@@ -48,7 +48,7 @@ impl Judge<'_> {
         self.sessions.items.count_lasting_at_the_end(&|key| self.replicas.reconciled(key, self.scheme));
         self.count_copies_at_the_end();
         self.end_vulnerable();
-        self.count_keys_behind(nodes);
+        self.count_keys_behind(ending);
         self.measure_convergence(self.conditions.last_change);
     }
 

@@ -4,10 +4,11 @@
 //! writes are checked separately only in that case.
 
 use super::{Chain, Exposed};
+use crate::check::delivery::DeliveryForecast;
 use crate::check::judge::Judge;
 use crate::check::judge::ground_truth::{any_covers, covers};
 use crate::check::judge::holdings::Disks;
-use crate::cluster::inspector::Inspector;
+use crate::cluster::observation::Ending;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::measure::judged::SETTLE_MIN;
 use crate::version::Version;
@@ -88,13 +89,13 @@ impl Judge<'_> {
 
     /// Counts the keys of which an owner lacks an acknowledged write, and decides whether background repair can finish
     /// the sync after the faults.
-    pub(in crate::check::judge) fn count_keys_behind(&mut self, nodes: Inspector<'_>) {
+    pub(in crate::check::judge) fn count_keys_behind(&mut self, ending: &Ending<'_>) {
         if self.numbers.syncs.is_empty() || self.vulnerable.unsynced.count == 0 {
             return;
         }
         let awaited_below = self.vulnerable.unsynced.recovering.back().map_or(0, |fault| fault.below);
         let has_anti_entropy = self.config.node.anti_entropy.is_some_and(|repair| repair.every.is_some())
-            || nodes.iter().any(|node| node.exchanges_open() > 0);
+            || ending.nodes.iter().any(|node| node.exchanges_open() > 0);
 
         let mut lacks_source = false;
         for (key, replicated) in self.replicas.keys.iter() {
@@ -107,7 +108,7 @@ impl Judge<'_> {
                 let unsynced = chain.iter().skip(chain.synced as usize);
                 let Some(write) = unsynced.take_while(|write| write.number < awaited_below).last() else { continue };
                 let can_be_copied = has_anti_entropy && replicated.copies(&write.version, self.scheme) > 0;
-                lacks_source = lacks_source || !can_be_copied && !self.has_hint_of(key, &write.version);
+                lacks_source = lacks_source || !can_be_copied && !self.will_be_handed_off(key, &write.version, ending);
             }
             if is_behind {
                 self.numbers.keys_behind += self.config.keys.weight(key);
@@ -118,6 +119,20 @@ impl Judge<'_> {
 
     fn may_be_in_flight(&self, key: KeyId, write: &Exposed) -> bool {
         !write.again && self.now.since(write.since) < SETTLE_MIN && !self.has_hint_of(key, &write.version)
+    }
+
+    /// Whether a hint, or the copy of a former owner, will bring a write to an owner.
+    fn will_be_handed_off(&self, key: KeyId, version: &Version, ending: &Ending<'_>) -> bool {
+        let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return false };
+        for (holder, _) in self.replicas.hints(key) {
+            for (hint_key, hint) in ending.nodes.of(holder).hints().iter_key(key) {
+                if covers(&hint.version, version, self.scheme) && forecast.delivers_hint(holder, hint_key.owner, key) {
+                    return true;
+                }
+            }
+        }
+        let mut others = self.replicas.holders(key).filter(|(holder, _)| !self.replicas.owners(key).contains(holder));
+        others.any(|(holder, held)| any_covers(held, version, self.scheme) && forecast.delivers_copy(holder, key))
     }
 
     fn has_hint_of(&self, key: KeyId, version: &Version) -> bool {

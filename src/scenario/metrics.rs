@@ -59,7 +59,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         .filter(|all| !all.is_empty())
         .min_by_key(Vec::len)
         .unwrap_or_default();
-    let topics = Topic::ALL.iter().flat_map(|topic| topic.names()).copied();
+    let topics = Topic::ALL.iter().flat_map(|topic| topic.names()).copied().chain(["tail"]);
     let mut hint = match nearest_by_words(path, known()).or_else(|| nearest(path, known().chain(topics))) {
         Some(near) => format!("did you mean `{near}`?"),
         None if !related.is_empty() => format!("related: {};", list(related, 6)),

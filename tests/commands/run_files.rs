@@ -147,6 +147,7 @@ fn the_manifest_names_every_file_by_its_hash() {
         "setup",
         "outcomes",
         "unfinished_times",
+        "replicas",
     ];
     assert_eq!(fields, documented);
 }

@@ -490,6 +490,7 @@ fn the_summary_names_the_settings_on_the_pareto_frontier() {
     let others = setting.as_object_mut().and_then(|keys| keys.remove("other_harms")).expect("reads can miss writes");
     assert!(others["own_writes_missed"].as_u64() > Some(0), "{others}");
     assert!(setting.as_object_mut().and_then(|keys| keys.remove("runs_with_other_harms")).is_some());
+    assert!(setting.as_object_mut().and_then(|keys| keys.remove("keys_in_repair")).is_some());
     let notices = setting.as_object_mut().and_then(|keys| keys.remove("notices")).expect("R + W is not above N");
     assert!(notices[0].as_str().is_some_and(|notice| notice.contains("partial quorum (r 1 + w 2")), "{notices}");
     assert_eq!(setting, json(br#"{ "setting": 2, "values": { "n": "3", "w": "2", "r": "1" }, "n": 3, "r": 1, "w": 2, "quorum": "strict", "nodes": 5, "name": "N=3 R=1 W=2", "runs": 12 }"#));

@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The archives of `tests/released` that have results.
-const RELEASES: [&str; 23] = [
+const RELEASES: [&str; 24] = [
     "be0eea6",
     "1b82a3f",
     "format-3",
@@ -37,6 +37,7 @@ const RELEASES: [&str; 23] = [
     "a74fb5d",
     "format-14",
     "7936451",
+    "format-15",
 ];
 const OLDEST_AND_NEWEST: [&str; 2] = [RELEASES[0], RELEASES[RELEASES.len() - 1]];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
@@ -147,7 +148,7 @@ fn the_version_and_the_manifest_name_the_build_and_the_data() {
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
         folder.exits(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
-        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(14), &json!(BUILD), &data]);
+        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(15), &json!(BUILD), &data]);
     }
 }
 

@@ -220,7 +220,7 @@ impl Codec {
         let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
         let findings = findings.iter().map(|json| self.finding(json, layout.schema.format)).collect::<Option<_>>()?;
         let (answers, facts) = match layout.schema.format {
-            Format::Fourteen | Format::Fifteen | Format::Sixteen => {
+            Format::Fourteen | Format::Fifteen | Format::Sixteen | Format::Seventeen => {
                 (layout.answers(&self.checks.queries, answers, &row)?, layout.facts(&self.checks, json)?)
             }
             _ => formats_to_13::answers_and_facts(layout, &self.checks, answers, &row)?,
@@ -292,7 +292,7 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         if layout.schema.format == Format::Nine {
             timeline.notice_kinds = kinds_from_legacy_text(&timeline.notices);
         }
-        if !matches!(layout.schema.format, Format::Fourteen | Format::Fifteen | Format::Sixteen) {
+        if !matches!(layout.schema.format, Format::Fourteen | Format::Fifteen | Format::Sixteen | Format::Seventeen) {
             timeline.ineffective_faults = ineffective_faults_from_legacy_text(&timeline.notices);
         }
         if layout.schema.format as u32 <= Format::Sixteen as u32 {

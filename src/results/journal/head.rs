@@ -43,6 +43,8 @@ pub(super) enum Format {
     Fifteen = 15,
     /// Lines also say how long the times had lasted that had not ended.
     Sixteen = 16,
+    /// Lines may also have a latency breakdown, and the subjects of notices.
+    Seventeen = 17,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -63,7 +65,7 @@ impl Schema {
     /// The schema that this build writes. Names the answers, facts and findings if `checks` is given.
     pub fn current(checks: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Sixteen,
+            format: Format::Seventeen,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: checks.map(|checks| checks.queries.iter().map(query_name).collect()),
@@ -184,7 +186,7 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=16 => {
+            format @ 6..=17 => {
                 let schema = named(
                     json,
                     [
@@ -199,6 +201,7 @@ impl Head {
                         Format::Fourteen,
                         Format::Fifteen,
                         Format::Sixteen,
+                        Format::Seventeen,
                     ][format as usize - 6],
                 );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?

@@ -27,7 +27,7 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
 
     let mut clauses: Vec<String> = [origins, outcomes, not_stored].into_iter().flatten().collect();
     if let Time::Ms(ms) = run.time(Metric::HintsDrainTime) {
-        clauses.push(format!("the fault's backlog cleared in {}", duration(ms)));
+        clauses.push(format!("the fault's backlog was gone after {}", duration(ms)));
     }
     clauses
 }

@@ -146,7 +146,7 @@ fn the_table_of_a_sweep_shows_what_differs_and_what_is_asked_for() {
     let sweep = "sweep x.json -j 1 --set sweep.axes.depth.values=[2,10] --set clients.app.keys.uniform.count=10000";
     folder.exits(&format!("{sweep} --show get.count -o out"), 0, &["anti-entropy", "traffic", "number of gets"]);
     let (summary, runs) = (folder.json("out/summary.json"), folder.table("out/runs.csv"));
-    for metric in ["anti_entropy.bytes", "get.count"] {
+    for metric in ["anti_entropy.total.bytes", "get.count"] {
         let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["of"] == metric);
         let shown = [0, 1].map(|setting| column.expect("it is shown")["cells"][setting]["value"].as_f64());
         assert_eq!(shown, [0, 1].map(|setting| runs[setting][metric].parse().ok()), "{metric}");

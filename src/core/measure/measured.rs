@@ -99,6 +99,8 @@ pub struct Measured {
     /// The numbers of the windows `before` and `settle`, if the run has them.
     pub(super) before_window: Option<u32>,
     pub(super) settle_window: Option<u32>,
+    /// The sum over all nodes in `settle`, which every total of repair work needs.
+    settle_stats: Lazy<Box<Stats>>,
     has_retries: bool,
     has_hedges: bool,
     has_budget: bool,
@@ -127,6 +129,7 @@ impl Measured {
             has_capacities: config.node.capacity.iter().any(|capacity| ![0.0, 1.0].contains(capacity)),
             before_window: window_with(config, WindowSpan::Before),
             settle_window: window_with(config, WindowSpan::Settle),
+            settle_stats: Lazy::new(),
             has_peer_timeout: config.node.coordination.peer_timeout.is_some(),
             has_racks: config.has_racks(),
             has_retries: config.groups.iter().any(|group| group.retries > 0),
@@ -414,7 +417,11 @@ impl Measured {
             return MetricValue::NothingToMeasure;
         };
         let scope = Scope { window, ..scope.clone() };
-        self.at(&scope, &RefCell::default()).value(metric).value
+        let mut stats = None;
+        if Some(window) == self.settle_window && scope.nodes.is_none() {
+            stats = Some(&**self.settle_stats.get_or_init(|| Box::new(self.stats(&scope))));
+        }
+        At { stats, ..self.at(&scope, &RefCell::default()) }.value(metric).value
     }
 
     fn value_at(&self, metric: &Metric, at: &At<'_>) -> Weighted {

@@ -12,6 +12,9 @@ impl Judge<'_> {
     #[inline(never)]
     pub(super) fn stranded_writes<'t>(&self, key: KeyId, truth: &'t KeyTruth, ending: &Ending<'_>) -> Vec<&'t Write> {
         let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return Vec::new() };
+        if self.owners_hold_all_copies(key, forecast) {
+            return Vec::new();
+        }
         let mut delivered: Vec<&Version> = forecast.arriving(key).collect();
         for (holder, versions) in self.replicas.holders(key) {
             if !self.is_banned(holder) && forecast.delivers_copy(holder, key) {
@@ -26,8 +29,11 @@ impl Judge<'_> {
             }
         }
 
-        let held = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
         let readable = truth.effects_of(delivered.iter().copied(), self.tombstones_go, &self.memo);
+        if truth.acked_without(&readable.seen).all(|write| readable.has(write.put)) {
+            return Vec::new();
+        }
+        let held = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
         let mut stranded = Vec::new();
         for write in truth.acked_without(&readable.seen) {
             if held.has(write.put) && !readable.has(write.put) && self.is_missed(write, truth, &delivered) {
@@ -35,6 +41,16 @@ impl Judge<'_> {
             }
         }
         stranded
+    }
+
+    /// A shortcut for the common case after a join: former owners hold nothing that an owner lacks.
+    fn owners_hold_all_copies(&self, key: KeyId, forecast: DeliveryForecast<'_>) -> bool {
+        let Some(&owner) = self.replicas.owners(key).first() else { return false };
+        let held = self.replicas.held_by(key, owner);
+        let is_held = |version: &Version| version.is_initial() || held.iter().any(|own| own.same(version));
+        self.replicas.anywhere(key, |_| true).all(is_held)
+            && !self.is_banned(owner)
+            && forecast.delivers_copy(owner, key)
     }
 
     /// Whether readers can tell that a write is not among the `delivered` versions.

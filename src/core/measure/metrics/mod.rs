@@ -261,7 +261,15 @@ pub(crate) const FORGOTTEN: &str = "a read missed more writes than the judge rem
 
 /// A pattern with these parts in the place of each `{}`.
 fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
-    parts.iter().fold(pattern.to_string(), |text, part| text.replacen("{}", part.as_ref(), 1))
+    let mut text = String::with_capacity(pattern.len() + 16 * parts.len());
+    let mut rest = pattern;
+    for part in parts {
+        let Some(start) = rest.bytes().position(|byte| byte == b'{') else { break };
+        text += &rest[..start];
+        text += part.as_ref();
+        rest = &rest[start + "{}".len()..];
+    }
+    text + rest
 }
 
 impl Metric {

@@ -194,7 +194,8 @@ export class Notes {
     const writes = [...madeAt.keys()].filter((version) => lost[version]).map((version) => {
       // A write can be lost before its client hears that it succeeded.
       const at = madeAt[version] + Math.max(lost[version], acked[version]) - 1;
-      const isStranded = this.recording.copies.some(({ to, versions }) => to > at + 1 && versions.includes(version));
+      const isStranded = this.recording.summary.metrics["lost.stranded"] > 0
+        && this.recording.copies.some(({ to, versions }) => to > at + 1 && versions.includes(version));
       if (isStranded) return { at, text: `Lost: ${this.write(version)} never reaches an owner.`, isBad: true };
       return { at, text: `Lost: no node keeps ${this.write(version)}.${this.causeOfLoss(version, at)}`, isBad: true };
     });

@@ -48,7 +48,8 @@ def test_each_kind_of_cell_has_the_text_of_the_screen(tmp_path):
 
 def test_tail_has_a_row_for_each_component() -> None:
     overrides = {"network.client": "1ms", "network.within_region": "2ms", "show.metrics": ["tail"]}
-    rows = [row for row in dynamo_sim.run(EVEN, overrides=overrides).tail if (row["window"], row["slowest"]) == ("all", 1)]
+    tail = dynamo_sim.run(EVEN, overrides=overrides).tail
+    rows = [row for row in tail if (row["window"], row["slowest"]) == ("all", 1)]
     assert {row["component"]: row["mean_ms"] for row in rows} == {"client network": 2, "local network": 4}
     with pytest.raises(ValueError, match="lack the latency breakdown"):
         _ = dynamo_sim.run(EVEN).tail

@@ -67,7 +67,7 @@ fn a_run_writes_its_metrics_to_disk() {
     assert_eq!(
         summary["expect"][0],
         json!({ "text": "stale.reads equals 0", "value": 0, "unit": "count", "held": true, "subject": { "metric": "stale.reads" },
-            "words": { "measure": "stale.reads", "measured": "0", "target": "0" }, "decision": "passed" })
+            "words": { "measure": "stale.reads", "query": "stale.reads", "measured": "0", "target": "0" }, "decision": "passed" })
     );
     assert_eq!(summary["clients"]["bob"]["get.count"], json!(1));
     // A second run gives the same bytes.

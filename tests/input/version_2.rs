@@ -12,7 +12,7 @@ fn concurrent_writes_become_siblings_and_version_1_names_the_remedy() {
     let run =
         r#"run minimal.json --set duration=5s --set clients.users.count=50 --set clients.users.mix={"get":1,"put":1}"#;
     folder.exits(run, 0, &["were lost", "cluster.versioning=dotted"]);
-    folder.exits(&format!("{run} --set version=2"), 0, &["or lost writes", "siblings", "per read"]);
+    folder.exits(&format!("{run} --set version=2"), 0, &["or lost writes", "siblings", "per non-empty read"]);
     folder.exits("sweep grid.json", 0, &["Writes were lost", "dotted"]);
     folder.exits("sweep grid.json --set version=2", 0, &["or lost writes"]);
 }

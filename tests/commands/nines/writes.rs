@@ -123,7 +123,7 @@ fn an_owner_that_returns_does_not_save_a_write_whose_hint_is_lost() {
 
 #[test]
 fn with_a_sloppy_quorum_a_lost_write_is_as_likely_as_any_data_loss() {
-    let set = [("cluster.nodes", "6"), ("cluster.replication.quorum", "sloppy"), ("cluster.hints", "on")];
+    let set = [("cluster.nodes", "6"), ("cluster.replication.quorum", "sloppy"), ("cluster.hints", "{}")];
     let nines = scenario(OWNERS, &set).nines().unwrap();
     assert_eq!(only(&nines).lost_write(), only(&nines).any_loss());
 }

@@ -121,7 +121,8 @@ fn the_time_before_a_fault_and_from_it_on_have_one_percentile() {
     let folder = copy_of(&["numbers"]);
     // Three seeds have 3 × 3 s × 100 = 900 gets before the fault, and P99 needs 1,000.
     let screen = folder.ok("sweep rw.json -o rw");
-    assert_eq!([screen.matches("get P50").count(), screen.matches("get P99").count()], [3, 1], "{screen}");
+    let (phases, _) = screen.split_once("whole run").expect("the whole run has enough gets for P99");
+    assert_eq!([phases.matches("get P50").count(), phases.matches("get P99").count()], [3, 1], "{screen}");
     folder.ok("plot rw --figure fault-trade-off -o figure.svg");
     assert!(folder.read("figure.svg").contains("Read latency, P50 (ms)"));
 }

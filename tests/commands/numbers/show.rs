@@ -21,7 +21,8 @@ fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_res
     );
     assert!(!screen.contains("get P") && screen.contains("failed"), "{screen}");
     assert_eq!(plain.json("out/manifest.json")["digests"], shown.json("out/manifest.json")["digests"]);
-    let advised = says(&shown, screen.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
+    let commands = screen.split(" Tail: ").next().expect("there is output");
+    let advised = says(&shown, commands.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
     assert_eq!(advised.matches(".svg").count(), 3);
     let [before, after] = [&plain, &shown].map(|folder| folder.ok("plot out --format csv"));
     assert!(before.lines().filter(|line| line.ends_with(".csv")).all(|file| after.contains(file)), "{after}");

@@ -58,7 +58,7 @@ fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
             .unwrap()
     };
     assert!((failed("R=2") - 100.0 / 3.0).abs() < 3.0 && failed("R=3") > 97.0, "{screen}");
-    assert!(screen.lines().count() <= 32, "{screen}");
+    assert!(screen.lines().count() <= 33, "{screen}");
 
     assert!(printed(&place.run("plot out --format svg")).contains("look first at out-fault-trade-off,"));
     let figure = svg(&place, "fault-trade-off");

@@ -12,7 +12,7 @@ const BASE: &str = r#"{ "version": 2, "duration": "10s", "settle": "30s",
   "cluster": { "nodes": 4, "ring": { "owners": ["n1", "n2", "n3", "n4"] }, "detector": "perfect",
     "anti_entropy": { "every": "1s" } },
   "clients": [{ "arrival": { "open": { "rate": "100/s", "spacing": "even" } }, "keys": 400, "mix": { "get": 1 } }] }"#;
-const NEW_KEYS: &str = r#"clients.0.keys=new clients.0.mix={"put":1}"#;
+const ONE_KEY: &str = r#"keys={"K":{"first":"n1"}} clients.0.keys={"only":["K"]} clients.0.mix={"put":1}"#;
 const WIPE: &str = r#"script=[{"at":"1ms","wipe":"n2"}]"#;
 
 struct Case {
@@ -26,7 +26,7 @@ struct Case {
 }
 
 fn cases() -> Vec<Case> {
-    let three_down = r#"script=[{"at":"2005ms","for":"4s","crash":["n1","n2","n3"]}]"#;
+    let three_down = r#"script=[{"at":"5995ms","for":"5s","crash":["n1","n2","n3"]}]"#;
     let via_n4 = r#"clients.0.routing={"load_balancer":{"among":"n4"}}"#;
     vec![
         // Ring: a node with five of eight partitions serves 4 × 5/8 of the mean load.
@@ -37,21 +37,21 @@ fn cases() -> Vec<Case> {
             intact: 1.0..=1.25,
             weakened: 2.25..=2.75,
         },
-        // Sloppy quorum: a quarter of the 400 puts in the outage have no live owner.
+        // Sloppy quorum: the last 400 puts have no live owner.
         Case {
-            setup: format!("{NEW_KEYS} w=1 {three_down} {via_n4}"),
+            setup: format!("{ONE_KEY} w=1 {three_down} {via_n4}"),
             weakening: "cluster.replication.quorum=strict",
             unit: "no coordinator",
             intact: 0.0..=0.0,
-            weakened: 75.0..=125.0,
+            weakened: 400.0..=400.0,
         },
         // Hinted handoff: the same puts stay on the stand-in.
         Case {
-            setup: format!("{NEW_KEYS} w=1 {three_down} {via_n4}"),
+            setup: format!("{ONE_KEY} w=1 {three_down} {via_n4}"),
             weakening: "cluster.hints=off",
             unit: "acknowledged writes (",
             intact: 0.0..=0.0,
-            weakened: 75.0..=125.0,
+            weakened: 400.0..=400.0,
         },
         // Vector clocks: two clients update one key in lockstep, so timestamps keep one write of each of 100 pairs.
         Case {
@@ -79,15 +79,15 @@ fn cases() -> Vec<Case> {
             intact: 10.0..=40.0,
             weakened: 274.0..=326.0,
         },
-        // Gossip: phi reaches 2 after 2 × ln 10 = 4.6 heartbeat intervals, give or take the age of the last heartbeat.
+        // Gossip: news reaches five nodes within about log2 5 periods, and sooner as their rounds are staggered.
         Case {
-            setup: r#"settle=10min cluster.anti_entropy=off cluster.detector={"phi":{"threshold":2}}
-                script=[{"name":"start","at":"0s","inspect":{"key":"k1"}},{"after":"start","plus":"8min","crash":"n2"}]"#
+            setup: r#"settle=5min cluster.anti_entropy=off cluster.ring=null cluster.spares=1
+                cluster.membership={"gossip_every":"5s"} script=[{"at":"1s","join":"n5"}]"#
                 .into(),
-            weakening: "cluster.membership.gossip_every=5s",
-            unit: "s on average",
-            intact: 3.5..=7.0,
-            weakened: 17.5..=35.0,
+            weakening: "cluster.membership.gossip_every=80s",
+            unit: "s digest",
+            intact: 0.25 * 5.0..=3.0 * 5.0,
+            weakened: 0.25 * 80.0..=3.0 * 80.0,
         },
     ]
 }

@@ -10,11 +10,11 @@ use serde_json::Value as Json;
 use super::{TOPICS, line, page_data};
 use crate::common::{folder, read, root};
 
-/// Positive values by metric path.
+/// Positive, finite values by metric path.
 type Numbers = BTreeMap<String, f64>;
 
 fn positive(pairs: impl Iterator<Item = (String, Option<f64>)>) -> Numbers {
-    pairs.filter_map(|(name, value)| Some((name, value.filter(|value| *value > 0.0)?))).collect()
+    pairs.filter_map(|(name, value)| Some((name, value.filter(|value| value.is_finite() && *value > 0.0)?))).collect()
 }
 
 fn shown(summary: &Json) -> Numbers {

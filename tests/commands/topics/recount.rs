@@ -116,8 +116,8 @@ impl Trace {
         let own = self.events("repair_sent").filter(|repair| repair["to"] == repair["node"]);
         let own: BTreeSet<_> = own.map(time_node_and_key).collect();
         let remote = self.events("repair_sent").filter(|repair| repair["to"] != repair["node"]).count();
-        let owned: BTreeSet<_> = self.events("applied").map(|copy| (field(copy, "node"), field(copy, "key"))).collect();
-        let to_stand_ins = own.iter().filter(|(_, node, key)| !owned.contains(&(*node, *key))).count()
+        let hints: BTreeSet<_> = self.events("hint_stored").map(time_node_and_key).collect();
+        let to_stand_ins = own.intersection(&hints).count()
             + self.sent("read repair").filter(|repair| field(repair, "text").contains("as a hint")).count();
         let mut numbers = positive([own.len() + remote, to_stand_ins]);
         let shares = [0.0..LOAD_ENDS_MS, FAULTS_MS].map(|ms| self.share_with_stand_ins(&ms));

@@ -87,7 +87,7 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
     for (screen, says) in [
         (&details, format!("stale reads {} (", tile(0, "stale.reads"))),
         (&details, format!("lost writes {} ", tile(0, "lost.writes"))),
-        (&details, format!("{} read repairs ", tile(0, "read_repair.writes"))),
+        (&details, format!("{} read repairs ", tile(0, "read_repair.total.writes"))),
         (&sweep, format!("W=1 {} 2 of 2 ", tile(1, "stale.reads"))),
         (&sweep, format!("W=3 {} 2 of 2 ", tile(1, "failed"))),
         (&choice, format!("stale reads total in runs share 95 % interval #0 N=3 R=1 W=1 {} ", tile(2, "stale.reads"))),

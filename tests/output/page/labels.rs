@@ -142,9 +142,9 @@ fn a_page_opens_on_the_window_where_settings_differ_and_counts_divergent_keys() 
         place.ok(&format!("report {name} -o out.html"));
         place.read("out.html")
     });
-    let script = r#"return document.querySelector('.tile[data-metric="recovered.after_ms"], .latency-kind').textContent.replaceAll(",", "");"#;
+    let script = r#"return document.querySelector('#replicas, .latency-kind').textContent.replaceAll(",", "");"#;
     let (seen, run) = (all_seen(&pages, script), place.json("run/summary.json"));
-    let left = format!("{} keys still differ", run["metrics"]["divergent_keys.end"]);
+    let left = format!("{} keys", run["metrics"]["sync.keys_behind"]);
     assert!(seen[0].to_string().contains(&left) && pages[0].contains(r#"data-series="all operations""#), "{}", seen[0]);
     assert_eq!(seen[1], "during the faults");
 }

@@ -40,7 +40,9 @@ fn the_table_has_the_numbers_of_the_screen() {
         ];
         let name = names.iter().map(|name| name.trim()).find(|name| rows[0].contains_key(*name)).expect(of);
         for (row, cell) in rows.iter().zip(column["cells"].as_array().expect("a list")) {
-            let (own, stored) = (row[name].parse::<f64>().ok(), cell["value"].as_f64());
+            // A time that has not ended is `inf` in CSV and `null` in JSON.
+            let own = row[name].parse::<f64>().ok().filter(|value| value.is_finite());
+            let stored = cell["value"].as_f64();
             let agree = own.zip(stored).map_or(own == stored, |(own, stored)| (own - stored).abs() <= 1e-3 * stored);
             assert!(agree, "{name}: {own:?} against {stored:?}");
         }

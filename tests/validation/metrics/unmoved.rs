@@ -141,6 +141,15 @@ fn unnoticed_edits_of_300_scenarios_move_exactly_the_metrics_that_declare_it() {
     }
 }
 
+/// The name under which the reference lists a metric.
+fn family(metric: Metric) -> String {
+    let path = metric.distribution().map_or(metric.to_string(), |of| of.path());
+    match ["anti_entropy.total.", "sync.", "faults."].into_iter().find(|prefix| path.starts_with(prefix)) {
+        Some(prefix) => format!("{prefix}*"),
+        None => path,
+    }
+}
+
 #[test]
 fn the_reference_names_what_each_edit_moves() {
     let page = read(root().join("docs/reference/metrics.md"));
@@ -149,7 +158,6 @@ fn the_reference_names_what_each_edit_moves() {
         let named =
             BTreeSet::from_iter(line.split('|').nth(2).unwrap().split('`').skip(1).step_by(2).map(String::from));
         let moved = Metric::all().into_iter().filter(|metric| metric.is_moved_by(edit));
-        let family = |metric: Metric| metric.distribution().map_or(metric.to_string(), |of| of.path());
         assert_eq!(named, moved.map(family).collect(), "{words}");
     }
 }

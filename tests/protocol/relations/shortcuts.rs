@@ -107,5 +107,13 @@ fn ending_a_run_once_it_has_settled_gives_the_metrics_of_the_full_run() {
 }
 
 /// Sums and means over the whole length of a run.
-const GROW_WITH_TIME: &[&str] =
-    &["run.events", "divergent_keys.mean", "detection.false_positive", "detection.disagreement"];
+const GROW_WITH_TIME: &[&str] = &[
+    "run.events",
+    "divergent_keys.mean",
+    "detection.false_positive",
+    "detection.disagreement",
+    "anti_entropy.total.rounds",
+    "anti_entropy.total.hashes",
+    "anti_entropy.total.skipped",
+    "anti_entropy.total.bytes",
+];

@@ -188,10 +188,13 @@ class Result:
         return self._table("latency.csv")
 
     @cached_property
-    def tail(self) -> Table:
-        """Where operations spent their time: a row for each setting, window, operation, band and component."""
+    def tail(self) -> Table | None:
+        """Where operations spent their time: a row for each setting, window, operation, band and component.
+
+        None unless the breakdown was recorded, as with `overrides={"show.metrics": ["tail"]}`.
+        """
         if "tail" not in self.summary:
-            raise ValueError('these results lack the latency breakdown; run with overrides={"show.metrics": ["tail"]}')
+            return None
         labels = [*self._texts, *self.summary.get("setting", ())]
         texts = [*labels, *(f"{name}_axis" for name in labels), "component", "node"]
         integers = [*self._integers, "failed", "operations", "largest_in"]

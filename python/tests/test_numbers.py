@@ -51,5 +51,4 @@ def test_tail_has_a_row_for_each_component() -> None:
     tail = dynamo_sim.run(EVEN, overrides=overrides).tail
     rows = [row for row in tail if (row["window"], row["slowest"]) == ("all", 1)]
     assert {row["component"]: row["mean_ms"] for row in rows} == {"client network": 2, "local network": 4}
-    with pytest.raises(ValueError, match="lack the latency breakdown"):
-        _ = dynamo_sim.run(EVEN).tail
+    assert dynamo_sim.run(EVEN).tail is None

@@ -72,6 +72,11 @@ impl InputError {
         self
     }
 
+    /// Removes and returns the outermost field, for a caller that has another name for it.
+    pub fn take_field(&mut self) -> Option<String> {
+        self.0.fields.pop()
+    }
+
     pub fn got(mut self, got: impl Into<String>) -> InputError {
         self.0.got = Some(got.into());
         self

@@ -116,10 +116,9 @@ impl FigureOptions {
             no_title: self.no_title,
             keep_text: self.text,
         };
-        layout.figure_sheet().map(|_| layout).map_err(|error| {
-            let error = error.to_string();
-            let (option, reason) = error.split_once(": ").unwrap_or(("", &error));
-            (if option == "--height" { "height" } else { "width" }, InputError::new(reason))
+        layout.figure_sheet().map(|_| layout).map_err(|mut error| {
+            let field = if error.take_field().as_deref() == Some("--height") { "height" } else { "width" };
+            (field, error)
         })
     }
 

@@ -78,7 +78,7 @@ impl Scenario {
             settings.iter().position(|at| loaded.settings[*at].spec.cluster == loaded.base.cluster).unwrap_or(0);
         let page = Runs {
             name: &loaded.name,
-            about: &loaded.about,
+            about: loaded.shown_about(),
             seeds: &seeds,
             settings: settings.iter().map(|at| &loaded.settings[*at].values[..]).collect(),
             opens: match runs.first() {
@@ -155,7 +155,7 @@ impl Results {
         }
         let page = Runs {
             name: self.name(),
-            about: &selection.campaign.loaded.about,
+            about: selection.campaign.loaded.shown_about(),
             seeds: &[summary.seed],
             settings: vec![&selection.setting().values[..]],
             opens: 0,

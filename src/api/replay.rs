@@ -144,5 +144,5 @@ impl Replay {
 
 #[cfg(feature = "cli")]
 pub(super) fn title<'a>(loaded: &'a Loaded, notices: &'a [String], width: usize) -> terminal::Title<'a> {
-    terminal::Title { name: &loaded.name, about: &loaded.about, notices, width }
+    terminal::Title { name: &loaded.name, about: loaded.shown_about(), notices, width }
 }

@@ -1,11 +1,11 @@
 //! How many random faults of each kind the runs had, in words.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::config::{Action as Built, Step};
 use crate::measure::wording::count;
 use crate::protocol::admin::Admin;
-use crate::scenario::build::run_config;
+use crate::scenario::build::{run_config, suppresses_faults};
 use crate::scenario::files::Files;
 use crate::scenario::spec::Spec;
 
@@ -70,7 +70,29 @@ pub(super) fn drawn(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<Str
     if !specs.iter().all(|other| draw_alike(spec, other)) {
         subject += ", of the first setting that has any";
     }
-    Some(format!("{subject}: {}", faults.join(", ")))
+    let mut text = format!("{subject}: {}", faults.join(", "));
+    let limits: Vec<String> = reached_limits(specs, counted_seeds, files).iter().map(u32::to_string).collect();
+    if !limits.is_empty() {
+        text += &format!("; chaos.down_at_once={} suppressed overlapping outages", limits.join(","));
+    }
+    Some(text)
+}
+
+/// The values of `chaos.down_at_once` that suppressed a fault in some setting.
+fn reached_limits(specs: &[&Spec], seeds: &[u64], files: &Files) -> BTreeSet<u32> {
+    let mut limits = BTreeSet::new();
+    let mut checked: Vec<&Spec> = Vec::new();
+    for spec in specs {
+        let Some(chaos) = &spec.chaos else { continue };
+        if limits.contains(&chaos.down_at_once) || checked.iter().any(|other| draw_alike(spec, other)) {
+            continue;
+        }
+        checked.push(spec);
+        if suppresses_faults(spec, seeds, files) {
+            limits.insert(chaos.down_at_once);
+        }
+    }
+    limits
 }
 
 /// How many faults of each kind each seed draws.

@@ -22,6 +22,7 @@ mod notices;
 pub(crate) mod numbers;
 pub mod ongoing;
 pub(crate) mod outcomes;
+mod overrides;
 pub(crate) mod overview;
 pub(crate) mod phases;
 pub mod provenance;

@@ -1,6 +1,8 @@
 //! What ran, in words: the cluster, its load and its faults. Of a sweep it has only what all settings share.
 
 use super::drawn_faults::{drawn, is_random};
+use super::overrides;
+use super::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::campaign::ClientLevels;
 use crate::encoding::record;
 use crate::measure::wording::{brief, counted, length};
@@ -27,6 +29,10 @@ record! {
         pub has_several_faults: bool [Sparse],
         /// Whether the script has a fault that it does not end. Since format 14.
         pub has_endless_fault: bool [Sparse],
+        /// The overrides that change the simulation, as `path=value`. Since format 15.
+        pub overrides: Vec<String> [Sparse],
+        /// Whether `about` describes a shipped example without these overrides. Since format 15.
+        pub is_about_outdated: bool [Sparse],
     }
 }
 
@@ -65,8 +71,37 @@ impl Setup {
             during: during.cloned().flatten().unwrap_or_default(),
             has_several_faults,
             has_endless_fault: specs.iter().any(|spec| Timeline::of(spec, &NameTable::of(spec)).has_endless_fault()),
+            ..Setup::default()
+        }
+        .with_overrides(&loaded.text, loaded.given_overrides())
+    }
+
+    /// Adds the overrides that were applied to the scenario `text`.
+    pub(in crate::results) fn with_overrides(self, text: &str, given: &[(String, String)]) -> Setup {
+        Setup {
+            overrides: overrides::labels(given),
+            is_about_outdated: overrides::is_about_outdated(text, given),
+            ..self
         }
     }
+}
+
+impl SummaryOfRun {
+    /// The description to display, which is empty if overrides may contradict it.
+    pub(crate) fn shown_about(&self) -> &str {
+        shown_about(&self.about, self.setup.as_ref())
+    }
+}
+
+impl SummaryOfSweep {
+    /// The description to display, which is empty if overrides may contradict it.
+    pub(crate) fn shown_about(&self) -> &str {
+        shown_about(&self.about, self.setup.as_ref())
+    }
+}
+
+fn shown_about<'a>(about: &'a str, setup: Option<&Setup>) -> &'a str {
+    if setup.is_some_and(|setup| setup.is_about_outdated) { "" } else { about }
 }
 
 fn joined<const N: usize>(parts: [String; N]) -> String {

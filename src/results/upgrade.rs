@@ -90,6 +90,8 @@ pub(super) fn run(run: &mut RunFiles) {
     }
     if run.origin.format() < 15 {
         topic_metrics::add(&mut run.values);
+        run.values.setup =
+            run.values.setup.take().map(|setup| setup.with_overrides(&run.scenario, run.origin.overrides()));
     }
     run.values.withdraw_violated_guarantees();
 }
@@ -140,6 +142,8 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     }
     if sweep.origin.format() < 15 {
         add_keys_in_repair(sweep);
+        sweep.values.setup =
+            sweep.values.setup.take().map(|setup| setup.with_overrides(&sweep.scenario, sweep.origin.overrides()));
     }
     if sweep.values.setup.is_none() {
         let setup = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| {

@@ -89,6 +89,11 @@ pub(crate) fn as_released(source: &dyn super::Source, text: String) -> Option<Me
     Some(earlier)
 }
 
+/// Whether `text` is an unedited example, with any line endings.
+pub(crate) fn is_example(text: &str) -> bool {
+    files().any(|(_, example)| example.lines().eq(text.lines()))
+}
+
 /// The example of this name.
 pub fn find(name: &str) -> Option<Memory> {
     let (_, text) = files().find(|(stem, _)| *stem == name || name_of(stem) == name)?;

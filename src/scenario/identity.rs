@@ -20,6 +20,8 @@ pub(super) struct Overrides {
     bytes: Vec<u8>,
     /// Whether one of them replaces all expectations, as `--require` does.
     pub replaces_expectations: bool,
+    /// The paths and values that the user gave, without those that `check` draws.
+    pub given: Vec<(String, String)>,
 }
 
 impl Overrides {

@@ -134,6 +134,11 @@ impl Loaded {
         file.take_object("cluster").into_iter().flatten().map(|(field, _)| field.to_string()).collect()
     }
 
+    /// The path and value of each override that the user gave, in order.
+    pub(crate) fn given_overrides(&self) -> &[(String, String)] {
+        &self.overrides.given
+    }
+
     /// Whether any overrides were applied to the text.
     pub(crate) fn is_overridden(&self) -> bool {
         self.overrides != Overrides::default()
@@ -225,6 +230,9 @@ impl<'a> Draft<'a> {
                 cx.error_at(path.clone(), &origin, message);
             }
             draft.overrides.push(path, value);
+            if path.split('.').next() != Some("show") {
+                draft.overrides.given.push((path.clone(), value.clone()));
+            }
         }
         spelling::respell_axes(&mut draft.tree, &draft.schema);
         if cx.is_empty() {

@@ -10,23 +10,42 @@ use crate::kernel::time::{SimTime, Span};
 use crate::network::Degrade;
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
+use crate::scenario::files::Files;
 use crate::scenario::names::{Select, Selector};
 use crate::scenario::spec::{self as from, DistSpec};
 
 /// The random stream that picks the clients whose clocks are skewed. Fault classes use the streams from 1 upwards.
 const SKEWED_CLIENTS: u64 = 1 << 32;
 
+/// Whether `chaos.down_at_once` suppresses a fault with any of these seeds.
+pub(crate) fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files) -> bool {
+    seeds.iter().any(|seed| {
+        let mut builder = Builder::new(spec, *seed, files);
+        // The largest N, which limits the leaves, may be that of a client group.
+        builder.place_keys();
+        builder.set_cluster_profile();
+        builder.groups();
+        let config = spec.chaos.as_ref().and_then(|chaos| builder.chaos_config(chaos));
+        config.and_then(|config| builder.draw_faults(&config)).is_some_and(|drawn| drawn.left_out > 0)
+    })
+}
+
 impl Builder<'_> {
-    /// The faults of this seed.
-    pub(super) fn chaos(&mut self) -> Vec<Step> {
-        let Some(chaos) = &self.spec.chaos else { return Vec::new() };
-        let Some(config) = self.chaos_config(chaos) else { return Vec::new() };
+    /// Returns `None` if the run would have too many faults.
+    fn draw_faults(&mut self, config: &to::ChaosConfig) -> Option<to::DrawnFaults> {
         let members = self.members();
         let spares =
             (0..self.name_table.nodes.len() as u32).map(NodeId).filter(|node| !members.contains(node)).collect();
         let n = self.profiles.iter().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
         let nodes = Candidates { members, spares, seeds: self.seeds(), n };
-        let Some(mut drawn) = to::draw_counting(&config, self.seed, &nodes) else {
+        to::draw_counting(config, self.seed, &nodes)
+    }
+
+    /// The faults of this seed.
+    pub(super) fn chaos(&mut self) -> Vec<Step> {
+        let Some(chaos) = &self.spec.chaos else { return Vec::new() };
+        let Some(config) = self.chaos_config(chaos) else { return Vec::new() };
+        let Some(mut drawn) = self.draw_faults(&config) else {
             self.fail("chaos", format!("more than {} faults in this run: make `every` longer", to::DRAWS_MAX));
             return Vec::new();
         };

@@ -24,6 +24,7 @@ mod windows;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
+pub(crate) use chaos::suppresses_faults;
 pub(crate) use distributions::typical;
 pub(super) use network::slowest_delay;
 pub(crate) use operations::TIMEOUT;

@@ -9,7 +9,7 @@ use crate::scenario::sweep::written_name;
 /// Further steps are only counted once their sentences have this many letters, which are about two lines.
 const LETTERS_MAX: usize = 170;
 
-/// The cluster, the load and the seed, and then a line for the faults.
+/// The cluster, the load and the seed, and then lines for the overrides and the faults.
 pub(in crate::view) fn run_lines(run: &SummaryOfRun) -> Vec<String> {
     let size = with_values(&run.setting, format!("seed {}", run.seed));
     lines(run.setup.as_ref(), size, !run.script.is_empty())
@@ -47,6 +47,9 @@ fn lines(setup: Option<&Setup>, size: String, has_transcript: bool) -> Vec<Strin
     let mut facts = setup.facts.clone();
     facts.push(size);
     let mut lines = vec![facts.join(", ")];
+    if !setup.overrides.is_empty() {
+        lines.push(format!("overrides: {}", setup.overrides.join(", ")));
+    }
     if !has_transcript && !setup.steps.is_empty() {
         lines.push(steps_line(&setup.steps));
     }

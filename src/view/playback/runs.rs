@@ -112,7 +112,7 @@ pub fn page(campaign: &Campaign, settings: &[usize], seed: u64) -> Result<String
     let runs = simulate_seed(campaign, settings, seed, &Opening::default())?;
     let page = Runs {
         name: &loaded.name,
-        about: &loaded.about,
+        about: loaded.shown_about(),
         seeds: &[seed],
         settings: settings.iter().map(|at| &loaded.settings[*at].values[..]).collect(),
         opens: runs.opens(0),

@@ -23,7 +23,7 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
         with_omissions(only.or_else(|| verdict(run.status, &verdicts, untested)), run.status, &verdicts, &run.left_out);
     let ran = setup::run_lines(run);
     let printed = first_line(out, &run.scenario, ruling, &ran, width);
-    what_ran(out, &run.about, &ran, printed, width);
+    what_ran(out, run.shown_about(), &ran, printed, width);
 }
 
 /// `lead` has lines that stand right below the verdict.
@@ -59,7 +59,7 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, wid
     let ran = setup::sweep_lines(sweep);
     let printed = first_line(out, &sweep.scenario, ruling, &ran, width);
     out.push_str(lead);
-    what_ran(out, &sweep.about, &ran, printed, width);
+    what_ran(out, sweep.shown_about(), &ran, printed, width);
 }
 
 /// A pass says what it does not cover, and so does a verdict that is inconclusive for no other reason.

@@ -84,7 +84,7 @@ fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width:
     let mut ran = form::setup::sweep_lines(sweep);
     ran[0].insert_str(0, &format!("{}: ", sweep.scenario));
     out.push_str(&lead);
-    opening::what_ran(out, if is_choice { "" } else { &sweep.about }, &ran, 0, width);
+    opening::what_ran(out, if is_choice { "" } else { sweep.shown_about() }, &ran, 0, width);
 }
 
 /// Writes what the clients saw, and the numbers that the scenario names. Returns the names of the numbers written.

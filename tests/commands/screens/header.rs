@@ -1,6 +1,6 @@
 //! The lines above the table show the scenario's description and the defaults that shape its latencies.
 
-use crate::common::{Invocation, folder, run_text};
+use crate::common::{Invocation, folder, one_line, run_text};
 
 const PLAIN: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "50/s" }] }"#;
 
@@ -25,4 +25,41 @@ fn script_that_ends_within_the_warmup_runs() {
     let folder = folder(&[]);
     folder.ok("run figure-3 --set warmup=1s --out out --details");
     folder.ok("report out");
+}
+
+#[test]
+fn header_lists_overrides_and_omits_the_description_of_a_changed_example() {
+    let folder = folder(&[]);
+    let plain = one_line(&folder.ok("run figure-3 --seed 2 -o plain"));
+    let about = folder.json("plain/summary.json")["about"].as_str().unwrap().to_string();
+    assert!(plain.contains(&about), "{plain}");
+
+    for verb in ["run", "sweep"] {
+        let output = folder.ok(&format!("{verb} figure-3 --set settle=1s --set settle=2s -o {verb}"));
+        for output in [output, folder.ok(&format!("report {verb} --text"))] {
+            assert!(output.contains("settle=2s") && !output.contains("settle=1s"), "{output}");
+            assert!(!one_line(&output).contains(&about), "{output}");
+        }
+        assert_eq!(folder.json(&format!("{verb}/summary.json"))["about"], about);
+    }
+}
+
+#[test]
+fn overrides_keep_the_description_of_a_user_scenario() {
+    let scenario = PLAIN.replacen('{', r#"{ "about": "Owner: payments.","#, 1);
+    run_text(&scenario, &["settle=1s"]).must_say("Owner: payments.").must_say("settle=1s");
+}
+
+/// About 20 crashes of 500 ms each cannot fit into one second without overlapping.
+#[test]
+fn header_names_the_outage_limit_only_if_it_suppressed_a_fault() {
+    let folder = folder(&[("s.json", PLAIN)]);
+    let chaos = r#"chaos={"faults":["crash"],"present":1,"crash":{"every":"50ms","for":"500ms"}}"#;
+    let header = |options: &str| {
+        let output = folder.ok(&format!("sweep s.json --seeds 3 --set cluster.nodes=9 --set {chaos} {options}"));
+        one_line(output.split("\n\n").next().unwrap())
+    };
+    assert!(header("").contains("down_at_once=1 "));
+    assert!(header("--axis chaos.down_at_once=9,2").contains("down_at_once=2 "));
+    assert!(!header("--axis chaos.down_at_once=9 --axis r=1,2").contains("down_at_once"));
 }

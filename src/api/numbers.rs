@@ -99,6 +99,28 @@ impl Results {
         Ok(self)
     }
 
+    /// Renders only the topics in `names`, after [`show`](Results::show) has accepted them. Returns `None` unless one
+    /// of the names is a topic.
+    #[cfg(feature = "cli")]
+    pub(crate) fn topic_text(&self, names: &[impl Display], width: usize) -> Result<Option<String>, Error> {
+        let mut parsed = Vec::new();
+        for name in names.iter().map(ToString::to_string) {
+            parsed.push(ShownName::parse(&name).map_err(cannot_show(&name))?);
+        }
+        if parsed.iter().all(|name| matches!(name, ShownName::Number(_))) {
+            return Ok(None);
+        }
+        parsed.retain(|name| !matches!(name, ShownName::Tail { .. }));
+        let mut view = crate::view::terminal::TopicView { columns: Vec::new(), has_tail: parsed.len() < names.len() };
+        for column in self.numbers()?.asked_columns(&parsed).map_err(|error| self.unanswered(error))? {
+            column.join(&mut view.columns);
+        }
+        Ok(Some(match &self.summary {
+            Summary::Run(run) => view.render_run(run, width),
+            Summary::Sweep(sweep) => view.render_sweep(sweep, self.manifest.is_choice(), width),
+        }))
+    }
+
     pub(super) fn numbers(&self) -> Result<Numbers<'_>, Error> {
         Ok(Numbers::new(self.tables()?.into()))
     }

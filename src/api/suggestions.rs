@@ -21,6 +21,11 @@ impl Results {
         let all = repeats.chain([self.usual_next_step(policies)]);
         let mut lines = Vec::from_iter(all.take(if has_details { usize::MAX } else { 1 }));
         lines.extend(self.way_to_the_topics());
+        if let Summary::Run(run) = &self.summary
+            && run.overview.as_ref().is_some_and(|overview| overview.sessions > 0)
+        {
+            lines.push(format!("Timeline: dynamo-sim report {}", self.argument()));
+        }
         lines.extend(self.tail_hint());
         lines.join("\n")
     }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::out::{Stop, print_results, refuse, terminal_width, write_to};
+use super::out::{Stop, print_results, print_styled, refuse, terminal_width, write_to};
 use super::{HELD, load};
 use crate::Results;
 
@@ -32,10 +32,7 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
     let found: Vec<Results> =
         found.into_iter().map(|results| results.show(&arguments.show.names)).collect::<Result<_, _>>()?;
     if arguments.text {
-        let screen = if arguments.details { Results::details } else { Results::text };
-        return found.iter().try_fold(HELD, |_, results| {
-            print_results(results, &screen(results, terminal_width()), arguments.details)
-        });
+        return found.iter().try_fold(HELD, |_, results| print_text(results, arguments));
     }
     let directories: Vec<&Path> = found.iter().filter_map(Results::path).collect();
     if arguments.out.is_some() && found.len() > 1 {
@@ -63,6 +60,17 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
     pages
         .iter()
         .try_fold(HELD, |_, (path, html)| write_to(arguments.out.as_deref().filter(|out| out == path), path, html))
+}
+
+fn print_text(results: &Results, arguments: &ReportArguments) -> Result<u8, Stop> {
+    let width = terminal_width();
+    if arguments.details {
+        return print_results(results, &results.details(width), true);
+    }
+    match results.topic_text(&arguments.show.names, width)? {
+        Some(text) => print_styled(&text),
+        None => print_results(results, &results.text(width), false),
+    }
 }
 
 /// The default path of a page: beside the results' directory and named after it, but `report.html` for a directory

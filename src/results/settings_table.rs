@@ -62,7 +62,7 @@ record! {
         /// Whether it is stored only for programs, because screens show another column in its place, or it is an idle
         /// number of a topic. Since format 9.
         pub is_hidden: bool [Sparse],
-        /// Whether it is a metric that the settings change. The details begin with such columns, and they get figures. Since format 12.
+        /// Whether it is a metric that the settings change. Tables begin with such columns, and they get figures. Since format 12.
         pub leads: bool [Sparse],
         /// By setting.
         pub cells: Vec<StoredCell>,

@@ -67,7 +67,7 @@ pub(super) fn per_run_sentence(setting: &SettingOfSweep, kind: CheckHarmKind, to
 }
 
 /// The runs that had a harm, where others had none. A share of all operations would hide that.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(super) struct SomeRuns {
     harmed: usize,
     all: usize,

@@ -3,6 +3,11 @@
 use crate::measure::wording::{counted, duration};
 use crate::results::summary::replicas::{ReplicaStatus, SyncState};
 use crate::results::summary::{FaultOutcome, SummaryOfRun};
+#[cfg(feature = "cli")]
+use crate::results::{
+    outcomes::{Outcome, Window},
+    setup::Setup,
+};
 
 /// Returns the state and a clause that describes it, or `None` if no fault left a replica behind.
 pub(super) fn describe(run: &SummaryOfRun) -> Option<(SyncState, String)> {
@@ -26,6 +31,13 @@ pub(super) fn describe(run: &SummaryOfRun) -> Option<(SyncState, String)> {
         _ => format!("{behind}, when the run ended"),
     };
     Some((state, text))
+}
+
+/// Whether the only fault lasts until the load ends, so that no client sees the recovery.
+#[cfg(feature = "cli")]
+pub(super) fn load_ends_in_fault(table: &[Outcome], setup: Option<&Setup>) -> bool {
+    let has = |window| table.iter().any(|outcome| outcome.window == window);
+    has(Window::During) && !has(Window::After) && setup.is_some_and(|setup| !setup.has_several_faults)
 }
 
 /// Results before format 15 record only when all copies were durable.

@@ -21,6 +21,7 @@ mod settings;
 mod sheet;
 mod sweep;
 mod tail;
+mod topic;
 
 use crate::campaign::verdicts::checklist::Omission;
 use crate::scenario::text::printable;
@@ -39,6 +40,7 @@ pub(super) use run::seen_in_run;
 pub use run::{replayed, run};
 pub(super) use sweep::seen_in_sweep;
 pub use sweep::sweep;
+pub(crate) use topic::TopicView;
 
 pub(super) const BOLD: &str = "\u{1b}[1m";
 pub(super) const DIM: &str = "\u{1b}[2m";

@@ -6,7 +6,7 @@ use super::{Column, StoredCell, asked, varying};
 use crate::campaign::aggregate::Aggregate;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{Family, MetricOp};
 use crate::scenario::Loaded;
 
 /// The column of the metric that ranks the settings, then those of the axes, then those of the steps. A mechanism that did
@@ -26,7 +26,7 @@ pub(in crate::results) fn mechanisms(
         (varying::of_axes(loaded, aggregate)?, of_steps(loaded, aggregate))
     };
     let mut queries = Vec::from_iter(ranked.cloned());
-    for metric in of_axes.iter().chain(&of_steps) {
+    for metric in of_axes.iter().map(|(_, metric)| metric).chain(&of_steps) {
         let query = Query { metric: metric.clone(), narrow: Narrow::default() };
         if !queries.contains(&query) {
             queries.push(query);
@@ -43,7 +43,13 @@ pub(in crate::results) fn mechanisms(
         }
         let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
         if is_needed || column.has_news() {
-            columns.push(Column { asked: false, ..column });
+            let leads = of_axes.iter().any(|(family, metric)| match family {
+                // A sweep over load or hardware is about latency.
+                Family::Throughput | Family::Utilization => false,
+                Family::Recovery => *metric == query.metric || column.is_about_recovery(),
+                _ => *metric == query.metric,
+            });
+            columns.push(Column { asked: false, leads, ..column });
         }
     }
     Ok(columns)

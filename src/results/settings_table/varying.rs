@@ -60,13 +60,13 @@ pub(super) fn metrics(loaded: &Loaded, aggregate: &Aggregate, takes_any: bool) -
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub(super) fn of_axes(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<Metric>> {
+pub(super) fn of_axes(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<(Family, Metric)>> {
     let words = words_of_axes(loaded);
     let mut metrics = Vec::new();
     for FamilyDifferences { family, members } in differences_by_family(aggregate)? {
         if is_named_by(family, &words) {
             let varying = members.iter().find(|member| member.is_telling(true));
-            metrics.push(varying.unwrap_or(&members[0]).metric.clone());
+            metrics.push((family, varying.unwrap_or(&members[0]).metric.clone()));
         }
     }
     Ok(metrics)

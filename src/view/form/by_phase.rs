@@ -30,7 +30,7 @@ pub(in crate::view) fn setting_sheet(sweep: &SummaryOfSweep, number: usize, cont
     if has_table {
         if contents != Contents::Harms {
             sheet.legend.extend(legend::missing_latencies(sweep));
-            sheet.legend.extend(legend::p999_of_gets(sweep, table));
+            sheet.legend.extend(legend::p999_of_gets(sweep, table, contents));
         }
         sheet.legend.extend(legend::seeds_note(sweep, setting.runs));
     }

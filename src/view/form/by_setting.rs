@@ -4,7 +4,7 @@ use super::clients::ClientRows;
 use super::labels::{RowKey, labelled_sheet, window_label};
 use super::measure::{self, Measure, RowSource};
 use super::selection::shown_settings;
-use super::{Contents, Sheet, findings, legend, run_harms, whole_run};
+use super::{Contents, Sheet, SheetColumn, findings, legend, run_harms, whole_run};
 use crate::measure::metrics::OpClass;
 use crate::measure::wording::counted;
 use crate::results::outcomes::{ALL_CLIENTS, OPERATIONS_MIN, Outcome, Window, evidence, find, windows};
@@ -37,7 +37,7 @@ pub(in crate::view) fn sweep_sheet(sweep: &SummaryOfSweep, contents: Contents) -
     sheet.legend.extend(layout.clients.note());
     if has_load && contents != Contents::Harms {
         sheet.legend.extend(legend::missing_latencies(sweep));
-        sheet.legend.extend(legend::p999_of_gets(sweep, &sweep.outcomes));
+        sheet.legend.extend(legend::p999_of_gets(sweep, &sweep.outcomes, contents));
     }
     let unlisted = sweep.settings.len() - settings.len();
     if unlisted > 0 {
@@ -47,6 +47,10 @@ pub(in crate::view) fn sweep_sheet(sweep: &SummaryOfSweep, contents: Contents) -
     sheet.findings = findings::below_table(sweep, has_outcomes);
     run_harms::add_columns(&mut sheet, sweep, contents);
     sheet
+}
+
+fn window_column(measure: Measure, window: Window, phase: &str, rows: &[RowSource<'_>]) -> SheetColumn {
+    SheetColumn { source: Some((window, measure)), ..measure.column(phase, rows) }
 }
 
 impl<'a> Layout<'a> {
@@ -96,14 +100,14 @@ impl<'a> Layout<'a> {
             }
             let phase = if window == Window::Whole { "" } else { window_label(window, self.sweep.setup.as_ref()) };
             let rows = self.rows(window);
-            sheet.columns.extend(measures.iter().map(|measure| measure.column(phase, &rows)));
+            sheet.columns.extend(measures.iter().map(|measure| window_column(*measure, window, phase, &rows)));
             all_measures.extend(measures);
         }
         if self.contents != Contents::Harms {
             let rows = self.rows_among(Window::Whole, &self.clients.names(&self.windows));
             for (class, stat) in whole_run::extra_percentiles(&self.sweep.outcomes) {
                 let measure = Measure::Latency(class, stat);
-                sheet.columns.push(measure.column(window_label(Window::Whole, None), &rows));
+                sheet.columns.push(window_column(measure, Window::Whole, window_label(Window::Whole, None), &rows));
                 all_measures.push(measure);
             }
         }

@@ -14,7 +14,7 @@ use crate::view::harm_words::{SomeRuns, counted_per_run, loss_causes, lost_to, p
 /// The harms that a table of outcomes has.
 const TABLED: [CheckHarmKind; 2] = [CheckHarmKind::StaleReads, CheckHarmKind::FailedOperations];
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in crate::view) struct Findings {
     pub harms: Vec<String>,
     /// `No failures or lost writes.`
@@ -138,6 +138,9 @@ pub(super) fn below_table(sweep: &SummaryOfSweep, has_outcomes: bool) -> Finding
 pub(in crate::view) fn below_grids(sweep: &SummaryOfSweep, has_all_settings: bool) -> Findings {
     let mut findings = below_table(sweep, has_all_settings);
     findings.harms.splice(..0, CheckHarmKind::others().filter_map(|kind| run_harms::sentence(sweep, kind)));
+    if crate::view::replicas::load_ends_in_fault(&sweep.outcomes, sweep.setup.as_ref()) {
+        return findings;
+    }
     for column in sweep.mechanisms.iter().filter(|column| column.is_recovery_time()) {
         let unfinished = column.cells.iter().filter(|cell| cell.never || cell.runs_unfinished.is_some()).count();
         if unfinished > 0 {

@@ -1,7 +1,7 @@
 //! The phrases that say how to read a table of what the clients saw, and what it lacks.
 
 use super::measure::{Measure, class_word};
-use super::{SheetColumn, peer_timeouts};
+use super::{Contents, SheetColumn, peer_timeouts};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::measure::metrics::{OpClass, Stat};
 use crate::measure::wording::{count, counted};
@@ -141,6 +141,10 @@ pub(super) fn p999_in_run(table: &[Outcome]) -> Option<String> {
 }
 
 /// Puts are mostly so few that the seeds for their P99.9 would put off whoever wants that of gets.
-pub(super) fn p999_of_gets(sweep: &SummaryOfSweep, table: &[Outcome]) -> Option<String> {
+pub(super) fn p999_of_gets(sweep: &SummaryOfSweep, table: &[Outcome], contents: Contents) -> Option<String> {
+    let has_p999 = table.iter().any(|outcome| outcome.latency(GETS, Stat::P999).value.is_ok());
+    if has_p999 && contents != Contents::All {
+        return None;
+    }
     p999_hint(sweep, table, &[GETS], Counted::Successes)
 }

@@ -83,7 +83,7 @@ pub(super) fn class_word(class: OpClass) -> String {
     class.word().replace('_', "-")
 }
 
-fn milliseconds(ms: f64) -> String {
+pub(super) fn milliseconds(ms: f64) -> String {
     brief(if ms < 1.0 { significant(ms, 3) } else { ms })
 }
 
@@ -135,12 +135,16 @@ impl Measure {
             Measure::Stale => (String::new(), "stale reads".into()),
             Measure::Latency(class, stat) => (class_word(class), name_of(stat)),
         };
-        let mut column = SheetColumn { phase: phase.into(), subject, name: vec![name], ..SheetColumn::default() };
+        SheetColumn { phase: phase.into(), subject, name: vec![name], queries: self.queries(rows), ..self.cells(rows) }
+    }
+
+    /// A column without a heading.
+    pub(super) fn cells(self, rows: &[RowSource<'_>]) -> SheetColumn {
+        let mut column = SheetColumn::default();
         let has_counts = counts_failures(rows);
         for row in rows {
             self.push_cell(&mut column, row, has_counts);
         }
-        column.queries = self.queries(rows);
         column
     }
 

@@ -2,6 +2,8 @@
 //!
 //! It lays out the table of outcomes. A number is left out only if it is zero everywhere, or known to be as before the fault.
 
+#[cfg(feature = "cli")]
+pub(super) mod agreement;
 pub(super) mod by_phase;
 pub(super) mod by_setting;
 mod clients;
@@ -18,8 +20,10 @@ mod whole_run;
 mod worst_step;
 
 use crate::check::expectation::Query;
+use crate::results::outcomes::Window;
 use crate::view::harm_words::SomeRuns;
 use findings::Findings;
+use measure::Measure;
 
 /// How much a sheet has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -32,7 +36,7 @@ pub(super) enum Contents {
 }
 
 /// A table in words, which a terminal or a page lays out.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Sheet {
     /// The headings of the columns that name the rows.
     pub labels: Vec<String>,
@@ -45,6 +49,7 @@ pub(super) struct Sheet {
     pub legend: Vec<String>,
 }
 
+#[derive(Clone)]
 pub(super) struct SheetRow {
     pub labels: Vec<String>,
     /// The setting, if the row is about all its clients.
@@ -66,6 +71,9 @@ pub(super) struct SheetColumn {
     pub some_runs: Option<SomeRuns>,
     /// The names under which a user may ask for its numbers.
     pub queries: Vec<Query>,
+    /// What it shows, if it compares the outcomes of settings in one window.
+    #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the terminal collapses rows"))]
+    pub source: Option<(Window, Measure)>,
 }
 
 impl Sheet {

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::harms::{caveat, is_guaranteed};
-use super::{align, columns, table};
+use super::{Verbosity, align, columns, table};
 use crate::campaign::harms::HarmKind;
 use crate::check::query::REGION;
 use crate::encoding::Named;
@@ -142,7 +142,7 @@ impl<'a> Grids<'a> {
     }
 
     /// The phrases that explain the grids.
-    pub fn legend(&self) -> Vec<String> {
+    pub fn legend(&self, verbosity: Verbosity) -> Vec<String> {
         let sweep = self.sweep;
         let outcomes = Vec::from_iter(sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients()));
         let mut phrases = Vec::new();
@@ -168,7 +168,9 @@ impl<'a> Grids<'a> {
         phrases.extend(legend::missing_maximum(&sweep.outcomes, &outcomes));
         phrases.extend(peer_timeouts::note(&sweep.outcomes, &outcomes, |_, _| true));
         phrases.extend(legend::failing_updates(&outcomes));
-        phrases.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All));
+        if verbosity == Verbosity::Details || !self.shows_p999() {
+            phrases.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All));
+        }
 
         let mut kinds = self.panels.iter().flat_map(|panel| self.rows_of(panel).concat()).map(|block| block.kind);
         if kinds.any(|kind| sweep.harms.iter().any(|harm| harm.kind == kind && is_guaranteed(harm, sweep))) {
@@ -182,6 +184,15 @@ impl<'a> Grids<'a> {
             phrases.push("✓ passed, ✗ violated, ? inconclusive".into());
         }
         phrases
+    }
+
+    /// Whether a margin has P99.9. If any window has enough samples, the whole run does too.
+    fn shows_p999(&self) -> bool {
+        self.panels.iter().any(|panel| {
+            let outcomes: Vec<_> =
+                panel.iter().filter_map(|setting| self.outcome(setting.setting, Window::Whole)).collect();
+            SIDES.into_iter().any(|class| evidence::common_percentile(&outcomes, class) == Some(Stat::P999))
+        })
     }
 
     fn first_harm_of_some_runs(&self) -> Option<SomeRuns> {

@@ -50,7 +50,9 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     let asked = settings::lines_of_run(&run.columns, if run.has_show && !is_detailed { &shown } else { &[] });
     facts::write(&mut out, &asked, width);
     settings::settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
-    settings::zero_note(&mut out, &run.columns, width);
+    if is_detailed {
+        settings::zero_note(&mut out, &run.columns, width);
+    }
     facts::write(&mut out, &facts::of_run(run, verbosity), width);
     super::tail::write(&mut out, &form::tail::run_tables(run), width);
     out.push('\n');
@@ -116,7 +118,7 @@ fn size(out: &mut String, run: &SummaryOfRun, width: usize) {
 }
 
 /// Writes the verdicts on steps. If the script is already displayed, only the reasons of failed steps are written.
-fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, width: usize) {
+pub(super) fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, width: usize) {
     let with = |held: Option<bool>| {
         run.steps.iter().filter(move |step| step.held == held && (run.script.is_empty() || held == Some(false)))
     };

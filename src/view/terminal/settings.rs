@@ -11,11 +11,14 @@ use crate::results::settings_table::{Average, Column};
 use crate::results::summary::{AxisOfSweep, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
 use crate::view::cell::{NO_DATA, in_brackets, legend, text};
+use crate::view::form::agreement::take_agreeing_phases;
 use crate::view::form::by_setting::sweep_sheet;
 use crate::view::form::labels::numbered_sheet;
+use crate::view::form::labels::verdict_sign;
 use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
 use crate::view::form::{Contents, Sheet, SheetColumn};
 use crate::view::percentile::Percentile;
+use crate::view::replicas::load_ends_in_fault;
 
 const ENDLESS_FAULT: &str = "the time to sync leaves out a fault that does not end";
 
@@ -42,13 +45,25 @@ fn named(sweep: &SummaryOfSweep) -> Vec<&Column> {
         }
     }
     if !has_own_table(sweep) {
+        let ends_in_fault = load_ends_in_fault(&sweep.outcomes, sweep.setup.as_ref());
         for column in &sweep.mechanisms {
-            if all.iter().all(|known| known.query() != column.query()) {
+            let is_detail = column.is_recovery_time() && !column.leads && ends_in_fault;
+            if !is_detail && all.iter().all(|known| known.query() != column.query()) {
                 all.push(column);
             }
         }
     }
     all
+}
+
+/// Whether a column was asked for, or measures a mechanism that an axis varies.
+fn leads(sweep: &SummaryOfSweep, column: &Column) -> bool {
+    column.asked || sweep.mechanisms.iter().any(|mechanism| mechanism.leads && mechanism.query() == column.query())
+}
+
+/// Whether any columns come before the latencies.
+pub(super) fn has_leading_columns(sweep: &SummaryOfSweep) -> bool {
+    named(sweep).iter().any(|column| leads(sweep, column))
 }
 
 /// Writes the table of several settings, and returns the names of its numbers.
@@ -57,10 +72,10 @@ pub(super) fn table(out: &mut String, sweep: &SummaryOfSweep, contents: Contents
     let added = Vec::from_iter(
         named(sweep).into_iter().filter(|column| contents != Contents::All && (column.asked || !sweep.is_script())),
     );
-    write(out, sweep, sweep_sheet(sweep, contents), &added, width)
+    write(out, sweep, sweep_sheet(sweep, contents), &added, contents, width)
 }
 
-/// Writes the columns that were asked for, below a grid or another table of what the clients saw.
+/// Writes the columns that were asked for, beside a grid or another table of what the clients saw.
 pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanisms: bool, width: usize) -> Vec<Query> {
     let is_wanted = |column: &&Column| column.asked || has_mechanisms && sweep.mechanisms.contains(column);
     let wanted = Vec::from_iter(named(sweep).into_iter().filter(is_wanted));
@@ -71,7 +86,7 @@ pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanism
     if wanted.is_empty() {
         Vec::new()
     } else {
-        write(out, sweep, Sheet { labels, rows, legend, ..Sheet::default() }, &wanted, width)
+        write(out, sweep, Sheet { labels, rows, legend, ..Sheet::default() }, &wanted, Contents::Usual, width)
     }
 }
 
@@ -95,7 +110,14 @@ pub(super) fn details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
 }
 
 /// Adds columns to a sheet, in the place of any that has the same numbers, and writes it.
-fn write(out: &mut String, sweep: &SummaryOfSweep, mut sheet: Sheet, added: &[&Column], width: usize) -> Vec<Query> {
+fn write(
+    out: &mut String,
+    sweep: &SummaryOfSweep,
+    mut sheet: Sheet,
+    added: &[&Column],
+    contents: Contents,
+    width: usize,
+) -> Vec<Query> {
     let queries = Vec::from_iter(added.iter().filter_map(|column| column.query()));
     let has_groups = sheet.rows.iter().any(|row| row.setting.is_none());
     sheet.columns.retain(|column| {
@@ -109,12 +131,22 @@ fn write(out: &mut String, sweep: &SummaryOfSweep, mut sheet: Sheet, added: &[&C
     if is_long && !added.is_empty() && (sheet.columns.is_empty() || added.iter().any(|column| column.asked)) {
         grids = added.iter().map(|column| grid(sweep, column, &headings, width)).collect();
     }
-    let mut named = Vec::new();
+    let has_lead = added.iter().any(|column| leads(sweep, column));
+    let mut leading = Vec::new();
+    let mut trailing = Vec::new();
     if grids.is_none() {
-        named = added.iter().map(|column| sheet_column(sweep, &sheet, column, &headings)).collect();
+        for column in added {
+            let side = if leads(sweep, column) { &mut leading } else { &mut trailing };
+            side.push(sheet_column(sweep, &sheet, column, &headings));
+        }
     }
+    if has_lead {
+        // Lost writes are the most serious effect that a mechanism can have.
+        leading.extend(sheet.columns.extract_if(.., |column| column.source.is_none()));
+    }
+    sheet.columns.splice(..0, leading);
     let first = sheet.columns.len();
-    sheet.columns.extend(named);
+    sheet.columns.extend(trailing);
     sheet.rarer.retain(|(column, _)| !column.queries.iter().any(|query| queries.contains(query)));
     add_rarer_harms(&mut sheet, first, width);
     if sheet.columns.is_empty() {
@@ -124,11 +156,33 @@ fn write(out: &mut String, sweep: &SummaryOfSweep, mut sheet: Sheet, added: &[&C
         let more = notes(sweep, &sheet, added, &headings);
         sheet.legend.extend(more);
     }
-    let tables = [sheet::table(&sheet, width)].into_iter().chain(grids.into_iter().flatten());
-    out.push_str(&Vec::from_iter(tables.filter(|table| !table.is_empty())).join("\n"));
+    let table =
+        if contents == Contents::All { sheet::table(&sheet, width) } else { compact_table(sweep, &sheet, width) };
+    let mut tables = grids.unwrap_or_default();
+    if !table.is_empty() {
+        tables.insert(if has_lead { tables.len() } else { 0 }, table);
+    }
+    out.push_str(&tables.join("\n"));
     sheet::notes(out, &sheet.full_legend(), &sheet.findings, width);
     settle_notes(out, added, width);
     sheet.columns.into_iter().flat_map(|column| column.queries).chain(queries).collect()
+}
+
+/// Renders a sheet with the phases in which all settings agree collapsed at its end, unless that adds lines.
+fn compact_table(sweep: &SummaryOfSweep, sheet: &Sheet, width: usize) -> String {
+    let full = sheet::table(sheet, width);
+    let mut differing = sheet.clone();
+    let agreeing = take_agreeing_phases(&mut differing, sweep);
+    let would_hide_verdicts = differing.columns.is_empty() && verdict_sign(sweep, 0).is_some();
+    if agreeing.columns.is_empty() || would_hide_verdicts {
+        return full;
+    }
+    let mut compact = sheet::table(&differing, width);
+    if !compact.is_empty() {
+        compact.push('\n');
+    }
+    compact += &sheet::table(&agreeing, width);
+    if compact.lines().count() <= full.lines().count() { compact } else { full }
 }
 
 /// Inserts the columns of the rarer harms at `place`, unless they would make the table longer than their sentences do.

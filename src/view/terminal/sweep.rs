@@ -30,8 +30,16 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     script::of_sweep(&mut out, sweep, width);
     // Grids show no intervals, which a precision asks for.
     let grids = if !is_choice && sweep.precision.is_none() { Grids::from_sweep(sweep, width) } else { None };
+    let tail_tables = form::tail::sweep_tables(sweep);
+    let tail_leads = !tail_tables.is_empty() && !sweep.columns.iter().any(|column| column.asked);
+    if tail_leads {
+        super::tail::write(&mut out, &tail_tables, width);
+        out.push('\n');
+    }
     let shown = numbers(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
-    super::tail::write(&mut out, &form::tail::sweep_tables(sweep), width);
+    if !tail_leads {
+        super::tail::write(&mut out, &tail_tables, width);
+    }
     out.push('\n');
     if let Some(found) = &sweep.answer {
         answer::others(&mut out, sweep, found, is_choice, verbosity, width);
@@ -67,7 +75,7 @@ pub(in crate::view) fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool, wi
 }
 
 /// Writes the verdict, and what ran. An answer or the worst case is the verdict, or stands below it.
-fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width: usize) {
+pub(super) fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width: usize) {
     let worst = if sweep.answer.is_none() { crate::view::cases::headline(sweep) } else { None };
     let has_verdict = !sweep.expect.is_empty() || sweep.has_step_expectations || sweep.status != Status::Passed;
     let mut lead = String::new();
@@ -102,19 +110,15 @@ fn numbers(
         Verbosity::Answer => Contents::Usual,
     };
     if let Some(grids) = grids {
-        out.push_str(&grids.text());
-        sheet::notes(out, &grids.legend(), &form::findings::below_grids(sweep, grids.are_complete()), width);
+        if verbosity == Verbosity::Answer {
+            return grids_and_columns(out, sweep, grids, width);
+        }
+        out.push_str(&grids_with_notes(sweep, grids, verbosity, width));
         out.push('\n');
     }
     let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |fit| fit.setting);
     let shown = match verbosity {
         _ if sweep.has_cases() => settings::only_asked(out, sweep, false, width),
-        Verbosity::Answer if grids.is_some() => settings::only_asked(
-            out,
-            sweep,
-            grids.is_some_and(|grids| grids.has_other_axes() && grids.are_complete()),
-            width,
-        ),
         Verbosity::Answer if is_choice => {
             let mut table = form::by_phase::setting_sheet(sweep, first, Contents::Usual);
             for heading in &mut table.labels {
@@ -126,22 +130,45 @@ fn numbers(
         }
         _ if sweep.settings.len() == 1 => {
             let table = form::by_phase::setting_sheet(sweep, 0, contents);
-            sheet::write(out, &table, width);
-            let shown = Vec::from_iter(table.columns.into_iter().flat_map(|column| column.queries));
+            let mut phases = String::new();
+            sheet::write(&mut phases, &table, width);
+            let shown: Vec<Query> = table.columns.into_iter().flat_map(|column| column.queries).collect();
             // What `--show` asks for gets its line, also if the table has it.
-            [settings::lines_of_sweep(out, sweep, if sweep.has_show { &shown } else { &[] }, width), shown].concat()
+            let mut lines = String::new();
+            let named = settings::lines_of_sweep(&mut lines, sweep, if sweep.has_show { &shown } else { &[] }, width);
+            write_in_order(out, sweep, &phases, &lines);
+            [named, shown].concat()
         }
         _ => settings::table(out, sweep, contents, width),
     };
-    settings::zero_note(out, &sweep.columns, width);
     if verbosity == Verbosity::Details {
+        settings::zero_note(out, &sweep.columns, width);
         out.push('\n');
         settings::details(out, sweep, width);
     }
     shown
 }
 
-fn violated_steps(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
+fn grids_and_columns(out: &mut String, sweep: &SummaryOfSweep, grids: &Grids<'_>, width: usize) -> Vec<Query> {
+    let mut table = String::new();
+    let shown = settings::only_asked(&mut table, sweep, grids.has_other_axes() && grids.are_complete(), width);
+    write_in_order(out, sweep, &grids_with_notes(sweep, grids, Verbosity::Answer, width), &table);
+    shown
+}
+
+fn grids_with_notes(sweep: &SummaryOfSweep, grids: &Grids<'_>, verbosity: Verbosity, width: usize) -> String {
+    let mut text = grids.text();
+    sheet::notes(&mut text, &grids.legend(verbosity), &form::findings::below_grids(sweep, grids.are_complete()), width);
+    text
+}
+
+/// Writes the client outcomes and the named metrics, starting with whichever the sweep is about.
+fn write_in_order(out: &mut String, sweep: &SummaryOfSweep, outcomes: &str, metrics: &str) {
+    let parts = if settings::has_leading_columns(sweep) { [metrics, outcomes] } else { [outcomes, metrics] };
+    out.push_str(&parts.join("\n"));
+}
+
+pub(super) fn violated_steps(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
     let steps = &sweep.violated_steps;
     let most = verbosity.item_limit(3);
     for ViolatedStep { setting, seed, step } in steps.iter().take(most) {

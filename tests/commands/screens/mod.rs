@@ -11,6 +11,7 @@ mod form;
 mod header;
 mod headlines;
 mod latency;
+mod order;
 mod peer_timeouts;
 mod recovery;
 mod table;

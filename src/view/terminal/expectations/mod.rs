@@ -8,14 +8,17 @@ use std::fmt::Write;
 
 use super::opening::{only_property_of_run, only_property_of_sweep};
 use super::{DIM, RESET, Verbosity, columns, paragraph, sign};
+use crate::campaign::Status;
 use crate::campaign::advice::answer::{Answer, Fit};
 use crate::campaign::runs::notices::kind::HasNotices;
+use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::check::expectation::Query;
 use crate::measure::wording::counted;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SummaryOfRun, SummaryOfSweep, Value};
+use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
 use passed::{Shown, can_fail};
 use rows::ExpectationRow;
 
@@ -117,6 +120,9 @@ pub(super) fn of_sweep(
             unguaranteed.extend(can_fail.map(|(name, _)| (name, runs)));
             continue;
         }
+        if verbosity == Verbosity::Answer && repeats_table(verdicts, sweep) {
+            continue;
+        }
         listed.extend(verdicts);
         let mut rows = rows::of_sweep(verdicts, sweep);
         rows.sort_by_key(|row| std::cmp::Reverse(row.verdict));
@@ -139,6 +145,24 @@ pub(super) fn of_sweep(
     }
     write(out, &all, width);
     legend(out, &listed, sweep.seeds.len(), left_out, width);
+}
+
+/// Whether the verdicts of single runs on a bound add nothing to the signs in the table of settings.
+fn repeats_table(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> bool {
+    if sweep.has_cases() || !(2..=SETTINGS_ON_A_SCREEN).contains(&sweep.settings.len()) {
+        return false;
+    }
+    let fits = fits(sweep.answer.as_ref(), verdicts[0].expectation);
+    verdicts.iter().all(|verdict| {
+        let Some(&(fit, _, seeds)) = fits.get(&verdict.setting) else { return false };
+        match verdict.held {
+            Verdict::Held => fit != Fit::Fails,
+            // With so few seeds, the table has the verdict of the runs.
+            Verdict::Broken => fit == Fit::Fails || fit == Fit::Undecided && seeds < SEEDS_MIN,
+            // Otherwise the reason explains the exit status.
+            Verdict::NotJudged => fit != Fit::Meets && sweep.status == Status::Violated,
+        }
+    })
 }
 
 /// Writes what the values of these expectations are.

@@ -399,6 +399,18 @@ const tests = {
     await close();
   },
 
+  async "`on` in an axis resets a mechanism only in links from before 0.14"() {
+    const base = { version: 2, duration: "1s", cluster: { nodes: 3, anti_entropy: { every: "100ms" } }, clients: [{ rate: "20/s" }] };
+    writeFileSync(join(folder, "switch.json"), JSON.stringify(base));
+    const text = JSON.stringify({ ...base, sweep: { axes: { "cluster.anti_entropy": ["on"] } } });
+    for (const [version, every] of [["0.13.0", "1min"], ["0.14.0", "100ms"]]) {
+      const [, digest] = QUICKSTART.exec(program("run", "switch.json", "--set", `cluster.anti_entropy.every=${every}`).stdout);
+      const { state, close } = await open(await toLink({ name: "switch", text, seeds: ["1", "1"], digest, program: `dynamo-sim ${version}` }));
+      assert.match(await state(/the link/), /the same as in the link/);
+      await close();
+    }
+  },
+
   async "a link carries scenario, seed and digest"() {
     const { page, state, close } = await open();
     await page.selectOption("#example", "smallest");

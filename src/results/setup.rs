@@ -2,7 +2,6 @@
 
 use super::drawn_faults::{drawn, is_random};
 use super::overrides;
-use super::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::campaign::ClientLevels;
 use crate::encoding::record;
 use crate::measure::wording::{brief, counted, length};
@@ -84,24 +83,6 @@ impl Setup {
             ..self
         }
     }
-}
-
-impl SummaryOfRun {
-    /// The description to display, which is empty if overrides may contradict it.
-    pub(crate) fn shown_about(&self) -> &str {
-        shown_about(&self.about, self.setup.as_ref())
-    }
-}
-
-impl SummaryOfSweep {
-    /// The description to display, which is empty if overrides may contradict it.
-    pub(crate) fn shown_about(&self) -> &str {
-        shown_about(&self.about, self.setup.as_ref())
-    }
-}
-
-fn shown_about<'a>(about: &'a str, setup: Option<&Setup>) -> &'a str {
-    if setup.is_some_and(|setup| setup.is_about_outdated) { "" } else { about }
 }
 
 fn joined<const N: usize>(parts: [String; N]) -> String {

@@ -65,7 +65,7 @@ impl Column {
     }
 }
 
-/// Hides those of a topic's columns that are empty, zero or a repetition. If all are, the first stays and says so.
+/// Hides those of a topic's columns that are empty, zero or a repetition. If all are, the first that was measured stays.
 pub(crate) fn hide_idle(columns: &mut [Column]) {
     let mut previous: &[StoredCell] = &[];
     for column in columns.iter_mut() {
@@ -73,10 +73,9 @@ pub(crate) fn hide_idle(columns: &mut [Column]) {
         column.is_hidden = is_repetition || !column.has_news();
         previous = &column.cells;
     }
-    if columns.iter().all(|column| column.is_hidden)
-        && let Some(first) = columns.first_mut()
-    {
-        first.is_hidden = false;
+    if !columns.is_empty() && columns.iter().all(|column| column.is_hidden) {
+        let first_zero = columns.iter().position(Column::is_zero);
+        columns[first_zero.unwrap_or(0)].is_hidden = false;
     }
 }
 

@@ -9,6 +9,24 @@ use crate::scenario::sweep::written_name;
 /// Further steps are only counted once their sentences have this many letters, which are about two lines.
 const LETTERS_MAX: usize = 170;
 
+impl SummaryOfRun {
+    /// The description to display, which is empty if overrides may contradict it.
+    pub(in crate::view) fn shown_about(&self) -> &str {
+        shown_about(&self.about, self.setup.as_ref())
+    }
+}
+
+impl SummaryOfSweep {
+    /// The description to display, which is empty if overrides may contradict it.
+    pub(in crate::view) fn shown_about(&self) -> &str {
+        shown_about(&self.about, self.setup.as_ref())
+    }
+}
+
+fn shown_about<'a>(about: &'a str, setup: Option<&Setup>) -> &'a str {
+    if setup.is_some_and(|setup| setup.is_about_outdated) { "" } else { about }
+}
+
 /// The cluster, the load and the seed, and then lines for the overrides and the faults.
 pub(in crate::view) fn run_lines(run: &SummaryOfRun) -> Vec<String> {
     let size = with_values(&run.setting, format!("seed {}", run.seed));

@@ -162,8 +162,8 @@ pub(super) fn what_ran(out: &mut String, about: &str, ran: &[String], printed: u
     {
         phrases(out, "  ", facts, width, "");
     }
-    for faults in ran.iter().skip(1) {
-        paragraph(out, "  ", 2, faults, width, "");
+    for line in ran.iter().skip(1) {
+        paragraph(out, "  ", 4, line, width, "");
     }
 }
 

@@ -62,9 +62,23 @@ fn is_logged_progress(line: &str) -> bool {
     !is_on_a_terminal && (elapsed.ends_with(" s") || elapsed.ends_with(" min"))
 }
 
-/// Standard output, then standard error.
+/// Standard output [without its overrides](without_overrides), then standard error.
 pub fn printed(output: &Output) -> String {
-    text(&output.stdout) + &text(&output.stderr)
+    without_overrides(&text(&output.stdout)) + &text(&output.stderr)
+}
+
+/// Removes the header's list of overrides. It echoes the command, so it would satisfy any assertion that a message
+/// names an overridden field.
+fn without_overrides(output: &str) -> String {
+    let mut kept = String::new();
+    let mut is_in_list = false;
+    for line in output.split_inclusive('\n') {
+        is_in_list = line.starts_with("  overrides: ") || is_in_list && line.starts_with("    ");
+        if !is_in_list {
+            kept += line;
+        }
+    }
+    kept
 }
 
 /// The text with single spaces between words, so that a test does not depend on line wrapping.
@@ -101,12 +115,12 @@ impl Folder {
         self.command(arguments).output().expect("the program starts")
     }
 
-    /// The standard output of a command that must succeed.
+    /// The standard output of a command that must succeed, [without its overrides](without_overrides).
     #[track_caller]
     pub fn ok(&self, arguments: &str) -> String {
         let output = self.run(arguments);
         assert_eq!(status(&output), 0, "{arguments}: {}", text(&output.stderr));
-        text(&output.stdout)
+        without_overrides(&text(&output.stdout))
     }
 
     #[track_caller]

@@ -75,12 +75,35 @@ fn setting(summary: &Json, label: &str) -> Option<usize> {
     matching.max_by_key(|(_, values)| values.len()).map(|(setting, _)| setting)
 }
 
+/// Checks the ends of a collapsed cell, and returns the number of values that it stands for.
+fn compare_range(cell: &Entry, clients: &str, summary: &Json) -> usize {
+    let unit = if cell.text.contains('%') { "%" } else { "" };
+    let settings = 0..summary["settings"].as_array().unwrap().len();
+    let outcomes = settings.map(|setting| outcome(summary, setting, window(&cell.phase), clients));
+    let values: Vec<_> = outcomes.filter_map(|outcome| stored(outcome, &cell.heading, unit == "%")).collect();
+    match cell.text.split_once('–') {
+        // A legend may happen to end below a heading.
+        _ if cell.text.len() >= 30 => return 0,
+        Some((min, max)) if !min.is_empty() => {
+            let numbers = values.iter().map(|value| value.unwrap());
+            assert_close(number(&format!("{min}{unit}")), numbers.clone().reduce(f64::min), 0.006, &cell.text);
+            assert_close(number(max), numbers.reduce(f64::max), 0.006, &cell.text);
+        }
+        _ => values.iter().for_each(|value| assert_close(number(&cell.text), *value, 0.006, &cell.text)),
+    }
+    values.len()
+}
+
 fn compare_table(screen: &str, summary: &Json) -> usize {
     let has_one_setting = summary["settings"].as_array().is_none_or(|settings| settings.len() == 1);
     let mut count = 0;
     for cell in entries(screen) {
         let mut outcomes = summary["outcomes"].as_array().into_iter().flatten();
         let clients = if outcomes.any(|outcome| outcome["clients"] == cell.row[0]) { &cell.row[0] } else { "" };
+        if cell.is_collapsed() {
+            count += compare_range(&cell, clients, summary);
+            continue;
+        }
         let own = match setting(summary, &cell.row[1]) {
             _ if has_one_setting => outcome(summary, 0, window(&cell.row[1]), clients),
             Some(setting) => outcome(summary, setting, window(&cell.phase), clients),

@@ -119,7 +119,7 @@ fn trial(seed: u64) -> Trial {
     let cells = entries(&screen);
     let mut trial = Trial::default();
     for (setting, label) in VALUES.into_iter().enumerate() {
-        let row = Vec::from_iter(cells.iter().filter(|cell| cell.row[1] == label));
+        let row = Vec::from_iter(cells.iter().filter(|cell| cell.row[1] == label || cell.is_collapsed()));
         trial.latencies(&row, &more, setting);
         if row.iter().any(|cell| cell.heading == "stale reads" && cell.text == "never") {
             let stale = &outcome(&more, setting, "all", "")["stale"];

@@ -160,7 +160,7 @@ fn only_a_long_label_is_numbered_and_wide_letters_take_two_columns() {
         &long[..60]
     );
     let axis = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [ { "rate": "100/s" } ],
-        "sweep": { "axes": [ { "name": "size", "points": [ { "label": "日本語", "set": {} }, { "label": "abcdef", "set": { "cluster.nodes": 4 } } ] } ] } }"#;
+        "sweep": { "axes": [ { "name": "size", "points": [ { "label": "日本語", "set": {} }, { "label": "abcdef", "set": { "network.client": "1ms" } } ] } ] } }"#;
     let place = folder(&[("s.json", &file), ("axis.json", axis)]);
     let screen = place.ok("run s.json");
     assert!(["\n  n2 down ", "\n    web ", "\n    (1) "].iter().all(|row| screen.contains(row)), "{screen}");

@@ -1,6 +1,6 @@
 //! The lines above the table show the scenario's description and the defaults that shape its latencies.
 
-use crate::common::{Invocation, folder, one_line, run_text};
+use crate::common::{Invocation, folder, one_line, run_text, text};
 
 const PLAIN: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "50/s" }] }"#;
 
@@ -35,8 +35,10 @@ fn header_lists_overrides_and_omits_the_description_of_a_changed_example() {
     assert!(plain.contains(&about), "{plain}");
 
     for verb in ["run", "sweep"] {
-        let output = folder.ok(&format!("{verb} figure-3 --set settle=1s --set settle=2s -o {verb}"));
-        for output in [output, folder.ok(&format!("report {verb} --text"))] {
+        for command in
+            [format!("{verb} figure-3 --set settle=1s --set settle=2s -o {verb}"), format!("report {verb} --text")]
+        {
+            let output = text(&folder.run(&command).stdout);
             assert!(output.contains("settle=2s") && !output.contains("settle=1s"), "{output}");
             assert!(!one_line(&output).contains(&about), "{output}");
         }
@@ -47,7 +49,7 @@ fn header_lists_overrides_and_omits_the_description_of_a_changed_example() {
 #[test]
 fn overrides_keep_the_description_of_a_user_scenario() {
     let scenario = PLAIN.replacen('{', r#"{ "about": "Owner: payments.","#, 1);
-    run_text(&scenario, &["settle=1s"]).must_say("Owner: payments.").must_say("settle=1s");
+    run_text(&scenario, &["settle=1s"]).must_say("Owner: payments.");
 }
 
 /// About 20 crashes of 500 ms each cannot fit into one second without overlapping.

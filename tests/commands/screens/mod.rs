@@ -39,15 +39,13 @@ fn screen(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
     screen
 }
 
-/// The length of a screen without its overrides, hints and mechanisms, of which each may wrap twice.
+/// The length of a screen without its hints and mechanisms, of which each may wrap twice.
 fn lines_beside_topics(screen: &str) -> usize {
     let is_topic = |line: &str| TOPICS.iter().any(|topic| line.starts_with(&format!("  {topic}  ")));
     let mut count = 0;
     let mut wraps_left = 0;
     for line in screen.lines() {
-        if is_topic(line)
-            || ["More: ", "Tail: ", "Timeline: ", "  overrides: "].iter().any(|label| line.starts_with(label))
-        {
+        if is_topic(line) || ["More: ", "Tail: ", "Timeline: "].iter().any(|label| line.starts_with(label)) {
             wraps_left = 2;
         } else if wraps_left > 0 && line.starts_with("      ") {
             wraps_left -= 1;

@@ -14,6 +14,11 @@ pub struct Entry {
 }
 
 impl Entry {
+    /// Whether the cell is the range of all settings.
+    pub fn is_collapsed(&self) -> bool {
+        self.row[1].starts_with("all ") && self.row[1].ends_with(" settings")
+    }
+
     /// A percentage as a share.
     pub fn number(&self) -> Option<f64> {
         let text = self.text.split(' ').next()?.replace(',', "");
@@ -56,9 +61,14 @@ pub fn entries(screen: &str) -> Vec<Entry> {
             subject = if is_short { subject } else { text.split(' ').next().unwrap() };
             headings.push((*end, if is_short { format!("{subject} {text}") } else { text.clone() }));
         }
+        // Columns of mechanisms may come first. Their headings have several words, or several lines.
+        let is_continued = |end: usize| header > 0 && lines[header - 1].iter().any(|above| above.1 == end);
+        let first_column =
+            lines[header].iter().find(|(_, end, text)| is_heading(text) || text.contains(' ') || is_continued(*end));
+        let labels_end = first_column.unwrap().1;
         let mut parent = String::new();
         for line in &lines[header + 1..] {
-            let labels = Vec::from_iter(line.iter().take_while(|(_, end, _)| *end < headings[0].0));
+            let labels = Vec::from_iter(line.iter().take_while(|(_, end, _)| *end < labels_end));
             let label = labels.last().map_or("", |(.., text)| text);
             if labels.first().is_some_and(|(start, ..)| *start == 2) {
                 parent = Vec::from_iter(labels.iter().map(|(.., text)| &text[..]).filter(|it| *it != "all")).join(" ");

@@ -48,7 +48,9 @@ fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
             [("stale_reads", "stale reads"), ("put.latency_ok.p50", "put P50"), ("failed_operations", "failed puts")];
         let is_shown = match heading.iter().find(|(own, _)| *own == metric) {
             Some((_, heading)) => {
-                let cells = Vec::from_iter(entries(&screen).into_iter().filter(|one| one.heading == *heading));
+                let cells = Vec::from_iter(
+                    entries(&screen).into_iter().filter(|one| one.heading == *heading && !one.is_collapsed()),
+                );
                 cells.chunks(2).any(|two| two[0].text != two[1].text)
             }
             None => {
@@ -90,7 +92,7 @@ fn sweeps_of_repair_tokens_and_load_show_their_answers() {
 #[test]
 fn shadowed_writes_have_a_column_beside_the_lost_ones() {
     let screen = one_line(&inputs().ok("sweep skew.json"));
-    assert!(screen.contains("0.698% 19.8%"), "{screen}");
+    assert!(screen.contains("19.8% 0.698%"), "{screen}");
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn the_scorecard_has_the_mechanisms_of_the_screen() {
     assert!(card.contains("imbalance"), "{card}");
     for tokens in ["1 ", "4 ", "16 ", "256 "] {
         let row = screen.lines().find(|row| row.trim_start().starts_with(tokens)).unwrap();
-        let imbalance = row.split_whitespace().last().unwrap();
+        let imbalance = row.split_whitespace().nth(1).unwrap();
         assert!(card.contains(&format!(">{imbalance}<")), "{imbalance} in {card}");
     }
 }

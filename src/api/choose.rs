@@ -21,7 +21,7 @@ use crate::scenario::errors::nearest;
 use crate::scenario::levels::written;
 use crate::scenario::show::parts::PHASES;
 use crate::scenario::spec::Axis;
-use crate::scenario::sweep::{axis_at, axis_called, axis_paths, written_name};
+use crate::scenario::sweep::{axis_called, resolve_axis, written_name};
 use crate::scenario::{Draft, Loaded, load, requirement};
 
 /// The default budgets, in seeds for each setting.
@@ -93,8 +93,7 @@ impl Scenario {
         };
         let loaded = loaded()?;
         let axes = &loaded.base.sweep.axes;
-        let paths = axis_paths(&loaded.base);
-        let called = axis_called(axis_at(text, &paths).unwrap_or(text), axes.iter().map(|axis| &*axis.name));
+        let called = axis_called(&resolve_axis(text, &loaded.base), axes.iter().map(|axis| &*axis.name));
         let names: Vec<&str> = axes.iter().map(|axis| written_name(&axis.name)).collect();
         match (axes.iter().position(|axis| Some(&*axis.name) == called), nearest(text, names.iter().copied())) {
             (Some(at), _) if axes[at].cases => wrong("cases are no choice: all of them must pass"),

@@ -10,7 +10,7 @@ use super::{Error, Scenario};
 use crate::measure::wording::counted;
 use crate::scenario::decode::Decode;
 use crate::scenario::quantity::label_meant;
-use crate::scenario::short_forms::{axis_name, long_path};
+use crate::scenario::short_forms::{axis_name, long_path, with_omitted_prefix};
 use crate::scenario::spec::{Axis, Scalar};
 use crate::scenario::sweep::{points_of, written_name};
 use crate::scenario::{Draft, Setting};
@@ -82,7 +82,9 @@ impl Scenario {
         for (number, (path, values)) in given.iter().enumerate() {
             let refuse = |reason: &str| self.error(format!("--axis {path}: {reason}"));
             let values = axis_values(values).map_err(refuse)?;
-            if given[..number].iter().any(|(earlier, _)| draft.is_same_path(path, earlier)) {
+            let field = intended_path(path, &file_axes);
+            if given[..number].iter().any(|(earlier, _)| draft.is_same_path(field, intended_path(earlier, &file_axes)))
+            {
                 return Err(refuse("is given twice"));
             }
             let Some(at) = replaced_axis(&draft, &file_axes, path).map_err(|reason| refuse(&reason))? else {
@@ -154,8 +156,23 @@ fn axis_value(text: &str) -> Result<Json, &'static str> {
     Ok(serde_json::from_str(text).unwrap_or_else(|_| text.into()))
 }
 
+/// The index of the axis whose name hides a short path such as `nodes`. No name hides `n`, `r` or `w`.
+fn axis_hiding(path: &str, axes: &[Axis]) -> Option<usize> {
+    if matches!(path, "n" | "r" | "w" | "N" | "R" | "W") || with_omitted_prefix(path).is_none() {
+        return None;
+    }
+    axes.iter().position(|axis| axis.path.is_some() && axis.name.0 == path)
+}
+
+fn intended_path<'a>(path: &'a str, axes: &'a [Axis]) -> &'a str {
+    axis_hiding(path, axes).and_then(|index| axes[index].path.as_deref()).unwrap_or(path)
+}
+
 /// The index of the file's axis that has this path or name. One whose points set the field cannot be replaced.
 fn replaced_axis(draft: &Draft<'_>, axes: &[Axis], path: &str) -> Result<Option<usize>, String> {
+    if let Some(index) = axis_hiding(path, axes) {
+        return Ok(Some(index));
+    }
     let is_same_field = |other: &str| draft.is_same_path(path, other);
     for Axis { name, points, .. } in axes {
         if points.iter().flatten().any(|point| point.set.names().any(is_same_field)) {

@@ -139,7 +139,9 @@ impl Scenario {
     pub fn set(self, path: &str, value: impl Display) -> Result<Scenario, Error> {
         let scenario = self.overrides([(path.into(), value.to_string())]);
         match Draft::read(scenario.sharing_source(), &scenario.set)?.understand() {
-            Err(errors) if errors.unknown_fields().any(|field| path.starts_with(field)) => Err(errors.into()),
+            Err(errors) if errors.unknown_fields().any(|field| long_path(path).starts_with(field)) => {
+                Err(errors.into())
+            }
             _ => Ok(scenario),
         }
     }

@@ -8,8 +8,7 @@ use crate::scenario::Loaded;
 use crate::scenario::Setting;
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::label_meant;
-use crate::scenario::sweep::{AxisValue, axis_called};
-use crate::scenario::sweep::{axis_at, axis_paths};
+use crate::scenario::sweep::{AxisValue, axis_called, resolve_axis};
 
 /// The runs of one seed in the chosen settings.
 pub(super) struct Selection {
@@ -87,10 +86,13 @@ pub(super) fn spelled_as_in(
     Loaded { base, settings, .. }: &Loaded,
     points: &[(String, String)],
 ) -> Vec<(String, String)> {
-    let spelled = |axis, value: &String| label_meant(value, &labels_on(settings, axis)).unwrap_or(value).clone();
-    let paths = axis_paths(base);
-    let named = points.iter().map(|(axis, value)| (axis_at(axis, &paths).unwrap_or(axis), value));
-    named.map(|(axis, value)| (axis.into(), spelled(axis, value))).collect()
+    let mut spelled = Vec::new();
+    for (axis, value) in points {
+        let axis = resolve_axis(axis, base);
+        let label = label_meant(value, &labels_on(settings, &axis)).unwrap_or(value).clone();
+        spelled.push((axis, label));
+    }
+    spelled
 }
 
 fn labels_on(settings: &[Setting], axis: &str) -> Vec<String> {

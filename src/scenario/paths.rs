@@ -161,6 +161,10 @@ fn expand_shorthand(
         form if step == "*" || step == form => Value::Map(vec![Entry { name: text, origin, node: fields }]),
         // A file may write out a default form. One from an axis stays, since the point's label would be false.
         form if matches!(origin, Origin::File { .. }) && [form, step].iter().all(is_form) => Value::Map(Vec::new()),
+        form if is_field(schema, &format!("{above}.{form}.{step}")) => {
+            let error = InputError::new(format!("`{above}` is {form:?}, so the path needs that name"));
+            return Err(error.hint(format!("write `{above}.{form}.{step}`")));
+        }
         form => return Err(InputError::new(format!("`{above}` is {form:?}, which has no field {step:?}"))),
     };
     Ok(())

@@ -30,12 +30,12 @@ const ACTIONS: [(&str, &str); 6] = [
 pub(crate) fn long_path(path: &str) -> String {
     let is = |step: &str, name: &str| step.eq_ignore_ascii_case(name);
     let path = without_brackets(path);
+    let path = with_omitted_prefix(&path).unwrap_or(path);
     if let Some((distribution, name)) = path.rsplit_once(".percentiles.") {
         return format!("{distribution}.percentiles.{}", percentiles::field_name(name));
     }
     match Vec::from_iter(path.split('.'))[..] {
-        ["n" | "r" | "w" | "N" | "R" | "W"] => format!("cluster.replication.{}", path.to_lowercase()),
-        ["n" | "N", region] | ["cluster", "replication", "n", region] if is_region(region) => {
+        ["cluster", "replication", "n", region] if is_region(region) => {
             format!("cluster.replication.n.per_region.{region}")
         }
         [list, group, field] if is(list, "clients") && is(field, "rate") => {
@@ -43,6 +43,23 @@ pub(crate) fn long_path(path: &str) -> String {
         }
         _ => path.clone(),
     }
+}
+
+/// Completes a path that omits `cluster.` or `cluster.replication.`. A top-level field takes precedence.
+pub(crate) fn with_omitted_prefix(path: &str) -> Option<String> {
+    let (first, rest) = path.split_at(path.find('.').unwrap_or(path.len()));
+    let schema = super::shared_schema();
+    let root = Shapes::new(&schema, [&*schema]);
+    if root.field_name(first).is_some() {
+        return None;
+    }
+
+    let cluster = root.field("cluster");
+    if let Some(field) = cluster.field_name(first) {
+        return Some(format!("cluster.{field}{rest}"));
+    }
+    let field = cluster.field("replication").field_name(first)?;
+    Some(format!("cluster.replication.{field}{rest}"))
 }
 
 /// Spells `clients[0].rate` as `clients.0.rate`. The name of a key may have brackets of its own.

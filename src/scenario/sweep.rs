@@ -75,8 +75,20 @@ pub(crate) fn axis_paths(base: &Spec) -> Vec<(String, String)> {
 /// The name of the axis that sets the field at `path`, as `--axis` takes it.
 pub(crate) fn axis_at<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
     // A word without a dot is a name.
-    let path = super::short_forms::long_path(Some(path).filter(|path| path.contains('.'))?);
-    let found = axes.iter().find(|(_, axis_path)| super::short_forms::long_path(axis_path).eq_ignore_ascii_case(&path));
+    if path.contains('.') { axis_with_path(path, axes) } else { None }
+}
+
+/// Resolves the name or the path of an axis to its name. A name takes precedence, and unknown text is returned as it is.
+pub(crate) fn resolve_axis(name_or_path: &str, base: &Spec) -> String {
+    if axis_called(name_or_path, base.sweep.axes.iter().map(|axis| &*axis.name)).is_some() {
+        return name_or_path.into();
+    }
+    axis_with_path(name_or_path, &axis_paths(base)).unwrap_or(name_or_path).into()
+}
+
+fn axis_with_path<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
+    let path = long_path(path);
+    let found = axes.iter().find(|(_, axis_path)| long_path(axis_path).eq_ignore_ascii_case(&path));
     found.map(|(name, _)| written_name(name))
 }
 

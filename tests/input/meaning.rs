@@ -137,7 +137,7 @@ fn no_example_reverses_a_switch() {
         let said = errors(&scenario(&cluster, &json!({})));
         assert!(!said.contains("write `"), "{said}");
     }
-    for field in ["fsync", "gossip", "vnodes"] {
+    for field in ["fsync", "vnodes"] {
         let said = errors(&scenario(&json!({ field: false }), &json!({})));
         assert!(said.contains("unknown field") && !said.contains("write `"), "{said}");
     }

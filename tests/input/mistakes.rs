@@ -76,7 +76,7 @@ fn a_wrong_shape_or_place_gets_a_fragment_with_the_users_value() {
         (json!({ "failures": [{ "at": "1s", "crash": "n2" }] }), r#""script": ["#),
         (json!({ "expect": ["get.latency.p99 < 20"] }), "a duration"),
         (json!({ "expect": ["no_lost_writes"] }), "`no_lost_acknowledged_writes`"),
-        (json!({ "sweep": { "axes": { "nodes": [3, 5, 7] } } }), "`cluster.nodes`"),
+        (json!({ "sweep": { "axes": { "workers": [3, 5, 7] } } }), "`cluster.storage.workers`"),
     ] {
         let mut file = json!({ "version": 2, "duration": "5s", "cluster": { "nodes": 5 } });
         file.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());

@@ -17,6 +17,7 @@ mod scenario_format;
 mod scenario_fuzz;
 mod scenarios;
 mod short_forms;
+mod short_paths;
 mod switches;
 mod tables;
 mod text;

@@ -1,7 +1,8 @@
 //! Ideas that other tools have one word for, and that this format says with several fields.
 
 /// The words, what they stand for, the object in which to write it, and its fields there.
-const IDIOMS: [(&str, &str, &str, &str); 9] = [
+const IDIOMS: [(&str, &str, &str, &str); 10] = [
+    ("consistency consistency_level", "consistency levels", "cluster.replication", r#""r": "one", "w": "quorum""#),
     (
         "rolling rolling_restart rolling_upgrade",
         "a rolling restart",

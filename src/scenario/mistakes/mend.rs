@@ -57,9 +57,7 @@ impl Mend {
             *node_at_mut(&mut tree, &self.to)? = value;
             return Some(tree);
         }
-        let (name, above) = self.from.split_last()?;
-        let Value::Map(entries) = &mut node_at_mut(&mut tree, above)?.value else { return None };
-        entries.retain(|entry| entry.name != *name);
+        remove(&mut tree, &self.from)?;
         respell_at(&self.to.join("."), &mut value, schema);
         let (name, above) = self.to.split_last()?;
         merge(node_at_mut(&mut tree, above)?, value.under(name)).then_some(tree)
@@ -153,6 +151,14 @@ fn merge(existing: &mut Node, new: Node) -> bool {
 
 pub(super) fn node_at<'a>(tree: &'a Node, steps: &[String]) -> Option<&'a Node> {
     steps.iter().try_fold(tree, |node, step| child(node, step))
+}
+
+/// Removes a field; `None` if the path does not lead into an object.
+pub(super) fn remove(tree: &mut Node, steps: &[String]) -> Option<()> {
+    let (name, above) = steps.split_last()?;
+    let Value::Map(entries) = &mut node_at_mut(tree, above)?.value else { return None };
+    entries.retain(|entry| entry.name != *name);
+    Some(())
 }
 
 fn node_at_mut<'a>(tree: &'a mut Node, steps: &[String]) -> Option<&'a mut Node> {

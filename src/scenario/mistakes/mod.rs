@@ -5,6 +5,7 @@
 //! mended tree is never run.
 
 mod examples;
+mod guesses;
 mod idioms;
 mod meanings;
 mod mend;
@@ -51,6 +52,10 @@ pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Nod
         .min_by_key(|mistake| matches!(mistake.kind, MistakeKind::MissingField(_)))
         .cloned()
     {
+        if let Some(message) = mender.fix_guess(&mistake) {
+            explained.push((message, mistake));
+            continue;
+        }
         match mender.mend(&mistake) {
             Some(trial) => {
                 let advice = trial.mend.advice(&mistake.problem.origin, &mender.tree);
@@ -229,12 +234,19 @@ impl Mender<'_> {
         first
     }
 
-    fn try_mend(&self, mistake: &Mistake, mend: Mend) -> Option<Trial> {
+    /// Counts the work of one more trial. Returns whether the budget allows it.
+    fn charge_trial(&self) -> bool {
         self.work.set(self.work.get() + self.tree.value_count() + WORK_OF_DEFAULTS);
-        if self.work.get() > WORK_MAX {
-            return None;
-        }
-        if self.has_unknown_location(&mend) {
+        self.work.get() <= WORK_MAX
+    }
+
+    /// Whether an error was there before the attempt to fix `target`, and is not `target` itself.
+    fn is_other_known_mistake(&self, found: &Mistake, target: &Mistake) -> bool {
+        !is_same(target, found) && self.mistakes.iter().any(|old| is_same(old, found))
+    }
+
+    fn try_mend(&self, mistake: &Mistake, mend: Mend) -> Option<Trial> {
+        if !self.charge_trial() || self.has_unknown_location(&mend) {
             return None;
         }
         let old = node_at(&self.tree, &mend.from)?;
@@ -243,7 +255,6 @@ impl Mender<'_> {
         let mut tree = mend.applied_to(&self.tree, self.schema)?;
         spelling::respell(&mut tree, self.schema);
         let mistakes = mistakes_of(&tree);
-        let is_known = |new: &Mistake| !is_same(mistake, new) && self.mistakes.iter().any(|old| is_same(old, new));
         let has_inside = matches!(old.value, Value::Map(_) | Value::List(_));
         let is_inner = |new: &Mistake| match new.kind {
             MistakeKind::MissingField(_) => has_inside,
@@ -254,7 +265,7 @@ impl Mender<'_> {
                     && new.problem.origin != mistake.problem.origin
             }
         };
-        let new = Vec::from_iter(mistakes.iter().filter(|mistake| !is_known(mistake)));
+        let new = Vec::from_iter(mistakes.iter().filter(|new| !self.is_other_known_mistake(new, mistake)));
         let has_inner_mistakes = !new.is_empty();
         if !new.into_iter().all(is_inner) {
             return None;

@@ -2,6 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
+use super::guesses::switch_position;
 use super::mend::Mend;
 use super::{examples, places};
 use crate::scenario::errors::nearest;
@@ -108,6 +109,11 @@ fn as_optional_field(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
     let names = shapes.fields().map(|(name, _)| name.as_str());
     match &node.value {
         _ if ["integer", "string"].iter().any(|kind| shapes.has_type(kind)) => Vec::new(),
+        _ if shapes.is("Membership") && switch_position(node) == Some(false) => {
+            vec![Node::new(Value::Text("never".into()), node.origin.clone()).under("gossip_every")]
+        }
+        // Switching one part of an object would not switch the whole.
+        Value::Text(word) if word == "on" || word == "off" => Vec::new(),
         // The only weight of a mix would be all of it.
         _ if shapes.is("Mix") => Vec::new(),
         Value::Text(word) if word.starts_with(char::is_alphabetic) => {

@@ -1,0 +1,228 @@
+//! Finds the field and value for an override that guesses at a mechanism, such as `gossip=off` or `merkle_depth=4`.
+//!
+//! A guess is read as the name of a mechanism, followed by the name of one of its fields. Dots, dashes and underscores
+//! are interchangeable. A fix is suggested only if it decodes.
+
+use super::mend::node_at;
+use super::{Mender, mistakes_of, places, reshape};
+use crate::scenario::errors::{Mistake, MistakeKind};
+use crate::scenario::json::{Node, Origin, Value};
+use crate::scenario::path_lookup::{canonical, is_field};
+use crate::scenario::{command_value, paths};
+
+struct Mechanism {
+    /// The names that users try, separated by spaces.
+    names: &'static str,
+    /// The path of the object that has its fields.
+    path: &'static str,
+    /// The fields that a bare value may be meant for, the likeliest first.
+    main_fields: &'static [&'static str],
+    /// The path that switches it, with the values for on and off.
+    switch: Option<(&'static str, [&'static str; 2])>,
+    /// What users should know when they switch it.
+    caveat: Option<&'static str>,
+}
+
+impl Mechanism {
+    const fn new(names: &'static str, path: &'static str, main_fields: &'static [&'static str]) -> Mechanism {
+        Mechanism { names, path, main_fields, switch: None, caveat: None }
+    }
+
+    const fn switched_by(self, path: &'static str, on: &'static str, off: &'static str) -> Mechanism {
+        Mechanism { switch: Some((path, [on, off])), ..self }
+    }
+
+    const fn switched(self, on: &'static str, off: &'static str) -> Mechanism {
+        let path = self.path;
+        self.switched_by(path, on, off)
+    }
+
+    const fn caveat(self, caveat: &'static str) -> Mechanism {
+        Mechanism { caveat: Some(caveat), ..self }
+    }
+}
+
+const MECHANISMS: &[Mechanism] = &[
+    Mechanism::new("hints hint hinted_handoff handoff", "hints", &[]).switched("on", "off"),
+    Mechanism::new("read_repair readrepair", "read_repair", &["mode", "chance"]).switched("on", "off"),
+    Mechanism::new(
+        "anti_entropy antientropy aae merkle merkle_tree merkle_trees merkle_sync",
+        "anti_entropy",
+        &["every"],
+    )
+    .switched("on", "off"),
+    Mechanism::new("repair", "anti_entropy", &["every"])
+        .switched("on", "off")
+        .caveat("`read_repair` and `hints` also repair replicas"),
+    Mechanism::new("gossip membership membership_gossip", "membership", &["gossip_every", "mode"])
+        .switched_by("membership.gossip_every", "1s", "never")
+        .caveat("failure detection is separate, in `detector`"),
+    Mechanism::new("detector failure_detector failure_detection", "detector", &[])
+        .switched("local", r#"{"local":{"failures":1000000}}"#)
+        .caveat("a cluster always has a detector, but one can be too patient to suspect a node"),
+    Mechanism::new("phi phi_accrual", "detector.phi", &["threshold"]).switched_by("detector", "phi", "local"),
+    Mechanism::new("heartbeat heartbeat_interval", "detector.phi.heartbeat_every", &[]),
+    Mechanism::new("sloppy sloppy_quorum quorum_sloppy", "replication.quorum", &[]).switched("sloppy", "strict"),
+    Mechanism::new("strict strict_quorum quorum_strict", "replication.quorum", &[]).switched("strict", "sloppy"),
+    Mechanism::new("replication", "replication", &["n", "quorum"]),
+    Mechanism::new(
+        "vnodes virtual_nodes vnodes_per_node tokens_per_node ring_vnodes ring_virtual_nodes ring_tokens",
+        "ring",
+        &["random_tokens.per_node", "*.per_node"],
+    )
+    .switched_by("ring.random_tokens.per_node", "128", "1"),
+    Mechanism::new("partitions", "ring", &["*.partitions"]),
+    Mechanism::new("ring partitioning", "ring", &[]),
+    Mechanism::new("consistent_hashing", "ring", &[]).switched("random_tokens", "modulo"),
+    Mechanism::new("rack_aware rack_awareness", "placement.spread", &[]).switched("racks", "nodes"),
+    Mechanism::new("versioning clock clocks vector_clock vector_clocks vclock vclocks", "versioning", &[])
+        .switched("vector_clock", "last_write_wins"),
+    Mechanism::new("lww last_write_wins", "versioning.last_write_wins", &[]).switched_by(
+        "versioning",
+        "last_write_wins",
+        "dotted",
+    ),
+    Mechanism::new("hedge hedging hedged_reads reads_hedge speculative_retry", "reads.hedge", &[])
+        .switched("99p", "never"),
+    Mechanism::new("tombstone tombstones tombstone_ttl", "deletes.tombstone", &["keep"]),
+    Mechanism::new("write_buffer", "storage.buffer", &[]).switched("on", "off"),
+    Mechanism::new("admission admission_control", "storage.background.admission", &["target"]).switched_by(
+        "storage.background",
+        "admission",
+        "unlimited",
+    ),
+];
+
+/// An override as the user wrote it.
+struct Guess {
+    path: Vec<String>,
+    value: Node,
+    /// How many steps of `path` lead to the value that must be removed.
+    invalid_depth: usize,
+}
+
+impl Guess {
+    /// Returns the override that caused an error, unless the file or several overrides did.
+    fn from_mistake(mistake: &Mistake, tree: &Node) -> Option<Guess> {
+        let is_override = |node: &Node| matches!(node.origin, Origin::Command(_) | Origin::Point { .. });
+        let mut path = mistake.steps.clone();
+        let mut value = node_at(tree, &path)?;
+        let mut invalid_depth = path.len();
+        while let Value::Map(entries) = &value.value {
+            let overridden = Vec::from_iter(entries.iter().filter(|entry| is_override(&entry.node)));
+            let [entry] = overridden[..] else { return None };
+            path.push(entry.name.clone());
+            value = &entry.node;
+            if entries.len() > 1 {
+                invalid_depth = path.len();
+            }
+        }
+        is_override(value).then(|| Guess { path, value: value.clone(), invalid_depth })
+    }
+}
+
+/// Splits a name into the mechanism with the longest matching name, and the name of a field, which may be empty.
+fn split_name(name: &str) -> Option<(&'static Mechanism, &str)> {
+    let mut matches = Vec::new();
+    for mechanism in MECHANISMS {
+        for rest in mechanism.names.split(' ').filter_map(|prefix| name.strip_prefix(prefix)) {
+            match rest {
+                "" | "_enabled" => matches.push((mechanism, "")),
+                _ => matches.extend(rest.strip_prefix('_').map(|field| (mechanism, field))),
+            }
+        }
+    }
+    matches.into_iter().min_by_key(|(_, field)| field.len())
+}
+
+/// Whether a value means on or off; `None` for any other value.
+pub(super) fn switch_position(value: &Node) -> Option<bool> {
+    if let Value::Bool(is_on) = value.value {
+        return Some(is_on);
+    }
+    match value.as_text()?.to_lowercase().as_str() {
+        "on" | "true" | "yes" | "enabled" => Some(true),
+        "off" | "false" | "no" | "disabled" | "none" | "never" => Some(false),
+        _ => None,
+    }
+}
+
+impl Mender<'_> {
+    /// Replaces the override behind an error by the one that it stands for, and returns the error message.
+    pub(super) fn fix_guess(&mut self, mistake: &Mistake) -> Option<String> {
+        let guess = Guess::from_mistake(mistake, &self.tree)?;
+        let (name, value) = reshape::with_unit_of_name(&guess.path.join("_"), &guess.value);
+        let (mechanism, field) = split_name(name.trim_start_matches("cluster_"))?;
+        if !field.is_empty() && is_field(self.schema, &guess.path.join(".")) {
+            return None;
+        }
+
+        let advice = match switch_position(&value) {
+            Some(is_on) if field.is_empty() => self.fix_switch(mistake, &guess, mechanism, is_on)?,
+            _ => {
+                let candidates = self.candidate_paths(mechanism, field);
+                candidates.iter().find_map(|path| self.try_override(mistake, &guess, path, &value))?
+            }
+        };
+        let problem = match mistake.kind {
+            MistakeKind::UnknownField => "unknown field",
+            _ => mistake.problem.message.split("; ").next().unwrap_or_default(),
+        };
+        Some(format!("{problem}; {advice}"))
+    }
+
+    fn fix_switch(&mut self, mistake: &Mistake, guess: &Guess, mechanism: &Mechanism, is_on: bool) -> Option<String> {
+        let (path, [on, off]) = mechanism.switch?;
+        let (wanted, opposite) = if is_on { (on, off) } else { (off, on) };
+        let value = command_value(wanted, &guess.value.origin);
+        let mut advice = self.try_override(mistake, guess, &format!("cluster.{path}"), &value)?;
+        // An axis gets one message for all its values.
+        if matches!(guess.value.origin, Origin::Point { .. }) {
+            advice += &format!(" or `{opposite}`");
+        }
+        if let Some(caveat) = mechanism.caveat {
+            advice += &format!("; {caveat}");
+        }
+        Some(advice)
+    }
+
+    /// The paths that a field of a mechanism may mean, the likeliest first.
+    fn candidate_paths(&self, mechanism: &Mechanism, field: &str) -> Vec<String> {
+        let object = format!("cluster.{}", mechanism.path);
+        if field.is_empty() {
+            let mut candidates = vec![object.clone()];
+            candidates.extend(mechanism.main_fields.iter().map(|field| format!("{object}.{field}")));
+            return candidates;
+        }
+
+        let steps = Vec::from_iter(object.split('.').map(String::from));
+        let mut candidates = Vec::new();
+        // Prefer the form that the scenario has, since another form would change more than this field.
+        if self.root.at(&steps).is_choice() {
+            candidates.push(format!("{object}.*.{field}"));
+        }
+        let inner = places::meant(&self.root, &steps, field).into_iter().filter(|place| place.starts_with(&steps));
+        candidates.extend(inner.map(|place| place.join(".")));
+        candidates
+    }
+
+    /// Replaces the guess by this override if that adds no error, and returns the advice to do so.
+    fn try_override(&mut self, mistake: &Mistake, guess: &Guess, path: &str, value: &Node) -> Option<String> {
+        if !self.charge_trial() {
+            return None;
+        }
+        let mut tree = self.tree.clone();
+        super::mend::remove(&mut tree, &guess.path[..guess.invalid_depth])?;
+        paths::set(&mut tree, path, value.clone(), self.schema).ok()?;
+        let remaining = mistakes_of(&tree);
+        if !remaining.iter().all(|found| self.is_other_known_mistake(found, mistake)) {
+            return None;
+        }
+
+        let text = value.as_text().map_or_else(|| value.to_json().to_string(), String::from);
+        let advice = format!("set `{}` to `{text}`", canonical(&tree, path));
+        self.tree = tree;
+        self.mistakes = remaining;
+        Some(advice)
+    }
+}

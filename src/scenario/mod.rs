@@ -48,6 +48,7 @@ mod shapes;
 pub(crate) mod short_forms;
 pub(crate) mod show;
 pub mod source;
+mod spares;
 pub mod spec;
 mod spelling;
 pub(crate) mod step_words;
@@ -462,6 +463,7 @@ fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)
     if !cx.is_empty() {
         return None;
     }
+    spares::resolve(&mut spec);
     spec.derives_peer_timeout = version::is_second(tree) && peer_timeout::is_omitted(&with_defaults);
     if !source.is_before_0_11() {
         write_coordinator::derive(&mut spec, &with_defaults);

@@ -93,3 +93,20 @@ fn an_r_that_no_group_uses_gets_a_notice() {
     assert!(!folder.ok(run).contains("has its own"));
     folder.exits(&format!("{run} --set clients.users.r=3"), 0, &["every group of clients has its own `r`"]);
 }
+
+#[test]
+fn spare_names_the_first_unused_spare_of_each_setting() {
+    let text = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "spares": 3 },
+        "script": [{ "at": "100ms", "join": "spare" }, { "at": "500ms", "join": "spare" }] }"#;
+    let folder = crate::common::folder(&[("a.json", text)]);
+    let digests = |options: &str| {
+        folder.ok(&format!("run a.json -o out --force {options}"));
+        folder.json("out/manifest.json")["digests"].clone()
+    };
+    let explicit = digests("--set cluster.nodes=5 --set script.0.join=n6 --set script.1.join=n7");
+    assert_eq!(digests("--axis cluster.nodes=3,5")[1], explicit[0]);
+    assert_eq!(digests("--set script.1.join=n4"), digests("--set script.1.join=n4 --set script.0.join=n5"));
+    folder.exits("validate a.json --set cluster.spares=1", 2, &["script.1.join", r#""spares": 2"#]);
+    // A member with that name cannot join.
+    folder.exits(r#"validate a.json --set cluster.nodes=["a","b","spare"]"#, 2, &["script.0.join"]);
+}

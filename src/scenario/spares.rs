@@ -1,0 +1,35 @@
+//! Resolves the name `spare` in a `join` or `replace`, so that one script fits clusters of any size.
+
+use std::collections::BTreeSet;
+
+use super::name_table::NameTable;
+use super::spec::{Action, Spec, Step};
+
+const ANY_SPARE: &str = "spare";
+
+/// Replaces each `spare`, in script order, by the first spare node that no other step adds. If none is left, the name
+/// stays and validation reports it.
+pub(super) fn resolve(spec: &mut Spec) {
+    let added = BTreeSet::from_iter(spec.script.iter_mut().filter_map(new_member).map(|name| name.clone()));
+    if !added.contains(ANY_SPARE) {
+        return;
+    }
+    let names = NameTable::of(spec);
+    if names.node(ANY_SPARE).is_some() {
+        return;
+    }
+
+    let unused = names.nodes.iter().filter(|node| !node.member && !added.contains(&node.name));
+    let placeholders = spec.script.iter_mut().filter_map(new_member).filter(|name| *name == ANY_SPARE);
+    for (placeholder, node) in placeholders.zip(unused) {
+        placeholder.clone_from(&node.name);
+    }
+}
+
+fn new_member(step: &mut Step) -> Option<&mut String> {
+    match &mut step.action {
+        Action::Join(join) => Some(&mut join.node.0),
+        Action::Replace(replace) => Some(&mut replace.with.0),
+        _ => None,
+    }
+}

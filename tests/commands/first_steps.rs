@@ -46,8 +46,8 @@ fn a_pass_about_lost_writes_says_at_the_top_that_no_disk_was_lost() {
 fn an_unknown_flag_or_metric_gets_the_right_spelling() {
     for (command, says) in [
         ("run smallest --r 1", "--set r=1"),
-        ("run smallest --nodes=7", "--set cluster.nodes=7"),
-        ("run smallest --read-repair off", "--set cluster.read_repair=off"),
+        ("run smallest --nodes=7", "--set nodes=7"),
+        ("run smallest --read-repair off", "--set read_repair=off"),
         ("sweep smallest --w 1,2", "--axis w=1,2"),
         ("run smallest --json", "--format json"),
         ("plot results --png", "--format png"),

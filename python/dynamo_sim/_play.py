@@ -169,7 +169,7 @@ def sweep(
 
 
 def choose(
-    scenario: Source,
+    scenario: Source | Sweep,
     *,
     require: str | Iterable[str] = (),
     by: str | None = None,
@@ -189,9 +189,35 @@ def choose(
     `require` are bounds like "get.latency.p999<20ms"; they replace the scenario's expectations. A scenario without axes is
     tried with the usual N, R and W. Settings are ordered by cost, or by the metric or axis `by`. To meet the bounds
     takes `budget` seeds, by default 80. The other arguments and the errors are those of `sweep`.
+
+    Given a finished `Sweep` or its directory, it applies the bounds to those runs and simulates nothing.
     """
-    what = _what(scenario, overrides, _seeds(seeds), max_memory, policies=policies)
+    source = scenario.directory if isinstance(scenario, Sweep) else scenario
+    if isinstance(source, str | os.PathLike) and os.path.isfile(os.path.join(source, MANIFEST)):
+        if budget is not None or seeds is not None or overrides:
+            raise ValueError("budget, seeds and overrides need a scenario: nothing is simulated for a finished sweep")
+        return _choose_stored(Path(source), _bounds(require), by, policies, out, force)
+    what = _what(source, overrides, _seeds(seeds), max_memory, policies=policies)
     return _swept(what, (True, _bounds(require), by, None, budget), jobs, client, progress, out, force)
+
+
+def _choose_stored(
+    directory: Path,
+    bounds: list[str],
+    by: str | None,
+    policies: Policies,
+    out: str | os.PathLike[str] | None,
+    force: bool,
+) -> Sweep:
+    temporary = None
+    if out is None:
+        temporary = tempfile.TemporaryDirectory(prefix="dynamo-sim-")
+        out = temporary.name
+    if Path(out).resolve() == directory.resolve():
+        raise ValueError(f"out: {out} holds the sweep itself; name another directory")
+    code = None if policies is None else read(policies)
+    status = _native.choose(directory, bounds, by, code, Path(out), force)
+    return Sweep(status, Path(out), temporary)
 
 
 def drill(

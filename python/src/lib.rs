@@ -50,7 +50,7 @@ mod _native {
     #[pymodule_export]
     use super::stop::Stop;
     #[pymodule_export]
-    use super::stored::{Stored, compare, save, screen, series, slices, values};
+    use super::stored::{Stored, choose, compare, save, screen, series, slices, values};
 
     /// Name and version of the simulator.
     #[pyfunction(name = "program")]

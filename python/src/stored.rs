@@ -7,9 +7,10 @@ use std::sync::{Mutex, PoisonError};
 
 use pyo3::prelude::*;
 
-use dynamo_sim::{CompareOptions, Destination, Error, Existing, Results, parse};
+use dynamo_sim::{ChooseOptions, CompareOptions, Destination, Error, Existing, Results, parse};
 
 use crate::error::detached;
+use crate::policy::Code;
 
 /// The columns of a screen. A notebook has no terminal to ask.
 pub const WIDTH: usize = 100;
@@ -54,6 +55,29 @@ impl Stored {
 #[pyfunction]
 pub fn screen(py: Python<'_>, directory: PathBuf) -> PyResult<String> {
     detached(py, || Ok(Results::open_lazily(directory)?.text(WIDTH)))
+}
+
+/// Does what `dynamo-sim choose DIR -o TO` does, and returns the status.
+#[pyfunction]
+pub fn choose(
+    py: Python<'_>,
+    directory: PathBuf,
+    require: Vec<String>,
+    by: Option<String>,
+    code: Option<Code>,
+    to: PathBuf,
+    force: bool,
+) -> PyResult<&'static str> {
+    let existing = if force { Existing::Overwrite } else { Existing::Refuse };
+    detached(py, || {
+        let mut options = ChooseOptions::default();
+        options.require = require;
+        options.rank_by = by;
+        options.policies = code.as_ref().map(Code::policies).unwrap_or_default();
+        let choice = Results::open(directory)?.choose(&options)?;
+        choice.save(Destination::new(to).existing(existing))?;
+        Ok(choice.status().key())
+    })
 }
 
 /// Copies the results into another directory.

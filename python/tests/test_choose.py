@@ -64,3 +64,17 @@ def test_a_precision_goes_on_from_a_finished_sweep(tmp_path):
 def test_a_wrong_bound_is_an_error():
     with pytest.raises(ValueError, match="needs the form"):
         ds.choose(QUICK, require="get.latency.p99")
+
+
+def test_choose_applies_bounds_to_a_finished_sweep():
+    scenario = QUICK | {"sweep": {"seeds": 5, "axes": {"r": [1, 2]}}}
+    stored = ds.sweep(scenario)
+    before = contents(stored.directory)
+    expected = ds.sweep(scenario, require=BOUNDS).summary["answer"]
+    for source in (stored, stored.directory):
+        assert ds.choose(source, require=BOUNDS).summary["answer"] == expected
+    with pytest.raises(ValueError, match="budget"):
+        ds.choose(stored, require=BOUNDS, budget=10)
+    with pytest.raises(ValueError, match="another directory"):
+        ds.choose(stored, require=BOUNDS, out=stored.directory, force=True)
+    assert contents(stored.directory) == before

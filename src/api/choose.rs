@@ -28,6 +28,9 @@ use crate::scenario::{Draft, Loaded, load, requirement};
 const CHOICE_BUDGET: u64 = 80;
 const PRECISION_BUDGET: u64 = 200;
 
+pub(super) const NO_BOUNDS: &str = "no bounds to choose by: give some, like --require 'get.latency.p999<20ms', or write \
+                                    expectations without `where` and `versus`";
+
 const AXES: &str = "sweep.axes";
 
 /// The options of a sweep that adds seeds adaptively or ranks its settings.
@@ -149,11 +152,7 @@ impl Scenario {
             campaign.loaded.notices.extend(notices);
         }
         if campaign.requirements.is_empty() {
-            return Err(self.error(
-                "no bounds to choose by: give some, like --require 'get.latency.p999<20ms', or write expectations without \
-                 `where` and `versus`"
-                    .into(),
-            ));
+            return Err(self.error(NO_BOUNDS.into()));
         }
         let budget = self.goal.budget.or(self.seeds.map(|_| campaign.budget() as u64)).unwrap_or(CHOICE_BUDGET);
         scenario.plan(scenario.sampled(campaign, Sampling::Choice, budget)?)

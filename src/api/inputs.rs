@@ -27,7 +27,7 @@ fn refusal(output: &Path, reason: &str) -> Error {
     Error::about(&output.to_string_lossy())(format!("{reason}; choose another place for the output"))
 }
 
-pub(super) fn is_same_path(path: &Path, other: &Path) -> bool {
+pub(crate) fn is_same_path(path: &Path, other: &Path) -> bool {
     matches!((path.canonicalize(), other.canonicalize()), (Ok(path), Ok(other)) if path == other)
 }
 

@@ -54,6 +54,7 @@ mod shrink;
 #[cfg(feature = "cli")]
 mod sla;
 mod spot_check;
+mod stored_choice;
 mod stored_scenario;
 mod stored_source;
 mod stories;
@@ -133,7 +134,7 @@ pub use host::{Host, Progress, Threads};
 pub use import::Import;
 pub use input::InputFile;
 #[cfg(feature = "cli")]
-pub(crate) use inputs::protect_files;
+pub(crate) use inputs::{is_same_path, protect_files};
 pub use nines::{Bias, Cause, Nines, NinesSetting, Risk};
 pub use numbers::RunValue;
 pub use plan::{Destination, Existing, Plan};
@@ -158,6 +159,7 @@ pub use scenario::Scenario;
 pub use setting::Setting;
 pub use shrink::{Counterexample, CounterexampleFiles, ScenarioSize, ShrinkOptions};
 pub use spot_check::SpotCheck;
+pub use stored_choice::ChooseOptions;
 pub use stories::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
 pub use sweep::{Shard, ShardResult, Sweep};
 pub use trace::{Finds, Trace, TraceFormat};

@@ -7,6 +7,7 @@ use crate::results::compare::files::Differences;
 use crate::results::journal;
 use crate::results::legacy_text::rankings_from_legacy_text;
 use crate::results::provenance::Build;
+use crate::results::reevaluate::RECORDED_EARLIER;
 use crate::results::summary::Summary;
 use crate::scenario::show::name::ShownName;
 use crate::scenario::text::printable;
@@ -28,7 +29,8 @@ impl Results {
         let digests = again.digests_by_run()?;
         let other_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
         let is_same_build = self.manifest.provenance().build() == Build::current();
-        let mut differences = Differences::new(is_same_build);
+        let had_other_bounds = self.manifest.recorded.iter().any(|name| name == RECORDED_EARLIER);
+        let mut differences = Differences::new(is_same_build && !had_other_bounds);
         let mut left_out = Vec::new();
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
             // A sweep that has reused earlier runs keeps all that those had recorded.

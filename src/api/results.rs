@@ -30,6 +30,8 @@ pub struct Results {
     pub(super) manifest: ManifestFile,
     pub(super) summary: Summary,
     settings: Vec<Setting>,
+    /// Whether the status and the text report the recommendation instead of the expectations.
+    is_choice: bool,
     /// All tables, which are large and only needed for figures.
     pub(super) tables: OnceCell<files::Results>,
 }
@@ -58,6 +60,15 @@ impl Plan {
         files: impl IntoIterator<Item = (impl Into<String>, Vec<u8>)>,
         digests: &[String],
     ) -> Result<Results, Error> {
+        self.results_with_provenance(files, digests, &Provenance::of(&self.campaign, None))
+    }
+
+    pub(super) fn results_with_provenance(
+        &self,
+        files: impl IntoIterator<Item = (impl Into<String>, Vec<u8>)>,
+        digests: &[String],
+        provenance: &Provenance,
+    ) -> Result<Results, Error> {
         let mut files: BTreeMap<String, Vec<u8>> =
             files.into_iter().map(|(name, bytes)| (name.into(), bytes)).collect();
         files.extend(
@@ -70,7 +81,7 @@ impl Plan {
         let seeds = seeds.unwrap_or_else(|| self.seeds().collect());
         let manifest = Manifest { scenario_hash: &hash, set: &self.scenario.set, shard: None, seeds: &seeds, digests };
         let hashes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), xxh3_128(bytes))).collect();
-        let text = manifest.text(&Provenance::of(&self.campaign, None), &hashes);
+        let text = manifest.text(provenance, &hashes);
         files.insert(MANIFEST.into(), text.into_bytes());
         Results::of_store(Store::Memory(files.into()))
     }
@@ -127,7 +138,18 @@ impl Results {
                 Setting::of_sweep(sweep, &table)
             }
         };
-        Ok(Results { store, manifest, summary, settings, tables: OnceCell::new() })
+        Ok(Results { is_choice: manifest.is_choice(), store, manifest, summary, settings, tables: OnceCell::new() })
+    }
+
+    /// Lets the status and the text report the recommendation. The files remain those of a sweep.
+    pub(super) fn present_as_choice(&mut self) {
+        self.is_choice = true;
+        if let Summary::Sweep(sweep) = &mut self.summary
+            && let Some(answer) = &sweep.answer
+            && sweep.status != Status::Failed
+        {
+            sweep.status = answer.status();
+        }
     }
 
     fn of_sweep(&self) -> Option<&SummaryOfSweep> {
@@ -236,7 +258,7 @@ impl Results {
     fn screen(&self, verbosity: Verbosity, width: usize) -> String {
         match &self.summary {
             Summary::Run(run) => terminal::run(run, verbosity, width),
-            Summary::Sweep(sweep) => terminal::sweep(sweep, self.manifest.is_choice(), verbosity, width),
+            Summary::Sweep(sweep) => terminal::sweep(sweep, self.is_choice, verbosity, width),
         }
     }
 
@@ -260,7 +282,7 @@ impl Results {
             name: self.name(),
             status: self.status(),
             summary: &self.summary,
-            is_choice: self.manifest.is_choice(),
+            is_choice: self.is_choice,
             replay: Box::new(|setting, seed| {
                 Some(crate::results::command::replay(self.path()?, &self.manifest, Some(setting), seed))
             }),

@@ -318,6 +318,7 @@ impl Scenario {
         self.refuse_a_choice()?;
         let (loaded, seeds) = self.loaded()?;
         let mut campaign = Campaign::from_scenario(loaded, seeds).map_err(|reason| self.error(reason))?;
+        campaign.record_backlog();
         campaign.options.show = self.shown.iter().map(ShownName::to_string).collect();
         campaign.options.left_out.clone_from(&self.left_out);
         Ok(campaign)

@@ -24,7 +24,7 @@ use crate::scenario::switches::WithResettingSwitches;
 
 /// A finished sweep. It dereferences to its [`Results`].
 pub struct Sweep {
-    results: Results,
+    pub(super) results: Results,
     pub(super) reused: usize,
 }
 
@@ -76,15 +76,33 @@ impl Plan {
                 Ok(())
             })?;
         }
+        self.conclude_in_memory(aggregate, &Provenance::of(&self.campaign, None), has_long_tables)
+    }
+
+    /// Evaluates the runs, and builds their files in memory.
+    pub(super) fn conclude_in_memory(
+        &self,
+        aggregate: Aggregate,
+        provenance: &Provenance,
+        has_long_tables: bool,
+    ) -> Result<Sweep, Error> {
         self.conclude(aggregate, |sweep| {
-            let mut files = sweep.in_memory(has_long_tables).map_err(|error| Error::stored(error.to_string()))?;
-            let mut runs = Vec::new();
-            let provenance = Provenance::of(&self.campaign, None);
-            journal::write(&mut runs, &provenance, &codec, sweep.results.folded.texts())
+            let mut files = sweep
+                .in_memory(has_long_tables, provenance.keeps_journal())
+                .map_err(|error| Error::stored(error.to_string()))?;
+            if provenance.keeps_journal() {
+                let mut runs = Vec::new();
+                journal::write(
+                    &mut runs,
+                    provenance,
+                    &Codec::for_campaign(&self.campaign),
+                    sweep.results.folded.texts(),
+                )
                 .expect("memory can be written");
-            files.push((journal::FINISHED, runs));
+                files.push((journal::FINISHED, runs));
+            }
             files.push(("scenario.json", self.campaign.loaded.text.clone().into_bytes()));
-            self.results(files, &sweep.results.kept.digests())
+            self.results_with_provenance(files, &sweep.results.kept.digests(), provenance)
         })
     }
 

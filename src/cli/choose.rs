@@ -1,16 +1,18 @@
 //! `choose`: the settings that meet some bounds.
 
+use std::path::Path;
+
 use super::options::{Jobs, ResultOptions};
-use super::out::Stop;
+use super::out::{Stop, print_styled, refuse, terminal_width};
 use super::sweep::{self, Bounds, SweepOptions};
-use super::{Common, Format};
-use crate::{FolderKind, Seeds, parse};
+use super::{Common, Format, load};
+use crate::{ChooseOptions, Destination, FolderKind, Seeds, is_same_path, parse};
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/choose")))]
 #[command(mut_arg("force", |arg| arg.help("Overwrite other results")))]
 pub(super) struct ChooseArguments {
-    /// Scenario file or name of an example; `-` is standard input
+    /// Scenario file, name of an example, or directory of a finished sweep; `-` is standard input
     file: String,
     #[command(flatten)]
     bounds: Bounds,
@@ -40,6 +42,9 @@ pub(super) struct ChooseArguments {
 
 /// Runs the settings of a scenario, cheapest first, until one meets its bounds.
 pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, Stop> {
+    if load::is_of_results(&arguments.file) {
+        return choose_from_results(arguments);
+    }
     let ChooseArguments { file, bounds, budget, seeds, jobs, results, format, details, dry_run, resume } = arguments;
     let common = Common { seed: None, seeds, jobs, results, format, details, folder: None };
     let scenario = bounds.apply(common.scenario(&file)?)?;
@@ -49,4 +54,45 @@ pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, Stop> {
     };
     let plan = scenario.plan_choice()?;
     sweep::simulate_as(FolderKind::Choice, plan, &common, &SweepOptions { dry_run, resume, ..SweepOptions::default() })
+}
+
+/// Applies the bounds to the runs of a finished sweep.
+fn choose_from_results(arguments: ChooseArguments) -> Result<u8, Stop> {
+    if let Some(option) = option_that_needs_runs(&arguments) {
+        return refuse(format!("{option} needs a scenario: `choose` simulates nothing for a directory of results"));
+    }
+    let ChooseArguments { file, bounds, jobs, results, format, details, .. } = arguments;
+    let stored = super::compare::open(Path::new(&file))?;
+    if let (Some(out), Some(source)) = (&results.out, stored.path())
+        && is_same_path(out, source)
+    {
+        return refuse(format!("--out: {} holds the sweep itself; name another directory", out.display()));
+    }
+
+    let options = ChooseOptions { require: bounds.require, rank_by: bounds.by, policies: load::policies().clone() };
+    let choice = stored.choose(&options)?;
+    if let Some(out) = &results.out {
+        choice.save(Destination::new(out).existing(results.existing()))?;
+    }
+    if !matches!(format, Format::Text) || results.quiet {
+        return sweep::print(&choice, &Common { jobs, results, format, details, ..Common::default() });
+    }
+
+    let text = if details { choice.details(terminal_width()) } else { choice.text(terminal_width()) }?;
+    let next_step = stored.step_after_choice(&choice, &options, results.out.as_deref())?;
+    print_styled(&format!("{text}{next_step}\n"))?;
+    Ok(choice.status().exit_code())
+}
+
+fn option_that_needs_runs(arguments: &ChooseArguments) -> Option<&'static str> {
+    let options = [
+        ("--set", !arguments.results.set.is_empty()),
+        ("--axis", !arguments.results.axes.axis.is_empty()),
+        ("--show", !arguments.bounds.show.names.is_empty()),
+        ("--budget", arguments.budget.is_some()),
+        ("--seeds", arguments.seeds.is_some()),
+        ("--dry-run", arguments.dry_run),
+        ("--resume", arguments.resume),
+    ];
+    options.into_iter().find(|(_, is_given)| *is_given).map(|(option, _)| option)
 }

@@ -45,6 +45,7 @@ pub(super) const CHOOSE: &str = "\
 Examples:
   dynamo-sim choose mine.json --require 'get.latency.p999<20ms' --require 'stale.fraction<0.1%'
   dynamo-sim choose mine.json --require 'ops.success in down>=99.9%' --by put.latency.p99
+  dynamo-sim choose results/mine/sweep --require 'stale.fraction<1%'   without simulating
   dynamo-sim choose slo.json --budget 40   the file's axes, with its expectations as bounds
 
 Exit status: 0 if some setting meets the bounds, 1 if all fail, 3 if that is undecided.";

@@ -44,7 +44,7 @@ impl ResultOptions {
 pub(super) struct Axes {
     /// Try each of these values of a field, like r=1,2,3; may be repeated
     #[arg(long, value_name = "PATH=A,B,C", value_parser = assignment)]
-    axis: Vec<(String, String)>,
+    pub axis: Vec<(String, String)>,
 }
 
 impl Axes {

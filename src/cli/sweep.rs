@@ -35,12 +35,12 @@ pub(super) struct SweepArguments {
 pub(super) struct Bounds {
     /// A bound, like 'get.latency.p999<20ms'; may be repeated, and replaces the scenario's expectations
     #[arg(long, value_name = "BOUND")]
-    require: Vec<String>,
+    pub require: Vec<String>,
     /// Order the settings that meet the bounds by this metric, like 'highest ops.throughput', or along this axis, instead of their cost
     #[arg(long, value_name = "METRIC|AXIS")]
-    by: Option<String>,
+    pub by: Option<String>,
     #[command(flatten)]
-    show: super::options::Show,
+    pub show: super::options::Show,
 }
 
 impl Bounds {

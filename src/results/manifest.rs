@@ -207,7 +207,7 @@ impl ManifestFile {
     }
 
     /// The first and the last seed that any setting has.
-    pub(super) fn seeds_run(&self) -> Option<(u64, u64)> {
+    pub(crate) fn seeds_run(&self) -> Option<(u64, u64)> {
         Some((*self.seeds.first()?, *self.seeds.last()?))
     }
 

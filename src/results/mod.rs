@@ -26,6 +26,7 @@ pub(crate) mod overview;
 pub(crate) mod phases;
 pub mod provenance;
 pub mod reader;
+pub(crate) mod reevaluate;
 pub(crate) mod region_timelines;
 pub(crate) mod reuse;
 pub mod run_dir;

@@ -96,12 +96,12 @@ impl Sweep<'_> {
     /// # Errors
     /// The numbers of the runs cannot be read.
     pub fn files(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
-        self.in_memory(false).map_err(|error| error.to_string())
+        self.in_memory(false, true).map_err(|error| error.to_string())
     }
 
-    pub(crate) fn in_memory(&self, long: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
+    pub(crate) fn in_memory(&self, long: bool, keeps_journal: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
         let mut files = self.summary_files()?;
-        for (name, content) in self.contents(long, true) {
+        for (name, content) in self.contents(long, keeps_journal) {
             let mut bytes = Vec::new();
             content(&mut bytes)?;
             files.push((name, bytes));

@@ -368,7 +368,7 @@ fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }
     }
     sweep.values.set_frontier(Frontier::of(&contenders, &evidence));
     let trial = Trial::new(&requirements, contenders.len(), Vec::new());
-    let advice = Advice::new(contenders, evidence, questions, Sampling::Fixed, &trial);
+    let advice = Advice::new(contenders, evidence, questions, Sampling::Fixed, &trial, false);
     sweep.values.harms = advice.harms;
     sweep.values.answer = advice.answer;
 }

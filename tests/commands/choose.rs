@@ -288,3 +288,18 @@ fn choose_accepts_any_bound_on_stale_reads_if_overlapping_quorums_rule_them_out(
         &["R=2 W=2 is the cheapest", "meets the bound, by a guarantee"],
     );
 }
+
+#[test]
+fn a_recommendation_warns_of_failures_that_no_bound_covers() {
+    // With one of three replicas down, W=3 fails every put and W=2 none.
+    let scenario = r#"{ "version": 2, "duration": "400ms",
+        "cluster": { "nodes": 3, "detector": "perfect", "replication": { "quorum": "strict" } },
+        "clients": [{ "rate": "200/s", "mix": { "get": 1, "put": 1 } }], "script": [{ "at": "200ms", "crash": "n1" }] }"#;
+    let folder = crate::common::folder(&[("a.json", scenario)]);
+    let first_lines = |options: &str| {
+        let output = folder.ok(&format!("choose a.json --budget 5 --require get.latency.p50<1s {options}"));
+        crate::common::one_line(&crate::common::first_lines(2, &output))
+    };
+    assert!(first_lines("--axis w=3").contains("100% of puts"));
+    assert!(!first_lines("--axis w=2").contains("of puts"));
+}

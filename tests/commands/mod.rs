@@ -5,6 +5,7 @@ mod bounds;
 mod check;
 mod check_plan;
 mod choose;
+mod choose_stored;
 mod claims;
 mod command_line;
 mod compare;

@@ -181,7 +181,7 @@ fn a_tiny_run_takes_about_a_kilobyte_of_a_shard() {
     place.write("tiny.json", include_str!("../../benches/tiny.json"));
     place.ok("sweep tiny.json --seeds 20 --shard 1/1 -q -o tiny");
     let bytes: usize = text(&place.files("tiny")["runs.jsonl"]).lines().skip(1).map(str::len).sum();
-    assert!(bytes < 20 * 1_150, "{} bytes a run", bytes / 20);
+    assert!(bytes < 20 * 1_200, "{} bytes a run", bytes / 20);
 }
 
 /// Some places of a file, spread over it by a fixed rule, that hold what is wanted.

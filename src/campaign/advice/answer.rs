@@ -42,6 +42,8 @@ record! {
         pub load_limits: Vec<LoadLimit> [Later],
         /// What may make the answer too good, such as few seeds, or runs that end before a fault has recovered.
         pub warnings: Vec<String> [Later],
+        /// Whether no setting meets the bounds yet, and more seeds may change that. Since format 15.
+        pub(crate) needs_more_seeds: bool [Sparse],
     }
 }
 
@@ -133,11 +135,13 @@ pub(in crate::campaign) fn answer(
 ) -> Answer {
     let ranking = Ranking::new(contenders, evidence, rank_by);
     let mut settings = Vec::new();
+    let mut lacks_only_seeds = Vec::new();
     for (setting, (contender, samples)) in contenders.iter().zip(&evidence.settings).enumerate() {
         let analyses = trial.analyze(samples, Some(&evidence.latencies[setting]));
         let seeds = samples.len();
         let verdict = trial.verdict(&analyses, seeds);
         let (text, first_reason) = trial.reasons(verdict, &analyses, samples);
+        lacks_only_seeds.push(analyses.iter().all(|analysis| !analysis.is_stuck || analysis.lacks_pooled_samples));
         let bounds = analyses.into_iter().map(|analysis| analysis.verdict).collect();
         settings.push(SettingFit {
             setting,
@@ -185,7 +189,10 @@ pub(in crate::campaign) fn answer(
         notes: std::iter::once(level.to_string()).chain(unranked).collect(),
         load_limits: Vec::new(),
         warnings: super::evidence::warnings(evidence),
+        needs_more_seeds: false,
     };
+    answer.needs_more_seeds = answer.status() == Status::Inconclusive
+        && answer.with(Fit::Undecided).any(|judged| lacks_only_seeds[judged.setting]);
     answer.warnings.extend(failing_groups(&answer, trial, contenders, evidence));
     // With cases, a load limit would describe only one case, so none is reported.
     if first_cases.len() == contenders.len() {

@@ -11,6 +11,7 @@ pub mod latency;
 mod load_axis;
 pub(crate) mod load_limit;
 pub(crate) mod notices;
+mod outages;
 pub(crate) mod precision;
 pub(crate) mod promise;
 pub(crate) mod ranking;
@@ -67,6 +68,7 @@ impl Advice {
         questions: Questions<'_>,
         sampling: Sampling,
         trial: &Trial<'_>,
+        needs_answer: bool,
     ) -> Advice {
         let Questions { requirements, rank_by, .. } = questions;
         let settings = &evidence.settings;
@@ -74,7 +76,7 @@ impl Advice {
         let is_curve = contenders.iter().any(|contender| contender.load_point.is_some());
         let has_several =
             cases::candidates(&contenders).len() > 1 && (is_curve || settings.iter().any(|samples| samples.len() > 1));
-        let has_answer = sampling == Sampling::Choice || has_bounds && has_several || rank_by.is_some();
+        let has_answer = needs_answer || sampling == Sampling::Choice || has_bounds && has_several || rank_by.is_some();
         let precision = match sampling {
             Sampling::Precision { target, .. } => {
                 let of =

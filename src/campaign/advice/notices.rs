@@ -26,6 +26,7 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
     aggregate
         .of_metrics(&RESOURCES.map(|(metric, _)| metric), |_, all| shares.push(all.iter().map(greatest).collect()))?;
     warn_of_busy_choice(advice, &shares);
+    super::outages::warn(advice, aggregate)?;
     let kind = if advice.chosen().is_empty() { NoticeKind::Saturated } else { NoticeKind::OfOtherSettings };
     let is_any_strained = shares.iter().flatten().any(|share| *share >= STRAINED);
     let saturated = if is_any_strained { saturated_resources(aggregate)? } else { BTreeMap::new() };

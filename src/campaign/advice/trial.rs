@@ -74,7 +74,7 @@ impl<'a> Trial<'a> {
         let analysis = |(bound, requirement): (usize, &Requirement)| {
             let readings: Vec<Reading> = samples.iter().map(|sample| sample.readings[bound]).collect();
             let pooling = Vec::from_iter(samples.iter().map(|sample| sample.pooling(bound, None)));
-            let mut whole = requirement.analyze_with(&readings, &pooling, self.tail, is_last);
+            let mut whole = requirement.analyze_with(&readings, &pooling, self.tail, is_last, self.is_choice());
             // Longer runs could only confirm a value that is beyond the limit already.
             let is_within = whole.verdict.value.is_some_and(|value| requirement.allows_reading(value));
             let is_of_clients = requirement.query().is_some_and(|query| query.metric.narrowing() == Narrowing::Client);
@@ -119,7 +119,8 @@ impl<'a> Trial<'a> {
             let readings: Vec<Reading> = samples.iter().map(|sample| sample.parts[bound][at]).collect();
             readings.iter().find(|reading| !matches!(reading, Reading::Absent | Reading::Exempt))?;
             let pooling = Vec::from_iter(samples.iter().map(|sample| sample.pooling(bound, Some(at))));
-            let mut analysis = requirement.analyze_with(&readings, &pooling, self.tail, self.is_last(samples));
+            let mut analysis =
+                requirement.analyze_with(&readings, &pooling, self.tail, self.is_last(samples), self.is_choice());
             latencies.inspect(|latencies| requirement.convert_to_latency(&mut analysis, latencies));
             Some(InterimAnalysis { part: Some(at), ..analysis })
         });

@@ -195,7 +195,7 @@ fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Sa
 }
 
 /// `is_of_a_fault` says that the query's window lies within the window `during`.
-fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: &Distributions) -> Option<Samples> {
+pub(crate) fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: &Distributions) -> Option<Samples> {
     let distribution = query.metric.pooled_from()?;
     let narrow = &query.narrow;
     if let Some(packed) = row.samples_of(distribution, narrow) {

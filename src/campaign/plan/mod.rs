@@ -1,5 +1,6 @@
 //! The runs that a scenario asks for, and the results of them all.
 
+pub(crate) mod backfill;
 mod judging;
 pub(crate) mod rounds;
 
@@ -20,6 +21,7 @@ use super::advice::sampling::Sampling;
 use super::advice::trial::Trial;
 use super::aggregate::Aggregate;
 use super::nines::Risks;
+use super::runs::facts::Fact;
 use super::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSubject};
 use super::runs::notices::load::overload;
 use super::runs::result::Checks;
@@ -72,6 +74,8 @@ pub struct Campaign {
     pub requirements: Vec<Requirement>,
     /// The metric or axis that ranks the settings in the answer; `None` to rank by cost.
     pub(crate) rank_by: Option<RankBy>,
+    /// Whether there is an answer even for a single setting, a single seed, or bounds that are all properties.
+    pub(crate) needs_answer: bool,
     /// What the user has asked of the summary. The manifest records it, so that a replay can ask the same.
     pub(crate) options: SummaryOptions,
     /// Differs from the default only while runs of an earlier build are repeated.
@@ -146,6 +150,7 @@ impl Campaign {
             seeds,
             sampling: Sampling::Fixed,
             rank_by: None,
+            needs_answer: false,
             context_hash: ContextHash::default(),
             options: SummaryOptions::default(),
             precomputed: Arc::default(),
@@ -180,6 +185,11 @@ impl Campaign {
     pub(crate) fn with_all_properties(mut self) -> Campaign {
         Arc::make_mut(&mut self.checks).add_unasserted(&self.expectations);
         self
+    }
+
+    /// Lets each run record whether its queues grow, so that bounds can be applied to the results later.
+    pub(crate) fn record_backlog(&mut self) {
+        Arc::make_mut(&mut self.checks).facts.insert(Fact::Backlog);
     }
 
     /// The properties that the scenario has expectations about in the setting of this number.
@@ -267,7 +277,8 @@ impl Campaign {
         let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
         self.pass_by_pooled_runs(&mut judgements, &kept, &contenders, &evidence);
         self.name_open_runs(&mut judgements, &kept);
-        let mut advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
+        let mut advice =
+            Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial(), self.needs_answer);
         let of_samples = doubts::notices(&self.loaded, &self.expectations, &kept, &judgements);
         let mut notices = Vec::from_iter(of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)));
         notices.extend(

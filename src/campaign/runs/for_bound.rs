@@ -6,23 +6,33 @@ use crate::campaign::statistics::latencies::{Percentile, Pool, Times};
 use crate::check::expectation::Query;
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::Distribution;
-use crate::measure::{Measured, MetricValue};
+use crate::measure::{Measured, Metric, MetricValue};
 
 /// A metric as a bound judges it; `None` if the run lacks its window or clients.
 pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> Option<MetricValue> {
     let scope = scope(config, &query.narrow)?;
     let value = measured.value(&query.metric, &scope);
     let Some(percentile) = Percentile::from_query(query) else {
-        let class = query.metric.distribution().filter(|of| of.has_failures()).and_then(Distribution::operations);
-        let success = class.and_then(|class| measured.value(&class.success(), &scope).number());
-        let is_reached = success.is_some_and(|success| failures_reach(&query.metric, 1.0 - success));
-        return Some(if is_reached { MetricValue::Never } else { value });
+        return Some(unless_most_failed(&query.metric, value, &|metric| measured.value(metric, &scope).number()));
     };
     let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
     // A sample has no latencies, but it shows when failures alone reach the percentile.
     with_failures_last(&percentile, Times { ok: &pool.ok, failed: pool.failed })
         .filter(|ranked| measured.has_full_load() || *ranked == MetricValue::Never)
         .or(Some(value))
+}
+
+/// Returns `value`, or `Never` for a mean latency if most operations failed. `lookup` gives other metrics of the same scope.
+pub(crate) fn unless_most_failed(
+    metric: &Metric,
+    value: MetricValue,
+    lookup: &dyn Fn(&Metric) -> Option<f64>,
+) -> MetricValue {
+    let class = metric.distribution().filter(|of| of.has_failures()).and_then(Distribution::operations);
+    match class.and_then(|class| lookup(&class.success())) {
+        Some(success) if failures_reach(metric, 1.0 - success) => MetricValue::Never,
+        _ => value,
+    }
 }
 
 /// Computes a percentile with failed operations ranked slowest. `None` if no operation failed, in which case the plain

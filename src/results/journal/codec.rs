@@ -122,6 +122,11 @@ impl Codec {
         campaign.renew_requirements();
     }
 
+    /// A property that the campaign needs, and that the runs of the last journal did not check.
+    pub(in crate::results) fn unchecked_property(&self) -> Option<Property> {
+        self.checks.properties.iter().copied().find(|property| !self.last.may_have(*property))
+    }
+
     /// The properties in the last journal that this build does not know.
     pub(in crate::results) fn unknown_properties(&self) -> Vec<String> {
         let names = self.last.schema.findings.iter().flatten();
@@ -203,7 +208,7 @@ impl Codec {
         record
     }
 
-    fn record_of(&mut self, json: &Json, layout: &Layout) -> Option<Record> {
+    pub(super) fn record_of(&mut self, json: &Json, layout: &Layout) -> Option<Record> {
         let setting = u32::try_from(json["setting"].as_u64()?).ok()?;
         let seed = json["seed"].as_u64().filter(|seed| (self.seeds.0..=self.seeds.1).contains(seed))?;
         let StoredRow { row, unknown, unknown_in_windows } = row_of(json, layout)?;

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::codec::{latencies_of, whole_row_of};
+use super::codec::{Codec, latencies_of, whole_row_of};
 use super::head::Head;
 use super::layout::Layout;
-use crate::campaign::aggregate::{Distributions, Row};
+use crate::campaign::aggregate::{Distributions, Record, Row};
 use crate::results::error::{Cause, StoredError};
 
 /// A journal whose hash the caller has checked. Its runs stay packed until they are asked for.
@@ -56,9 +56,7 @@ pub(in crate::results) fn each_run(
     journal: impl std::io::BufRead,
     visit: &mut dyn FnMut(usize, u64, Row, Distributions),
 ) -> Result<(), StoredError> {
-    let mut lines =
-        journal.split(b'\n').map(|line| line.map(|line| parsed(&line)).map_err(crate::results::error::system(path)));
-    let head = Head::parse(&lines.next().transpose()?.unwrap_or_default()).map_err(|cause| cause.at_line(path, 1))?;
+    let (head, lines) = head_and_runs(path, journal)?;
     let layout = Layout::new(head.schema);
     for (json, number) in lines.zip(2..) {
         let json = json?;
@@ -67,4 +65,33 @@ pub(in crate::results) fn each_run(
         visit(setting as usize, seed, row, latencies);
     }
     Ok(())
+}
+
+/// Passes each run with its whole row, decoded for the campaign of `codec`.
+pub(in crate::results) fn each_record<E: From<StoredError>>(
+    path: &Path,
+    journal: impl std::io::BufRead,
+    codec: &mut Codec,
+    visit: &mut dyn FnMut(Record, &Codec) -> Result<(), E>,
+) -> Result<(), E> {
+    let (head, lines) = head_and_runs(path, journal)?;
+    let layout = codec.open(head.schema);
+    for (json, number) in lines.zip(2..) {
+        let json = json?;
+        let run = codec.record_of(&json, &layout).zip(whole_row_of(&json, &layout));
+        let (record, row) = run.ok_or_else(|| Cause::DamagedLine.at_line(path, number))?;
+        visit(Record { row, ..record }, codec)?;
+    }
+    Ok(())
+}
+
+fn head_and_runs(
+    path: &Path,
+    journal: impl std::io::BufRead,
+) -> Result<(Head, impl Iterator<Item = Result<Json, StoredError>>), StoredError> {
+    let mut lines = journal
+        .split(b'\n')
+        .map(move |line| line.map(|line| parsed(&line)).map_err(crate::results::error::system(path)));
+    let head = Head::parse(&lines.next().transpose()?.unwrap_or_default()).map_err(|cause| cause.at_line(path, 1))?;
+    Ok((head, lines))
 }

@@ -297,11 +297,27 @@ impl<'a> Numbers<'a> {
 
     /// The command that simulates the same runs with further options. It leaves these results as they are.
     fn command(&self, options: &str) -> String {
+        let verb = if matches!(self.files, Files::Run(_)) { "run" } else { "sweep" };
+        self.command_for(
+            verb,
+            self.manifest.overrides().to_vec(),
+            self.manifest.seeds_run().unwrap_or_default(),
+            options,
+        )
+    }
+
+    /// The command that simulates the stored scenario with these overrides and seeds, into a new directory.
+    pub fn command_for(
+        &self,
+        verb: &str,
+        mut set: Vec<(String, String)>,
+        (first, last): (u64, u64),
+        options: &str,
+    ) -> String {
         let manifest = self.manifest;
-        let (first, last) = manifest.seeds_run().unwrap_or_default();
-        let (verb, name) = match self.files {
-            Files::Run(run) => ("run", &run.values.scenario),
-            Files::Sweep(sweep) => ("sweep", &sweep.values.scenario),
+        let name = match self.files {
+            Files::Run(run) => &run.values.scenario,
+            Files::Sweep(sweep) => &sweep.values.scenario,
         };
         let directory =
             self.store.path().map(|path| path.to_string_lossy().trim_end_matches(std::path::is_separator).to_string());
@@ -317,7 +333,6 @@ impl<'a> Numbers<'a> {
             .map(|path| format!(" -o {}", quoted(&path)))
             .collect();
         // Set the name explicitly, since the stored scenario's file name differs from the original.
-        let mut set = manifest.overrides().to_vec();
         if self.is_self_contained
             && crate::scenario::names::parse_name(name).is_ok()
             && set.iter().all(|(path, _)| path != "name")

@@ -85,7 +85,10 @@ pub(super) fn others(
             notes.push(format!("{} by {}", counted(listed.len(), "setting"), answer.order));
         }
         notes.extend_from_slice(&answer.notes);
-        if answer.best.is_empty() && answer.with(Fit::Undecided).any(|setting| !has_gap(setting)) {
+        if sweep.chooses_its_seeds
+            && answer.best.is_empty()
+            && answer.with(Fit::Undecided).any(|setting| !has_gap(setting))
+        {
             notes.push("more seeds (--budget) may decide, and reuse these runs".into());
         }
         if verbosity == Verbosity::Details

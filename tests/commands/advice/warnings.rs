@@ -214,3 +214,12 @@ fn a_named_field_closes_the_gap_to_a_store() {
         details(remedy).must_pass().must_not_say(advice);
     }
 }
+
+#[test]
+fn an_expectation_of_each_run_advises_only_longer_runs() {
+    let scenario = r#"{ "version": 2, "duration": "100ms", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }],
+        "expect": ["get.latency.p90 < 1s"], "sweep": { "seeds": 2, "axes": { "clients.0.rate": ["100/s", "110/s"] } } }"#;
+    let folder = crate::common::folder(&[("a.json", scenario)]);
+    assert!(!folder.exits("run a.json", 3, &["`duration`"]).contains("add seeds"));
+    folder.ok("run a.json --set duration=2s");
+}

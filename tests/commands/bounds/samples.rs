@@ -22,7 +22,10 @@ fn a_journal_keeps_the_facts_of_a_step_under_their_own_names() {
     let folder = folder(&[("s.json", &read(FILE))]);
     folder.ok("sweep s.json --seeds 3..3 --shard 1/1 -o shard");
     let journal = folder.read("shard/runs.jsonl");
-    assert!(journal.contains(r#""facts":["is_rough faults.failures step=blip""#) && !journal.contains("for:bound"));
+    assert!(
+        journal.contains(r#""facts":["backlog","is_rough faults.failures step=blip""#)
+            && !journal.contains("for:bound")
+    );
     folder.exits("merge s.json shard -o merged", 3, &["inconclusive"]);
 }
 

@@ -29,6 +29,8 @@ pub struct Requirement {
     pub(super) ruled_out: Vec<Option<Narrow>>,
     /// The statistic of the runs that the expectation names.
     pub(super) over: Option<Over>,
+    /// Whether a sweep needs enough samples in each run to pass it. For `--require`, all runs together are enough.
+    pub(super) needs_samples_per_run: bool,
     /// This bound, narrowed to each region and each group of clients.
     pub(in crate::campaign::advice) parts: Vec<(ClientSubset, Requirement)>,
 }
@@ -84,7 +86,12 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                 found.extend(limits.filter_map(|(kind, limit)| {
                     let requirement_for = |query: &Query| {
                         let plain = Requirement::new(number, query, kind, limit)?.over(expectation.over);
-                        Some(Requirement { settings: settings.clone(), ruled_out: plain.ruled_out_in(loaded), ..plain })
+                        Some(Requirement {
+                            settings: settings.clone(),
+                            ruled_out: plain.ruled_out_in(loaded),
+                            needs_samples_per_run: !loaded.has_required_bounds(),
+                            ..plain
+                        })
                     };
                     let parts = bound_rule::parts(loaded, expectation).into_iter();
                     let parts =
@@ -105,7 +112,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
 impl Requirement {
     fn in_all_settings(bound: Bound, target: Target) -> Requirement {
         let (known, ruled_out, parts) = Default::default();
-        Requirement { bound, target, known, settings: None, ruled_out, over: None, parts }
+        Requirement { bound, target, known, settings: None, ruled_out, over: None, needs_samples_per_run: false, parts }
     }
 
     /// `None` for a comparison that has no good side, such as `close_to`.

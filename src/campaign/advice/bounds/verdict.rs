@@ -51,7 +51,7 @@ impl Requirement {
     /// The verdict over some runs. `tail` is the chance of error of each end of the interval. A bound is met only at the
     /// last analysis, since stopping at the first quiet runs would nearly always miss the bad ones.
     pub fn analyze(&self, readings: &[Reading], tail: f64, is_last: bool) -> InterimAnalysis {
-        self.analyze_with(readings, &[], tail, is_last)
+        self.analyze_with(readings, &[], tail, is_last, true)
     }
 
     /// As [`Requirement::analyze`], with the weights and samples of the runs in the order of their readings.
@@ -61,6 +61,7 @@ impl Requirement {
         parts: &[Option<&RunPart>],
         tail: f64,
         is_last: bool,
+        is_choice: bool,
     ) -> InterimAnalysis {
         if let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() {
             return self.analyze_nines(margin(kind), readings.first().copied().unwrap_or(Reading::Unknown));
@@ -77,14 +78,21 @@ impl Requirement {
                 note: note.into(),
                 failed: None,
             };
-            return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None, scatter: None };
+            return InterimAnalysis {
+                verdict,
+                is_stuck: false,
+                is_open: false,
+                lacks_pooled_samples: false,
+                part: None,
+                scatter: None,
+            };
         }
         // A run without events counts as zero by itself, and adds no sample to those of other runs.
         if readings.contains(&Reading::NoEvent)
             && (self.judges_each_run() || self.over.is_some() || readings.iter().all(has_no_event))
         {
             let zero = |reading: &Reading| if *reading == Reading::NoEvent { Reading::Value(0.0) } else { *reading };
-            return self.analyze_with(&Vec::from_iter(readings.iter().map(zero)), &[], tail, is_last);
+            return self.analyze_with(&Vec::from_iter(readings.iter().map(zero)), &[], tail, is_last, is_choice);
         }
 
         let violated_runs = readings.iter().filter(|reading| self.is_violated_by(**reading)).count();
@@ -103,8 +111,10 @@ impl Requirement {
 
         let doubt = self.doubt(readings, is_last);
         let mut gap = doubt.map(Doubt::with_advice).or_else(|| self.gap(readings, &judged, fails));
+        let mut lacks_pooled_samples = false;
         if gap.is_none() && is_last && !fails {
-            gap = self.too_few_samples(readings);
+            gap = self.too_few_samples(readings, is_choice);
+            lacks_pooled_samples = gap.is_some();
         }
         let is_within = judged.value.is_none_or(|value| self.allows_reading(value));
         let fit = if fails {
@@ -122,6 +132,7 @@ impl Requirement {
         InterimAnalysis {
             verdict: BoundFit { fit, value: judged.value, low, high, violated_runs, note, failed: judged.failed },
             is_stuck: gap.is_some(),
+            lacks_pooled_samples,
             is_open: sides.is_some_and(|[low, high]| low != high),
             part: None,
             scatter: scatter(readings),
@@ -147,7 +158,14 @@ impl Requirement {
         };
         let verdict =
             BoundFit { fit, value, low: value, high: most, violated_runs: 0, note: note.into(), failed: None };
-        InterimAnalysis { verdict, is_stuck: fit == Fit::Undecided, is_open: false, part: None, scatter: None }
+        InterimAnalysis {
+            verdict,
+            is_stuck: fit == Fit::Undecided,
+            is_open: false,
+            lacks_pooled_samples: false,
+            part: None,
+            scatter: None,
+        }
     }
 
     /// Converts the verdict on a percentile from a share of operations to milliseconds. The interval is adjusted to
@@ -345,13 +363,18 @@ impl Requirement {
     }
 
     /// A percentile that tables withhold meets no bound.
-    fn too_few_samples(&self, readings: &[Reading]) -> Option<String> {
+    fn too_few_samples(&self, readings: &[Reading], is_choice: bool) -> Option<String> {
         let needed = self.percentile()?.metric.samples_needed();
         let operations: u64 = readings.iter().filter_map(|reading| reading.near()).map(|all| all.operations).sum();
         if !(1..needed).contains(&operations) {
             return None;
         }
-        Some(format!("too few samples: {} of {}; add seeds", wording::count(operations), wording::count(needed)))
+        let remedy = if self.needs_samples_per_run && !is_choice {
+            self.query()?.narrow.advice_for_more_samples()
+        } else {
+            "add seeds".into()
+        };
+        Some(format!("too few samples: {} of {}; {remedy}", wording::count(operations), wording::count(needed)))
     }
 
     fn unfinished_note(&self) -> String {
@@ -386,6 +409,8 @@ pub struct InterimAnalysis {
     pub is_stuck: bool,
     /// Whether the interval has values on both sides of the limit.
     pub is_open: bool,
+    /// Whether it is stuck only because all runs together have too few samples, which further seeds would add.
+    pub(in crate::campaign::advice) lacks_pooled_samples: bool,
     /// The index in `Requirement::parts` of the region or client group that was judged; `None` for all clients.
     pub(in crate::campaign::advice) part: Option<usize>,
     /// For a percentile: its minimum and maximum over the single runs, in milliseconds.

@@ -1,0 +1,88 @@
+//! Warns if a recommended setting meets its bounds only because none of them covers the operations that fail.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use super::Advice;
+use super::bounds::Requirement;
+use crate::campaign::aggregate::Aggregate;
+use crate::campaign::runs::names::is_unnamed;
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::Metric;
+use crate::measure::metrics::MetricOp;
+use crate::measure::wording::share;
+
+/// The lowest failure rate that counts as an outage. A crash alone fails only the few requests in flight.
+const FAILURE_RATE_MIN: f64 = 0.05;
+
+const OPERATIONS: [MetricOp; 4] = [MetricOp::Get, MetricOp::Put, MetricOp::Update, MetricOp::Delete];
+
+/// The failures of one kind of operation in one window, pooled over the runs of a setting.
+struct Outage {
+    setting: usize,
+    op: MetricOp,
+    /// `None` for the whole run.
+    window: Option<String>,
+    failure_rate: f64,
+}
+
+/// Adds the worst outage of the recommended settings to the statement, and a warning with the bound that excludes it.
+pub(super) fn warn(advice: &mut Advice, aggregate: &Aggregate) -> io::Result<()> {
+    let mut found = Vec::new();
+    for setting in advice.chosen() {
+        found.extend(outages(aggregate, setting)?);
+    }
+    found.retain(|outage| !advice.requirements.iter().any(|requirement| covers(requirement, outage)));
+    let worst =
+        found.into_iter().reduce(|worst, next| if next.failure_rate > worst.failure_rate { next } else { worst });
+    let (Some(outage), Some(answer)) = (worst, &mut advice.answer) else { return Ok(()) };
+
+    let when = match outage.window.as_deref() {
+        None => String::new(),
+        Some("during") => " during faults".into(),
+        Some(window) => format!(" in the window `{window}`"),
+    };
+    let name = &advice.contenders[outage.setting].name;
+    let op = outage.op.word();
+    answer.statement += &format!("; but {} of {op}s fail{when} with {name}", share(outage.failure_rate));
+
+    let window = outage.window;
+    let query = Query { metric: Metric::Success(outage.op), narrow: Narrow { window, ..Narrow::default() } };
+    answer.warnings.insert(0, format!("no bound limits failed {op}s{when}; add one, like '{query}>=99%'"));
+    Ok(())
+}
+
+/// Whether the user has already said how many of these operations may fail.
+fn covers(requirement: &Requirement, outage: &Outage) -> bool {
+    let Some(Query { metric: Metric::Success(op), narrow }) = requirement.query() else { return false };
+    let has_operation = *op == outage.op || *op == MetricOp::Ops;
+    has_operation && narrow.client.is_none() && requirement.allows(1.0 - outage.failure_rate)
+}
+
+fn outages(aggregate: &Aggregate, setting: usize) -> io::Result<Vec<Outage>> {
+    // The numbers of all and of failed operations, by window and kind.
+    let mut totals: BTreeMap<(Option<String>, MetricOp), (f64, f64)> = BTreeMap::new();
+    for run in aggregate.runs_of(setting as u32) {
+        let row = aggregate.row(run)?;
+        // A bound cannot refer to a step without a name, and `during` includes its operations.
+        let windows = row.windows.iter().map(|(name, _)| name.as_str()).filter(|name| !is_unnamed(name));
+        for window in windows.map(Some).chain([None]) {
+            for op in OPERATIONS {
+                let Some(count) = row.number_during(window, &Metric::Count(op)) else { continue };
+                let Some(success) = row.number_during(window, &Metric::Success(op)) else { continue };
+                let (all, failed) = totals.entry((window.map(String::from), op)).or_default();
+                *all += count;
+                *failed += count * (1.0 - success);
+            }
+        }
+    }
+
+    let mut outages = Vec::new();
+    for ((window, op), (all, failed)) in totals {
+        let failure_rate = failed / all;
+        if failure_rate >= FAILURE_RATE_MIN {
+            outages.push(Outage { setting, op, window, failure_rate });
+        }
+    }
+    Ok(outages)
+}

@@ -1,0 +1,213 @@
+//! Derives what new bounds need from a stored run that was simulated without them.
+//!
+//! A row omits a metric both when there was nothing to measure and when it was not recorded. The two lead to different
+//! verdicts, so an omitted metric is an error unless other numbers of the run show which case applies.
+
+use std::sync::Arc;
+
+use super::Campaign;
+use crate::campaign::advice::ranking::RankBy;
+use crate::campaign::aggregate::slice::samples;
+use crate::campaign::aggregate::{Record, Row};
+use crate::campaign::runs::backlog::Backlog;
+use crate::campaign::runs::facts::{Fact, FactValue};
+use crate::campaign::runs::for_bound::{unless_most_failed, with_failures_last};
+use crate::campaign::runs::result::RunSummary;
+use crate::campaign::statistics::latencies::{Percentile, Pool};
+use crate::campaign::statistics::reduction::RunPart;
+use crate::campaign::verdicts::bound_rule::counted_op;
+use crate::check::Property;
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::metrics::{Distribution, Kind, MetricOp};
+use crate::measure::samples::Samples;
+use crate::measure::{Metric, MetricValue};
+use crate::scenario::show::parts::Parts;
+use crate::scenario::spec::Arrival;
+
+/// What a bound needs and a stored run lacks.
+#[derive(Debug)]
+pub(crate) enum Missing {
+    Value(Box<Query>),
+    /// The histogram or the weight by which the value is pooled over runs.
+    Samples(Box<Query>),
+    Property(Property),
+    /// The facts that say which properties a run has tested.
+    PropertyFacts,
+}
+
+impl Missing {
+    fn value(query: &Query) -> Missing {
+        Missing::Value(Box::new(query.clone()))
+    }
+
+    fn samples(query: &Query) -> Missing {
+        Missing::Samples(Box::new(query.clone()))
+    }
+}
+
+/// Completes stored runs for the bounds and the ranking of a campaign.
+pub(crate) struct Backfill<'a> {
+    campaign: &'a Campaign,
+    parts: Parts,
+}
+
+impl<'a> Backfill<'a> {
+    pub fn new(campaign: &'a Campaign) -> Backfill<'a> {
+        Backfill { campaign, parts: campaign.loaded.parts() }
+    }
+
+    /// Fills in the answers, facts and histograms of a run, which must have its whole row.
+    pub fn complete(&self, record: &mut Record) -> Result<(), Missing> {
+        let checks = Arc::clone(&record.kept.checks);
+        if let Some(why) = record.kept.failed.take() {
+            record.kept = RunSummary::failed(record.kept.setting, record.kept.seed, &checks, why);
+            return Ok(());
+        }
+
+        for (index, query) in checks.queries.iter().enumerate() {
+            // Nines are computed from the scenario.
+            if !matches!(query.metric, Metric::Nines(_)) {
+                record.kept.answers[index] = self.poolable_value(query, record)?;
+            }
+        }
+        for (index, fact) in checks.facts.iter().enumerate() {
+            if record.kept.facts[index] == FactValue::NotStored {
+                record.kept.facts[index] = self.fact(fact, record)?;
+            }
+        }
+        if let Some(query) = self.campaign.rank_by.as_ref().and_then(RankBy::query) {
+            let value = self.poolable_value(query, record)?;
+            // The row may have it only as the answer to an expectation that is now gone.
+            record.row.asked.push((query.clone(), value));
+        }
+        Ok(())
+    }
+
+    /// Returns a value, and makes sure that the record has its samples and its weight under the same name.
+    fn poolable_value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, Missing> {
+        let value = self.value(query, record)?;
+        let Record { row, distributions, .. } = record;
+        let Query { metric, narrow } = query;
+        let was_requested = row.expected.iter().chain(&row.asked).any(|(requested, _)| requested == query);
+        let is_pooled = matches!(metric.kind(), Kind::Share | Kind::Distribution) && metric.quantile() != Some(1.0);
+        if was_requested
+            || !is_pooled
+            || value == MetricValue::NothingToMeasure
+            || Percentile::from_query(query).is_some()
+        {
+            return Ok(value);
+        }
+
+        if metric.quantile().is_some() || matches!(metric, Metric::FreshAt(_)) {
+            samples(query, false, row, distributions).ok_or_else(|| Missing::samples(query))?;
+        } else if value.number().is_some() && row.weight(metric, narrow).is_none() {
+            let run = RunPart::of_row(&self.parts.stored_name(query), 0, row, distributions);
+            let weight = run.weight.ok_or_else(|| Missing::samples(query))?;
+            row.single_weights.push((query.clone(), MetricValue::Number(weight)));
+        }
+        Ok(value)
+    }
+
+    /// Returns a value. For a latency percentile, also makes sure that the record has the histogram.
+    fn value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, Missing> {
+        let stored = self.parts.stored_name(query);
+        let row = &record.row;
+        let value = row.value(&query.metric, &query.narrow).or_else(|| stored_or_implied(&stored, row));
+        let needs_histogram = value != Some(MetricValue::NothingToMeasure) && row.sample() == 1;
+        let percentile = match Percentile::from_query(query) {
+            Some(percentile) if needs_histogram => percentile,
+            _ => return value.ok_or_else(|| Missing::value(query)),
+        };
+
+        if record.distributions.times(&percentile).is_none() {
+            let pool =
+                self.equivalent_pool(&percentile, &stored.narrow, record).ok_or_else(|| Missing::samples(query))?;
+            record.distributions.pools.insert(percentile.population, pool);
+        }
+        if let Some(value) = value {
+            return Ok(value);
+        }
+        Ok(match RunPart::of_row(query, 0, &record.row, &record.distributions).value {
+            // A run multiplies nanoseconds by 1e-6, which can differ from a division in the last bit.
+            MetricValue::Number(ms) => MetricValue::Number((ms * 1e6).round() * 1e-6),
+            other => other,
+        })
+    }
+
+    /// The latencies of the same operations under another name, such as `during` for the only fault.
+    fn equivalent_pool(&self, percentile: &Percentile, narrow: &Narrow, record: &Record) -> Option<Pool> {
+        let distribution = match percentile.metric.distribution()? {
+            // A pool also counts the failures.
+            Distribution::LatencyOk(_) => Distribution::Latency(percentile.population.class()),
+            other => other,
+        };
+        let query = Query { metric: distribution.p99(), narrow: narrow.clone() };
+        let is_fault = narrow.window.as_ref().is_some_and(|window| self.parts.lasting_faults.contains(window));
+        let Samples::Histogram(ok, failed) = samples(&query, is_fault, &record.row, &record.distributions)? else {
+            return None;
+        };
+        Some(Pool { ok, failed })
+    }
+
+    fn fact(&self, fact: &Fact, record: &mut Record) -> Result<FactValue, Missing> {
+        match fact {
+            Fact::ForBound(query) => Ok(FactValue::ForBound(self.value_for_bound(query, record)?)),
+            Fact::Backlog => {
+                let clients = &self.campaign.loaded.settings[record.kept.setting as usize].spec.clients;
+                let are_closed = clients.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. }));
+                Ok(if are_closed { FactValue::Backlog(Backlog::ClosedClients) } else { FactValue::NotStored })
+            }
+            Fact::Reads(Query { metric: Metric::FreshAt(after), narrow }) if *narrow == Narrow::default() => {
+                let [_, reads] = record.distributions.freshness.around(after.0);
+                Ok(FactValue::Reads(reads))
+            }
+            Fact::Reads(query) | Fact::IsRough(query) => Err(Missing::samples(query)),
+            Fact::Opportunities | Fact::LateWrite => Err(Missing::PropertyFacts),
+        }
+    }
+
+    fn value_for_bound(&self, query: &Query, record: &mut Record) -> Result<MetricValue, Missing> {
+        let value = self.value(query, record)?;
+        let Some(percentile) = Percentile::from_query(query) else {
+            let narrow = self.parts.stored_name(query).narrow;
+            return Ok(unless_most_failed(&query.metric, value, &|metric| record.row.value(metric, &narrow)?.number()));
+        };
+        if record.row.sample() > 1 {
+            return Err(Missing::samples(query));
+        }
+        let times = record.distributions.times(&percentile);
+        Ok(times.and_then(|times| with_failures_last(&percentile, times)).unwrap_or(value))
+    }
+}
+
+/// The value in a row, or the one that its other numbers imply.
+fn stored_or_implied(Query { metric, narrow }: &Query, row: &Row) -> Option<MetricValue> {
+    if let Some(value) = row.value(metric, narrow) {
+        return Some(value);
+    }
+    let never_opened = match narrow.window.as_deref() {
+        None | Some("all" | "settle") => false,
+        Some(window) => row.windows.iter().all(|(name, _)| name != window),
+    };
+    // Only a run without faults lacks this metric.
+    if never_opened || *metric == Metric::FaultsUnhit {
+        return Some(MetricValue::NothingToMeasure);
+    }
+    // A row has no metrics for a kind of operation that the run never started.
+    if matches!(metric, Metric::Count(_)) && row.number(metric).is_none() {
+        return Some(MetricValue::Number(0.0));
+    }
+
+    let is_zero = |metric: Metric| {
+        stored_or_implied(&Query { metric, narrow: narrow.clone() }, row) == Some(MetricValue::Number(0.0))
+    };
+    let is_empty = match metric.row() {
+        Metric::StaleFraction => is_zero(Metric::Count(MetricOp::Get)) || is_zero(Metric::Success(MetricOp::Get)),
+        Metric::LatencyOk(op, _) => is_zero(Metric::Count(op)) || is_zero(Metric::Success(op)),
+        _ => match counted_op(metric) {
+            Some(class) => is_zero(class.count()),
+            None => metric.events().and_then(|events| row.value(&events, narrow)) == Some(MetricValue::Number(0.0)),
+        },
+    };
+    is_empty.then_some(MetricValue::NothingToMeasure)
+}

@@ -1,0 +1,86 @@
+//! Loads the runs of a finished sweep for a campaign that differs from it only in its bounds and its ranking.
+
+use std::io::BufReader;
+
+use super::error::{Cause, StoredError};
+use super::file_store::Store;
+use super::journal::finished::each_record;
+use super::journal::{Codec, FINISHED, Shelf};
+use super::merge::MergedRuns;
+use super::provenance::{Build, Provenance};
+use crate::campaign::Campaign;
+use crate::campaign::aggregate::Aggregate;
+use crate::campaign::plan::backfill::{Backfill, Missing};
+use crate::campaign::runs::facts::{Fact, FactValue, Facts};
+
+/// Tells `replay` that the runs were recorded for other bounds, so a new sweep may store more or less of them.
+pub(crate) const RECORDED_EARLIER: &str = "the numbers of an earlier sweep";
+
+pub(crate) enum LoadError {
+    Unreadable(StoredError),
+    Missing(Missing),
+}
+
+impl From<StoredError> for LoadError {
+    fn from(error: StoredError) -> LoadError {
+        LoadError::Unreadable(error)
+    }
+}
+
+/// Reads the journal in `store` into memory. `origin` is the provenance of its runs.
+pub(crate) fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Result<MergedRuns, LoadError> {
+    let path = store.path_of(FINISHED);
+    let backfill = Backfill::new(campaign);
+    let encoder = Codec::for_campaign(campaign);
+    let mut decoder = encoder.clone();
+    let mut aggregate = Aggregate::default();
+    each_record::<LoadError>(
+        &path,
+        BufReader::new(store.reader(FINISHED)?),
+        &mut decoder,
+        &mut |mut record, decoder| {
+            if let Some(property) = decoder.unchecked_property() {
+                return Err(LoadError::Missing(Missing::Property(property)));
+            }
+            backfill.complete(&mut record).map_err(LoadError::Missing)?;
+            let line = Shelf::in_memory(&record, &encoder);
+            aggregate.insert_stored(record, line, 0);
+            Ok(())
+        },
+    )?;
+    if aggregate.count() == 0 {
+        return Err(Cause::NoFinishedRun.at(path).into());
+    }
+    for setting in &campaign.loaded.settings {
+        aggregate.add_setting(setting.number);
+    }
+
+    let provenance = provenance(origin, campaign, aggregate.count());
+    let mut notices = Vec::new();
+    if provenance.build() != Build::current() {
+        notices.push(format!("{} simulated these runs", provenance.build()));
+    }
+    if provenance.partial.is_some() {
+        notices.push("the settings have different numbers of seeds, and each verdict uses those that were run".into());
+    }
+    if aggregate.summaries().any(|run| run.fact(&Fact::Backlog) == Some(FactValue::NotStored)) {
+        notices.push("these runs did not record whether queues were still growing, which a new sweep checks".into());
+    }
+    Ok(MergedRuns { aggregate, provenance, notices })
+}
+
+fn provenance(origin: Provenance, campaign: &Campaign, runs: usize) -> Provenance {
+    let mut provenance = Provenance::of(campaign, None);
+    provenance.header.program = origin.header.program;
+    provenance.mark = origin.mark;
+    provenance.data = origin.data;
+    provenance.recorded = origin.recorded;
+    if !provenance.recorded.iter().any(|name| name == RECORDED_EARLIER) {
+        provenance.recorded.push(RECORDED_EARLIER.into());
+    }
+    let planned = campaign.budget() * campaign.loaded.settings.len();
+    if runs < planned {
+        provenance.partial = Some((runs as u64, planned as u64));
+    }
+    provenance
+}

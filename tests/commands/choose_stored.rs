@@ -1,0 +1,109 @@
+//! `choose` on the directory of a finished sweep.
+
+use dynamo_sim::{ChooseOptions, Results, Scenario, Status};
+use serde_json::Value as Json;
+
+use crate::common::{Folder, copy, folder, released};
+
+/// One of three replicas is down for a third of the run, so W=3 then fails every put.
+const OUTAGE: &str = r#"{ "version": 2, "duration": "600ms",
+    "cluster": { "nodes": 3, "detector": "perfect", "replication": { "r": 1, "quorum": "strict" } },
+    "network": { "within_region": { "exponential": { "mean": "0.1ms" } } },
+    "clients": [{ "name": "app", "rate": "300/s", "keys": 5, "mix": { "get": 1, "put": 1 } }],
+    "script": [{ "name": "down", "at": "200ms", "for": "200ms", "crash": "n1" }],
+    "sweep": { "seeds": 5, "axes": { "w": [1, 3] } } }"#;
+
+fn swept(options: &str) -> Folder {
+    let folder = folder(&[("a.json", OUTAGE)]);
+    folder.ok(&format!("sweep a.json -o runs {options}"));
+    folder
+}
+
+fn fits(folder: &Folder, directory: &str) -> Vec<Json> {
+    let summary = folder.json(&format!("{directory}/summary.json"));
+    summary["answer"]["settings"].as_array().unwrap().iter().map(|setting| setting["fit"].clone()).collect()
+}
+
+/// Runs the command that ends the output of `arguments`.
+fn follow_advice(folder: &Folder, arguments: &str, status: i32) {
+    let output = folder.exits(arguments, status, &[]);
+    let (_, command) = output.rsplit_once("dynamo-sim ").unwrap();
+    folder.run(&command.replace(['\'', '"'], ""));
+}
+
+#[test]
+fn writes_the_results_of_a_sweep_with_the_same_bounds() {
+    let folder = swept("--require get.count>1");
+    let before = folder.files("runs");
+    let bounds = "--require put.success>85% --require get.latency.p50<1s --by put.latency.p50";
+    folder.ok(&format!("choose runs {bounds} -o chosen"));
+    folder.exits(&format!("sweep a.json {bounds} -o direct"), 1, &[]);
+
+    assert_eq!(fits(&folder, "chosen"), ["meets", "fails"]);
+    for file in ["summary.json", "summary.csv", "runs.csv", "windows.csv"] {
+        assert_eq!(folder.read(&format!("chosen/{file}")), folder.read(&format!("direct/{file}")), "{file}");
+    }
+    folder.ok("replay chosen");
+    folder.exits("choose runs -o runs --force", 2, &["--out"]);
+    folder.exits("choose runs --set w=2", 2, &["--set"]);
+    assert!(before == folder.files("runs"));
+}
+
+#[test]
+fn the_api_matches_a_sweep_for_windows_and_groups() {
+    let mut scenario = Scenario::from_text(OUTAGE).unwrap();
+    let stored = scenario.sweep().unwrap();
+    let mut options = ChooseOptions::default();
+    for bound in [
+        "put.latency.p50 in down<1s",
+        "put.latency_ok.p50 in down<1s",
+        "put.latency.mean in down<1s",
+        "ops.success in down of app>90%",
+        "stale.fraction in after<50%",
+        "lost.writes=0",
+    ] {
+        options = options.require(bound);
+        scenario = scenario.require(bound).unwrap();
+    }
+    assert_eq!(stored.choose(&options).unwrap().answer(), scenario.sweep().unwrap().answer());
+}
+
+#[test]
+fn growing_queues_keep_a_stored_setting_undecided() {
+    // From 2 s on, 200 gets a second arrive at a disk that serves 100. It is busy for under half of the run.
+    let text = r#"{ "version": 2, "duration": "3s", "measure": { "bucket": "100ms" },
+        "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 }, "storage": { "read": "10ms" },
+            "coordination": { "timeout": "10s" } },
+        "clients": [{ "rate": "200/s", "start": "2s", "timeout": "10s", "mix": { "get": 1 } }] }"#;
+    let stored = Scenario::from_text(text).unwrap().seeds(1..=10).sweep().unwrap();
+    let choice = stored.choose(&ChooseOptions::default().require("get.count>1")).unwrap();
+    assert_eq!(choice.status(), Status::Inconclusive);
+}
+
+#[test]
+fn the_advised_command_adds_seeds() {
+    let folder = swept("--seeds 1");
+    follow_advice(&folder, "choose runs --require put.success>85%", 3);
+    folder.ok("choose runs-more --require put.success>85%");
+}
+
+#[test]
+fn the_advised_command_adds_a_metric_and_a_property() {
+    let folder = swept("--seeds 1");
+    folder.exits("choose runs --require linearizable.violations<100", 2, &["`linearizable.violations`"]);
+    let bounds = "--require linearizable.violations<100 --require no_lost_acknowledged_writes";
+    follow_advice(&folder, &format!("choose runs {bounds}"), 2);
+    folder.ok(&format!("choose runs-more {bounds}"));
+}
+
+#[test]
+fn released_runs_keep_their_build_and_digests() {
+    let folder = folder(&[]);
+    copy(&released("7936451/sweep"), &folder.join("old"));
+    // No operation takes under a nanosecond, and one run is enough to refute a maximum.
+    folder.exits("choose old --require get.latency.max<1ns -o chosen", 1, &[]);
+    for key in ["program", "build", "digests"] {
+        assert_eq!(folder.json("chosen/manifest.json")[key], folder.json("old/manifest.json")[key]);
+    }
+    assert!(Results::open(folder.join("chosen")).unwrap().answer().is_some());
+}

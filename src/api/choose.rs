@@ -21,12 +21,15 @@ use crate::scenario::errors::nearest;
 use crate::scenario::levels::written;
 use crate::scenario::show::parts::PHASES;
 use crate::scenario::spec::Axis;
-use crate::scenario::sweep::{axis_at, axis_called, axis_paths, written_name};
+use crate::scenario::sweep::{axis_called, resolve_axis, written_name};
 use crate::scenario::{Draft, Loaded, load, requirement};
 
 /// The default budgets, in seeds for each setting.
 const CHOICE_BUDGET: u64 = 80;
 const PRECISION_BUDGET: u64 = 200;
+
+pub(super) const NO_BOUNDS: &str = "no bounds to choose by: give some, like --require 'get.latency.p999<20ms', or write \
+                                    expectations without `where` and `versus`";
 
 const AXES: &str = "sweep.axes";
 
@@ -93,8 +96,7 @@ impl Scenario {
         };
         let loaded = loaded()?;
         let axes = &loaded.base.sweep.axes;
-        let paths = axis_paths(&loaded.base);
-        let called = axis_called(axis_at(text, &paths).unwrap_or(text), axes.iter().map(|axis| &*axis.name));
+        let called = axis_called(&resolve_axis(text, &loaded.base), axes.iter().map(|axis| &*axis.name));
         let names: Vec<&str> = axes.iter().map(|axis| written_name(&axis.name)).collect();
         match (axes.iter().position(|axis| Some(&*axis.name) == called), nearest(text, names.iter().copied())) {
             (Some(at), _) if axes[at].cases => wrong("cases are no choice: all of them must pass"),
@@ -150,11 +152,7 @@ impl Scenario {
             campaign.loaded.notices.extend(notices);
         }
         if campaign.requirements.is_empty() {
-            return Err(self.error(
-                "no bounds to choose by: give some, like --require 'get.latency.p999<20ms', or write expectations without \
-                 `where` and `versus`"
-                    .into(),
-            ));
+            return Err(self.error(NO_BOUNDS.into()));
         }
         let budget = self.goal.budget.or(self.seeds.map(|_| campaign.budget() as u64)).unwrap_or(CHOICE_BUDGET);
         scenario.plan(scenario.sampled(campaign, Sampling::Choice, budget)?)

@@ -4,6 +4,7 @@ mod differences;
 pub(super) mod distributions;
 mod runs;
 pub(crate) mod series;
+mod steps;
 mod tables;
 mod tails;
 mod window;
@@ -91,6 +92,7 @@ pub(crate) struct Numbers<'a> {
     store: &'a Store,
     pub files: Files<'a>,
     pub parts: Parts,
+    steps: steps::Steps,
     /// The field `series` of the stored scenario.
     written_series: Vec<String>,
     /// Whether the stored scenario can be run in place: it needs no data files, and has no comments, which a `.json`
@@ -117,12 +119,14 @@ impl<'a> Numbers<'a> {
         };
         let source = manifest.provenance().build().scenario_source(text);
         let mut parts = Parts::default();
+        let mut steps = steps::Steps::default();
         let mut written_series = Vec::new();
         let draft = Draft::read(&*source, manifest.overrides());
         let mut has_references = false;
         parts.axis_paths = draft.iter().filter_map(Draft::base).flat_map(|base| axis_paths(&base)).collect();
         for spec in draft.iter().flat_map(Draft::combinations).filter_map(|(_, draft)| draft.base()) {
             parts.add(&spec);
+            steps.add(&spec);
             has_references |= spec.show.iter().flat_map(|show| &show.figures).any(|figure| figure.reference.is_some());
             written_series = spec.series;
         }
@@ -147,6 +151,7 @@ impl<'a> Numbers<'a> {
             store,
             files,
             parts,
+            steps,
             written_series,
             is_self_contained,
             has_chaos,

@@ -10,13 +10,32 @@ use crate::measure::metrics::{Metric, OpClass};
 const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
 
 impl<'a> Numbers<'a> {
-    /// The windows of a setting's faults and of its recovery. Random faults have none of their own, so `during` stands for them.
+    /// Whether no setting of a sweep has more than one fault, so that `during` is the time of that fault.
+    pub fn has_single_fault(&self) -> bool {
+        let Files::Sweep(sweep) = self.files else { return false };
+        let Some(setup) = &sweep.values.setup else { return false };
+        self.parts.is_disturbed && !setup.has_several_faults && sweep.window.is_none()
+    }
+
+    /// The windows of a setting's named steps and of its recovery.
+    pub fn step_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
+        self.windows(setting).filter(|window| self.is_fault_window(window))
+    }
+
+    /// The windows of a setting's faults and of its recovery.
+    ///
+    /// `during` stands for unnamed and random faults, which have no window. It also replaces the window of a single fault,
+    /// which omits the requests that were in flight when the fault began.
     pub fn fault_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
-        let are_named = self.windows(setting).any(|name| self.is_fault_window(name) && name != "recovery");
+        let uses_during = self.has_single_fault() || self.step_windows(setting).all(|name| name == "recovery");
         // A sweep that was narrowed to one window has only that.
-        let is_alone = matches!(self.files, Files::Sweep(sweep) if sweep.window.is_some());
-        self.windows(setting)
-            .filter(move |window| is_alone || self.is_fault_window(window) || *window == "during" && !are_named)
+        let is_narrowed = matches!(self.files, Files::Sweep(sweep) if sweep.window.is_some());
+        self.windows(setting).filter(move |&window| match window {
+            _ if is_narrowed => true,
+            "during" => uses_during,
+            _ if self.steps.faults.contains(window) => !uses_during,
+            _ => self.is_fault_window(window),
+        })
     }
 
     fn is_fault_window(&self, window: &str) -> bool {

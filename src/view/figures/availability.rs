@@ -3,7 +3,7 @@
 use super::common::{OPERATIONS, axis, distinct, plural, series, window_words};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
-use crate::measure::metrics::Metric;
+use crate::measure::metrics::{Metric, MetricOp};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::numbers::{Cell, Statistic};
 
@@ -23,9 +23,21 @@ pub struct Failures<'a> {
     pub is_pooled: bool,
 }
 
+/// The success rate during the only fault; `None` if there are several, or if no operation ran then.
+pub(super) fn success_during_single_fault(setting: &Setting) -> Option<Cell> {
+    if !setting.numbers.has_single_fault() {
+        return None;
+    }
+    let success = setting.cell(Metric::Success(MetricOp::Ops), "during");
+    success.value.is_ok().then_some(success)
+}
+
 /// The failures during the worst fault.
 pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
-    let (window, success) = worst_window(setting, "ops.success")?;
+    let (window, success) = match success_during_single_fault(setting) {
+        Some(success) => ("during", success),
+        None => worst_window(setting, "ops.success")?,
+    };
     let (share, interval) = success.complement().estimate()?;
     Some(Failures { window, share, interval, is_pooled: success.statistic == Statistic::Pooled })
 }

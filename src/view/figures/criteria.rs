@@ -1,6 +1,7 @@
 //! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound or is on
 //! the screen.
 
+use super::availability::success_during_single_fault;
 use super::common::{capital, metric_words, tail, window_words};
 use super::harms::{bar, share_text};
 use super::settings::{Setting, Settings};
@@ -13,6 +14,7 @@ use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, count, counted, duration, limit, quantity};
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, Window};
 use crate::results::settings_table::{Average, Column as StoredColumn};
 use crate::results::summary::SummaryOfSweep;
 use crate::results::tables::POOLED;
@@ -107,7 +109,7 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     for concern in CONCERNS {
         let bounded = bound_criteria(drawn, bounds, Some(concern));
         if bounded.is_empty() {
-            criteria.extend(default_criterion(settings, drawn, concern));
+            criteria.extend(default_criteria(settings, drawn, concern));
         } else {
             criteria.extend(bounded);
         }
@@ -118,6 +120,13 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
 
 fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     let mut extras = CONCERNS.map(|concern| criterion_where_settings_differ(settings, drawn, concern));
+    let mut defaults = CONCERNS.map(|concern| default_criteria(settings, drawn, concern));
+    // A concern has at most one default column and one extra column.
+    for (columns, extra) in defaults.iter_mut().zip(&mut extras) {
+        if columns.len() > 1 {
+            *extra = extra.take().or(columns.pop());
+        }
+    }
     // If the settings differ nowhere in particular, there is room for the reads that faults have slowed down.
     if extras.iter().all(Option::is_none) {
         extras = CONCERNS
@@ -127,9 +136,9 @@ fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Crite
     // A narrow figure has no room for two extra columns, so each then replaces the default column of its concern.
     let is_crowded = extras.iter().flatten().count() > 1;
     let mut criteria = Vec::new();
-    for (concern, extra) in CONCERNS.into_iter().zip(extras) {
+    for (default, extra) in defaults.into_iter().zip(extras) {
         if extra.is_none() || !is_crowded {
-            criteria.extend(default_criterion(settings, drawn, concern));
+            criteria.extend(default);
         }
         criteria.extend(extra);
     }
@@ -143,19 +152,68 @@ fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Crite
     criteria
 }
 
-fn default_criterion(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Option<Criterion> {
-    match concern {
+fn default_criteria(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Vec<Criterion> {
+    Vec::from_iter(match concern {
         Concern::MultiGetLatency => latency_criterion(settings, drawn, "multi_get", concern),
         Concern::ReadLatency => latency_criterion(settings, drawn, "get", concern),
         Concern::WriteLatency => latency_criterion(settings, drawn, "put", concern),
+        Concern::Harm(HarmKind::FailedOperations) => return failure_criteria(settings, drawn),
         Concern::Harm(kind) => harm_criterion(drawn, kind, settings.harm_window()),
+    })
+}
+
+/// What all clients of a setting saw during its fault, unless the sweep has several faults.
+fn single_fault_outcome<'a>(settings: &Settings<'a>, setting: &Setting) -> Option<&'a Outcome> {
+    if !settings.numbers.has_single_fault() {
+        return None;
     }
+    outcomes::find(&settings.files.values.outcomes, setting.number, Window::During, ALL_CLIENTS)
+}
+
+/// The failed operations during a single fault and in whole runs. Each column is omitted if it would add nothing.
+fn failure_criteria(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
+    const KIND: HarmKind = HarmKind::FailedOperations;
+    let mut cells = Vec::new();
+    let mut needs_whole_runs = false;
+    for setting in drawn {
+        if let Some(during) = single_fault_outcome(settings, setting) {
+            needs_whole_runs |= setting.harm(KIND).is_some_and(|whole_run| whole_run.total > during.failed);
+            let interval = success_during_single_fault(setting).and_then(|success| success.complement().interval);
+            let cell = setting.stored.with_zero_of(KIND, Cell { interval, ..during.harm(KIND) });
+            cells.push(bar(&cell, &share_text));
+        } else {
+            needs_whole_runs = true;
+            cells.push(empty_cell());
+        }
+    }
+
+    let fails_during_fault = cells.iter().any(|cell| cell.value > Some(0.0));
+    let mut criteria = Vec::new();
+    if needs_whole_runs || !fails_during_fault {
+        criteria.extend(harm_criterion(drawn, KIND, settings.harm_window()));
+    }
+    if fails_during_fault {
+        let column = Column {
+            title: Concern::Harm(KIND).title(),
+            details: vec![window_words("during")],
+            bounds: Vec::new(),
+            most: full_bar(&cells, None, Unit::Fraction),
+        };
+        criteria.push(Criterion { column, cells, source: Source::Pooled, is_latency: false, complaint: String::new() });
+    }
+    criteria
 }
 
 /// A column for the window or the clients in which the settings differ most.
 fn criterion_where_settings_differ(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Option<Criterion> {
     settings.files.values.columns.iter().find_map(|column| {
-        let place = place_words(column.apart.as_ref()?, "\"").join(" ");
+        let apart = column.apart.as_ref()?;
+        // The default columns have the failures of a single fault, including the requests in flight when it began.
+        let is_outage = concern == Concern::Harm(HarmKind::FailedOperations) && apart.clients.is_none();
+        if is_outage && drawn.iter().any(|setting| single_fault_outcome(settings, setting).is_some()) {
+            return None;
+        }
+        let place = place_words(apart, "\"").join(" ");
         stored_column_criterion(settings, drawn, column, concern, &place)
     })
 }

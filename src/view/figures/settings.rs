@@ -256,12 +256,11 @@ impl<'a> Settings<'a> {
     /// As [`Settings::in_window`], in a figure of some settings.
     pub fn in_window_of(drawn: &[&Setting], label: &str, window: &str) -> String {
         let windows = || drawn.iter().flat_map(|setting| &setting.windows).copied();
-        let of_faults = drawn.iter().flat_map(|setting| setting.numbers.fault_windows(setting.number));
-        let faults =
-            match &distinct(of_faults.filter(|name| !["before", "during", "after", "recovery"].contains(name)))[..] {
-                [only] => format!("{only:?}"),
-                _ => "faults".into(),
-            };
+        let of_faults = drawn.iter().flat_map(|setting| setting.numbers.step_windows(setting.number));
+        let faults = match &distinct(of_faults.filter(|name| *name != "recovery"))[..] {
+            [only] => format!("{only:?}"),
+            _ => "faults".into(),
+        };
         match window {
             "all" if windows().any(|name| name == "during") => format!("{label}, whole run with {faults}"),
             "all" => label.into(),

@@ -5,6 +5,7 @@ use super::metric::scale_of;
 use crate::measure::number::plain;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle, Shade};
+use crate::results::numbers::{Files, Numbers};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::summary::FaultOutcome;
 use std::collections::BTreeSet;
@@ -147,16 +148,17 @@ fn bucket_count_without_idle_tail(rows: &[Row<'_>]) -> Option<usize> {
 }
 
 fn shades(run: &RunFiles, end: Option<f64>) -> Vec<Shade> {
+    let numbers = Numbers::new(Files::Run(run));
     let shade = |fault: &FaultOutcome| {
         let from = fault.from_ms / 1e3;
         let to = fault.to_ms.map(|ms| ms / 1e3).or(end).unwrap_or(from);
         let to = end.map_or(to, |end| to.min(end));
-        (from <= to).then(|| Shade { from, to, label: fault.step.clone() })
+        (from <= to).then(|| Shade { from, to, label: numbers.fault_label(&fault.step) })
     };
     let faults = BTreeSet::from_iter(run.values.faults.iter().map(|fault| &fault.step));
     let changes = run.values.shaded.iter().filter(|span| !faults.contains(&span.step)).map(|span| {
         let [from, to] = [span.from_ns, span.to_ns].map(|ns| (ns as f64 / 1e9).min(end.unwrap_or(f64::INFINITY)));
-        Shade { from, to, label: span.step.clone() }
+        Shade { from, to, label: numbers.fault_label(&span.step) }
     });
     run.values.faults.iter().filter_map(shade).chain(changes).collect()
 }

@@ -307,7 +307,11 @@ impl TimeAxis {
         for fault in faults(numbers, line.subject).0 {
             let [from, to] = [fault.from_ns, fault.to_ns].map(|ns| (ns as f64 / 1e6).min(self.end_ms));
             if from < self.end_ms {
-                shades.push(Shade { from: from / self.unit_ms, to: to / self.unit_ms, label: fault.step.clone() });
+                shades.push(Shade {
+                    from: from / self.unit_ms,
+                    to: to / self.unit_ms,
+                    label: numbers.fault_label(&fault.step),
+                });
             }
         }
         Trace { y: line.y, subject: line.subject, points, shades }

@@ -9,7 +9,7 @@ use crate::plot::Drawing;
 use crate::results::reader;
 use crate::results::summary::{SettingOfSweep, Summary};
 use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom::{Plotted, Source};
+use crate::scenario::show::custom::{Plotted, Source, topic_in};
 use crate::scenario::show::options::{
     FigureOptions, Kind, StyleChange, UNWINDOWED_FIGURES, WINDOWED_FIGURES, no_window_error, percentile,
 };
@@ -25,6 +25,15 @@ pub(super) struct ChosenFigures {
     pub notes: Vec<String>,
     /// The figures of `show` that could not be drawn, each with its reason.
     pub left_out: Vec<String>,
+}
+
+impl FigureChoice {
+    /// Whether it asks only for topics, each of which is drawn as a card with all its numbers.
+    pub(super) fn has_only_topic_cards(&self, scope: &FigureScope) -> bool {
+        let FigureChoice::Metrics { y, x: None, by: None } = self else { return false };
+        let has_form = scope.by.is_some() || scope.kind.is_some() || !scope.baseline.is_empty();
+        !has_form && y.iter().all(|name| topic_in(name).is_some())
+    }
 }
 
 impl Results {
@@ -76,8 +85,9 @@ impl Results {
         let are_distributions = !y.is_empty()
             && y.iter().all(|y| Plotted::named(y, &[]).is_ok_and(|y| matches!(y.source, Source::Samples(_))));
         let has_tail = y.iter().any(|name| !matches!(tail::parse_window(name), Ok(None)));
+        let needs_no_axis = are_distributions || has_tail || choice.has_only_topic_cards(scope);
         // A directory may hold single runs beside the sweep that is meant.
-        if !self.is_sweep() && !are_distributions && !has_tail && !is_of_runs(if x.is_some() { &x } else { &by }) {
+        if !self.is_sweep() && !needs_no_axis && !is_of_runs(if x.is_some() { &x } else { &by }) {
             return Ok(chosen);
         }
         let is_over_time = x.as_deref() == Some("time") && !is_axis("time");

@@ -221,7 +221,12 @@ fn figures_to_plot<'a>(
     let PlotOptions { figures: choice, scope, .. } = options;
     let mut chosen = Vec::new();
     let mut refusals = Vec::new();
-    for results in results {
+    let mut all_results = Vec::from_iter(results);
+    // The card of a sweep makes those of single runs beside it redundant, and `--out FILE` takes only one figure.
+    if choice.has_only_topic_cards(scope) && all_results.iter().any(|results| results.is_sweep()) {
+        all_results.retain(|results| results.is_sweep());
+    }
+    for results in all_results {
         // Scripts rely on the files, so even a figure of little data is written.
         match results.chosen_figures(choice, scope, true) {
             Ok(drawn) => {

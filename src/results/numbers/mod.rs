@@ -22,6 +22,7 @@ use crate::campaign::aggregate::slice::SliceOfSetting;
 use crate::campaign::harms::CheckHarmKind;
 pub(crate) use crate::campaign::runs::series::FaultSpan;
 pub(crate) use crate::campaign::statistics::cell::{Cell, Estimate, FAILED_MIN, Gap, Statistic, Zero};
+use crate::campaign::statistics::estimate::TAIL;
 pub(crate) use crate::campaign::statistics::reduction::Rule;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -101,6 +102,8 @@ pub(crate) struct Numbers<'a> {
     /// Whether the faults and settings of a single run were drawn, so that the stored scenario lacks them.
     pub has_chaos: bool,
     pub rule: Rule,
+    /// Whether the interval of a mean is its 95 % confidence interval instead of the range of the seeds.
+    pub has_mean_intervals: bool,
     /// The numbers that [`Numbers::prepare`] has reduced, by setting.
     prepared: RefCell<BTreeMap<Query, Vec<Cell>>>,
     rows: Vec<Vec<(&'a str, Row<'a>)>>,
@@ -156,6 +159,7 @@ impl<'a> Numbers<'a> {
             is_self_contained,
             has_chaos,
             rule: Rule::default(),
+            has_mean_intervals: false,
             prepared: RefCell::default(),
             rows: tables::rows(files),
             columns: RefCell::default(),
@@ -241,7 +245,14 @@ impl<'a> Numbers<'a> {
 
     /// The cell of each setting.
     pub fn cells(&self, slice: &Slice) -> Vec<Cell> {
-        let cells = slice.cells(self.rule);
+        let mut cells = slice.cells(self.rule);
+        if self.has_mean_intervals && cells.iter().all(|cell| cell.statistic == Statistic::Mean) {
+            cells = slice.cells(Rule { tail: Some(TAIL), ..self.rule });
+            // Counts and levels are never negative.
+            for (low, _) in cells.iter_mut().filter_map(|cell| cell.interval.as_mut()) {
+                *low = low.max(0.0);
+            }
+        }
         let Files::Sweep(sweep) = self.files else { return cells };
         sweep
             .values

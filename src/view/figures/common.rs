@@ -152,8 +152,13 @@ pub fn metric_name(column: &str) -> (String, &'static str) {
         return (percentile.label(&format!(" of {}", operations_name(percentile.op))), unit);
     }
     let metric = metric_of(column);
-    let unit = if metric.as_ref().is_some_and(|metric| metric.unit() == Unit::PerOp) { "per operation" } else { unit };
-    let words = metric.map_or(name.into(), |metric| metric.figure_label());
+    let words = metric.as_ref().map_or(name.into(), |metric| metric.figure_label());
+    // The names of these columns need not end in a unit suffix.
+    let unit = match metric.as_ref().map(Metric::unit) {
+        Some(Unit::PerOp) => "per operation",
+        Some(Unit::Bytes) => "bytes",
+        _ => unit,
+    };
     // An unknown column, as a later version may write, keeps its raw name.
     (if words == name { words } else { capital(&words) }, unit)
 }

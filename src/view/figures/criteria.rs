@@ -255,7 +255,18 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
     let query = stored.query()?;
     let unit = query.metric.unit();
     let sweep = &settings.files.values;
-    let cells = Vec::from_iter(drawn.iter().map(|setting| metric_bar(&sweep.cell(stored, setting.number), unit)));
+    let mut cells = Vec::new();
+    for setting in drawn {
+        let mut cell = sweep.cell(stored, setting.number);
+        // Stored columns have no intervals.
+        if settings.numbers.has_mean_intervals {
+            let from_runs = settings.numbers.cell(&query, setting.number);
+            if from_runs.statistic == cell.statistic {
+                cell.interval = from_runs.interval;
+            }
+        }
+        cells.push(metric_bar(&cell, unit));
+    }
 
     let label = query.metric.label();
     let (title, explanation) = label.split_once(": ").unwrap_or((&label, ""));

@@ -45,7 +45,10 @@ pub fn split_rule(rule: &str, labels: &[String]) -> Option<(String, String)> {
     splits.find_map(|(old, new)| {
         // Rules that were written for a figure of medians still apply.
         let pooled = old.replace(", median of runs", "").replace(" median of runs", "");
-        let meanings = [old.to_string(), pooled].into_iter().chain(labels_of(old.split(" (").next().unwrap_or(old)));
+        // So do those for a size whose label had no unit.
+        let meanings = [old.to_string(), pooled, format!("{old} (bytes)")]
+            .into_iter()
+            .chain(labels_of(old.split(" (").next().unwrap_or(old)));
         let mut meanings = meanings.flat_map(|label| [label.clone(), without_failures(&label)]);
         let label = meanings.find(|old| labels.iter().any(|label| has(label, old)))?;
         let mentions_unit = old.contains('(') || new.contains(['(', '[']);

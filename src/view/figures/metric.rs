@@ -103,7 +103,7 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
     notes.extend(zero_note(&Vec::from_iter(&settings.list), kind_of(column).as_slice()));
     Some(Figure {
         name: file_name(column),
-        title: format!("{} by {}", number.axis().label, settings.axis_title()),
+        title: format!("{} by {}", number.axis().label, settings.varied()),
         about: settings.subtitle_with_keys(&settings.description(all.iter().map(|(_, cell)| cell))),
         x: Axis { scale: scale_of_steps(points.iter().map(|point| point.x)), ..number.axis() },
         panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Dots, points)] }],

@@ -22,7 +22,7 @@ pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
     let title = match &settings.answer {
         Some(answer) => answer.statement.clone(),
         None if settings.are_quorums => "Latency, staleness and availability by N, R and W".into(),
-        None => format!("Latency, staleness and availability by {}", settings.axis_title()),
+        None => format!("Latency, staleness and availability by {}", settings.varied()),
     };
     let keys = "Each key has N replicas; a read waits for R of them, a write for W.";
     let about = format!("{} {}", settings.files.values.about, if settings.are_quorums { keys } else { "" });

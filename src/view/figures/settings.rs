@@ -11,6 +11,7 @@ use crate::campaign::advice::axes::CANDIDATES;
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
+use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::campaign::statistics::level;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -93,6 +94,17 @@ pub(crate) fn in_window(metric: Metric, window: &str) -> Query {
     Query { metric, narrow: Narrow { window: (window != "all").then(|| window.into()), ..Narrow::default() } }
 }
 
+/// The name of an axis for a title. The last word of a path, such as `every`, says too little, so it gets the rest too.
+pub(super) fn qualified_axis_name(numbers: &Numbers, axis: &str) -> String {
+    let name = written_name(axis);
+    match numbers.parts.axis_paths.iter().find(|(known, _)| known == axis) {
+        Some((_, path)) if path.ends_with(&format!(".{name}")) && !QUORUM_AXES.contains(&name) => {
+            path.trim_start_matches("cluster.").into()
+        }
+        _ => name.into(),
+    }
+}
+
 /// Whether every read has a replica in common with every write.
 pub fn overlaps(setting: &SettingOfSweep) -> bool {
     let by_count = u32::from(setting.r) + u32::from(setting.w) > u32::from(setting.n);
@@ -158,6 +170,8 @@ impl<'a> Settings<'a> {
 
         let mut numbers = Numbers::new(Files::Sweep(files));
         numbers.rule.medians = request.medians;
+        numbers.has_mean_intervals =
+            (0..files.values.settings.len()).all(|setting| numbers.seeds(setting) >= Some(SEEDS_MIN as u64));
         let numbers = Rc::new(numbers);
         let mut staleness = by_setting(&files.staleness);
         let mut list = Vec::new();
@@ -307,6 +321,14 @@ impl<'a> Settings<'a> {
         self.keys().join(if self.are_quorums { "/" } else { ", " })
     }
 
+    /// What the settings differ in, for the title of a figure.
+    pub fn varied(&self) -> String {
+        if self.are_quorums {
+            return self.axis_title();
+        }
+        Vec::from_iter(self.axes.iter().map(|axis| qualified_axis_name(&self.numbers, axis))).join(", ")
+    }
+
     /// The label of a setting: `3/1/2`, or its values on the axes that vary.
     pub fn label(&self, setting: &Setting) -> String {
         if self.are_quorums {
@@ -387,6 +409,9 @@ impl<'a> Settings<'a> {
         match known.iter().map(|cell| (cell.statistic, cell.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
             Some((Statistic::Pooled, false)) => "Pooled over the seeds.".into(),
+            Some((Statistic::Mean, _)) if self.numbers.has_mean_intervals => {
+                "Means, with 95 % confidence intervals.".into()
+            }
             Some((Statistic::Mean, _)) => "Means, with the range of the seeds.".into(),
             Some((Statistic::Median, _)) | None => {
                 self.of_medians(known.iter().map(|cell| cell.runs_without).max().unwrap_or(0))

@@ -19,7 +19,7 @@ use values::Values;
 
 use super::quantity::RELATIVE;
 use super::request::Request;
-use super::settings::Settings;
+use super::settings::{Settings, qualified_axis_name};
 use super::styles::Styles;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
@@ -123,7 +123,7 @@ fn drawing(
 
     let (mut options, left_out) = with_columns_of_the_screen(options, numbers, &axes)?;
     let sole_topic = topics::sole_topic(&options);
-    if sole_topic.is_some() && settings.is_some() && axes.is_empty() {
+    if sole_topic.is_some() && axes.is_empty() {
         // Like a table, the scorecard of a topic needs no axis.
         options.kind = Some("table".into());
     }
@@ -139,9 +139,9 @@ fn drawing(
             values: [&labels[..], split].concat(),
         }));
     }
-    if let (Some(topic), Some(settings)) = (sole_topic, settings) {
+    if let Some(topic) = sole_topic {
         return Ok((
-            Drawing::Scorecard(topics::card(topic, settings, &figure, &subjects, &topic_columns)?),
+            Drawing::Scorecard(topics::card(topic, numbers, settings, &figure, &subjects, &topic_columns)?),
             Vec::new(),
         ));
     }
@@ -236,7 +236,7 @@ fn of_cells(
     subjects: &[Subject],
 ) -> Result<(Drawing, Vec<String>), Unanswered> {
     let values = Values::new(numbers, figure, subjects, settings)?;
-    let (name, title) = name_and_title(figure, values.relative.as_ref().map(|(label, _)| label));
+    let (name, title) = name_and_title(numbers, figure, values.relative.as_ref().map(|(label, _)| label));
     let about = about(numbers, settings, &values.statistic);
     let mut notes = [&values.warnings[..], &values.notes].concat();
     let is_open = |cell: &Cell| cell.value.is_ok() && cell.interval.is_some_and(|(_, high)| high.is_infinite());
@@ -291,7 +291,7 @@ fn of_marks(
     }
 
     let about = about(numbers, settings, &content.statistic);
-    let (name, title) = name_and_title(figure, content.baseline.as_ref());
+    let (name, title) = name_and_title(numbers, figure, content.baseline.as_ref());
 
     // The figure shows the warnings as its first notes.
     let mut warnings = std::mem::take(&mut content.warnings);
@@ -343,12 +343,15 @@ fn stored_name(number: &Plotted, settings: &Settings) -> Option<String> {
     is_there.then(|| format!("{}{}", number.column, number.narrow))
 }
 
-fn name_and_title(figure: &CustomFigure, baseline: Option<&String>) -> (String, String) {
+fn name_and_title(numbers: &Numbers, figure: &CustomFigure, baseline: Option<&String>) -> (String, String) {
     let (x, x_words) = match &figure.x {
         Abscissa::Values { is_tail: true } => ("tail".into(), "in the tail".into()),
         Abscissa::Values { .. } => ("cdf".into(), "as a CDF".into()),
         Abscissa::Numbers => Default::default(),
         Abscissa::Time => ("over-time".into(), "over time".into()),
+        Abscissa::Dimension(x @ Dimension::Axis(axis)) => {
+            (format!("against-{}", x.name()), format!("against {}", qualified_axis_name(numbers, axis)))
+        }
         Abscissa::Dimension(x) => (format!("against-{}", x.name()), format!("against {}", x.name())),
         Abscissa::Number(x) => (format!("against-{x}"), format!("against {}", lower(&x.label()))),
     };

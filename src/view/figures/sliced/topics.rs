@@ -59,21 +59,15 @@ pub(super) fn sole_topic(options: &FigureOptions) -> Option<Topic> {
 /// A row for each setting and a column for each number, since the numbers have no common unit or scale.
 pub(super) fn card(
     topic: Topic,
-    settings: &Settings,
+    numbers: &Numbers,
+    settings: Option<&Settings>,
     figure: &CustomFigure,
     subjects: &[Subject],
     stored: &[StoredColumn],
 ) -> Result<Scorecard, Unanswered> {
-    let values = Values::new(&settings.numbers, figure, subjects, Some(settings))?;
-    let has_seeds = settings.seeds.1 > 1;
-    let mut rows = Vec::new();
-    for setting in settings.list.iter().take(ROWS_MAX) {
-        rows.push(ScorecardRow {
-            labels: settings.parts(setting),
-            setting: Some(setting.number as u64),
-            ..ScorecardRow::default()
-        });
-    }
+    let values = Values::new(numbers, figure, subjects, settings)?;
+    let has_seeds = settings.is_some_and(|settings| settings.seeds.1 > 1);
+    let mut rows = settings.map_or_else(|| vec![ScorecardRow::default()], empty_rows);
 
     let mut columns = Vec::new();
     for (number, cells) in figure.y.iter().zip(&values.absolute) {
@@ -83,7 +77,8 @@ pub(super) fn card(
             title: topic.heading(metric).map_or_else(|| metric.label(), String::from),
             details: details(metric, cells, has_seeds),
             bounds: Vec::new(),
-            most: full_bar(&bars),
+            // A single run has nothing to compare a bar with.
+            most: settings.and(full_bar(&bars)),
         });
         for (row, bar) in rows.iter_mut().zip(bars) {
             row.cells.push(bar);
@@ -94,12 +89,21 @@ pub(super) fn card(
     Ok(Scorecard {
         name: file_name(&format!("{}{narrow}", topic.name())),
         title: title(topic, narrow, settings),
-        about: settings.files.values.about.clone(),
-        keys: settings.keys(),
+        about: settings.map(|settings| settings.files.values.about.clone()).unwrap_or_default(),
+        keys: settings.map(Settings::keys).unwrap_or_default(),
         columns,
         rows,
-        notes: notes(settings, stored, has_seeds),
+        notes: notes(numbers, settings, stored, has_seeds),
     })
+}
+
+fn empty_rows(settings: &Settings) -> Vec<ScorecardRow> {
+    let rows = settings.list.iter().take(ROWS_MAX).map(|setting| ScorecardRow {
+        labels: settings.parts(setting),
+        setting: Some(setting.number as u64),
+        ..ScorecardRow::default()
+    });
+    rows.collect()
 }
 
 /// It has room for the intervals, unless they would leave the bars less than half.
@@ -109,21 +113,13 @@ fn full_bar(bars: &[Bar]) -> Option<f64> {
     Some(1.05 * furthest.min(2.0 * greatest))
 }
 
-/// An axis that is called by the last word of its path, such as `every`, gets the rest of the path too.
-fn axis_words(settings: &Settings) -> String {
-    let title = settings.axis_title();
-    let mut paths = settings.numbers.parts.axis_paths.iter().map(|(_, path)| path);
-    match paths.find(|path| path.ends_with(&format!(".{title}"))) {
-        Some(path) => path.trim_start_matches("cluster.").into(),
-        None => title,
-    }
-}
-
-fn title(topic: Topic, narrow: &Narrow, settings: &Settings) -> String {
+fn title(topic: Topic, narrow: &Narrow, settings: Option<&Settings>) -> String {
     let mut words = vec![topic.title().to_string()];
     words.extend(narrow_words(narrow));
-    if settings.list.len() > 1 {
-        words.push(format!("by {}", axis_words(settings)));
+    if let Some(settings) = settings
+        && settings.list.len() > 1
+    {
+        words.push(format!("by {}", settings.varied()));
     }
     words.join(" ")
 }
@@ -145,11 +141,16 @@ fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
     lines
 }
 
-fn notes(settings: &Settings, stored: &[StoredColumn], has_seeds: bool) -> Vec<String> {
-    let lines =
-        "Thin lines: the range of the seeds for \"per run\" and \"mean of the runs\", else confidence intervals.";
-    let mut notes = vec![settings.about(if has_seeds { lines } else { "" })];
-    notes.extend(settings.warnings());
+fn notes(numbers: &Numbers, settings: Option<&Settings>, stored: &[StoredColumn], has_seeds: bool) -> Vec<String> {
+    let lines = if numbers.has_mean_intervals {
+        "Thin lines are confidence intervals."
+    } else if has_seeds {
+        "Thin lines: the range of the seeds for \"per run\" and \"mean of the runs\", else confidence intervals."
+    } else {
+        ""
+    };
+    let mut notes = vec![super::about(numbers, settings, lines)];
+    notes.extend(settings.into_iter().flat_map(Settings::warnings));
     let zeros = hidden_zeros(stored);
     if !zeros.is_empty() {
         notes.push(format!("Zero, so not drawn: {}.", listed(&zeros)));
@@ -163,7 +164,9 @@ fn notes(settings: &Settings, stored: &[StoredColumn], has_seeds: bool) -> Vec<S
             ));
         }
     }
-    if settings.list.len() > ROWS_MAX {
+    if let Some(settings) = settings
+        && settings.list.len() > ROWS_MAX
+    {
         notes.push(format!(
             "Not drawn: {}; --where chooses them.",
             counted(settings.list.len() - ROWS_MAX, "more setting")

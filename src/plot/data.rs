@@ -44,7 +44,7 @@ impl Coordinate {
             return Coordinate::named(&axis.label, names.get(value as usize));
         }
         let is_below = axis.least.is_some_and(|least| value < least) && (value > 0.0 || axis.scale != Scale::Log);
-        let is_outside = is_below || axis.most.is_some_and(|most| value > most);
+        let is_outside = is_below || axis.most.is_some_and(|most| value > most && value.is_finite());
         Coordinate { is_outside, ..Coordinate::number(&axis.label, Some(value), interval) }
     }
 }

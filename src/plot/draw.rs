@@ -2,6 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
+use super::arrows::Arrow;
 use super::axis::Ruler;
 use super::bars;
 use super::canvas::{Align, At, Canvas, Color, Dashes};
@@ -335,10 +336,20 @@ fn series(panel: &Panel, x: &Axis, place: &PanelLayout, canvas: &mut dyn Canvas)
                 SeriesStyle::Bars => bars::draw(series, &points, thickness, place, canvas),
                 SeriesStyle::Dots => dots(series, &points, place, &mut sight, canvas),
             }
+            for (_, arrow) in arrows(series, &points, place) {
+                arrow.draw(color(series), canvas);
+                sight.marks.push(arrow.bounds());
+            }
             canvas.close();
         }
     }
     sight
+}
+
+/// The points of a series that lie beyond any scale, each with its arrow.
+fn arrows<'a>(series: &'a Series, positions: &[At], place: &PanelLayout) -> Vec<(&'a Point, Arrow)> {
+    let points = series.points.iter().zip(positions);
+    points.filter_map(|(point, position)| Some((point, Arrow::for_point(point, *position, &plane(place))?))).collect()
 }
 
 fn is_reference(series: &Series) -> bool {
@@ -456,7 +467,10 @@ struct Label<'a> {
 fn named<'a>(panel: &'a Panel, sight: &DrawnGeometry, place: &PanelLayout) -> Vec<Label<'a>> {
     let mut labels = Vec::new();
     for (series, positions) in panel.series.iter().zip(&sight.points) {
-        let drawn = Vec::from_iter(series.points.iter().zip(positions).filter(|(point, _)| plane(place).has(point)));
+        // Arrows come first, so that a line is named at an arrow only if it has no other point.
+        let mut drawn =
+            Vec::from_iter(arrows(series, positions, place).into_iter().map(|(point, arrow)| (point, arrow.tail())));
+        drawn.extend(series.points.iter().zip(positions.iter().copied()).filter(|(point, _)| plane(place).has(point)));
         if place.names_ends
             && is_line(series)
             && !series.name.is_empty()
@@ -464,9 +478,9 @@ fn named<'a>(panel: &'a Panel, sight: &DrawnGeometry, place: &PanelLayout) -> Ve
         {
             let text = shortened_line_name(&series.name, place.width);
             let color = Style::numbered(series.color).text_color();
-            add_line_label(&mut labels, Label { text, color, series: &series.name, at: *end, side: Side::Right });
+            add_line_label(&mut labels, Label { text, color, series: &series.name, at: end, side: Side::Right });
         }
-        for (point, &at) in drawn {
+        for (point, at) in drawn {
             let Some(label) = &point.label else { continue };
             let text = shortened_line_name(label, place.width);
             let color = if series.pale { GRAY } else { BLACK };

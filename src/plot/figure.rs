@@ -101,7 +101,7 @@ pub enum SeriesStyle {
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Point {
-    /// Along the horizontal axis.
+    /// Along the horizontal axis. A point with an infinite coordinate is drawn as an arrow at the edge.
     pub x: f64,
     /// Along the vertical axis; NaN interrupts a line.
     pub y: f64,

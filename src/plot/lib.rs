@@ -4,6 +4,7 @@
 //! have no place for zeros and compute ticks with the platform's `ln` and `powf`, so that machines could disagree; it
 //! places no labels; and its SVG has neither fractions of a pixel nor groups, which the script of a page needs.
 
+mod arrows;
 mod axis;
 mod bars;
 #[cfg(not(target_family = "wasm"))]

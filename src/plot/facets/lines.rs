@@ -3,6 +3,7 @@
 use super::layout::INSET;
 use super::panel::PlacedPanel;
 use super::{Dot, Line, Naming, Stroke};
+use crate::arrows::Arrow;
 use crate::axis::estimate;
 use crate::canvas::{Align, At, Canvas, Color, Dashes};
 use crate::draw::{GRAY, PAPER, WHOLE, marker_size, target};
@@ -43,6 +44,11 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
     for (line, at) in marks {
         mark(place, line, &line.dots[at], canvas);
     }
+    for line in lines {
+        for arrow in arrows(place, line) {
+            arrow.draw(style(line).color(), canvas);
+        }
+    }
     let names = match place.figure.naming {
         Naming::Legend => Vec::new(),
         Naming::Along => names_along(place, &segments, canvas),
@@ -51,9 +57,15 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
     label_stray_marks(place, &[remarks, &names].concat(), &segments, canvas);
 }
 
+/// The arrows for the dots of a line that lie above any scale.
+fn arrows(place: &PlacedPanel, line: &Line) -> Vec<Arrow> {
+    let unbounded = line.dots.iter().filter(|dot| dot.point.y.is_infinite());
+    unbounded.filter_map(|dot| Arrow::for_point(&dot.point, place.at(dot), &place.plane())).collect()
+}
+
 fn is_isolated_dot(line: &Line, at: usize) -> bool {
     line.dots[at].point.x_interval.is_none()
-        && [at.wrapping_sub(1), at + 1].iter().all(|at| line.dots.get(*at).is_none_or(|dot| dot.point.y.is_nan()))
+        && [at.wrapping_sub(1), at + 1].iter().all(|at| line.dots.get(*at).is_none_or(|dot| !dot.point.y.is_finite()))
 }
 
 /// Whether a line stays on a shelf up to the next guide. Many lines would overlap there, so the segment is not drawn,
@@ -75,7 +87,7 @@ fn stroke(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segm
             Stroke::Band => pair[1].shelf.is_some(),
             Stroke::Marks | Stroke::Crosses | Stroke::Series | Stroke::Reference => false,
         };
-        if is_joined {
+        if is_joined && pair.iter().all(|dot| dot.point.y.is_finite()) {
             parts.extend(join(place, line, pair, canvas));
         }
     }
@@ -87,7 +99,7 @@ fn stroke(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segm
 
 fn stroke_series(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
     let plane = place.plane();
-    for stretch in line.dots.split(|dot| dot.point.y.is_nan()) {
+    for stretch in line.dots.split(|dot| !dot.point.y.is_finite()) {
         let corners = crate::figure::corners(stretch.iter().map(|dot| &dot.point));
         let dots = Vec::from_iter(corners.into_iter().map(Dot::from));
         for band in plane.bands(dots.iter().map(|dot| &dot.point)) {
@@ -224,12 +236,13 @@ fn names_in_a_column(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Can
         let mut shown = line.dots.iter().filter(|dot| place.shows(dot)).map(|dot| place.at(dot));
         // A curve may run from right to left, and a long leader would look like a part of it.
         let end = if is_left { shown.next() } else { shown.max_by(|a, b| a.0.total_cmp(&b.0)) };
-        if let Some(end) = end {
+        if let Some(end) = end.or_else(|| arrows(place, line).pop().map(Arrow::tail)) {
             ends.push((line, end));
         }
     }
     ends.sort_by(|(_, position), (_, other)| position.1.total_cmp(&other.1));
-    let reach = place.panel.dots().filter(|dot| place.shows(dot)).flat_map(|dot| {
+    let is_drawn = |dot: &&Dot| place.shows(dot) || dot.point.y.is_infinite() && place.x.has(dot.point.x);
+    let reach = place.panel.dots().filter(is_drawn).flat_map(|dot| {
         let x = place.at(dot).0;
         let (low, high) = dot.point.x_interval.unwrap_or((dot.point.x, dot.point.x));
         [x - 8.0, x + 8.0, place.x.place(low) - 2.0, place.x.place(high) + 2.0]

@@ -9,6 +9,7 @@ use crate::measure::number::plain;
 use crate::measure::wording::share;
 use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
 pub(crate) use crate::results::numbers::Estimate;
+use crate::results::numbers::{Cell, Gap};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
@@ -216,6 +217,15 @@ pub fn not_drawn_note(all: &[String], most: usize) -> Option<String> {
         return None;
     }
     Some(format!("Not drawn: {}.", listed(&all[most..])))
+}
+
+/// The coordinate of a value that had not ended with the runs: infinite, with an interval from its lower bound if that is known.
+pub(super) fn unfinished_estimate(cell: &Cell) -> Option<Estimate> {
+    if cell.value != Err(Gap::Never) {
+        return None;
+    }
+    let lower_bound = cell.least.or(cell.unfinished.map(|time| time.lasted_ms));
+    Some((f64::INFINITY, lower_bound.map(|low| (low, f64::INFINITY))))
 }
 
 /// How a note on the values of a metric that have no end begins.

@@ -104,7 +104,7 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
         return criteria_without_bounds(settings, drawn);
     }
 
-    // Bounds say which metrics matter to the user, so no extra columns are added.
+    // Bounds say which metrics matter to the user, so only the recovery from a fault is added.
     let mut criteria = Vec::new();
     for concern in CONCERNS {
         let bounded = bound_criteria(drawn, bounds, Some(concern));
@@ -115,6 +115,14 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
         }
     }
     criteria.extend(bound_criteria(drawn, bounds, None));
+    if !settings.are_quorums {
+        let bounded = Vec::from_iter(bounds.iter().filter_map(|bound| Metric::from_column(bound.metric.as_ref()?)));
+        for column in settings.files.values.mechanisms.iter().filter(|column| column.is_about_recovery()) {
+            if bounded.iter().all(|metric| metric.to_string() != column.of) {
+                criteria.extend(named_criterion(settings, drawn, column));
+            }
+        }
+    }
     criteria
 }
 
@@ -144,8 +152,8 @@ fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Crite
     }
 
     let mut named = named_columns(&settings.files.values);
-    // Every fault adds a recovery time. A narrow figure has no room for that beside all that the clients saw.
-    if criteria.len() >= NARROW_COLUMNS_MAX {
+    // Quorum sizes configure no repair, so their card saves the room that it needs to fit a column of a paper.
+    if settings.are_quorums && criteria.len() >= NARROW_COLUMNS_MAX {
         named.retain(|column| column.asked || !column.is_about_recovery());
     }
     criteria.extend(named.into_iter().filter_map(|column| named_criterion(settings, drawn, column)));

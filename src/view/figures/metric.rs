@@ -1,6 +1,7 @@
 //! The standard figures of single metrics: convergence, balance, and those that have expectations.
 
-use super::common::{self, distinct, file_name, metric_axis, series};
+use super::common::{self, distinct, file_name, metric_axis, series, unfinished_estimate};
+use super::criteria::metric_bar;
 use super::harms::{kind_of, zero_note};
 use super::levels::Parameter;
 use super::settings::{Setting, Settings};
@@ -78,17 +79,25 @@ pub fn by_setting(settings: &Settings, column: &str) -> Option<Figure> {
     dot_plot(settings, column, |_, _| true)
 }
 
-/// A figure with a row and a dot for each setting. Only a setting for which `is_explained` holds may get a note.
+/// A figure with a row and a dot for each setting. Only a setting for which `is_explained` holds may get a note or an arrow.
 fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> bool) -> Option<Figure> {
     let y = settings.as_axis()?;
     let number = Plotted::named(column, &[]).ok()?;
     let metric = number.metric()?;
     let all = Vec::from_iter(settings.list.iter().map(|setting| (setting, setting.cell(metric.clone(), "all"))));
-    let points = Vec::from_iter(all.iter().enumerate().filter_map(|(at, (setting, cell))| {
-        let (x, x_interval) = cell.estimate()?;
-        Some(Point { x, y: at as f64, x_interval, ..setting.point() })
-    }));
-    if points.is_empty() && !all.iter().any(|(_, cell)| cell.value == Err(Gap::Failures)) {
+    let mut points = Vec::new();
+    for (row, (setting, cell)) in all.iter().enumerate() {
+        let point = Point { y: row as f64, ..setting.point() };
+        if let Some((x, x_interval)) = cell.estimate() {
+            points.push(Point { x, x_interval, ..point });
+        } else if let Some((x, x_interval)) = unfinished_estimate(cell)
+            && is_explained(setting, cell)
+        {
+            points.push(Point { x, x_interval, label: Some(metric_bar(cell, number.unit()).text), ..point });
+        }
+    }
+    let dots = Vec::from_iter(points.iter().filter(|point| point.x.is_finite()));
+    if dots.is_empty() && !all.iter().any(|(_, cell)| cell.value == Err(Gap::Failures)) {
         return None;
     }
     let marks = all
@@ -96,16 +105,21 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
         .filter(|(setting, cell)| is_explained(setting, cell))
         .map(|(setting, cell)| (settings.label(setting), *cell));
     let mut notes = sliced::notes::of_marks(&number, &Vec::from_iter(marks));
-    if points.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
+    if dots.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
         notes
             .push("An interval that reaches the edge is unbounded: some runs ended first, or they are too few.".into());
     }
     notes.extend(zero_note(&Vec::from_iter(&settings.list), kind_of(column).as_slice()));
+    let mut x = Axis { scale: scale_of_steps(dots.iter().map(|point| point.x)), ..number.axis() };
+    // On an axis that spans only the dots, an arrow would seem close to them.
+    if dots.len() < points.len() && x.scale == Scale::Linear {
+        x.least = Some(0.0);
+    }
     Some(Figure {
         name: file_name(column),
         title: format!("{} by {}", number.axis().label, settings.varied()),
         about: settings.subtitle_with_keys(&settings.description(all.iter().map(|(_, cell)| cell))),
-        x: Axis { scale: scale_of_steps(points.iter().map(|point| point.x)), ..number.axis() },
+        x,
         panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Dots, points)] }],
         shades: Vec::new(),
         notes,
@@ -129,11 +143,31 @@ pub fn convergence(settings: &Settings) -> Option<Figure> {
             .notes
             .insert(0, "A run without `settle` cannot tell: it ends while its last writes are under way.".into());
     }
-    Some(Figure {
-        name: "convergence".into(),
-        title: "Time until all replicas agree, from the last write or fault".into(),
-        ..figure
-    })
+    figure.name = "convergence".into();
+    figure.title = "Time until all replicas agree, from the last write or fault".into();
+    add_recovery(settings, &mut figure);
+    Some(figure)
+}
+
+/// The column with the time that replicas take to catch up after a fault, if the sweep has one.
+fn recovery_column(settings: &Settings) -> Option<String> {
+    let sweep = &settings.files.values;
+    let columns = sweep.mechanisms.iter().chain(&sweep.columns).filter(|column| column.is_recovery_time());
+    columns.filter_map(|column| column.query()).map(|query| query.metric.column()).next()
+}
+
+/// Adds the recovery time to the figure of convergence. If writes continue after a fault, convergence only measures how fast
+/// the last write spreads, however long the recovery took.
+fn add_recovery(settings: &Settings, figure: &mut Figure) {
+    let Some(mut recovery) = recovery_column(settings).and_then(|column| by_setting(settings, &column)) else { return };
+    let all_series = &mut figure.panels[0].series;
+    all_series[0].name = "after the last write".into();
+    all_series.push(series("after the fault", 1, SeriesStyle::Dots, recovery.panels[0].series.remove(0).points));
+
+    figure.title = "Time until replicas catch up after the fault, and agree after the last write".into();
+    figure.x = Axis { scale: Scale::Log, least: None, ..figure.x.clone() };
+    recovery.notes.retain(|note| !figure.notes.contains(note));
+    figure.notes.extend(recovery.notes.iter().map(|note| format!("After the fault: {}", common::lower(note))));
 }
 
 /// Balance of the ring against the size of its metadata (Dynamo, Figure 8).
@@ -212,8 +246,8 @@ fn is_ever_above_zero(settings: &Settings, column: &str) -> bool {
     })
 }
 
-/// Adds figures of the first metrics that the settings change. The curves over R and W or over the load need none, since they
-/// show what their axis changes.
+/// Adds figures of the first metrics that the settings change, and of the recovery from a fault.
+/// The curves over R and W or over the load need none, since they show what their axis changes.
 pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     if !super::levels::groups(settings).is_empty()
         || drawings.iter().any(|drawing| drawing.caption().name == "throughput-latency")
@@ -224,9 +258,17 @@ pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     let queries = leading.filter_map(|column| column.query()).filter(|query| query.narrow == Default::default());
     let longest = longest_numeric_axis(settings);
     let figures = queries.filter_map(|query| of_column(settings, &query.metric.column(), longest.as_deref()));
+    let mut figures = Vec::from_iter(figures.take(LEADING_FIGURES_MAX));
+    // The cost of repair must not lead without its benefit.
+    if let Some(column) = recovery_column(settings)
+        && let Some(recovery) = of_column(settings, &column, longest.as_deref())
+        && figures.iter().all(|figure| figure.name != recovery.name)
+    {
+        figures.insert(figures.len().min(LEADING_FIGURES_MAX - 1), recovery);
+    }
     // They follow the scorecard, which has what the clients saw.
     let first = usize::from(drawings.first().is_some_and(|first| matches!(first, Drawing::Scorecard(_))));
-    for (place, figure) in figures.take(LEADING_FIGURES_MAX).enumerate() {
+    for (place, figure) in figures.into_iter().enumerate() {
         drawings.retain(|other| other.caption().name != figure.name);
         drawings.insert(first + place, Drawing::Chart(figure));
     }

@@ -9,7 +9,7 @@ use crate::results::numbers::Cell;
 use crate::results::numbers::Gap;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension, Plotted};
 use crate::scenario::show::options::Kind;
-use crate::view::figures::common::{Estimate, axis, distinct};
+use crate::view::figures::common::{Estimate, axis, distinct, unfinished_estimate};
 use crate::view::figures::metric::{scale_of, scale_of_steps};
 use crate::view::figures::units::NumericAxis;
 
@@ -50,7 +50,11 @@ pub(super) fn content<'a>(
         let aside = if figure.x == Abscissa::Numbers { y as f64 } else { 0.0 };
         for (at, ((subject, place), value)) in subjects.iter().zip(&places).zip(values.drawn(y)).enumerate() {
             let setting = is_sweep.then_some(subject.setting as u64);
-            let points = match (*place, estimate(number, value)) {
+            let height = match unfinished_estimate(value) {
+                Some(arrow) if !are_bars && values.relative.is_none() => Some(arrow),
+                _ => estimate(number, value),
+            };
+            let points = match (*place, height) {
                 (Some((x, x_interval)), Some((y, y_interval))) => {
                     vec![Point { x: x + aside, y, x_interval, y_interval, label: None, setting }]
                 }

@@ -297,7 +297,7 @@ fn of_marks(
     let mut warnings = std::mem::take(&mut content.warnings);
     let unfinished = Vec::from_iter(content.notes.iter().filter(|note| content.open_ended.contains(note)).cloned());
     content.notes.splice(..0, warnings.clone());
-    // Unfinished times become warnings too, since a table of the data lacks both their rows and the notes.
+    // Unfinished times become warnings too, since a table of the data lacks the notes.
     warnings.extend(unfinished);
 
     let is_joined = is_stored_column && content.style == SeriesStyle::Line;

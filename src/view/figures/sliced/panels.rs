@@ -178,7 +178,7 @@ impl<'a> Arrangement<'a> {
             if style != SeriesStyle::Dots {
                 points.sort_by(|a, b| a.x.total_cmp(&b.x));
             }
-            let has_value = points.iter().any(|point| point.y.is_finite());
+            let has_value = points.iter().any(|point| !point.y.is_nan());
             let has_labelled_gap = style == SeriesStyle::Bars && points.iter().any(|point| point.label.is_some());
             if has_value || has_labelled_gap {
                 lines.push(series(name, self.style(members[0]), style, points));

@@ -1,0 +1,53 @@
+//! Arrows at the edge of a panel, for values beyond any scale, such as a time that had not ended with its run.
+
+use crate::canvas::{At, Canvas, Color};
+use crate::clip::Plane;
+use crate::draw::WHOLE;
+use crate::figure::Point;
+use crate::labels::Rect;
+
+const LENGTH: f64 = 18.0;
+const HEAD_LENGTH: f64 = 8.0;
+const HEAD_WIDTH: f64 = 9.0;
+
+#[derive(Clone, Copy)]
+pub struct Arrow {
+    tip: At,
+    /// A unit vector.
+    direction: At,
+}
+
+impl Arrow {
+    /// Returns the arrow of a point that has one infinite coordinate. `position` gives the other one in pixels.
+    pub fn for_point(point: &Point, position: At, plane: &Plane) -> Option<Arrow> {
+        if point.x == f64::INFINITY && plane.y.has(point.y) {
+            Some(Arrow { tip: (plane.x.place(point.x), position.1), direction: (1.0, 0.0) })
+        } else if point.y == f64::INFINITY && plane.x.has(point.x) {
+            Some(Arrow { tip: (position.0, plane.y.place(point.y)), direction: (0.0, -1.0) })
+        } else {
+            None
+        }
+    }
+
+    pub fn tail(self) -> At {
+        self.offset(LENGTH, 0.0)
+    }
+
+    /// The area that labels must avoid.
+    pub fn bounds(self) -> Rect {
+        let (width, height) = if self.direction.1 == 0.0 { (LENGTH, HEAD_WIDTH) } else { (HEAD_WIDTH, LENGTH) };
+        Rect::around(self.offset(LENGTH / 2.0, 0.0), width, height)
+    }
+
+    pub fn draw(self, color: Color, canvas: &mut dyn Canvas) {
+        canvas.line(&[self.tail(), self.offset(HEAD_LENGTH / 2.0, 0.0)], color, 2.0, WHOLE);
+        let [left, right] = [-0.5, 0.5].map(|side| self.offset(HEAD_LENGTH, side * HEAD_WIDTH));
+        canvas.area(&[self.tip, left, right], color);
+    }
+
+    /// A position relative to the tip.
+    fn offset(self, back: f64, sideways: f64) -> At {
+        let (dx, dy) = self.direction;
+        (self.tip.0 - back * dx - sideways * dy, self.tip.1 - back * dy + sideways * dx)
+    }
+}

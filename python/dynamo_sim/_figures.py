@@ -77,7 +77,7 @@ class Figure(_Picture):
         width: str | None = None,
         height: str | None = None,
         font_size: str | None = None,
-        title: bool = True,
+        title: bool | str = True,
         text: bool = False,
         where: Where | None = None,
         percentile: float | str | None = None,
@@ -89,7 +89,7 @@ class Figure(_Picture):
     ) -> Path:
         """Writes a PDF, SVG, PNG or CSV file by the ending of `path`, and of a table also `.md` or `.tex`.
 
-        The options are those of `dynamo-sim plot`.
+        The options are those of `dynamo-sim plot`. `title` is a new title, or `False` for `--no-title`.
 
         Raises `ValueError` for a wrong option, `KeyError` if `where` leaves no data for the figure, and `OutputError`.
         """
@@ -106,7 +106,8 @@ class Figure(_Picture):
             "width": width,
             "height": height,
             "font_size": font_size,
-            "title": title,
+            "has_title": bool(title),
+            "title": title if isinstance(title, str) else None,
             "text": text,
             "rename": [f"{old}={new}" for old, new in (rename or {}).items()],
             "style": [f"{label}={words}" for label, words in (style or {}).items()],

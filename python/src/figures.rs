@@ -18,7 +18,8 @@ struct Options {
     width: Option<String>,
     height: Option<String>,
     font_size: Option<String>,
-    title: bool,
+    has_title: bool,
+    title: Option<String>,
     text: bool,
     rename: Vec<String>,
     style: Vec<String>,
@@ -34,13 +35,14 @@ impl Options {
         layout.width = length(&self.width)?;
         layout.height = length(&self.height)?;
         layout.font_size = length(&self.font_size)?;
-        layout.no_title = !self.title;
+        layout.no_title = !self.has_title;
         layout.keep_text = self.text;
         Ok(layout)
     }
 
     fn edits(self) -> Result<FigureEdits, Error> {
         let mut edits = FigureEdits::default();
+        edits.title = self.title;
         edits.rename = self.rename;
         edits.x_axis = self.x_axis;
         edits.y_axis = self.y_axis;

@@ -29,6 +29,8 @@ pub struct FigureEdits {
     pub y_axis: Option<String>,
     /// Tables of `series,x,y` to draw as curves, or the CSV of a prediction for the figure `visibility`.
     pub references: Vec<InputFile>,
+    /// A title that replaces that of the figure. It is an error to apply it to several figures.
+    pub title: Option<String>,
 }
 
 impl FigureEdits {
@@ -45,6 +47,7 @@ impl FigureEdits {
             notices.extend(add_reference(&mut figures, file)?.iter().map(|notice| format!("{}: {notice}", file.name)));
         }
         self.apply_names(&mut figures)?;
+        self.apply_title(&mut figures)?;
         // A rule may also have the new name of a line.
         restyle_all(&mut figures, &mut styles);
         if let Some(idle) = styles.first() {
@@ -78,6 +81,22 @@ impl FigureEdits {
             }
         }
         Ok(())
+    }
+
+    fn apply_title(&self, figures: &mut [&mut Figure]) -> Result<(), Error> {
+        let Some(title) = &self.title else { return Ok(()) };
+        match figures {
+            [] => Err(Error::input("--title: these results have no figure")),
+            [figure] => {
+                *figure.drawing.title_mut() = Vec::from_iter(title.split_whitespace()).join(" ");
+                Ok(())
+            }
+            several => Err(Error::input(format!(
+                "--title needs a single figure, but there are {} ({}); choose one with --figure or --y",
+                several.len(),
+                list(several.iter().map(|figure| figure.name()), 20)
+            ))),
+        }
     }
 
     fn apply_names(&self, figures: &mut [&mut Figure]) -> Result<(), Error> {

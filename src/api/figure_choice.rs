@@ -216,7 +216,7 @@ impl Results {
         let mut figures = self.wrapped(drawings);
         let FigureOptions { rename, x_axis, y_axis, .. } = options.clone();
         let references = options.references.iter().map(|(name, text)| InputFile::from_text(name, text)).collect();
-        notes.extend(FigureEdits { rename, style: Vec::new(), x_axis, y_axis, references }.apply(&mut figures)?);
+        notes.extend(FigureEdits { rename, x_axis, y_axis, references, ..FigureEdits::default() }.apply(&mut figures)?);
         // A rule may have the new name of a line.
         restyle_all(&mut Vec::from_iter(&mut figures), &mut self.shown_styles());
         let layout = options.layout().map_err(|(field, error)| error.field(field))?;

@@ -12,6 +12,9 @@ use crate::view::figures::{self};
 use crate::view::page::page_of;
 use crate::view::table_files;
 
+/// The font sizes that are tried in turn if a figure does not fit a slide at the default size.
+const SMALLER_SLIDE_FONTS_PT: [f64; 3] = [12.0, 11.0, 10.0];
+
 /// A figure of results.
 #[derive(Clone, Debug)]
 pub struct Figure {
@@ -163,6 +166,20 @@ impl Figure {
 
     /// The page geometry of this figure. Fails if the figure needs more height than the layout allows.
     pub(super) fn sheet(&self, layout: &Layout) -> Result<Presentation, Error> {
+        let error = match self.exact_sheet(layout) {
+            Ok(presentation) => return Ok(presentation),
+            Err(error) => error,
+        };
+        let asked = layout.or(&self.layout);
+        if asked.font_size.is_some() || !asked.figure_sheet().is_ok_and(|sheet| sheet.is_slide()) {
+            return Err(error);
+        }
+        let layouts = SMALLER_SLIDE_FONTS_PT.map(|points| Layout { font_size: Some(points * 96.0 / 72.0), ..*layout });
+        layouts.iter().find_map(|smaller| self.exact_sheet(smaller).ok()).ok_or(error)
+    }
+
+    /// As [`Figure::sheet`], without reducing the font size.
+    fn exact_sheet(&self, layout: &Layout) -> Result<Presentation, Error> {
         let needs_legend = |(drawing, shown_layout): &(Drawing, Layout)| {
             layout.or(shown_layout).figure_sheet().is_ok_and(|sheet| drawing.needs_legend(&sheet))
         };

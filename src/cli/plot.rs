@@ -49,6 +49,9 @@ pub(super) struct PlotArguments {
     /// Draw the median of the runs, in place of a pooled value or a mean
     #[arg(long)]
     medians: bool,
+    /// Replace the title of a single figure
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
     /// Replace a label; may be repeated
     #[arg(long, value_name = "OLD=NEW")]
     rename: Vec<String>,
@@ -77,7 +80,7 @@ pub(super) struct SheetArguments {
     /// Width on paper, like 84mm, 3.3in, 240pt or 320px
     #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     width: Option<f64>,
-    /// Size of the smallest text [default: 9pt, or 7pt with --width; figures from 200mm on have 14pt]
+    /// Size of the smallest text [default: 9pt, or 7pt with --width; figures from 200mm on have up to 14pt]
     #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     font_size: Option<f64>,
     /// Omit title and notes, and print them for use in a caption
@@ -114,6 +117,7 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
         baseline: arguments.baseline.clone(),
     };
     let edits = FigureEdits {
+        title: arguments.title.clone(),
         rename: arguments.rename.clone(),
         style: arguments.style.clone(),
         x_axis: arguments.x_axis.clone(),

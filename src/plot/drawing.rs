@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use crate::canvas::{At, Blank, Canvas};
-use crate::facets::{self, Facets};
+use crate::facets::{self, Facets, Naming};
 use crate::figure::Figure;
 use crate::grids::{self, Grids};
 use crate::layout::{Frame, Layout, Presentation, Sheet};
@@ -76,6 +76,19 @@ impl Drawing {
         }
     }
 
+    /// The heading of the drawing.
+    pub fn title_mut(&mut self) -> &mut String {
+        match self {
+            Drawing::Chart(Figure { title, .. })
+            | Drawing::Facets(Facets { title, .. })
+            | Drawing::Grids(Grids { title, .. })
+            | Drawing::Table(Table { title, .. })
+            | Drawing::Stacks(Stacks { title, .. })
+            | Drawing::Strips(Strips { title, .. })
+            | Drawing::Scorecard(Scorecard { title, .. }) => title,
+        }
+    }
+
     /// The notes below the drawing.
     pub fn notes_mut(&mut self) -> &mut Vec<String> {
         match self {
@@ -136,13 +149,22 @@ impl Drawing {
         match self {
             Drawing::Facets(figure) => {
                 let original = *sheet;
-                let figure = if has_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
+                let mut figure = if has_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
+                if sheet.is_slide()
+                    && figure.naming == Naming::Start
+                    && let Some(transposed) = figure.transposed()
+                {
+                    figure = Cow::Owned(transposed);
+                }
                 self.framed(sheet, move |frame, stretch, canvas| {
                     facets::paint(&figure, frame, &original, stretch, canvas)
                 })
             }
             Drawing::Grids(figure) => {
-                self.framed(sheet, move |frame, stretch, canvas| grids::paint(figure, frame, stretch, canvas))
+                let original = *sheet;
+                self.framed(sheet, move |frame, stretch, canvas| {
+                    grids::paint(figure, frame, &original, stretch, canvas)
+                })
             }
             Drawing::Stacks(figure) => {
                 self.framed(sheet, move |frame, stretch, canvas| stacks::paint(figure, frame, stretch, canvas))

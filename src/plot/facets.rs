@@ -73,7 +73,7 @@ pub struct Guide {
     /// Infinite for a guide beyond the axis, on which its dots lie whatever their own `x`.
     pub x: f64,
     pub label: String,
-    /// What stands below a guide beyond the axis, in place of a tick.
+    /// What stands below a guide beyond the axis, in place of a tick, with a line for each word.
     pub foot: String,
 }
 
@@ -160,6 +160,25 @@ impl Facets {
             legend: [self.line_keys(), self.legend.clone()].concat(),
             ..self.clone()
         })
+    }
+
+    /// Swaps rows and columns, if all rows have a title and the same panels, and if that leaves fewer rows.
+    pub(crate) fn transposed(&self) -> Option<Facets> {
+        let first = &self.rows.first()?.panels;
+        let titles = || first.iter().map(|panel| &panel.title);
+        let is_regular =
+            |row: &PanelRow| !row.title.is_empty() && row.panels.iter().map(|panel| &panel.title).eq(titles());
+        if first.len() >= self.rows.len() || !self.rows.iter().all(is_regular) {
+            return None;
+        }
+
+        let mut rows = vec![PanelRow::default(); first.len()];
+        for old_row in &self.rows {
+            for (new_row, panel) in rows.iter_mut().zip(&old_row.panels) {
+                new_row.panels.push(Facet { title: format!("{}, {}", old_row.title, panel.title), ..panel.clone() });
+            }
+        }
+        Some(Facets { rows, ..self.clone() })
     }
 
     pub fn panels_mut(&mut self) -> impl Iterator<Item = &mut Facet> {

@@ -57,6 +57,11 @@ impl Sheet {
     pub fn is_wide(&self) -> bool {
         self.width * 25.4 / 96.0 > 199.99
     }
+
+    /// Whether the sheet is wide and has a fixed height in landscape format, so that height is scarce.
+    pub fn is_slide(&self) -> bool {
+        self.is_wide() && self.height.is_some_and(|height| height < self.width)
+    }
 }
 
 /// How a drawing is put on a sheet.
@@ -96,7 +101,11 @@ impl Frame {
         let room = width - 2.0 * margin;
         let title = wrapped(title, TITLE, room);
         let about = wrapped(about, TEXT, room);
-        let notes = notes.iter().flat_map(|note| wrapped(note, SMALL, room)).collect();
+        let notes = if sheet.is_slide() {
+            wrapped(&notes.join(" "), SMALL, room)
+        } else {
+            notes.iter().flat_map(|note| wrapped(note, SMALL, room)).collect()
+        };
         let top = margin + TITLE + (title.len().max(1) - 1) as f64 * 26.0 + about.len() as f64 * 19.0 + 16.0;
         Frame { width, margin, title, about, notes, top }
     }

@@ -236,6 +236,9 @@ impl<'a> Layout<'a> {
                 canvas,
             );
         }
+        let feet = band.panels.iter().flat_map(|panel| &panel.guides).map(|guide| &guide.foot);
+        let extra_lines = feet.map(|foot| foot.matches(' ').count()).max().unwrap_or(0);
+        bottom += extra_lines as f64 * (TIGHT_LINE - 2.0);
         let is_named_below = self.bands.get(number + 1).is_some_and(|next| {
             figure.x.len() == 1 || band.panels.iter().zip(&next.panels).all(|(panel, below)| panel.x == below.x)
         });

@@ -7,7 +7,7 @@ use crate::axis::{Ruler, Tick};
 use crate::canvas::{Align, At, Canvas, Color};
 use crate::clip::Plane;
 use crate::draw::{BLACK, GRAY, GRID, PAPER, WHOLE, rectangle};
-use crate::font::{SMALL, fitting, width, wrapped};
+use crate::font::{SMALL, fitting, widest, width, wrapped};
 use crate::labels::{Rect, spread};
 use crate::layout::TIGHT_LINE;
 
@@ -68,7 +68,7 @@ impl PlacedPanel<'_> {
 
 /// The room that a guide takes in the strip beyond the axis.
 fn slot_width(guide: &Guide) -> f64 {
-    if guide.x.is_infinite() { width(&guide.foot, SMALL).max(14.0) + 6.0 } else { 0.0 }
+    if guide.x.is_infinite() { widest(guide.foot.split(' '), SMALL).max(14.0) + 6.0 } else { 0.0 }
 }
 
 /// The width of the strip for the guides beyond a horizontal axis. It is the same in all panels of that axis.
@@ -136,7 +136,10 @@ pub fn draw(place: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
         canvas.line(&[(place.strip_from(), top), (place.strip_from(), bottom)], GRAY, 0.8, (2, 3));
     }
     for (number, guide) in beyond {
-        canvas.text(&guide.foot, (place.guide_at(number), bottom + 16.0), Align::Middle, SMALL, BLACK);
+        for (line, word) in guide.foot.split(' ').enumerate() {
+            let baseline = bottom + 16.0 + line as f64 * TIGHT_LINE;
+            canvas.text(word, (place.guide_at(number), baseline), Align::Middle, SMALL, BLACK);
+        }
     }
     for tick in y_ticks {
         canvas.line(&[(left, tick.at), (right, tick.at)], GRID, 0.6, WHOLE);

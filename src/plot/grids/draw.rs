@@ -9,11 +9,13 @@ use crate::draw::{BLACK, GRAY, PAPER, WHOLE, rectangle, target};
 use crate::figure::Form;
 use crate::font::{SMALL, TEXT, fitting, widest, width, wrapped};
 use crate::labels::Rect;
-use crate::layout::{Frame, LINE, TIGHT_LINE};
+use crate::layout::{Frame, LINE, Sheet, TIGHT_LINE};
 use crate::legend::{self, BORDER_WIDTH};
 
 /// The gap between two grids.
 const GAP: f64 = 12.0;
+/// The gap between two sections that stand side by side.
+const SECTION_GAP: f64 = 24.0;
 /// The gap between a text and its neighbour.
 const PADDING: f64 = 5.0;
 /// The largest width of a cell.
@@ -26,14 +28,14 @@ struct Block<'a> {
     columns: Range<usize>,
     /// The least width of a column.
     cell: f64,
-    /// The width of the sheet without its margins.
+    /// The width of its section.
     room: f64,
 }
 
 /// Draws the sections and the legend, with rows `stretch` times their usual height. Returns the last base line.
-pub fn paint(figure: &Grids, frame: &Frame, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
-    let left = frame.margin;
-    let room = frame.width - 2.0 * frame.margin;
+pub fn paint(figure: &Grids, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
+    let columns = if sheet.is_slide() { section_columns(figure, frame) } else { 1 };
+    let room = section_width(frame, columns);
     let row = (stretch * if room > 700.0 { 30.0 } else { 22.0 }).max(TIGHT_LINE + 1.0);
     let mut cells =
         figure.sections.iter().flat_map(|section| &section.grids).flat_map(|grid| &grid.cells).flatten().flatten();
@@ -42,21 +44,46 @@ pub fn paint(figure: &Grids, frame: &Frame, stretch: f64, canvas: &mut dyn Canva
     let fewest = lines(0.0);
     let cell = (0..=WIDEST_CELL).rev().step_by(2).map(f64::from).find(|cell| lines(*cell) <= fewest).unwrap_or(0.0);
     let mut y = frame.top;
-    for section in &figure.sections {
-        y = heading(section, (left, y), room, canvas);
-
-        for blocks in flow(section, cell, room) {
-            let spare = (room - blocks.iter().map(Block::width).sum::<f64>()) / (blocks.len().max(2) - 1) as f64;
-            let mut x = left;
-            let top = y;
-            for block in blocks {
-                y = y.max(block.draw((x, top), row, figure, canvas) + GAP);
-                x += block.width() + spare.min(3.0 * GAP);
-            }
+    for sections in figure.sections.chunks(columns) {
+        let left = |column: usize| frame.margin + column as f64 * (room + SECTION_GAP);
+        let mut top = y;
+        for (column, section) in sections.iter().enumerate() {
+            top = top.max(heading(section, (left(column), y), room, canvas));
+        }
+        for (column, section) in sections.iter().enumerate() {
+            y = y.max(draw_blocks(&flow(section, cell, room), (left(column), top), row, figure, canvas));
         }
         y += PADDING;
     }
     legend::draw(&figure.legend, frame, y - GAP - PADDING, canvas)
+}
+
+fn section_width(frame: &Frame, columns: usize) -> f64 {
+    (frame.width - 2.0 * frame.margin + SECTION_GAP) / columns as f64 - SECTION_GAP
+}
+
+/// The number of sections side by side on a slide: enough for two rows, as long as no section has to wrap.
+fn section_columns(figure: &Grids, frame: &Frame) -> usize {
+    let count = figure.sections.len();
+    let wanted = count.div_ceil(2).max(count.min(2));
+    let fits = |columns: &usize| {
+        figure.sections.iter().all(|section| flow(section, 0.0, section_width(frame, *columns)).len() == 1)
+    };
+    (2..=wanted).rev().find(fits).unwrap_or(1)
+}
+
+/// Draws the lines of blocks of one section, and returns where they end.
+fn draw_blocks(lines: &[Vec<Block>], (left, mut y): At, row: f64, figure: &Grids, canvas: &mut dyn Canvas) -> f64 {
+    for blocks in lines {
+        let spare = (blocks[0].room - blocks.iter().map(Block::width).sum::<f64>()) / (blocks.len().max(2) - 1) as f64;
+        let mut x = left;
+        let top = y;
+        for block in blocks {
+            y = y.max(block.draw((x, top), row, figure, canvas) + GAP);
+            x += block.width() + spare.min(3.0 * GAP);
+        }
+    }
+    y
 }
 
 /// Draws the title of a section and its aside, and returns where they end.

@@ -19,13 +19,21 @@ pub(super) fn bytes<T: std::fmt::Display>(bytes: f64, rounded: fn(f64) -> T) -> 
 }
 
 /// The least and the greatest of some numbers in two digits, such as `57–58`, or one if these are equal.
+#[cfg(feature = "cli")]
 pub(super) fn range(numbers: impl Iterator<Item = f64> + Clone) -> Option<String> {
-    let [least, most] =
-        [f64::min, f64::max].map(|end| numbers.clone().reduce(end).map(|value| brief(significant(value, 2))));
+    rounded_range(numbers, |value| significant(value, 2))
+}
+
+fn rounded_range(numbers: impl Iterator<Item = f64> + Clone, round: fn(f64) -> f64) -> Option<String> {
+    let [least, most] = [f64::min, f64::max].map(|end| numbers.clone().reduce(end).map(|value| brief(round(value))));
     Some(if least == most { most? } else { format!("{}–{}", least?, most?) })
 }
 
 /// Shares of failures as a range in percent. Only a share of 1 reads as `100%`.
 pub(super) fn failed_range(shares: impl Iterator<Item = f64> + Clone) -> Option<String> {
-    range(shares.map(|share| 100.0 * if share < 1.0 { share.min(0.99) } else { share })).map(|range| range + "%")
+    let percent = |share: f64| match share {
+        0.995..1.0 => significant(100.0 * share, 3).min(99.9),
+        _ => significant(100.0 * share, 2),
+    };
+    rounded_range(shares, percent).map(|range| range + "%")
 }

@@ -3,7 +3,11 @@
 use super::common::{LINES_MAX, OPERATIONS, PANELS_MAX, axis, distinct, plural, run_subtitle};
 use super::common::{listed, not_drawn_note, series, value_label};
 use super::settings::{Setting, Settings};
+use crate::campaign::harms::HarmKind;
+use crate::measure::Metric;
+use crate::measure::wording::share;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
+use crate::results::numbers::FAILED_MIN;
 use crate::results::reader::RunFiles;
 
 const ENDS: &str = "a line ends where fewer than ten are slower";
@@ -44,8 +48,17 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
 pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     let tails = settings.numbers.tails(op);
     let mut curves = Vec::new();
+    let mut has_failures = false;
+    let mut failing = Vec::new();
     for setting in &settings.list {
-        let points = Vec::from_iter(tails[setting.number].iter().map(|&[x, y]| Point { x, y, ..setting.point() }));
+        let failed = failure_rate(setting, op);
+        has_failures |= failed > 0.0;
+        if failed >= FAILED_MIN {
+            failing.push(format!("{} ({})", settings.label(setting), share(failed)));
+        }
+        // Failures rank last. Otherwise a setting whose slow requests fail would look fastest.
+        let point = |&[x, slower]: &[f64; 2]| Point { x, y: failed + (1.0 - failed) * slower, ..setting.point() };
+        let points = Vec::from_iter(tails[setting.number].iter().map(point));
         if !points.is_empty() {
             curves.push(Curve { setting, points });
         }
@@ -58,8 +71,15 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     if settings.numbers.are_tails_coarse() {
         notes.push("These results have no histograms, so lines join a few quantiles.".into());
     }
+    if !failing.is_empty() {
+        notes.push(format!("A line levels off at the share that fails: {}.", listed(&failing)));
+    }
     let y = axis(format!("Share of {} that are slower", plural(op)), Scale::Log, Form::Percent);
-    let about = format!("Successful operations, pooled over all seeds; {ENDS}.");
+    let about = if has_failures {
+        "Pooled over all seeds; a failed request counts as slower than any other.".into()
+    } else {
+        format!("Successful operations, pooled over all seeds; {ENDS}.")
+    };
     let (about, panels) = if curves.len() <= LINES_MAX || settings.axes.len() < 2 {
         (settings.subtitle_with_keys(&about), panels_in_order(settings, &curves, &y, &mut notes))
     } else {
@@ -67,6 +87,15 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     };
     let title = format!("Latency distribution of {}", plural(op));
     Some(figure(&format!("latency-{}", op.replace('_', "-")), title, about, panels, notes))
+}
+
+/// The fraction of one kind of operation that failed in whole runs; 0 if the results do not say.
+fn failure_rate(setting: &Setting, op: &str) -> f64 {
+    if setting.harm(HarmKind::FailedOperations).is_some_and(|harm| harm.total == 0) {
+        return 0.0;
+    }
+    let Some(success) = Metric::from_path(&format!("{op}.success")) else { return 0.0 };
+    setting.cell(success, "all").complement().value.unwrap_or(0.0)
 }
 
 struct Curve<'a> {

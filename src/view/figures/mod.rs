@@ -8,6 +8,7 @@ mod charts;
 pub(super) mod common;
 mod criteria;
 mod curve;
+mod fault_availability;
 pub(crate) mod finish;
 mod harms;
 mod latency;
@@ -85,6 +86,7 @@ const OF_SWEEPS: &[(&str, SweepFigureBuilder)] = &[
     CURVES_BY_PHASE,
     GRIDS_BY_PHASE,
     ("scorecard", |sweep| each(scorecard::scorecard(sweep), Drawing::Scorecard)),
+    (fault_availability::NAME, |sweep| each(fault_availability::figures(sweep), Drawing::Chart)),
     (CURVES, |sweep| each(trade_off::curves(sweep), Drawing::Facets)),
     (GRIDS, |sweep| each(quorums::grids(sweep), Drawing::Grids)),
     ("visibility", |sweep| each(visibility::of_sweep(sweep), Drawing::Facets)),
@@ -116,7 +118,9 @@ fn half(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
 /// Whether `name` means the figure whose files have this stem.
 pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
     let is_of_a_value = stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !HALVES.contains(&stem);
-    stem == name || [CURVES, GRIDS, FAULT_CURVES, FAULT_GRIDS, tail::NAME].contains(&name) && is_of_a_value
+    stem == name
+        || [CURVES, GRIDS, FAULT_CURVES, FAULT_GRIDS, fault_availability::NAME, tail::NAME].contains(&name)
+            && is_of_a_value
 }
 
 /// What a sweep must have for the figure `name` to exist, where that is not obvious.
@@ -125,7 +129,7 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
     match name {
         CURVES => Some("curves need an axis on R or W, stale reads and latencies; `scorecard` compares any settings"),
         GRIDS => Some("the grid needs an axis on R or W"),
-        FAULT_CURVES | FAULT_GRIDS => Some(
+        FAULT_CURVES | FAULT_GRIDS | fault_availability::NAME => Some(
             "it needs an axis on R or W, and operations both without a fault and from one on, in results of version 0.11 or later, or 0.13 with cases",
         ),
         "visibility" => Some(visibility::ADVICE),
@@ -140,6 +144,8 @@ pub(crate) fn obstacle_of_cases(results: &Results, name: &str) -> Option<&'stati
     let Results::Sweep(sweep) = results else { return None };
     if !sweep.values.has_cases() || OF_SWEEPS.iter().all(|(other, _)| *other != name) {
         None
+    } else if name == fault_availability::NAME {
+        Some("it is not drawn for cases; `fault-quorums` has their failures")
     } else if !names(results).contains(&name) {
         Some("it compares whole runs, and cases differ in length; they have `drills` and the figures by phase")
     } else {

@@ -17,7 +17,7 @@ pub struct Stage<'a> {
     pub title: String,
     pub settings: Vec<&'a Setting<'a>>,
     table: &'a [Outcome],
-    window: Window,
+    pub(super) window: Window,
     /// Of reads, then of writes.
     stats: [Option<Stat>; 2],
 }
@@ -54,8 +54,7 @@ fn file<'a>(settings: &'a Settings<'a>, group: &Group<'a>, fault_axis: Option<&s
     let sweep = &settings.files.values;
     let mut rows = rows(&sweep.outcomes, group, fault_axis);
     let drawn = Vec::from_iter(rows.iter().flat_map(Stage::outcomes));
-    let asked = Stat::ALL.iter().copied().find(|stat| Some(stat.word()) == settings.request.percentile);
-    let stats = SIDES.map(|class| asked.or(evidence::common_percentile(&drawn, class)));
+    let stats = percentiles(settings, &drawn);
     for row in &mut rows {
         row.stats = stats;
     }
@@ -65,11 +64,17 @@ fn file<'a>(settings: &'a Settings<'a>, group: &Group<'a>, fault_axis: Option<&s
     if drawn.iter().any(|outcome| fails_writes_with_reads(outcome)) {
         notes.push(capital(WRITE_FAILS_WITH_READ) + ".");
     }
-    if matches!(asked, None | Some(Stat::P999)) {
+    if matches!(settings.request.percentile, None | Some("p999")) {
         notes.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All).map(|hint| capital(&hint) + "."));
     }
     let with = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
     Stages { name, with, settings: group.settings.clone(), rows, notes }
+}
+
+/// The percentiles of reads and of writes: the requested one, or else the highest that these outcomes have samples for.
+fn percentiles(settings: &Settings, outcomes: &[&Outcome]) -> [Option<Stat>; 2] {
+    let asked = Stat::ALL.iter().copied().find(|stat| Some(stat.word()) == settings.request.percentile);
+    SIDES.map(|class| asked.or(evidence::common_percentile(outcomes, class)))
 }
 
 /// Whether writes fail in the tail although their own level may not be the cause.
@@ -123,12 +128,17 @@ fn rows<'a>(table: &'a [Outcome], group: &Group<'a>, fault_axis: Option<&str>) -
 }
 
 impl<'a> Stage<'a> {
-    fn outcome(&self, setting: &Setting) -> Option<&'a Outcome> {
+    pub(super) fn outcome(&self, setting: &Setting) -> Option<&'a Outcome> {
         outcomes::find(self.table, setting.number, self.window, ALL_CLIENTS)
     }
 
     fn outcomes(&self) -> Vec<&'a Outcome> {
         self.settings.iter().filter_map(|setting| self.outcome(setting)).collect()
+    }
+
+    /// Chooses the percentiles for this stage alone, so that a short fault does not lower those of the healthy time.
+    pub fn with_own_percentiles(self, settings: &Settings) -> Stage<'a> {
+        Stage { stats: percentiles(settings, &self.outcomes()), ..self }
     }
 
     /// The name of the percentile of reads or of writes, such as `P99.9`.

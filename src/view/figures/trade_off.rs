@@ -96,10 +96,10 @@ fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
 fn foot(shares: &[f64]) -> Option<String> {
     let are_similar = shares.iter().all(|share| shares.iter().all(|other| *share <= SIMILAR_SHARES * other));
     let typical = if are_similar && !shares.is_empty() { Some([median(shares)]) } else { None };
-    failed_range(typical.as_ref().map_or(shares, |median| median).iter().copied())
+    failed_range(typical.as_ref().map_or(shares, |median| median).iter().copied()).map(|range| range + " fail")
 }
 
-fn operation(side: Parameter) -> &'static str {
+pub(super) fn operation(side: Parameter) -> &'static str {
     if side == Parameter::R { "Read" } else { "Write" }
 }
 
@@ -153,8 +153,7 @@ fn frame(
     let shares = panels.clone().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|share| *share > 0.0);
     let shares = Vec::from_iter(shares);
     let span = shares.iter().copied().reduce(f64::max)? / shares.iter().copied().reduce(f64::min)?;
-    let [apart, overlap] =
-        if has_named_levels(all) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
+    let [apart, overlap] = levels::overlap_labels(all);
 
     let mut x_axes = Vec::new();
     for (number, mut label) in x_labels.into_iter().enumerate() {

@@ -29,7 +29,7 @@ impl Canvas for Texts {
     }
 }
 
-fn flaws(drawing: &Drawing, sheet: &Sheet) -> Vec<String> {
+pub fn flaws(drawing: &Drawing, sheet: &Sheet) -> Vec<String> {
     let (mut texts, mut flaws) = (Texts::default(), Vec::new());
     let (wide, high) = drawing.paint(sheet, &mut texts);
     for (number, (text, [left, top, right, bottom])) in texts.0.iter().enumerate() {

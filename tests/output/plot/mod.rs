@@ -14,6 +14,7 @@ use crate::common::{self, folder, forge, text};
 
 mod complete;
 mod curves;
+mod faults;
 mod finish;
 mod labels;
 mod levels;
@@ -205,10 +206,10 @@ fn without_histograms_latency_is_drawn_through_the_quantiles() {
 }
 
 #[test]
-fn a_setting_that_never_converged_gets_a_note_instead_of_a_point() {
+fn a_setting_that_never_converged_gets_an_arrow_and_a_note() {
     let (_, figures) = of(sweep);
     let figure = named(&figures, "convergence");
-    assert_eq!(places(&figure.panels[0].series[0]), [(500.0, 0.0)]);
+    assert_eq!(places(&figure.panels[0].series[0]), [(500.0, 0.0), (f64::INFINITY, 1.0)]);
     assert_eq!(figure.panels[0].series[0].points[0].x_interval, Some((400.0, f64::INFINITY)));
     let notes = [
         "Not reached by the end of the run: 3/2/2.",

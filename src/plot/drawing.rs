@@ -175,6 +175,15 @@ impl Drawing {
                 (layout.size, Box::new(move |canvas| draw::figure(figure, &layout, canvas)))
             }
             Drawing::Scorecard(card) => {
+                if let Some(tables) = scorecard::wrap::split(card, sheet) {
+                    let (size, paint) = self.framed(sheet, move |frame, stretch, canvas| {
+                        scorecard::wrap::paint(&tables, frame, stretch, canvas)
+                    });
+                    // Where only one table has room, its words are cut off instead.
+                    if sheet.height.is_none_or(|height| size.1 <= height / sheet.scale()) {
+                        return (size, paint);
+                    }
+                }
                 let layout = scorecard::Layout::new(card, sheet);
                 (layout.size, Box::new(move |canvas| scorecard::figure(card, &layout, canvas)))
             }

@@ -80,6 +80,7 @@ impl From<&Sheet> for Presentation {
 }
 
 /// The texts above and below a drawing, in lines.
+#[derive(Clone)]
 pub struct Frame {
     pub width: f64,
     /// The free margin on all sides.

@@ -4,6 +4,7 @@
 
 mod draw;
 mod layout;
+pub(crate) mod wrap;
 
 pub(crate) use draw::figure;
 pub(crate) use layout::Layout;

@@ -21,7 +21,7 @@ pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
 }
 
 /// Draws the headings and the rows.
-fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
+pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     let (left, right) = (layout.frame.margin, layout.size.0 - layout.frame.margin);
     let last = layout.edges[layout.edges.len() - 1];
     headings(card, layout, canvas);

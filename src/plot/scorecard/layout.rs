@@ -12,6 +12,9 @@ const LEAST_BAR: f64 = 56.0;
 const LABELS_WIDTH: f64 = 0.3;
 /// Narrower sheets have no remarks.
 const REMARKS_FROM: f64 = 640.0;
+/// The usual and the smallest vertical padding of a row.
+const PADDING: f64 = 11.0;
+const LEAST_PADDING: f64 = 2.0;
 /// The line height within a cell.
 pub const CELL_LINE: f64 = 14.0;
 
@@ -46,17 +49,25 @@ pub struct ColumnLayout {
 impl Layout {
     /// Lays out a scorecard, scaling its rows to the sheet's height as far as they stay legible.
     pub fn new(card: &Scorecard, sheet: &Sheet) -> Layout {
-        const PADDING: f64 = 11.0;
-        const LEAST_PADDING: f64 = 2.0;
-        let free = Layout::padded(card, sheet, PADDING);
+        let frame = Frame::new(&card.title, &card.about, &card.notes, sheet);
+        let free = Layout::padded(card, frame.clone(), PADDING);
         let Some(height) = sheet.height.map(|height| height / sheet.scale()) else { return free };
         let padding = PADDING + (height - free.size.1) / card.rows.len().max(1) as f64;
-        let layout = Layout::padded(card, sheet, padding.max(LEAST_PADDING));
+        let layout = Layout::padded(card, frame, padding.max(LEAST_PADDING));
         if padding < LEAST_PADDING { layout } else { Layout { size: (free.size.0, height), ..layout } }
     }
 
-    fn padded(card: &Scorecard, sheet: &Sheet, padding: f64) -> Layout {
-        let frame = Frame::new(&card.title, &card.about, &card.notes, sheet);
+    /// Lays out a table at the top of `frame`, with `stretch` times the usual padding of rows.
+    pub fn stretched(card: &Scorecard, frame: Frame, stretch: f64) -> Layout {
+        Layout::padded(card, frame, (PADDING * stretch).max(LEAST_PADDING))
+    }
+
+    /// Whether each column has room for its longest word.
+    pub fn fits_all_words(&self, card: &Scorecard) -> bool {
+        self.columns.iter().zip(least_column_widths(card)).all(|(column, least)| column.width >= least)
+    }
+
+    fn padded(card: &Scorecard, frame: Frame, padding: f64) -> Layout {
         let full = frame.width;
         let margin = frame.margin;
         let is_wide = full >= REMARKS_FROM;
@@ -126,13 +137,18 @@ pub fn row_lines(row: &ScorecardRow, keys: &[(f64, f64)], columns: &[ColumnLayou
     labels.chain(cells).fold(1, usize::max)
 }
 
-/// Columns share the room equally, except that none is narrower than its longest word while others can give way.
-fn column_widths(card: &Scorecard, room: f64) -> Vec<f64> {
+/// The width of the longest word in each column.
+fn least_column_widths(card: &Scorecard) -> Vec<f64> {
     let least = |(at, column): (usize, &Column)| {
         let texts = card.rows.iter().filter_map(|row| Some(&row.cells.get(at)?.text)).chain(&column.details);
         texts.map(|text| least_width(text, SMALL)).fold(least_width(&column.title, TEXT), f64::max)
     };
-    let least: Vec<f64> = card.columns.iter().enumerate().map(least).collect();
+    card.columns.iter().enumerate().map(least).collect()
+}
+
+/// Columns share the room equally, except that none is narrower than its longest word while others can give way.
+fn column_widths(card: &Scorecard, room: f64) -> Vec<f64> {
+    let least = least_column_widths(card);
     let shrink = (room / least.iter().sum::<f64>()).min(1.0);
     let share = least.iter().fold(room / least.len() as f64, |share, _| {
         let (wide, others): (Vec<f64>, Vec<f64>) = least.iter().partition(|least| **least > share);

@@ -13,7 +13,7 @@ use crate::view::page::page_of;
 use crate::view::table_files;
 
 /// The font sizes that are tried in turn if a figure does not fit a slide at the default size.
-const SMALLER_SLIDE_FONTS_PT: [f64; 3] = [12.0, 11.0, 10.0];
+const SMALLER_SLIDE_FONTS_PT: [f64; 2] = [11.0, 10.0];
 
 /// A figure of results.
 #[derive(Clone, Debug)]

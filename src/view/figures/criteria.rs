@@ -2,7 +2,7 @@
 //! the screen.
 
 use super::availability::success_during_single_fault;
-use super::common::{capital, metric_words, tail, window_words};
+use super::common::{capital, metric_words, tail, unfinished_estimate, window_words};
 use super::harms::{bar, share_text};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
@@ -128,15 +128,8 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
 
 fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     let mut extras = CONCERNS.map(|concern| criterion_where_settings_differ(settings, drawn, concern));
-    let mut defaults = CONCERNS.map(|concern| default_criteria(settings, drawn, concern));
-    // A concern has at most one default column and one extra column.
-    for (columns, extra) in defaults.iter_mut().zip(&mut extras) {
-        if columns.len() > 1 {
-            *extra = extra.take().or(columns.pop());
-        }
-    }
     // If the settings differ nowhere in particular, there is room for the reads that faults have slowed down.
-    if extras.iter().all(Option::is_none) {
+    if settings.files.values.columns.iter().all(|column| column.apart.is_none()) {
         extras = CONCERNS
             .map(|concern| if concern == Concern::ReadLatency { reads_during_faults(settings, drawn) } else { None });
     }
@@ -144,9 +137,9 @@ fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Crite
     // A narrow figure has no room for two extra columns, so each then replaces the default column of its concern.
     let is_crowded = extras.iter().flatten().count() > 1;
     let mut criteria = Vec::new();
-    for (default, extra) in defaults.into_iter().zip(extras) {
+    for (concern, extra) in CONCERNS.into_iter().zip(extras) {
         if extra.is_none() || !is_crowded {
-            criteria.extend(default);
+            criteria.extend(default_criteria(settings, drawn, concern));
         }
         criteria.extend(extra);
     }
@@ -264,6 +257,7 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
     let unit = query.metric.unit();
     let sweep = &settings.files.values;
     let mut cells = Vec::new();
+    let mut lower_bounds = Vec::new();
     for setting in drawn {
         let mut cell = sweep.cell(stored, setting.number);
         // Stored columns have no intervals.
@@ -274,7 +268,12 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
             }
         }
         cells.push(metric_bar(&cell, unit));
+        if let Some((_, Some((low, _)))) = unfinished_estimate(&cell) {
+            lower_bounds.push(low);
+        }
     }
+    // The scale covers unfinished times too, or else a quick recovery would have as long a bar as they do.
+    let most = lower_bounds.into_iter().chain(full_bar(&cells, None, unit)).reduce(f64::max);
 
     let label = query.metric.label();
     let (title, explanation) = label.split_once(": ").unwrap_or((&label, ""));
@@ -286,7 +285,7 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
     };
     let mut details = [vec![explanation.into()], narrow_words(&query.narrow), vec![statistic.into()]].concat();
     details.retain(|line| !line.is_empty());
-    let column = Column { title: capital(title), details, bounds: Vec::new(), most: full_bar(&cells, None, unit) };
+    let column = Column { title: capital(title), details, bounds: Vec::new(), most };
     Some(Criterion { column, cells, source: Source::Named, is_latency: false, complaint: String::new() })
 }
 

@@ -114,7 +114,11 @@ fn panel(healthy: &Stage, groups: &[Group], side: Parameter, notes: &mut Vec<Str
         let missing = listed(&distinct(missing.iter().map(String::as_str)));
         notes.push(format!("{latency}: too few samples or too many failures to draw {missing}."));
     }
-    Some(Panel { title: String::new(), y: axis(latency + " (ms)", Scale::Log, Form::Plain), series: drawn })
+    // The best settings crowd at the bottom, so their labels get room below them.
+    let latencies = drawn.iter().flat_map(|series| &series.points).map(|point| point.y);
+    let least = latencies.reduce(f64::min).map(|fastest| fastest / 2.0);
+    let y = Axis { least, ..axis(latency + " (ms)", Scale::Log, Form::Plain) };
+    Some(Panel { title: String::new(), y, series: drawn })
 }
 
 fn point(healthy: &Stage, fault: &Stage, setting: &Setting, side: Parameter) -> Option<Point> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use dynamo_sim::plot::Sheet;
 use serde_json::{Value as Json, json};
 
-use super::labels::flaws;
+use super::labels::{assert_legible, flaws};
 use super::trade_offs::{drawings, number, swept};
 use crate::common::{Folder, folder, printed};
 
@@ -114,6 +114,7 @@ fn figures_show_the_benefit_of_repair() {
 
     assert!((value(&marks(&folder, "--figure convergence", 0), "x", "Time") - recovery_ms).abs() < 0.01);
     assert!(printed(&folder.run("plot out --format csv")).contains("scorecard, sync-time-ms"));
+    assert_legible(&drawings(&folder)[..1]);
 }
 
 #[test]

@@ -1,8 +1,7 @@
 //! Arrows at the edge of a panel, for values beyond any scale, such as a time that had not ended with its run.
 
-use crate::canvas::{At, Canvas, Color};
+use crate::canvas::{At, Canvas, Color, WHOLE};
 use crate::clip::Plane;
-use crate::draw::WHOLE;
 use crate::figure::Point;
 use crate::labels::Rect;
 

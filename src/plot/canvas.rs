@@ -51,6 +51,8 @@ impl Align {
 
 /// The lengths of a dash and of the gap after it, in pixels; (0, 0) is a solid line.
 pub type Dashes = (u8, u8);
+/// The dash pattern of a solid line.
+pub const WHOLE: Dashes = (0, 0);
 
 /// A surface for shapes and texts. Later calls draw over earlier ones.
 pub trait Canvas {

@@ -5,6 +5,7 @@ use serde_json::{Value as Json, json};
 use super::arrows::Arrow;
 use super::axis::Ruler;
 use super::bars;
+pub use super::canvas::WHOLE;
 use super::canvas::{Align, At, Canvas, Color, Dashes};
 use super::clip::Plane;
 use super::escaped;
@@ -52,8 +53,6 @@ pub const TEXT_COLORS: [Color; 7] = [
 
 /// The dash pattern for each colour, so that lines can be told apart without colour.
 pub(crate) const DASHES: [Dashes; 7] = [WHOLE, (9, 4), (3, 3), (18, 4), (6, 2), (12, 8), (2, 5)];
-/// The dash pattern of a solid line.
-pub const WHOLE: Dashes = (0, 0);
 
 /// Half the width of a dot.
 const DOT: f64 = 4.6;

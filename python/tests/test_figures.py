@@ -55,6 +55,11 @@ def test_a_saved_figure_is_that_of_the_command_line(sweep: ds.Sweep, tmp_path: P
         sweep.figures["trade-off"].save(tmp_path / "own.eps")
 
 
+def test_a_title_replaces_that_of_the_figure(sweep: ds.Sweep, tmp_path: Path) -> None:
+    saved = sweep.figures["trade-off"].save(tmp_path / "slide.svg", title="Quorums", text=True)
+    assert b">Quorums</text>" in saved.read_bytes()
+
+
 def test_a_figure_is_still_a_tuple_that_can_be_pickled(sweep: ds.Sweep) -> None:
     figure = sweep.figures["trade-off-get"]
     copy = pickle.loads(pickle.dumps(sweep.figures))[figure.name]

@@ -132,7 +132,7 @@ fn small_quorum_example() -> Json {
     scenario["expect"] = json!([
         { "metric": "get.latency.p50", "window": "before", "below": "10ms" },
         { "metric": "stale.fraction", "equals": 0 },
-        { "metric": "ops.success", "window": "down", "at_least": 0.95 },
+        { "metric": "ops.success", "window": "during", "at_least": 0.95 },
     ]);
     scenario["sweep"] = json!({ "seeds": 5, "axes": [
         { "name": "r", "path": "cluster.replication.r", "values": [1, 2, 3] },
@@ -152,7 +152,7 @@ fn the_scorecard_marks_the_chosen_setting_and_why_each_other_is_rejected() {
     let rows: Vec<_> = card.rows.iter().map(|row| (row.labels.concat(), row.is_highlighted, &row.remark[..])).collect();
     let expected = [("312", false, "stale reads"), ("322", true, "take this one"), ("332", false, "failures")];
     assert_eq!(rows, expected.map(|(labels, is_answer, remark)| (labels.to_string(), is_answer, remark)));
-    assert_eq!(card.columns[3].details, ["during \"down\"", "bound ≤\u{a0}5%"], "a success rate is drawn as failures");
+    assert_eq!(card.columns[3].details, ["during faults", "bound ≤\u{a0}5%"], "a success rate is drawn as failures");
     // Timeouts are failures, not latency, and a number has the same digits in the figure and in the summary.
     let answer = swept.folder.json("out/summary.json")["answer"].clone();
     for fit in answer["settings"].as_array().expect("a list") {

@@ -14,8 +14,9 @@ fn a_share_is_pooled_however_it_is_asked_for() {
     for options in ["--y 'ops.success in down'", "--y ops.success --window down"] {
         assert_near(&drawn(&folder, options, &[("r", "3")]), &[0.836], 0.001);
     }
+    let during = drawn(&folder, "--y 'ops.success in during'", &[("r", "3")]);
     folder.ok("plot out --figure availability -o a.csv");
-    assert_near(&numbers(&folder, "a.csv", &[("r", "3")], "x"), &[0.836], 0.001);
+    assert_near(&numbers(&folder, "a.csv", &[("r", "3")], "x"), &during, 1e-6);
     let median = numbers(&folder, "out/windows.csv", &[("r", "3"), ("window", "down")], "ops.success");
     assert_near(&drawn(&folder, "--y 'ops.success in down' --medians", &[("r", "3")]), &median, 1e-5);
 }

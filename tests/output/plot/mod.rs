@@ -276,7 +276,7 @@ fn the_timeline_leaves_out_the_idle_end_of_a_run() {
 }
 
 #[test]
-fn timeouts_stay_out_of_the_timelines_p99_and_the_only_fault_is_named_once() {
+fn timeouts_stay_out_of_the_timelines_p99_and_marks_of_the_only_fault_have_no_label() {
     let mut scenario = trade_offs::fixture("split", 1);
     scenario["settle"] = json!("2s");
     scenario["network"] = json!({ "client": "1ms", "within_region": "1ms" });
@@ -291,7 +291,7 @@ fn timeouts_stay_out_of_the_timelines_p99_and_the_only_fault_is_named_once() {
     scenario["sweep"]["axes"] = json!([{ "name": "r", "path": "cluster.replication.r", "values": [2, 3] }]);
     let all = figures::all(&Results::read(&trade_offs::swept(&scenario).join("out")).expect("it was written"));
     let figure = named(&all, "availability");
-    assert_eq!(figure.title, "Success rate during \"split\"");
+    assert_eq!(figure.title, "Success rate during faults");
     assert!(figure.panels[0].series.iter().flat_map(|series| &series.points).all(|point| point.label.is_none()));
 }
 

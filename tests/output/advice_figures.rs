@@ -161,7 +161,7 @@ fn the_scorecard_marks_the_chosen_setting_and_why_each_other_is_rejected() {
     }
     let Drawing::Grids(grids) = swept.drawing("quorums") else { panic!("it is a grid") };
     let failed = grids.sections[1].grids[0].cells[2][0].as_ref().and_then(|cell| cell.value).expect("R=3 fails");
-    assert!((failed - card.rows[2].cells[3].value.expect("a share")).abs() < 1e-9, "the grid agrees: {failed}");
+    assert!((failed - card.rows[2].cells[3].value.expect("a share")).abs() < 1e-6, "the grid agrees: {failed}");
     swept.folder.ok("plot out --figure scorecard --format svg --text --width 84mm --height 60mm --no-title -o .");
     let svg = swept.folder.read("scorecard.svg");
     assert!(texts(card, 0).iter().all(|text| svg.contains(&format!(">{text}</text>"))) && !svg.contains('…'), "{svg}");

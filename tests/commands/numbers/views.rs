@@ -279,7 +279,7 @@ fn each_option_of_plot_changes_the_figure_or_gets_an_answer() {
     folder.ok("run cut.json --where r=2 --seed 1 -o run");
     let options = "--x client|--by region|--tail|--window cut|--where r=2|--percentile 50|--medians|--rename r=R|--x-axis 0.5..90|\
                    --y-axis 0.2..0.9|--reference ref.csv|--height 200mm|--width 120mm|--font-size 12pt|--no-title|--text|\
-                   --kind bars|--baseline r=2|--style r=2=pink";
+                   --kind bars|--baseline r=2|--style r=2=pink|--title T";
     let help = folder.ok("plot --help");
     let flags = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
     let others = ["format", "figure", "y", "color", "max-memory", "mutant"];

@@ -301,12 +301,12 @@ fn the_html_setting_picker_shows_the_values_of_the_csv_result_files() {
             assert_eq!(value(&shown["rows"]["fresh.0"]["now"]), number(cell(fresh, "fresh")));
         }
         let windows = read_table(of.join("windows.csv"));
-        let down = windows.iter().find(|row| cell(row, "setting") == setting && cell(row, "window") == "down");
+        let down = windows.iter().find(|row| cell(row, "setting") == setting && cell(row, "window") == "during");
         let down = cell(down.expect("the fault has a window"), "update.success");
         // The page pools the runs, and the file has their median.
         assert!((shown["rows"]["worst.update"]["now"].as_f64().unwrap() - down.parse::<f64>().unwrap()).abs() < 0.01);
         let said = shown["rows"]["worst.update"]["text"].as_str().expect("a text");
-        assert!(said.ends_with("in down"), "{said}");
+        assert!(said.ends_with("in during"), "{said}");
         let [n, r, w] = ["n", "r", "w"].map(|axis| cell(row, axis).parse::<u32>().expect("a number"));
         let guarantee = shown["guarantee"].as_str().expect("a text");
         assert_eq!(guarantee.contains("regular"), r + w > n, "{guarantee}");

@@ -3,7 +3,7 @@
 use std::f64::consts::LN_10;
 
 use super::common::{axis, capital, distinct, listed, series};
-use super::levels::{Measures, Parameter, overlap_labels};
+use super::levels::{Measures, Parameter};
 use super::phases::{self, Stage, Stages};
 use super::settings::{Setting, Settings};
 use super::trade_off::operation;
@@ -11,16 +11,13 @@ use crate::campaign::harms::HarmKind::FailedOperations;
 use crate::kernel::math::ln;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::outcomes::Window;
+use crate::results::summary::Levels;
 use crate::view::cell::limit_of_zeros;
 
 pub const NAME: &str = "fault-availability";
 
-/// The settings that share a colour, and the stage that has their failures.
-struct Group<'a> {
-    name: &'a str,
-    fault: &'a Stage<'a>,
-    settings: Vec<&'a Setting<'a>>,
-}
+/// Longer names of consistency levels are abbreviated in labels.
+const LEVEL_LENGTH_MAX: usize = 5;
 
 /// Returns a figure for each combination of the axes other than N, R, W and the fault.
 pub fn figures(settings: &Settings) -> Vec<Figure> {
@@ -30,7 +27,6 @@ pub fn figures(settings: &Settings) -> Vec<Figure> {
 fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
     let (faults, others): (Vec<_>, Vec<_>) = file.rows.into_iter().partition(|stage| stage.window == Window::During);
     let healthy = others.into_iter().find(|stage| stage.window == Window::Before)?.with_own_percentiles(settings);
-    let groups = groups(&faults);
 
     let mut notes = Vec::new();
     if let Some(setup) = &settings.files.values.setup
@@ -38,8 +34,9 @@ fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
     {
         notes.push(capital(fault).replace('`', "\"") + ".");
     }
+    notes.extend(abbreviation_note(&file.settings));
     let sides = [Parameter::R, Parameter::W];
-    let panels = Vec::from_iter(sides.into_iter().filter_map(|side| panel(&healthy, &groups, side, &mut notes)));
+    let panels = Vec::from_iter(sides.into_iter().filter_map(|side| panel(&healthy, &faults, side, &mut notes)));
     if panels.is_empty() {
         return None;
     }
@@ -73,36 +70,39 @@ fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
     })
 }
 
-/// Groups the settings by their fault if an axis varies that, and otherwise by whether their quorums overlap.
-fn groups<'a>(faults: &'a [Stage<'a>]) -> Vec<Group<'a>> {
-    let [fault] = faults else {
-        return faults
-            .iter()
-            .map(|fault| Group { name: &fault.title, fault, settings: fault.settings.clone() })
-            .collect();
-    };
-    let [disjoint_name, overlapping_name] = overlap_labels(&fault.settings);
-    let (overlapping, disjoint) = fault.settings.iter().copied().partition(|setting| setting.overlaps());
-    vec![
-        Group { name: overlapping_name, fault, settings: overlapping },
-        Group { name: disjoint_name, fault, settings: disjoint },
-    ]
+/// The initials of a long consistency level, such as `LQ` for `local_quorum`.
+fn abbreviation(level: &str) -> Option<String> {
+    if level.len() <= LEVEL_LENGTH_MAX || level.contains(Levels::SEPARATOR) {
+        return None;
+    }
+    Some(level.split('_').filter_map(|word| word.chars().next()).collect::<String>().to_uppercase())
 }
 
-/// Builds the panel of reads or of writes, and adds a note on the settings that it cannot show.
-fn panel(healthy: &Stage, groups: &[Group], side: Parameter, notes: &mut Vec<String>) -> Option<Panel> {
+fn abbreviation_note(settings: &[&Setting]) -> Option<String> {
+    let levels = distinct(settings.iter().flat_map(|setting| &setting.levels).map(String::as_str));
+    let meanings =
+        Vec::from_iter(levels.iter().filter_map(|level| Some(format!("{} is {level}", abbreviation(level)?))));
+    if meanings.is_empty() { None } else { Some(meanings.join(", ") + ".") }
+}
+
+fn label(setting: &Setting) -> String {
+    setting.levels.clone().map(|level| abbreviation(&level).unwrap_or(level)).join("/")
+}
+
+/// Builds the panel of reads or of writes, with a colour for each fault. Adds a note on the settings that it cannot show.
+fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<String>) -> Option<Panel> {
     let mut drawn: Vec<Series> = Vec::new();
     let mut missing = Vec::new();
-    for (color, group) in groups.iter().enumerate() {
+    for (color, fault) in faults.iter().enumerate() {
         let mut points = Vec::new();
-        for setting in &group.settings {
-            match point(healthy, group.fault, setting, side) {
+        for setting in &fault.settings {
+            match point(healthy, fault, setting, side) {
                 Some(point) => points.push(point),
-                None => missing.push(setting.levels.join("/")),
+                None => missing.push(label(setting)),
             }
         }
         if !points.is_empty() {
-            drawn.push(series(group.name, color, SeriesStyle::Dots, points));
+            drawn.push(series(&fault.title, color, SeriesStyle::Dots, points));
         }
     }
     if drawn.is_empty() {
@@ -127,14 +127,7 @@ fn point(healthy: &Stage, fault: &Stage, setting: &Setting, side: Parameter) -> 
     let (y, y_interval) = healthy.tail(healthy_setting, side)?.estimate()?;
     let (failed, interval) = fault.harm(setting, FailedOperations)?.estimate()?;
     let x_interval = interval.map(|(low, high)| (nines(high), nines(low)));
-    Some(Point {
-        x: nines(failed),
-        y,
-        x_interval,
-        y_interval,
-        label: Some(setting.levels.join("/")),
-        ..setting.point()
-    })
+    Some(Point { x: nines(failed), y, x_interval, y_interval, label: Some(label(setting)), ..setting.point() })
 }
 
 /// Converts a failure rate to nines of availability: 0.001 gives 3.

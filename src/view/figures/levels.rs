@@ -130,11 +130,6 @@ pub fn has_named_levels(settings: &[&Setting]) -> bool {
     settings.iter().flat_map(|setting| &setting.levels).any(|level| level.parse::<u8>().is_err())
 }
 
-/// The labels for the settings whose reads may miss a write's replicas, and for those whose reads cannot.
-pub fn overlap_labels(settings: &[&Setting]) -> [&'static str; 2] {
-    if has_named_levels(settings) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] }
-}
-
 /// Explains a label such as `1&3`, if any setting has one.
 pub fn mixed_note(settings: &Settings) -> Option<String> {
     let mixed =

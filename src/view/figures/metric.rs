@@ -161,7 +161,7 @@ fn recovery_column(settings: &Settings) -> Option<String> {
 fn add_recovery(settings: &Settings, figure: &mut Figure) {
     let Some(mut recovery) = recovery_column(settings).and_then(|column| by_setting(settings, &column)) else { return };
     let all_series = &mut figure.panels[0].series;
-    all_series[0].name = "after the last write".into();
+    all_series[0].name = "after writes".into();
     all_series.push(series("after the fault", 1, SeriesStyle::Dots, recovery.panels[0].series.remove(0).points));
 
     figure.title = "Time until replicas catch up after the fault, and agree after the last write".into();

@@ -153,7 +153,8 @@ fn frame(
     let shares = panels.clone().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|share| *share > 0.0);
     let shares = Vec::from_iter(shares);
     let span = shares.iter().copied().reduce(f64::max)? / shares.iter().copied().reduce(f64::min)?;
-    let [apart, overlap] = levels::overlap_labels(all);
+    let [apart, overlap] =
+        if has_named_levels(all) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
 
     let mut x_axes = Vec::new();
     for (number, mut label) in x_labels.into_iter().enumerate() {

@@ -4,6 +4,7 @@ mod differences;
 pub(super) mod distributions;
 mod runs;
 pub(crate) mod series;
+mod steps;
 mod tables;
 mod tails;
 mod window;
@@ -21,6 +22,7 @@ use crate::campaign::aggregate::slice::SliceOfSetting;
 use crate::campaign::harms::CheckHarmKind;
 pub(crate) use crate::campaign::runs::series::FaultSpan;
 pub(crate) use crate::campaign::statistics::cell::{Cell, Estimate, FAILED_MIN, Gap, Statistic, Zero};
+use crate::campaign::statistics::estimate::TAIL;
 pub(crate) use crate::campaign::statistics::reduction::Rule;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -91,6 +93,7 @@ pub(crate) struct Numbers<'a> {
     store: &'a Store,
     pub files: Files<'a>,
     pub parts: Parts,
+    steps: steps::Steps,
     /// The field `series` of the stored scenario.
     written_series: Vec<String>,
     /// Whether the stored scenario can be run in place: it needs no data files, and has no comments, which a `.json`
@@ -99,6 +102,8 @@ pub(crate) struct Numbers<'a> {
     /// Whether the faults and settings of a single run were drawn, so that the stored scenario lacks them.
     pub has_chaos: bool,
     pub rule: Rule,
+    /// Whether the interval of a mean is its 95 % confidence interval instead of the range of the seeds.
+    pub has_mean_intervals: bool,
     /// The numbers that [`Numbers::prepare`] has reduced, by setting.
     prepared: RefCell<BTreeMap<Query, Vec<Cell>>>,
     rows: Vec<Vec<(&'a str, Row<'a>)>>,
@@ -117,12 +122,14 @@ impl<'a> Numbers<'a> {
         };
         let source = manifest.provenance().build().scenario_source(text);
         let mut parts = Parts::default();
+        let mut steps = steps::Steps::default();
         let mut written_series = Vec::new();
         let draft = Draft::read(&*source, manifest.overrides());
         let mut has_references = false;
         parts.axis_paths = draft.iter().filter_map(Draft::base).flat_map(|base| axis_paths(&base)).collect();
         for spec in draft.iter().flat_map(Draft::combinations).filter_map(|(_, draft)| draft.base()) {
             parts.add(&spec);
+            steps.add(&spec);
             has_references |= spec.show.iter().flat_map(|show| &show.figures).any(|figure| figure.reference.is_some());
             written_series = spec.series;
         }
@@ -147,10 +154,12 @@ impl<'a> Numbers<'a> {
             store,
             files,
             parts,
+            steps,
             written_series,
             is_self_contained,
             has_chaos,
             rule: Rule::default(),
+            has_mean_intervals: false,
             prepared: RefCell::default(),
             rows: tables::rows(files),
             columns: RefCell::default(),
@@ -236,7 +245,14 @@ impl<'a> Numbers<'a> {
 
     /// The cell of each setting.
     pub fn cells(&self, slice: &Slice) -> Vec<Cell> {
-        let cells = slice.cells(self.rule);
+        let mut cells = slice.cells(self.rule);
+        if self.has_mean_intervals && cells.iter().all(|cell| cell.statistic == Statistic::Mean) {
+            cells = slice.cells(Rule { tail: Some(TAIL), ..self.rule });
+            // Counts and levels are never negative.
+            for (low, _) in cells.iter_mut().filter_map(|cell| cell.interval.as_mut()) {
+                *low = low.max(0.0);
+            }
+        }
         let Files::Sweep(sweep) = self.files else { return cells };
         sweep
             .values

@@ -1,7 +1,8 @@
 //! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound or is on
 //! the screen.
 
-use super::common::{capital, metric_words, tail, window_words};
+use super::availability::success_during_single_fault;
+use super::common::{capital, metric_words, tail, unfinished_estimate, window_words};
 use super::harms::{bar, share_text};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
@@ -13,6 +14,7 @@ use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, count, counted, duration, limit, quantity};
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, Window};
 use crate::results::settings_table::{Average, Column as StoredColumn};
 use crate::results::summary::SummaryOfSweep;
 use crate::results::tables::POOLED;
@@ -102,24 +104,32 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
         return criteria_without_bounds(settings, drawn);
     }
 
-    // Bounds say which metrics matter to the user, so no extra columns are added.
+    // Bounds say which metrics matter to the user, so only the recovery from a fault is added.
     let mut criteria = Vec::new();
     for concern in CONCERNS {
         let bounded = bound_criteria(drawn, bounds, Some(concern));
         if bounded.is_empty() {
-            criteria.extend(default_criterion(settings, drawn, concern));
+            criteria.extend(default_criteria(settings, drawn, concern));
         } else {
             criteria.extend(bounded);
         }
     }
     criteria.extend(bound_criteria(drawn, bounds, None));
+    if !settings.are_quorums {
+        let bounded = Vec::from_iter(bounds.iter().filter_map(|bound| Metric::from_column(bound.metric.as_ref()?)));
+        for column in settings.files.values.mechanisms.iter().filter(|column| column.is_about_recovery()) {
+            if bounded.iter().all(|metric| metric.to_string() != column.of) {
+                criteria.extend(named_criterion(settings, drawn, column));
+            }
+        }
+    }
     criteria
 }
 
 fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     let mut extras = CONCERNS.map(|concern| criterion_where_settings_differ(settings, drawn, concern));
     // If the settings differ nowhere in particular, there is room for the reads that faults have slowed down.
-    if extras.iter().all(Option::is_none) {
+    if settings.files.values.columns.iter().all(|column| column.apart.is_none()) {
         extras = CONCERNS
             .map(|concern| if concern == Concern::ReadLatency { reads_during_faults(settings, drawn) } else { None });
     }
@@ -129,33 +139,82 @@ fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Crite
     let mut criteria = Vec::new();
     for (concern, extra) in CONCERNS.into_iter().zip(extras) {
         if extra.is_none() || !is_crowded {
-            criteria.extend(default_criterion(settings, drawn, concern));
+            criteria.extend(default_criteria(settings, drawn, concern));
         }
         criteria.extend(extra);
     }
 
     let mut named = named_columns(&settings.files.values);
-    // Every fault adds a recovery time. A narrow figure has no room for that beside all that the clients saw.
-    if criteria.len() >= NARROW_COLUMNS_MAX {
+    // Quorum sizes configure no repair, so their card saves the room that it needs to fit a column of a paper.
+    if settings.are_quorums && criteria.len() >= NARROW_COLUMNS_MAX {
         named.retain(|column| column.asked || !column.is_about_recovery());
     }
     criteria.extend(named.into_iter().filter_map(|column| named_criterion(settings, drawn, column)));
     criteria
 }
 
-fn default_criterion(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Option<Criterion> {
-    match concern {
+fn default_criteria(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Vec<Criterion> {
+    Vec::from_iter(match concern {
         Concern::MultiGetLatency => latency_criterion(settings, drawn, "multi_get", concern),
         Concern::ReadLatency => latency_criterion(settings, drawn, "get", concern),
         Concern::WriteLatency => latency_criterion(settings, drawn, "put", concern),
+        Concern::Harm(HarmKind::FailedOperations) => return failure_criteria(settings, drawn),
         Concern::Harm(kind) => harm_criterion(drawn, kind, settings.harm_window()),
+    })
+}
+
+/// What all clients of a setting saw during its fault, unless the sweep has several faults.
+fn single_fault_outcome<'a>(settings: &Settings<'a>, setting: &Setting) -> Option<&'a Outcome> {
+    if !settings.numbers.has_single_fault() {
+        return None;
     }
+    outcomes::find(&settings.files.values.outcomes, setting.number, Window::During, ALL_CLIENTS)
+}
+
+/// The failed operations during a single fault and in whole runs. Each column is omitted if it would add nothing.
+fn failure_criteria(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
+    const KIND: HarmKind = HarmKind::FailedOperations;
+    let mut cells = Vec::new();
+    let mut needs_whole_runs = false;
+    for setting in drawn {
+        if let Some(during) = single_fault_outcome(settings, setting) {
+            needs_whole_runs |= setting.harm(KIND).is_some_and(|whole_run| whole_run.total > during.failed);
+            let interval = success_during_single_fault(setting).and_then(|success| success.complement().interval);
+            let cell = setting.stored.with_zero_of(KIND, Cell { interval, ..during.harm(KIND) });
+            cells.push(bar(&cell, &share_text));
+        } else {
+            needs_whole_runs = true;
+            cells.push(empty_cell());
+        }
+    }
+
+    let fails_during_fault = cells.iter().any(|cell| cell.value > Some(0.0));
+    let mut criteria = Vec::new();
+    if needs_whole_runs || !fails_during_fault {
+        criteria.extend(harm_criterion(drawn, KIND, settings.harm_window()));
+    }
+    if fails_during_fault {
+        let column = Column {
+            title: Concern::Harm(KIND).title(),
+            details: vec![window_words("during")],
+            bounds: Vec::new(),
+            most: full_bar(&cells, None, Unit::Fraction),
+        };
+        criteria.push(Criterion { column, cells, source: Source::Pooled, is_latency: false, complaint: String::new() });
+    }
+    criteria
 }
 
 /// A column for the window or the clients in which the settings differ most.
 fn criterion_where_settings_differ(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Option<Criterion> {
     settings.files.values.columns.iter().find_map(|column| {
-        let place = place_words(column.apart.as_ref()?, "\"").join(" ");
+        let apart = column.apart.as_ref()?;
+        // The default columns have the failures of a single fault, including the requests in flight when it began.
+        let is_outage = concern == Concern::Harm(HarmKind::FailedOperations) && apart.clients.is_none();
+        if is_outage && drawn.iter().any(|setting| single_fault_outcome(settings, setting).is_some()) {
+            return None;
+        }
+        let place = place_words(apart, "\"").join(" ");
         stored_column_criterion(settings, drawn, column, concern, &place)
     })
 }
@@ -197,7 +256,24 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
     let query = stored.query()?;
     let unit = query.metric.unit();
     let sweep = &settings.files.values;
-    let cells = Vec::from_iter(drawn.iter().map(|setting| metric_bar(&sweep.cell(stored, setting.number), unit)));
+    let mut cells = Vec::new();
+    let mut lower_bounds = Vec::new();
+    for setting in drawn {
+        let mut cell = sweep.cell(stored, setting.number);
+        // Stored columns have no intervals.
+        if settings.numbers.has_mean_intervals {
+            let from_runs = settings.numbers.cell(&query, setting.number);
+            if from_runs.statistic == cell.statistic {
+                cell.interval = from_runs.interval;
+            }
+        }
+        cells.push(metric_bar(&cell, unit));
+        if let Some((_, Some((low, _)))) = unfinished_estimate(&cell) {
+            lower_bounds.push(low);
+        }
+    }
+    // The scale covers unfinished times too, or else a quick recovery would have as long a bar as they do.
+    let most = lower_bounds.into_iter().chain(full_bar(&cells, None, unit)).reduce(f64::max);
 
     let label = query.metric.label();
     let (title, explanation) = label.split_once(": ").unwrap_or((&label, ""));
@@ -209,7 +285,7 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
     };
     let mut details = [vec![explanation.into()], narrow_words(&query.narrow), vec![statistic.into()]].concat();
     details.retain(|line| !line.is_empty());
-    let column = Column { title: capital(title), details, bounds: Vec::new(), most: full_bar(&cells, None, unit) };
+    let column = Column { title: capital(title), details, bounds: Vec::new(), most };
     Some(Criterion { column, cells, source: Source::Named, is_latency: false, complaint: String::new() })
 }
 

@@ -96,10 +96,10 @@ fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
 fn foot(shares: &[f64]) -> Option<String> {
     let are_similar = shares.iter().all(|share| shares.iter().all(|other| *share <= SIMILAR_SHARES * other));
     let typical = if are_similar && !shares.is_empty() { Some([median(shares)]) } else { None };
-    failed_range(typical.as_ref().map_or(shares, |median| median).iter().copied())
+    failed_range(typical.as_ref().map_or(shares, |median| median).iter().copied()).map(|range| range + " fail")
 }
 
-fn operation(side: Parameter) -> &'static str {
+pub(super) fn operation(side: Parameter) -> &'static str {
     if side == Parameter::R { "Read" } else { "Write" }
 }
 

@@ -1,0 +1,136 @@
+//! Plots the healthy latency of each choice of N, R and W against its availability during a fault.
+
+use std::f64::consts::LN_10;
+
+use super::common::{axis, capital, distinct, listed, series};
+use super::levels::{Measures, Parameter};
+use super::phases::{self, Stage, Stages};
+use super::settings::{Setting, Settings};
+use super::trade_off::operation;
+use crate::campaign::harms::HarmKind::FailedOperations;
+use crate::kernel::math::ln;
+use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
+use crate::results::outcomes::Window;
+use crate::results::summary::Levels;
+use crate::view::cell::limit_of_zeros;
+
+pub const NAME: &str = "fault-availability";
+
+/// Longer names of consistency levels are abbreviated in labels.
+const LEVEL_LENGTH_MAX: usize = 5;
+
+/// Returns a figure for each combination of the axes other than N, R, W and the fault.
+pub fn figures(settings: &Settings) -> Vec<Figure> {
+    phases::files(settings, NAME).into_iter().filter_map(|file| figure(settings, file)).collect()
+}
+
+fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
+    let (faults, others): (Vec<_>, Vec<_>) = file.rows.into_iter().partition(|stage| stage.window == Window::During);
+    let healthy = others.into_iter().find(|stage| stage.window == Window::Before)?.with_own_percentiles(settings);
+
+    let mut notes = Vec::new();
+    if let Some(setup) = &settings.files.values.setup
+        && let [fault] = &setup.steps[..]
+    {
+        notes.push(capital(fault).replace('`', "\"") + ".");
+    }
+    notes.extend(abbreviation_note(&file.settings));
+    let sides = [Parameter::R, Parameter::W];
+    let panels = Vec::from_iter(sides.into_iter().filter_map(|side| panel(&healthy, &faults, side, &mut notes)));
+    if panels.is_empty() {
+        return None;
+    }
+
+    let mut failure_rates = Vec::new();
+    let mut most_operations = 10;
+    for fault in &faults {
+        for setting in &fault.settings {
+            failure_rates.extend(fault.harm(setting, FailedOperations));
+            most_operations = most_operations.max(fault.outcome(setting).map_or(0, |outcome| outcome.count));
+        }
+    }
+    if failure_rates.iter().any(|rate| rate.zero().is_some()) {
+        notes.push("An arrow means that no operation failed.".into());
+        notes.extend(limit_of_zeros(&failure_rates).map(|limit| limit + "."));
+    }
+
+    // The axis ends just beyond a single failure, since the runs cannot measure more nines.
+    let most = 1.1 * nines(1.0 / most_operations as f64);
+    let x = axis("Availability (nines: 1 is 90%, 3 is 99.9%)", Scale::Linear, Form::Plain);
+    let bars = if settings.seeds.1 > 1 { " Bars are 95 % confidence intervals." } else { "" };
+    let fault = if settings.numbers.has_single_fault() { "the fault" } else { "faults" };
+    Some(Figure {
+        name: file.name,
+        title: format!("Healthy latency against availability during {fault}{}", file.with),
+        about: settings.about(&format!("Labels are N/R/W; lower right is better.{bars}")),
+        x: Axis { least: Some(0.0), most: Some(most), ..x },
+        panels,
+        shades: Vec::new(),
+        notes,
+    })
+}
+
+/// The initials of a long consistency level, such as `LQ` for `local_quorum`.
+fn abbreviation(level: &str) -> Option<String> {
+    if level.len() <= LEVEL_LENGTH_MAX || level.contains(Levels::SEPARATOR) {
+        return None;
+    }
+    Some(level.split('_').filter_map(|word| word.chars().next()).collect::<String>().to_uppercase())
+}
+
+fn abbreviation_note(settings: &[&Setting]) -> Option<String> {
+    let levels = distinct(settings.iter().flat_map(|setting| &setting.levels).map(String::as_str));
+    let meanings =
+        Vec::from_iter(levels.iter().filter_map(|level| Some(format!("{} is {level}", abbreviation(level)?))));
+    if meanings.is_empty() { None } else { Some(meanings.join(", ") + ".") }
+}
+
+fn label(setting: &Setting) -> String {
+    setting.levels.clone().map(|level| abbreviation(&level).unwrap_or(level)).join("/")
+}
+
+/// Builds the panel of reads or of writes, with a colour for each fault. Adds a note on the settings that it cannot show.
+fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<String>) -> Option<Panel> {
+    let mut drawn: Vec<Series> = Vec::new();
+    let mut missing = Vec::new();
+    for (color, fault) in faults.iter().enumerate() {
+        let mut points = Vec::new();
+        for setting in &fault.settings {
+            match point(healthy, fault, setting, side) {
+                Some(point) => points.push(point),
+                None => missing.push(label(setting)),
+            }
+        }
+        if !points.is_empty() {
+            drawn.push(series(&fault.title, color, SeriesStyle::Dots, points));
+        }
+    }
+    if drawn.is_empty() {
+        return None;
+    }
+
+    let latency = format!("{} latency without the fault, {}", operation(side), healthy.percentile(side));
+    if !missing.is_empty() {
+        let missing = listed(&distinct(missing.iter().map(String::as_str)));
+        notes.push(format!("{latency}: too few samples or too many failures to draw {missing}."));
+    }
+    // The best settings crowd at the bottom, so their labels get room below them.
+    let latencies = drawn.iter().flat_map(|series| &series.points).map(|point| point.y);
+    let least = latencies.reduce(f64::min).map(|fastest| fastest / 2.0);
+    let y = Axis { least, ..axis(latency + " (ms)", Scale::Log, Form::Plain) };
+    Some(Panel { title: String::new(), y, series: drawn })
+}
+
+fn point(healthy: &Stage, fault: &Stage, setting: &Setting, side: Parameter) -> Option<Point> {
+    // If an axis switches the fault on, the healthy latency is that of another setting.
+    let healthy_setting = healthy.settings.iter().find(|other| other.levels == setting.levels)?;
+    let (y, y_interval) = healthy.tail(healthy_setting, side)?.estimate()?;
+    let (failed, interval) = fault.harm(setting, FailedOperations)?.estimate()?;
+    let x_interval = interval.map(|(low, high)| (nines(high), nines(low)));
+    Some(Point { x: nines(failed), y, x_interval, y_interval, label: Some(label(setting)), ..setting.point() })
+}
+
+/// Converts a failure rate to nines of availability: 0.001 gives 3.
+fn nines(failure_rate: f64) -> f64 {
+    if failure_rate > 0.0 { ln(1.0 / failure_rate) / LN_10 } else { f64::INFINITY }
+}

@@ -67,7 +67,11 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
     Some(Strips {
         name: "drills".into(),
         title: format!("What clients get in each {}", values.axes.iter().find(|axis| axis.cases)?.name),
-        about: format!("{}{choice}, seed {}. The worst region at each moment.", values.scenario, values.seeds.first()?),
+        about: format!(
+            "{}{choice}, seed {}. The worst region at each moment.",
+            super::common::scenario_label(&values.scenario, values.setup.as_ref()),
+            values.seeds.first()?
+        ),
         legend: ["fault or change", "recovery", "failed", "stale reads", "P99 of reads"].map(String::from),
         groups: groups(strips),
         notes,

@@ -11,6 +11,7 @@ use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
 pub(crate) use crate::results::numbers::Estimate;
 use crate::results::numbers::{Cell, Gap};
 use crate::results::reader::{Row, RunFiles};
+use crate::results::setup::Setup;
 use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
 use crate::view::percentile::{Percentile, WITH_FAILURES};
@@ -50,11 +51,20 @@ pub fn one_worker_note(is_assumed: bool) -> &'static str {
     if is_assumed { ", one storage worker a node (the default)" } else { "" }
 }
 
+/// The name of a scenario, with its overrides in brackets.
+pub(super) fn scenario_label(name: &str, setup: Option<&Setup>) -> String {
+    match setup {
+        Some(setup) if !setup.overrides.is_empty() => format!("{name} ({})", setup.overrides.join(", ")),
+        _ => name.into(),
+    }
+}
+
 /// The line below the title of a run's figure.
 pub fn run_subtitle(run: &RunFiles, points: &str) -> String {
     let values: String = run.values.setting.0.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
     let worker = one_worker_note(run.values.assumes_one_worker);
-    format!("{}{values}, seed {}{worker}. {points}", run.values.scenario, run.values.seed).trim_end().to_string()
+    let scenario = scenario_label(&run.values.scenario, run.values.setup.as_ref());
+    format!("{scenario}{values}, seed {}{worker}. {points}", run.values.seed).trim_end().to_string()
 }
 
 /// The value of a cell, if it is a finite number.

@@ -25,7 +25,7 @@ pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
         None => format!("Latency, staleness and availability by {}", settings.varied()),
     };
     let keys = "Each key has N replicas; a read waits for R of them, a write for W.";
-    let about = format!("{} {}", settings.files.values.about, if settings.are_quorums { keys } else { "" });
+    let about = format!("{} {}", settings.files.values.shown_about(), if settings.are_quorums { keys } else { "" });
     Some(Scorecard {
         name: "scorecard".into(),
         title,

@@ -379,7 +379,7 @@ impl<'a> Settings<'a> {
             1 => "one setting".to_string(),
             count => format!("{} settings", apart(&count.to_string())),
         };
-        let scenario = &self.files.values.scenario;
+        let scenario = super::common::scenario_label(&self.files.values.scenario, self.files.values.setup.as_ref());
         let only: String = self.request.only.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
         let worker = super::common::one_worker_note(self.files.values.assumes_one_worker);
         let window: String =

@@ -65,3 +65,13 @@ fn header_names_the_outage_limit_only_if_it_suppressed_a_fault() {
     assert!(header("--axis chaos.down_at_once=9,2").contains("down_at_once=2 "));
     assert!(!header("--axis chaos.down_at_once=9 --axis r=1,2").contains("down_at_once"));
 }
+
+#[test]
+fn figure_subtitles_list_overrides() {
+    let folder = folder(&[("s.json", PLAIN)]);
+    for (command, figure) in [("run s.json", "timeline"), ("sweep s.json --axis r=1,2", "scorecard")] {
+        folder.ok(&format!("{command} --set settle=7s -o {figure}"));
+        folder.ok(&format!("plot {figure} --figure {figure} --text -o {figure}.svg"));
+        assert!(folder.read(format!("{figure}.svg")).contains("settle=7s"));
+    }
+}

@@ -89,7 +89,7 @@ pub(super) fn card(
     Ok(Scorecard {
         name: file_name(&format!("{}{narrow}", topic.name())),
         title: title(topic, narrow, settings),
-        about: settings.map(|settings| settings.files.values.about.clone()).unwrap_or_default(),
+        about: settings.map(|settings| settings.files.values.shown_about().into()).unwrap_or_default(),
         keys: settings.map(Settings::keys).unwrap_or_default(),
         columns,
         rows,

@@ -52,7 +52,7 @@ pub(crate) struct Unfinished {
 
 impl Unfinished {
     pub fn words(self) -> String {
-        if self.needs_repair { "needs repair or requests".into() } else { format!("> {}", duration(self.lasted_ms)) }
+        if self.needs_repair { "not by background repair".into() } else { format!("> {}", duration(self.lasted_ms)) }
     }
 }
 

@@ -93,7 +93,7 @@ fn a_node_that_keeps_deleted_keys_has_not_recovered() {
     let folder = copy_of(&["numbers"]);
     for deletes in [r#""remove""#, r#"{"tombstone":{"keep":"10s"}}"#] {
         let run = format!("run missed-deletes.json --set 'cluster.deletes={deletes}' --force");
-        says(&folder, &run, 1, &["recovery.time needs repair or requests"]);
+        says(&folder, &run, 1, &["recovery.time not by background repair"]);
         // With hints, the node learns of the deletes.
         says(
             &folder,

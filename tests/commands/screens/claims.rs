@@ -61,7 +61,7 @@ fn a_time_that_has_not_ended_says_how_long_it_has_lasted() {
     place.exits(&format!("run {unhealed} --set expect=[\"recovery.time<1h\"] -o run"), 1, &["recovery.time > 1 s"]);
     let reported = one_line(&printed(&place.run("report run --text --show recovery.time")));
     assert_eq!(reported.matches("recovery.time > 1 s").count(), 2, "{reported}");
-    assert_eq!(place.ok("sweep unhealed.json").matches("needs repair or requests").count(), 2);
+    assert_eq!(place.ok("sweep unhealed.json").matches("not by background repair").count(), 2);
     place.exits(
         "sweep unhealed.json --set n=2 --axis w=1,2",
         0,

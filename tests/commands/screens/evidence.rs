@@ -72,7 +72,7 @@ impl Trial {
 
     /// `words` are about a time that, with a long `settle`, is `ms`.
     fn time_until_in_sync(&mut self, words: &str, ms: f64) {
-        if ["never", "needs repair", "will not restore"].iter().any(|claim| words.contains(claim)) {
+        if ["never", "not by background", "will not restore"].iter().any(|claim| words.contains(claim)) {
             self.claim("never in sync", ms.is_infinite(), (words, ms));
         } else if let Some((_, lasted)) = words.split_once("> ").or(words.split_once("still not in sync ")) {
             self.claim("longer than", ms >= 0.99 * milliseconds(lasted).unwrap(), (words, ms));

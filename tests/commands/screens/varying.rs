@@ -81,7 +81,7 @@ fn a_sweep_of_the_detector_has_the_time_to_detect() {
 fn sweeps_of_repair_tokens_and_load_show_their_answers() {
     let place = inputs();
     let screen = printed(&place.run("sweep anti-entropy.json -o repair"));
-    assert!(screen.contains("time to sync") && screen.contains(" needs repair or requests "), "{screen}");
+    assert!(screen.contains("time to sync") && screen.contains(" not by background repair "), "{screen}");
     let screen = one_line(&place.ok("sweep tokens.json --seeds 2 -o tokens"));
     assert!(screen.contains("request imbalance"), "{screen}");
     let screen = place.ok("sweep rates.json --set duration=2s -o rates");

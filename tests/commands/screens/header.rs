@@ -72,6 +72,6 @@ fn figure_subtitles_list_overrides() {
     for (command, figure) in [("run s.json", "timeline"), ("sweep s.json --axis r=1,2", "scorecard")] {
         folder.ok(&format!("{command} --set settle=7s -o {figure}"));
         folder.ok(&format!("plot {figure} --figure {figure} --text -o {figure}.svg"));
-        assert!(folder.read(format!("{figure}.svg")).contains("settle=7s"));
+        assert!(folder.read(&format!("{figure}.svg")).contains("settle=7s"));
     }
 }

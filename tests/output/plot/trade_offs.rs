@@ -111,7 +111,7 @@ fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
     assert_legible(&all);
     assert_eq!([0, 1].map(|at| all[at].caption().name), ["fault-quorums", "fault-trade-off"]);
     all.drain(..2);
-    assert_eq!([1, 2].map(|at| all[at].caption().name), ["quorums", "trade-off"]);
+    assert_eq!([2, 3].map(|at| all[at].caption().name), ["quorums", "trade-off"]);
     let (curves, grids) = curves_and_grids(&all);
     assert_eq!(curves.x[0].scale, Scale::Log);
     for panel in curves.panels() {

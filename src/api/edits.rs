@@ -106,13 +106,21 @@ impl FigureEdits {
         let labels = labels(figures);
         let mut rules = Vec::new();
         for rule in &self.rename {
-            rules.push(split_rule(rule, &labels).ok_or_else(|| no_label(rule, &labels))?);
+            let parsed = split_rule(rule, &labels).or_else(|| split_rule(&with_step_label(rule, figures)?, &labels));
+            rules.push(parsed.ok_or_else(|| no_label(rule, &labels))?);
         }
         for figure in figures {
             rename(&mut figure.drawing, &rules);
         }
         Ok(())
     }
+}
+
+/// Rewrites a rule such as `step-0=outage` to use the label of that step.
+fn with_step_label(rule: &str, figures: &[&mut Figure]) -> Option<String> {
+    let (step, new) = rule.split_once('=')?;
+    let label = figures.iter().find_map(|figure| figure.step_labels.get(step.trim()))?;
+    Some(format!("{label}={new}"))
 }
 
 /// Applies the changes, and keeps only those that no line has taken.

@@ -305,7 +305,17 @@ impl Results {
             Summary::Sweep(sweep) => sweep.settings[..].into(),
             Summary::Run(_) => Arc::default(),
         };
-        let figure = |drawing| Figure { settings: Arc::clone(&settings), ..Figure::from_drawing(drawing) };
+        let mut step_labels = Default::default();
+        if drawings.iter().any(|drawing| matches!(drawing, Drawing::Chart(chart) if !chart.shades.is_empty()))
+            && let Ok(numbers) = self.numbers()
+        {
+            step_labels = numbers.step_labels();
+        }
+        let figure = |drawing| Figure {
+            settings: Arc::clone(&settings),
+            step_labels: step_labels.clone(),
+            ..Figure::from_drawing(drawing)
+        };
         let mut figures = Vec::from_iter(drawings.into_iter().map(figure));
         restyle_all(&mut Vec::from_iter(&mut figures), &mut self.shown_styles());
         figures

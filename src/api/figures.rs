@@ -1,5 +1,6 @@
 //! Figures and the HTML report of results.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{Error, Results};
@@ -27,6 +28,8 @@ pub struct Figure {
     pub(super) format: Option<String>,
     /// The drawings of its set, which all have a legend if one of them needs it; each with the size that `show` gives it.
     pub(super) set: Arc<[(Drawing, Layout)]>,
+    /// The labels of unnamed faults. Before 0.14 they were labelled like `step-0`, which rename rules may still use.
+    pub(super) step_labels: BTreeMap<String, String>,
 }
 
 /// The settings and the latencies that the figures of a sweep show.
@@ -94,7 +97,14 @@ impl Layout {
 impl Figure {
     /// Wraps a drawing that does not belong to a sweep.
     pub(super) fn from_drawing(drawing: Drawing) -> Figure {
-        Figure { drawing, settings: Arc::default(), layout: Layout::default(), format: None, set: Arc::default() }
+        Figure {
+            drawing,
+            settings: Arc::default(),
+            layout: Layout::default(),
+            format: None,
+            set: Arc::default(),
+            step_labels: BTreeMap::new(),
+        }
     }
 
     /// The figure's name, such as `trade-off`.

@@ -17,11 +17,18 @@ pub(super) struct Steps {
 
 impl Steps {
     pub fn add(&mut self, spec: &Spec) {
+        let mut occurrences: BTreeMap<String, u32> = BTreeMap::new();
         for (index, step) in spec.script.iter().enumerate().filter(|(_, step)| step.action.disturbs()) {
             if let Some(name) = &step.name {
                 self.faults.insert(name.to_string());
             } else {
-                let label = phase_name(step).unwrap_or_else(|| step.action.name().into());
+                let mut label = phase_name(step).unwrap_or_else(|| step.action.name().into());
+                // Labels are unique, so that each fault can be renamed by itself.
+                let occurrence = occurrences.entry(label.clone()).or_default();
+                *occurrence += 1;
+                if *occurrence > 1 {
+                    label += &format!(" ({occurrence})");
+                }
                 self.labels.entry(format!("step-{index}")).or_default().insert(label);
             }
         }
@@ -29,6 +36,11 @@ impl Steps {
 }
 
 impl Numbers<'_> {
+    /// The label of each unnamed fault of the script, by its name in results.
+    pub fn step_labels(&self) -> BTreeMap<String, String> {
+        self.steps.labels.keys().map(|step| (step.clone(), self.fault_label(step))).collect()
+    }
+
     /// Returns the name that the user gave to a fault, or else a description such as `n2 down`.
     pub fn fault_label(&self, step: &str) -> String {
         if !is_unnamed(step) || self.steps.faults.contains(step) {

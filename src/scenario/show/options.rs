@@ -15,10 +15,11 @@ use crate::scenario::sweep::axis_at;
 pub(crate) const WINDOWED_FIGURES: [&str; 8] =
     ["scorecard", "trade-off", "quorums", "trade-off-get", "trade-off-put", "stale-reads", "failures", "availability"];
 /// The other built-in figures.
-pub(crate) const UNWINDOWED_FIGURES: [&str; 15] = [
+pub(crate) const UNWINDOWED_FIGURES: [&str; 16] = [
     "throughput-latency",
     "fault-trade-off",
     "fault-quorums",
+    "fault-availability",
     "visibility",
     "lost-writes",
     "latency-get",

@@ -71,7 +71,8 @@ fn failures_of_a_single_fault_include_the_requests_in_flight() {
 #[test]
 fn one_sweep_gives_three_titled_slides() {
     let folder = folder(&[("s.json", &outage().to_string())]);
-    folder.run("sweep s.json -q -o out --require ops.success>=95%");
+    folder.ok("sweep s.json -q -o runs");
+    folder.exits("choose runs -o out --require ops.success>=95%", 3, &[]);
     for figure in ["fault-trade-off", "fault-availability", "scorecard"] {
         folder.ok(&format!("plot out --figure {figure} {SLIDE} --title R&W --text -o slide.svg"));
         assert!(folder.read("slide.svg").contains(">R&amp;W</text>"), "{figure}");
@@ -156,4 +157,14 @@ fn a_single_run_has_topic_figures_and_describes_its_unnamed_fault() {
 
     folder.ok("plot out --figure timeline --text -o timeline.svg");
     assert!(folder.read("timeline.svg").contains(">n2 down<"));
+}
+
+#[test]
+fn rename_accepts_the_number_of_an_unnamed_step() {
+    let folder = folder(&[("s.json", &outage().to_string())]);
+    let script = r#"[{"at":"1s","for":"500ms","crash":"n2"},{"at":"2s","for":"500ms","crash":"n2"}]"#;
+    folder.ok(&format!("run s.json --set sweep=null --set script={script} -q -o out"));
+    folder.ok("plot out --figure timeline --rename step-0=first --rename step-1=second --text -o timeline.svg");
+    let svg = folder.read("timeline.svg");
+    assert_eq!([">first<", ">second<"].map(|label| svg.matches(label).count()), [1, 1]);
 }

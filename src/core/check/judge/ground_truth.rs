@@ -155,7 +155,7 @@ impl KeyTruth {
     }
 
     /// Whether a replica has dropped a tombstone that stood for this put.
-    fn was_erased(&self, put: Event) -> bool {
+    pub fn was_erased(&self, put: Event) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.erased.has(put) || deletes.discarded.has(put))
     }
 

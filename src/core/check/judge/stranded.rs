@@ -59,6 +59,10 @@ impl Judge<'_> {
             // A deleted value leaves no successor once its tombstone has been purged.
             return !(self.tombstones_go && truth.is_deleted(write.put));
         }
+        // The delete took effect and was purged. A leftover copy on a stand-in does not turn that into a loss.
+        if self.tombstones_go && truth.was_erased(write.put) {
+            return false;
+        }
         // A delete is missed only if a value survives.
         let (tombstones, values): (Vec<&Version>, Vec<&Version>) =
             delivered.iter().partition(|version| version.is_tombstone());

@@ -107,3 +107,12 @@ fn released_runs_keep_their_build_and_digests() {
     }
     assert!(Results::open(folder.join("chosen")).unwrap().answer().is_some());
 }
+
+/// Along the axis, W=3 comes first, but it fails a third of its puts in each run.
+#[test]
+fn few_seeds_give_the_marks_of_the_sweep_and_the_table_of_the_best_setting() {
+    let folder = swept("--seeds 2 --axis w=3,1");
+    let output = folder.exits("choose runs --require put.success>85% --by w -o chosen", 3, &["✗ #0", "? #1"]);
+    assert_eq!(folder.json("chosen/summary.json")["answer"]["best_so_far"], 1);
+    assert!(output.contains("W=1 ops per run"), "{output}");
+}

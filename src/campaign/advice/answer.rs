@@ -44,6 +44,8 @@ record! {
         pub warnings: Vec<String> [Later],
         /// Whether no setting meets the bounds yet, and more seeds may change that. Since format 15.
         pub(crate) needs_more_seeds: bool [Sparse],
+        /// The setting that the statement names if none meets the bounds yet. Since format 15.
+        pub(crate) best_so_far: Option<usize> [Sparse],
     }
 }
 
@@ -190,7 +192,12 @@ pub(in crate::campaign) fn answer(
         load_limits: Vec::new(),
         warnings: super::evidence::warnings(evidence),
         needs_more_seeds: false,
+        best_so_far: None,
     };
+    let is_ranked = !answer.order.is_empty() && loads.len() <= 1 && first_cases.len() == contenders.len();
+    if is_ranked && answer.with(Fit::Meets).next().is_none() {
+        answer.best_so_far = best_so_far(&answer, trial);
+    }
     answer.needs_more_seeds = answer.status() == Status::Inconclusive
         && answer.with(Fit::Undecided).any(|judged| lacks_only_seeds[judged.setting]);
     answer.warnings.extend(failing_groups(&answer, trial, contenders, evidence));
@@ -277,6 +284,17 @@ fn failing_groups(answer: &Answer, trial: &Trial<'_>, contenders: &[Contender], 
     best.filter_map(|cases| cases.into_iter().find_map(warning)).collect()
 }
 
+/// The first undecided setting whose values are within all bounds, and which more seeds may confirm.
+fn best_so_far(answer: &Answer, trial: &Trial<'_>) -> Option<usize> {
+    let is_within = |judged: &&SettingFit| {
+        let mut bounds = judged.bounds.iter().zip(trial.requirements);
+        // A note on an undecided bound says why more seeds would not help.
+        let may_meet = judged.bounds.iter().all(|bound| bound.fit == Fit::Meets || bound.note.is_empty());
+        may_meet && bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
+    };
+    answer.with(Fit::Undecided).find(is_within).map(|judged| judged.setting)
+}
+
 fn statement(
     answer: &Answer,
     trial: &Trial<'_>,
@@ -305,13 +323,7 @@ fn statement(
     }
     let all = counted(answer.settings.len(), "setting");
     let seeds = answer.settings.iter().map(|judged| judged.seeds).max().unwrap_or(0);
-    let is_within = |judged: &&SettingFit| {
-        let mut bounds = judged.bounds.iter().zip(trial.requirements);
-        // A note on an undecided bound says why more seeds would not help.
-        let may_meet = judged.bounds.iter().all(|bound| bound.fit == Fit::Meets || bound.note.is_empty());
-        cases == 1 && may_meet && bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
-    };
-    let so_far = if has_order { answer.with(Fit::Undecided).find(is_within) } else { None };
+    let so_far = answer.settings.iter().find(|judged| Some(judged.setting) == answer.best_so_far);
     let so_far = so_far.map_or(String::new(), |judged| format!("; best so far: {}", judged.name));
     match (meeting, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),

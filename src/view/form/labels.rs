@@ -1,7 +1,7 @@
 //! What the rows and the windows of a table are called.
 
 use super::{Sheet, SheetRow};
-use crate::campaign::advice::answer::Fit;
+use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::check::Verdict;
 use crate::results::outcomes::{ALL_CLIENTS, Window};
@@ -53,16 +53,10 @@ fn runs_against_the_pool(sweep: &SummaryOfSweep, setting: usize) -> Option<usize
 pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> Option<&'static str> {
     if let Some(answer) = &sweep.answer {
         let judged = answer.settings.iter().find(|judged| judged.setting == setting)?;
-        return Some(match judged.fit {
+        return Some(match shown_fit(sweep, judged) {
             Fit::Meets => "✓",
             Fit::Fails => "✗",
-            Fit::Undecided if judged.seeds >= SEEDS_MIN => "?",
-            // So few seeds decide no bound, but the first lines of the screen go by their runs.
-            Fit::Undecided => match verdict_of_runs(sweep, setting) {
-                Some(Verdict::Broken) => "✗",
-                Some(Verdict::Held) if !answer.load_limits.is_empty() => "✓",
-                Some(Verdict::Held | Verdict::NotJudged) | None => "?",
-            },
+            Fit::Undecided => "?",
         });
     }
     if sweep.violated_steps.is_empty() && sweep.expect.iter().all(|expectation| expectation.held == Verdict::Held) {
@@ -75,6 +69,19 @@ pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> O
         None if sweep.has_step_expectations => "✓",
         None => " ",
     })
+}
+
+/// The verdict to display for a setting. If it has too few seeds to decide a bound, that of its runs is used.
+pub(in crate::view) fn shown_fit(sweep: &SummaryOfSweep, judged: &SettingFit) -> Fit {
+    if judged.fit != Fit::Undecided || judged.seeds >= SEEDS_MIN {
+        return judged.fit;
+    }
+    let has_load_limits = sweep.answer.as_ref().is_some_and(|answer| !answer.load_limits.is_empty());
+    match verdict_of_runs(sweep, judged.setting) {
+        Some(Verdict::Broken) => Fit::Fails,
+        Some(Verdict::Held) if has_load_limits => Fit::Meets,
+        Some(Verdict::Held | Verdict::NotJudged) | None => Fit::Undecided,
+    }
 }
 
 fn verdict_of_runs(sweep: &SummaryOfSweep, setting: usize) -> Option<Verdict> {

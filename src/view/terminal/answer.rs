@@ -11,6 +11,7 @@ use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, counted, interval, limit, share};
 use crate::results::summary::SummaryOfSweep;
+use crate::view::form::labels::shown_fit;
 
 /// The colour and the sign of a verdict.
 pub(super) fn sign(fit: Fit) -> (&'static str, &'static str) {
@@ -77,7 +78,12 @@ pub(super) fn others(
         // The table of a sweep shows the verdicts, but cannot explain why a verdict is missing.
         answer.with(Fit::Undecided).filter(|setting| has_gap(setting)).take(1).collect()
     };
-    settings(out, &listed, verbosity, width);
+    if is_choice && !sweep.chooses_its_seeds {
+        let judged: Vec<SettingFit> = listed.iter().map(|setting| as_in_table(sweep, setting)).collect();
+        settings(out, &judged.iter().collect::<Vec<_>>(), verbosity, width);
+    } else {
+        settings(out, &listed, verbosity, width);
+    }
 
     if lists_all {
         let mut notes = Vec::new();
@@ -101,6 +107,22 @@ pub(super) fn others(
     if !listed.is_empty() {
         out.push('\n');
     }
+}
+
+/// Gives a setting of a stored sweep the verdict that the sweep's own table has.
+fn as_in_table(sweep: &SummaryOfSweep, setting: &SettingFit) -> SettingFit {
+    let mut shown = SettingFit { fit: shown_fit(sweep, setting), ..setting.clone() };
+    if shown.fit == Fit::Fails && setting.fit == Fit::Undecided {
+        let bounds = sweep.answer.iter().flat_map(|answer| &answer.bounds).zip(&setting.bounds);
+        if let Some((bound, fit)) = bounds.max_by_key(|(_, fit)| fit.violated_runs)
+            && fit.violated_runs > 0
+        {
+            shown.text =
+                format!("{} is violated in {} of {}", bound.text, fit.violated_runs, counted(setting.seeds, "run"));
+            shown.first_reason = None;
+        }
+    }
+    shown
 }
 
 /// Whether a bound is undecided for another reason than too few seeds.

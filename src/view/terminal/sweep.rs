@@ -116,15 +116,10 @@ fn numbers(
         out.push_str(&grids_with_notes(sweep, grids, verbosity, width));
         out.push('\n');
     }
-    let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |fit| fit.setting);
     let shown = match verbosity {
         _ if sweep.has_cases() => settings::only_asked(out, sweep, false, width),
         Verbosity::Answer if is_choice => {
-            let mut table = form::by_phase::setting_sheet(sweep, first, Contents::Usual);
-            for heading in &mut table.labels {
-                *heading = sweep.name_of(first).into();
-            }
-            sheet::write(out, &table, width);
+            sheet::write(out, &best_setting_sheet(sweep), width);
             out.push('\n');
             settings::only_asked(out, sweep, false, width)
         }
@@ -147,6 +142,17 @@ fn numbers(
         settings::details(out, sweep, width);
     }
     shown
+}
+
+/// The table of the setting that a choice recommends, or that is best so far.
+fn best_setting_sheet(sweep: &SummaryOfSweep) -> form::Sheet {
+    let best = sweep.answer.as_ref().and_then(|answer| answer.best_so_far.or(Some(answer.settings.first()?.setting)));
+    let best = best.unwrap_or(0);
+    // The legend must not advise `--seeds`, which `choose` refuses for stored results.
+    let sweep = SummaryOfSweep { chooses_its_seeds: true, ..sweep.clone() };
+    let mut table = form::by_phase::setting_sheet(&sweep, best, Contents::Usual);
+    table.labels.fill(sweep.name_of(best).into());
+    table
 }
 
 fn grids_and_columns(out: &mut String, sweep: &SummaryOfSweep, grids: &Grids<'_>, width: usize) -> Vec<Query> {

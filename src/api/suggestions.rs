@@ -6,6 +6,7 @@ use super::{Nines, Policies, Results, Scenario};
 use crate::cluster::notice::{HasNotices, NoticeSubject};
 use crate::measure::Metric;
 use crate::results::command::{assignments, quoted, replay};
+use crate::results::outcomes::OPERATIONS_MIN;
 use crate::results::summary::Summary;
 
 /// The width of a screen in a pipe.
@@ -22,7 +23,7 @@ impl Results {
         let mut lines = Vec::from_iter(all.take(if has_details { usize::MAX } else { 1 }));
         lines.extend(self.way_to_the_topics());
         if let Summary::Run(run) = &self.summary
-            && run.overview.as_ref().is_some_and(|overview| overview.sessions > 0)
+            && run.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN)
         {
             lines.push(format!("Timeline: dynamo-sim report {}", self.argument()));
         }

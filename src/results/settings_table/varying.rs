@@ -66,6 +66,10 @@ pub(super) fn of_axes(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<
     for FamilyDifferences { family, members } in differences_by_family(aggregate)? {
         if is_named_by(family, &words) {
             let varying = members.iter().find(|member| member.is_telling(true));
+            // Hashes are only a part of the cost: a shallow tree compares fewer, but sends more keys.
+            if family == Family::AntiEntropy {
+                metrics.push((family, members[0].metric.clone()));
+            }
             metrics.push((family, varying.unwrap_or(&members[0]).metric.clone()));
         }
     }

@@ -67,6 +67,11 @@ fn range(measure: Measure, rows: &[RowSource<'_>]) -> Option<String> {
         return column.cells.into_iter().next();
     }
 
+    let format = match measure {
+        Measure::Count => return None,
+        Measure::Latency(..) => milliseconds,
+        Measure::FailedOperations | Measure::Failed(_) | Measure::Stale => share,
+    };
     let mut values = Vec::new();
     for row in rows {
         let RowSource::OfSetting(outcome, setting) = row else { return None };
@@ -84,7 +89,6 @@ fn range(measure: Measure, rows: &[RowSource<'_>]) -> Option<String> {
     if max == 0.0 || max > AGREEMENT_RATIO * min {
         return None;
     }
-    let format = if matches!(measure, Measure::Latency(..)) { milliseconds } else { share };
     let range = format!("{}–{}", format(min).trim_end_matches('%'), format(max));
     Some(match column.some_runs {
         Some(runs) => format!("{range} {}", runs.mark()),

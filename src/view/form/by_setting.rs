@@ -134,6 +134,13 @@ impl<'a> Layout<'a> {
     fn measures(&self, window: Window, unchanged: &[OpClass], shown: &[&Outcome]) -> Vec<Measure> {
         let outcomes = self.outcomes(window);
         let mut measures = measure::harms(&outcomes);
+        // A brief fault may have only a few operations, whose percentages mean little without their number.
+        if outcomes
+            .iter()
+            .any(|outcome| outcome.is_of_all_clients() && outcome.is_harmed() && outcome.count < OPERATIONS_MIN)
+        {
+            measures.insert(0, Measure::Count);
+        }
         if self.contents == Contents::Harms {
             return measures;
         }

@@ -101,3 +101,21 @@ fn advice_on_p999_is_a_detail_once_a_p999_is_shown() {
     assert!(output.contains("P99.9") && !output.contains("--seeds"), "{output}");
     assert!(folder.ok("report out --text --details").contains("--seeds 3"));
 }
+
+/// At 100 gets a second, about five begin during an outage of 50 ms.
+#[test]
+fn phase_with_few_operations_shows_their_number() {
+    let fault = r#"--set script=[{"at":"1s","for":"50ms","crash":"n1"}] --set quorum=strict"#;
+    let output = inputs().ok(&format!("sweep constant.json {fault} --axis r=1,3"));
+    let operations = super::table::cell(&output, "3", "n1 down", "ops").number().unwrap();
+    assert!((1.0..15.0).contains(&operations), "{output}");
+}
+
+#[test]
+fn sweep_over_merkle_depth_has_the_traffic() {
+    let folder = inputs();
+    let repair = "--set hints=off --set anti_entropy.every=2s --set clients.0.keys=200";
+    folder.ok(&format!("sweep crash.json {repair} --seeds 3 --axis anti_entropy.depth=3,4 -o out"));
+    let summary = folder.json("out/summary.json");
+    assert!(summary["mechanisms"].as_array().unwrap().iter().any(|column| column["of"] == "anti_entropy.total.bytes"));
+}

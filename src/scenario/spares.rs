@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::name_table::NameTable;
 use super::spec::{Action, Spec, Step};
 
-const ANY_SPARE: &str = "spare";
+pub(super) const ANY_SPARE: &str = "spare";
 
 /// Replaces each `spare`, in script order, by the first spare node that no other step adds. If none is left, the name
 /// stays and validation reports it.

@@ -107,6 +107,7 @@ fn spare_names_the_first_unused_spare_of_each_setting() {
     assert_eq!(digests("--axis cluster.nodes=3,5")[1], explicit[0]);
     assert_eq!(digests("--set script.1.join=n4"), digests("--set script.1.join=n4 --set script.0.join=n5"));
     folder.exits("validate a.json --set cluster.spares=1", 2, &["script.1.join", r#""spares": 2"#]);
+    folder.exits("validate a.json --set script.0.join=spares", 2, &["`spare`"]);
     // A member with that name cannot join.
     folder.exits(r#"validate a.json --set cluster.nodes=["a","b","spare"]"#, 2, &["script.0.join"]);
 }

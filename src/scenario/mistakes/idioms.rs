@@ -1,7 +1,11 @@
 //! Ideas that other tools have one word for, and that this format says with several fields.
 
 /// The words, what they stand for, the object in which to write it, and its fields there.
-const IDIOMS: [(&str, &str, &str, &str); 10] = [
+const IDIOMS: [(&str, &str, &str, &str); 14] = [
+    ("pr", "reads from a primary", "cluster.replication", r#""r": [2, { "count": 1, "of": "owners" }]"#),
+    ("pw", "writes to a primary", "cluster.replication", r#""w": [2, { "count": 1, "of": "owners" }]"#),
+    ("notfound_ok", "`notfound_ok: false`", "cluster.reads", r#""not_found": "waits""#),
+    ("replay_rate handoff_rate", "the speed of handoff", "cluster.hints", r#""throttle": "1MB/s""#),
     ("consistency consistency_level", "consistency levels", "cluster.replication", r#""r": "one", "w": "quorum""#),
     (
         "rolling rolling_restart rolling_upgrade",

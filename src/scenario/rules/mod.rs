@@ -24,6 +24,7 @@ use super::errors::{Errors, suggestion};
 use super::json::{Node, Value};
 use super::name_table::{NameTable, step_numbers};
 use super::names::{Select, Selector};
+use super::spares::ANY_SPARE;
 use super::spec::Spec;
 use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::kernel::time::Span;
@@ -114,7 +115,13 @@ impl Rules<'_> {
         let node = self.name_table.node(name);
         if node.is_none() {
             let is_new = path.ends_with(".join.node") || path.ends_with(".replace.with");
-            let hint = if is_new {
+            if is_new && name == ANY_SPARE {
+                self.fail(path, format!("no spare is left; {}", spare_advice(self.name_table)));
+                return None;
+            }
+            let hint = if is_new && super::errors::nearest(name, [ANY_SPARE]).is_some() {
+                suggestion(name, [ANY_SPARE])
+            } else if is_new {
                 format!("; {}", spare_advice(self.name_table))
             } else if let Some(free) = self.free_name_for_role(name) {
                 format!("; it only names a role, so write `{free}` in its place, in `roles` and in the script")

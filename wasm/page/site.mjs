@@ -112,7 +112,7 @@ const tests = {
     await visit(`${base}docs/course.html`);
     const links = await page.$$eval("main details > p > a[href*='#run=']", (all) => all
       .filter((one) => one.closest("details").firstElementChild.textContent === "Result").map((one) => [one.firstElementChild.textContent, one.href]));
-    assert.equal(links.length, 7);
+    assert.equal(links.length, 8);
     for (const [name, link] of tried(links)) {
       await visit("about:blank");
       await visit(link);

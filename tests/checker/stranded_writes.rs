@@ -71,16 +71,15 @@ fn stranded_delete_is_lost() {
     assert_eq!(run.metric("lost.writes"), 1.0);
 }
 
-/// The stand-in keeps Bob's tombstone beside a sibling. The owners see it too, and later delete and purge both.
+/// The stand-in keeps v1, the successor of Bob's delete. The owners get v1 too, and later delete and purge it.
 #[test]
 fn purged_delete_is_not_lost_although_a_stand_in_keeps_a_copy() {
     let script = r#"script=[{ "at": "0s", "for": "1s", "crash": "A" },
-        { "at": "100ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "B" } },
-        { "at": "300ms", "client": "bob", "put": { "key": "K", "value": "v2", "via": "B" } },
-        { "at": "500ms", "client": "bob", "delete": { "key": "K", "via": "B" } },
+        { "at": "100ms", "client": "bob", "delete": { "key": "K", "via": "B" } },
+        { "at": "300ms", "client": "bob", "put": { "key": "K", "value": "v1", "via": "B" } },
         { "at": "3s", "client": "ann", "get": { "key": "K", "via": "A" } },
         { "at": "3100ms", "client": "ann", "delete": { "key": "K", "via": "A" } },
-        { "at": "5s", "client": "cat", "put": { "key": "K", "value": "v3", "via": "A" } }]"#;
+        { "at": "5s", "client": "cat", "put": { "key": "K", "value": "v2", "via": "A" } }]"#;
     let run = run_text(ON_STAND_INS, &["hints=off", "duration=6s", "deletes.tombstone.keep=500ms", script]);
     assert_eq!(run.metric("lost.writes"), 0.0);
 }

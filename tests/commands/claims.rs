@@ -106,7 +106,7 @@ fn drill_rows_do_not_wrap_and_resurrected_deletes_are_reported_first() {
 
 #[test]
 fn the_unknown_field_rf_gets_the_suggestion_n() {
-    folder(&[]).refused("run smallest --set cluster.replication.rf=3", 2, "did you mean `n`?");
+    folder(&[]).refused("run smallest --set cluster.replication.rf=3", 2, "`cluster.replication.n`");
 }
 
 #[test]

@@ -115,7 +115,7 @@ fn phase_with_few_operations_shows_their_number() {
 fn sweep_over_merkle_depth_has_the_traffic() {
     let folder = inputs();
     let repair = "--set hints=off --set anti_entropy.every=2s --set clients.0.keys=200";
-    folder.ok(&format!("sweep crash.json {repair} --seeds 3 --axis anti_entropy.depth=3,4 -o out"));
+    folder.ok(&format!("sweep crash.json {repair} --seeds 3 --axis anti_entropy.depth=1,3 -o out"));
     let summary = folder.json("out/summary.json");
     assert!(summary["mechanisms"].as_array().unwrap().iter().any(|column| column["of"] == "anti_entropy.total.bytes"));
 }

@@ -95,7 +95,7 @@ fn all_default_figures_fit_a_slide_unless_the_font_is_fixed() {
 #[test]
 fn availability_is_drawn_in_nines() {
     let nines = value(&marks(&swept(&outage()), "--figure fault-availability", 2), "x", "Availability");
-    assert!((nines - 2.0_f64.log10()).abs() < 0.08, "{nines}");
+    assert!((nines - std::f64::consts::LOG10_2).abs() < 0.08, "{nines}");
 }
 
 /// With W=3, puts fail for a third of the run.

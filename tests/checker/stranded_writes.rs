@@ -85,6 +85,16 @@ fn purged_delete_is_not_lost_although_a_stand_in_keeps_a_copy() {
 }
 
 #[test]
+fn superseded_hint_that_will_be_replayed_is_not_stranded() {
+    let scenario = r#"{ "version": 2, "duration": "1s", "settle": "3s", "store": "cassandra-4.1", "cluster": { "nodes": 3 },
+      "network": { "within_region": "5ms" }, "clients": [{ "count": 2, "rate": "100/s", "keys": 1, "mix": { "update": 1 } }],
+      "script": [{ "at": "0s", "crash": "n3" }] }"#;
+    let run = run_text(scenario, &[]);
+    assert!(run.metric("hints.pending_end") > 1.0);
+    assert_eq!(run.metric("lost.stranded"), 0.0);
+}
+
+#[test]
 fn trace_finds_stranded_write() {
     for set in ["cluster.hints=off", "cluster.hints.scan_every=never"] {
         Invocation::of("trace x.json --lost", ON_STAND_INS, &[set]).must_pass().must_say("v1");

@@ -5,6 +5,7 @@ use super::ground_truth::{Content, EarlyLoss, KeyTruth, Write, covers};
 use crate::check::delivery::DeliveryForecast;
 use crate::cluster::observation::Ending;
 use crate::kernel::ids::KeyId;
+use crate::protocol::config::KeptHints;
 use crate::version::Version;
 
 impl Judge<'_> {
@@ -21,10 +22,15 @@ impl Judge<'_> {
                 delivered.extend(versions);
             }
         }
-        for (holder, _) in self.replicas.hints(key) {
+        let keeps_superseded = self.config.node.hints.is_some_and(|hints| hints.keeps != KeptHints::Newest);
+        for (holder, pending) in self.replicas.hints(key) {
             for (hint_key, hint) in ending.nodes.of(holder).hints().iter_key(key) {
                 if !self.is_banned(holder) && forecast.delivers_hint(holder, hint_key.owner, key) {
                     delivered.push(&hint.version);
+                    if keeps_superseded {
+                        // `iter_key` omits these, but they are sent too.
+                        delivered.extend(pending.iter().filter(|older| covers(&hint.version, older, self.scheme)));
+                    }
                 }
             }
         }

@@ -35,6 +35,8 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("gossip", "/cluster.membership"),
     ("fanout", "fan_out /cluster.membership.fan_out"),
     ("probability", "chance"),
+    ("tree_depth", "depth"),
+    ("replay_interval handoff_interval", "scan_every"),
     ("truncate truncation prune max_size", "max_entries"),
     ("failure_detector failure_detection", "/cluster.detector"),
     ("phi_convict_threshold", "/cluster.detector.phi.threshold"),

@@ -154,9 +154,11 @@ fn repeats_table(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> boo
     }
     let fits = fits(sweep.answer.as_ref(), verdicts[0].expectation);
     verdicts.iter().all(|verdict| {
-        let Some(&(fit, _, seeds)) = fits.get(&verdict.setting) else { return false };
+        let Some(&(fit, violated_runs, seeds)) = fits.get(&verdict.setting) else { return false };
         match verdict.held {
             Verdict::Held => fit != Fit::Fails,
+            // The table may show a median within the bound, which does not explain its sign.
+            Verdict::Broken if violated_runs < seeds => false,
             // With so few seeds, the table has the verdict of the runs.
             Verdict::Broken => fit == Fit::Fails || fit == Fit::Undecided && seeds < SEEDS_MIN,
             // Otherwise the reason explains the exit status.

@@ -3,6 +3,7 @@
 use dynamo_sim::Results;
 use serde_json::Value as Json;
 
+use super::program::without_overrides;
 use super::{folder, one_line, printed, root, status};
 
 /// A run of the program.
@@ -53,6 +54,6 @@ pub fn run_file(name: &str, set: &[&str]) -> FileRun {
     let screen = one_line(&printed(&output));
     assert!(folder.join("out/summary.json").exists(), "{screen}");
     let details = Results::open(folder.join("out")).expect("they were written").details(100);
-    let details = one_line(&anstream::adapter::strip_str(&details).to_string());
+    let details = one_line(&without_overrides(&anstream::adapter::strip_str(&details).to_string()));
     FileRun { status: status(&output), screen, details, summary: folder.json("out/summary.json") }
 }

@@ -69,7 +69,7 @@ pub fn printed(output: &Output) -> String {
 
 /// Removes the header's list of overrides. It echoes the command, so it would satisfy any assertion that a message
 /// names an overridden field.
-fn without_overrides(output: &str) -> String {
+pub fn without_overrides(output: &str) -> String {
     let mut kept = String::new();
     let mut is_in_list = false;
     for line in output.split_inclusive('\n') {

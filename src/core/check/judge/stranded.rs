@@ -22,22 +22,26 @@ impl Judge<'_> {
                 delivered.extend(versions);
             }
         }
-        let keeps_superseded = self.config.node.hints.is_some_and(|hints| hints.keeps != KeptHints::Newest);
+        let mut delivered_hints = Vec::new();
         for (holder, pending) in self.replicas.hints(key) {
             for (hint_key, hint) in ending.nodes.of(holder).hints().iter_key(key) {
                 if !self.is_banned(holder) && forecast.delivers_hint(holder, hint_key.owner, key) {
                     delivered.push(&hint.version);
-                    if keeps_superseded {
-                        // `iter_key` omits these, but they are sent too.
-                        delivered.extend(pending.iter().filter(|older| covers(&hint.version, older, self.scheme)));
-                    }
+                    delivered_hints.push((&hint.version, pending));
                 }
             }
         }
 
-        let readable = truth.effects_of(delivered.iter().copied(), self.tombstones_go, &self.memo);
+        let mut readable = truth.effects_of(delivered.iter().copied(), self.tombstones_go, &self.memo);
         if truth.acked_without(&readable.seen).all(|write| readable.has(write.put)) {
             return Vec::new();
+        }
+        // `iter_key` omits superseded hints, but they are sent too. A hot key has thousands, so they are added last.
+        if self.config.node.hints.is_some_and(|hints| hints.keeps != KeptHints::Newest) {
+            for (newest, pending) in delivered_hints {
+                delivered.extend(pending.iter().filter(|older| covers(newest, older, self.scheme)));
+            }
+            readable = truth.effects_of(delivered.iter().copied(), self.tombstones_go, &self.memo);
         }
         let held = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
         let mut stranded = Vec::new();

@@ -11,53 +11,63 @@ use crate::scenario::step_words::phase_name;
 pub(super) struct Steps {
     /// The names of faults and membership changes.
     pub faults: BTreeSet<String>,
-    /// The labels that the settings give to each unnamed step, keyed by its name in results.
-    labels: BTreeMap<String, BTreeSet<String>>,
+    /// The descriptions that the settings give to each unnamed step, keyed by its name in results.
+    descriptions: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Steps {
     pub fn add(&mut self, spec: &Spec) {
-        let mut occurrences: BTreeMap<String, u32> = BTreeMap::new();
         for (index, step) in spec.script.iter().enumerate().filter(|(_, step)| step.action.disturbs()) {
             if let Some(name) = &step.name {
                 self.faults.insert(name.to_string());
             } else {
-                let mut label = phase_name(step).unwrap_or_else(|| step.action.name().into());
-                // Labels are unique, so that each fault can be renamed by itself.
-                let occurrence = occurrences.entry(label.clone()).or_default();
-                *occurrence += 1;
-                if *occurrence > 1 {
-                    label += &format!(" ({occurrence})");
-                }
-                self.labels.entry(format!("step-{index}")).or_default().insert(label);
+                let description = phase_name(step).unwrap_or_else(|| step.action.name().into());
+                self.descriptions.entry(format!("step-{index}")).or_default().insert(description);
             }
         }
     }
 }
 
 impl Numbers<'_> {
-    /// The label of each unnamed fault of the script, by its name in results.
+    /// Maps each recorded fault to the name that the user gave it, or else to a description such as `n2 down`.
+    /// Repeated descriptions are numbered, so that each fault can be renamed by itself.
     pub fn step_labels(&self) -> BTreeMap<String, String> {
-        self.steps.labels.keys().map(|step| (step.clone(), self.fault_label(step))).collect()
+        let mut labels = BTreeMap::new();
+        let mut occurrences: BTreeMap<&str, u32> = BTreeMap::new();
+        for (step, kind) in self.recorded_steps() {
+            if labels.contains_key(step) {
+                continue;
+            }
+            if !is_unnamed(step) || self.steps.faults.contains(step) {
+                labels.insert(step.to_string(), step.to_string());
+                continue;
+            }
+            let description = self.scripted_description(step).or(kind).unwrap_or("fault");
+            let occurrence = occurrences.entry(description).or_default();
+            *occurrence += 1;
+            let label = if *occurrence == 1 { description.into() } else { format!("{description} ({occurrence})") };
+            labels.insert(step.to_string(), label);
+        }
+        labels
     }
 
-    /// Returns the name that the user gave to a fault, or else a description such as `n2 down`.
-    pub fn fault_label(&self, step: &str) -> String {
-        if !is_unnamed(step) || self.steps.faults.contains(step) {
-            return step.into();
+    /// The step of each recorded fault, with its kind if the results store it.
+    fn recorded_steps(&self) -> Vec<(&str, Option<&str>)> {
+        match self.files {
+            Files::Run(run) => {
+                let faults = run.values.faults.iter().map(|fault| (fault.step.as_str(), Some(fault.kind.as_str())));
+                faults.chain(run.values.shaded.iter().map(|span| (span.step.as_str(), None))).collect()
+            }
+            Files::Sweep(sweep) => {
+                let spans = sweep.values.settings.iter().flat_map(|setting| &setting.faults);
+                spans.map(|span| (span.step.as_str(), None)).collect()
+            }
         }
-        if let Some(labels) = self.steps.labels.get(step)
-            && let [label] = Vec::from_iter(labels)[..]
-            && !self.has_chaos
-        {
-            return label.clone();
-        }
+    }
 
-        // The fault is random, or differs between the settings.
-        let outcome = match self.files {
-            Files::Run(run) => run.values.faults.iter().find(|fault| fault.step == step),
-            Files::Sweep(_) => None,
-        };
-        outcome.map_or("fault".into(), |fault| fault.kind.clone())
+    /// Returns `None` if the step differs between the settings, or if `--chaos` may have changed the script.
+    fn scripted_description(&self, step: &str) -> Option<&str> {
+        let descriptions = self.steps.descriptions.get(step)?;
+        if descriptions.len() == 1 && !self.has_chaos { descriptions.first().map(String::as_str) } else { None }
     }
 }

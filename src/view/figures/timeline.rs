@@ -148,17 +148,17 @@ fn bucket_count_without_idle_tail(rows: &[Row<'_>]) -> Option<usize> {
 }
 
 fn shades(run: &RunFiles, end: Option<f64>) -> Vec<Shade> {
-    let numbers = Numbers::new(Files::Run(run));
+    let labels = Numbers::new(Files::Run(run)).step_labels();
     let shade = |fault: &FaultOutcome| {
         let from = fault.from_ms / 1e3;
         let to = fault.to_ms.map(|ms| ms / 1e3).or(end).unwrap_or(from);
         let to = end.map_or(to, |end| to.min(end));
-        (from <= to).then(|| Shade { from, to, label: numbers.fault_label(&fault.step) })
+        (from <= to).then(|| Shade { from, to, label: labels[&fault.step].clone() })
     };
     let faults = BTreeSet::from_iter(run.values.faults.iter().map(|fault| &fault.step));
     let changes = run.values.shaded.iter().filter(|span| !faults.contains(&span.step)).map(|span| {
         let [from, to] = [span.from_ns, span.to_ns].map(|ns| (ns as f64 / 1e9).min(end.unwrap_or(f64::INFINITY)));
-        Shade { from, to, label: numbers.fault_label(&span.step) }
+        Shade { from, to, label: labels[&span.step].clone() }
     });
     run.values.faults.iter().filter_map(shade).chain(changes).collect()
 }

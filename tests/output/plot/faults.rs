@@ -163,8 +163,11 @@ fn a_single_run_has_topic_figures_and_describes_its_unnamed_fault() {
 fn rename_accepts_the_number_of_an_unnamed_step() {
     let folder = folder(&[("s.json", &outage().to_string())]);
     let script = r#"[{"at":"1s","for":"500ms","crash":"n2"},{"at":"2s","for":"500ms","crash":"n2"}]"#;
-    folder.ok(&format!("run s.json --set sweep=null --set script={script} -q -o out"));
-    folder.ok("plot out --figure timeline --rename step-0=first --rename step-1=second --text -o timeline.svg");
-    let svg = folder.read("timeline.svg");
-    assert_eq!([">first<", ">second<"].map(|label| svg.matches(label).count()), [1, 1]);
+    for (flag, out) in [("", "plain"), ("--chaos", "chaos")] {
+        folder.run(&format!("run s.json --set sweep=null --set script={script} -q -o {out} {flag}"));
+        let rules = "--rename step-0=first --rename step-1=second";
+        folder.ok(&format!("plot {out} --figure timeline {rules} --text -o timeline.svg"));
+        let svg = folder.read("timeline.svg");
+        assert_eq!([">first<", ">second<"].map(|label| svg.matches(label).count()), [1, 1], "{out}");
+    }
 }

@@ -303,6 +303,7 @@ impl TimeAxis {
             });
         }
 
+        let labels = numbers.step_labels();
         let mut shades = Vec::new();
         for fault in faults(numbers, line.subject).0 {
             let [from, to] = [fault.from_ns, fault.to_ns].map(|ns| (ns as f64 / 1e6).min(self.end_ms));
@@ -310,7 +311,7 @@ impl TimeAxis {
                 shades.push(Shade {
                     from: from / self.unit_ms,
                     to: to / self.unit_ms,
-                    label: numbers.fault_label(&fault.step),
+                    label: labels[&fault.step].clone(),
                 });
             }
         }

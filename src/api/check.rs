@@ -35,20 +35,20 @@ pub struct CheckOptions {
 
 /// The result of checking properties over seeds.
 pub struct Check {
-    scenario: Scenario,
-    additions: Additions,
-    name: String,
+    pub(super) scenario: Scenario,
+    pub(super) additions: Additions,
+    pub(super) name: String,
     notices: Vec<String>,
-    expectations: Vec<Expectation>,
+    pub(super) expectations: Vec<Expectation>,
     seeds: check::Seeds,
     outcome: Outcome,
-    is_built_in: bool,
+    pub(super) is_built_in: bool,
     has_added_faults: bool,
     has_sample: bool,
     harms: Vec<CheckHarm>,
     explanation: Option<Explanation>,
     experiment_runs: u64,
-    own_expectations: usize,
+    pub(super) own_expectations: usize,
     untried: Vec<UntriedFault>,
     /// The random faults and settings that each failing seed drew, as paths and values.
     drawn: BTreeMap<u64, Vec<(String, Node)>>,
@@ -297,10 +297,8 @@ impl Check {
             experiment_runs: self.experiment_runs,
             untried: &self.untried,
             own_expectations: self.own_expectations,
-            shrink: &|seed| {
-                let Scenario { source, set, .. } = &self.scenario;
-                source.policies().command(&command::shrink_of_seed(self.scenario.argument(), self.additions, set, seed))
-            },
+            shrink: &|failure, violation| self.shrink_command(failure, violation),
+            test: &|failure, violation| self.test_command(failure, violation),
             replay: &|seed| self.scenario.repeat(self.additions, seed),
         })
     }

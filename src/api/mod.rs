@@ -39,6 +39,7 @@ mod plot;
 mod predict;
 mod program;
 mod references;
+mod regression_rings;
 mod regression_tests;
 mod replay;
 #[cfg(feature = "cli")]
@@ -64,6 +65,7 @@ mod suggestions;
 mod summary;
 mod sweep;
 mod tail;
+mod test_commands;
 mod trace;
 mod writer;
 

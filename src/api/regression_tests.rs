@@ -1,5 +1,6 @@
 //! Regression tests that extend the user's file. They set only what their story needs, so they follow that file's cluster.
 
+use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
 use serde_json::{Value as Json, json};
@@ -7,33 +8,22 @@ use serde_json::{Value as Json, json};
 use super::derived_source::Derived;
 use super::inputs::is_same_path;
 use super::{Error, Scenario, Status};
+use crate::campaign::shrink::requests::group_of_client;
 use crate::campaign::stories::PROBING_CLIENT;
 use crate::measure::wording::list;
-use crate::scenario::build::current_roles;
 use crate::scenario::combinations::labels;
 use crate::scenario::decode::Decode;
 use crate::scenario::rewrite::with_files_renamed;
 use crate::scenario::spec::Spec;
-use crate::scenario::{Draft, Setting, extension, layout};
+use crate::scenario::{Draft, Setting, extension, layout, regression};
 
 /// The fields of the user's file that describe its cluster and no experiment.
-const OF_THE_CLUSTER: [&str; 6] = ["version", "store", "cluster", "addresses", "origins", "untested"];
-
-/// Seeds with other tokens and delays, on which a test is tried.
-const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_021;
-
-/// A test that fails with so many of those seeds does not depend on one ring.
-const FAILING_SEEDS_MIN: usize = 3;
-
-/// The seeds of such a test, unless it has failed with all other seeds.
-const SEEDS_OF_A_RACE: u64 = 100;
+const OF_THE_CLUSTER: [&str; 5] = ["version", "store", "cluster", "addresses", "untested"];
 
 /// A test whose paths begin at the folder of its base.
 pub(super) struct RegressionTest {
     base: PathBuf,
     file: Json,
-    /// Whether it also fails with other nodes in its roles.
-    follows_the_ring: bool,
 }
 
 impl Scenario {
@@ -63,84 +53,53 @@ impl Scenario {
         take_changes(&mut wanted, [&before, &after], &OF_THE_CLUSTER);
         wanted["about"] = after["about"].clone();
         wanted["expect"] = after["expect"].clone();
-        self.test_with(&wanted).or_else(|| {
+        let group_of = |client: &str| group_of_client(&setting.spec, client);
+        self.test_with(&wanted, &group_of).or_else(|| {
             // In version 2 this timeout follows the delays, which the story has replaced.
             let timeout = shrunk.cluster.coordination.peer_timeout.encode();
             wanted["cluster"]["coordination"]["peer_timeout"] = timeout;
-            self.test_with(&wanted)
+            self.test_with(&wanted, &group_of)
         })
     }
 
     /// The test with a story of the exhaustive search, which is given as a file that stands alone.
-    pub(super) fn test_of_story(&self, story: &str) -> Option<RegressionTest> {
+    pub(super) fn test_of_story(&self, story: &str, groups: &BTreeMap<String, String>) -> Option<RegressionTest> {
         let mut wanted: Json = serde_json::from_str(story).ok()?;
         let written = Draft::read(self.sharing_source(), &self.set).ok()?.to_json();
         for field in OF_THE_CLUSTER.into_iter().filter(|field| written.get(field).is_some()) {
             wanted.as_object_mut()?.entry(field).or_insert_with(|| written[field].clone());
         }
-        self.test_with(&wanted)
+        self.test_with(&wanted, &|client| groups.get(client).cloned())
     }
 
     /// The changes to the user's file that make it `wanted`; `None` if there is no such file, or the result does not fail.
-    fn test_with(&self, wanted: &Json) -> Option<RegressionTest> {
+    fn test_with(&self, wanted: &Json, group_of: &dyn Fn(&str) -> Option<String>) -> Option<RegressionTest> {
         let base = self.own_file()?;
         let written = Draft::read(self.sharing_source(), &[]).ok()?.to_json();
         let mut file = json!({ "version": written["version"], "extends": base.file_name()?.to_str()? });
         file["about"] = wanted["about"].clone();
-        file.as_object_mut()?.extend(extension::changes(&written, wanted));
-        // The test keeps its own expectation, whatever becomes of that of its base.
-        file.as_object_mut()?.shift_remove("expect");
+        mark_as_test(&mut file);
+        let mut changes = extension::changes(&regression::inherited(&written, wanted), wanted);
+        changes.retain(|field, _| !["$schema", "origins", "expect"].contains(&field.as_str()));
+        file.as_object_mut()?.extend(changes);
         file["expect"] = wanted["expect"].clone();
-        let mut candidates = self.with_roles(&file).into_iter().chain([file]);
-        let mut file = candidates.find(|file| self.is_violated(&file.to_string()))?;
+        regression::groups::extract(&mut file, &written, group_of);
 
-        let failing = self.failures_on_other_rings(&file);
-        let follows_the_ring = failing >= FAILING_SEEDS_MIN;
-        // Each node draws its own service times, so with other nodes in its roles a race may need another seed.
-        if follows_the_ring && failing < OTHER_SEEDS.count() {
-            file["sweep"] = json!({ "seeds": SEEDS_OF_A_RACE, "axes": null });
+        // A test with its own delays needs one for the regions that its base may gain.
+        let network = file["network"].clone();
+        let has_region_delays = !network["between_regions"].is_null() || !network["round_trips"].is_null();
+        if !network["within_region"].is_null() && !has_region_delays {
+            file["network"]["between_regions"] = network["within_region"].clone();
         }
-        Some(RegressionTest { base: base.into(), file, follows_the_ring })
-    }
 
-    /// With how many of the other seeds a test fails; 0 unless its roles say all that it needs of the ring.
-    fn failures_on_other_rings(&self, test: &Json) -> usize {
-        // Roles do not tell whether a node that joins takes the key.
-        let has_join = test["script"].as_array().into_iter().flatten().any(|step| step.get("join").is_some());
-        if has_join || !test["roles"].is_object() {
-            return 0;
+        if !self.is_violated(&file.to_string()) {
+            return None;
         }
-        let mut reseeded = test.clone();
-        let mut failing = 0;
-        for seed in OTHER_SEEDS {
-            reseeded["seed"] = seed.into();
-            failing += usize::from(self.is_violated(&reseeded.to_string()));
-        }
-        failing
-    }
-
-    /// A test that finds its nodes by the key of its story; `None` unless that is a script on one key.
-    fn with_roles(&self, file: &Json) -> Option<Json> {
-        let (loaded, _) = self.neighbour(&file.to_string()).loaded().ok()?;
-        let spec = &loaded.settings.first()?.spec;
-        let key = key_of_the_story(spec)?;
-        let script = spec.script.encode().to_string();
-        let roles = current_roles(spec, &loaded.files, &key, |name| script.contains(&Json::from(name).to_string()));
-
-        let mut fields = file.as_object()?.clone();
-        let script_index = fields.keys().position(|field| field == "script")?;
-        fields.shift_insert(script_index, "roles".into(), roles.encode());
-        let mut test = Json::from(fields);
-
-        // The delay of a region that the base gains later would upset the story's timing.
-        if spec.network.between_regions.is_none() && !file["network"]["within_region"].is_null() {
-            test["network"]["between_regions"] = file["network"]["within_region"].clone();
-        }
-        Some(test)
+        Some(RegressionTest { base: base.into(), file: self.guard_against_ring_changes(file)? })
     }
 
     /// A scenario beside this one.
-    fn neighbour(&self, text: &str) -> Scenario {
+    pub(super) fn neighbour(&self, text: &str) -> Scenario {
         let source = Derived { name: "test.json".into(), text: text.into(), of: self.source.clone() };
         Scenario::from_source(source).max_memory(self.max_memory)
     }
@@ -151,21 +110,9 @@ impl Scenario {
     }
 }
 
-/// The only key of a script without load. Keys at one position count as one, and those of the control as none.
-fn key_of_the_story(spec: &Spec) -> Option<String> {
-    if !spec.clients.is_empty() {
-        return None;
-    }
-    let mut keys = Vec::new();
-    for step in &spec.script {
-        if !step.name.as_ref().is_some_and(|name| name.starts_with("control-")) {
-            keys.extend(step.action.keys().iter().map(ToString::to_string));
-        }
-    }
-    let position = |key: &str| spec.keys.get(key).and_then(|key| key.at);
-    let last = keys.pop()?;
-    let are_one = keys.iter().all(|key| *key == last || position(key).is_some() && position(key) == position(&last));
-    are_one.then_some(last)
+/// Marks a scenario that stands alone as a regression test.
+pub(super) fn mark_as_test(file: &mut Json) {
+    file[regression::FIELD] = json!({});
 }
 
 /// Gives `written` the fields that differ between two encoded scenarios, except those that are `kept`.
@@ -225,8 +172,8 @@ pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
             list(settings.iter().map(String::as_str), 4)
         ));
     }
-    if !test.follows_the_ring {
-        limits.push("the test depends on the ring, so write it again when the nodes or tokens change".into());
+    if !test.file[regression::FIELD]["ring"].is_null() {
+        limits.push("the test depends on the ring, so it cannot pass once the nodes or tokens change".into());
     }
     (!limits.is_empty()).then(|| limits.join("; "))
 }

@@ -1,6 +1,6 @@
 //! Reduces a failing run to the smallest scenario with the same failure.
 
-use super::regression_tests::{RegressionTest, limits};
+use super::regression_tests::{RegressionTest, limits, mark_as_test};
 use core::time::Duration;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -10,6 +10,8 @@ use super::plan::may_write;
 use super::{Error, Layout, Progress, Property, Scenario, TraceFormat};
 use crate::campaign::shrink::search::{Verdict, judge_by};
 use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
+use crate::campaign::stories::is_sla;
+use crate::check::Expectation;
 use crate::measure::wording::counted;
 use crate::results::files::{NewFile, mark_provisional, write_together};
 use crate::scenario::decode::Decode;
@@ -20,7 +22,8 @@ use crate::scenario::spec::Spec;
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ShrinkOptions {
-    /// The property whose violation is to be preserved; by default the first violated expectation.
+    /// The property whose violation is to be preserved; by default the first violated expectation. With the
+    /// random faults of `check`, properties come before SLAs.
     pub property: Option<Property>,
     /// The largest number of runs that the search may simulate; by default 3 000.
     pub budget: u64,
@@ -162,7 +165,9 @@ impl Scenario {
     fn violation_to_shrink(&self, spec: &Spec, options: &ShrinkOptions) -> Result<(shrink::Target, Spec), Error> {
         let may_lack_chaos = !self.chaos && self.stored.is_none() && self.seeds.is_some();
         let hint = if may_lack_chaos { "; for a seed that `check` has reported, add --chaos" } else { "" };
-        let reason = match shrink::find_violation(self.sharing_source(), spec, options.property) {
+        // An SLA is rarely meant to hold under the random faults of `check`.
+        let is_last_resort = |expectation: &Expectation| self.chaos && is_sla(expectation);
+        let reason = match shrink::find_violation(self.sharing_source(), spec, options.property, &is_last_resort) {
             Ok(Some(violation)) => return Ok(violation),
             Ok(None) => shrink::no_violation(options.property) + hint,
             Err(reason) => reason,
@@ -206,6 +211,7 @@ impl Counterexample {
     fn text_of(&self, spec: &Spec) -> String {
         let mut file = spec.encode();
         if self.is_test {
+            mark_as_test(&mut file);
             let cluster = &mut file["cluster"];
             let replication = &spec.cluster.replication;
             cluster["versioning"] = spec.cluster.versioning.encode();

@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::regression_tests::limits;
+use super::regression_tests::{limits, mark_as_test};
 use super::{Error, ExhaustiveCheck, Scenario, Status, StoryFinding};
 use crate::results::command::quoted;
 use crate::results::files::{NewFile, failed, write_together};
 use crate::results::folders::names::numbered_names;
 use crate::results::untrusted;
+use crate::scenario::{layout, regression};
 use crate::view::stories::is_about_a_story;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -36,6 +37,10 @@ impl ExhaustiveCheck {
     /// tests. If the scenario is a file, they extend it. No file is replaced: a test that differs from the file of its
     /// name becomes `NAME-PROPERTY-2.json`, and so on.
     pub fn write_tests(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
+        if self.scenario.is_regression_test() {
+            self.report.notices.push("no test is written, since the scenario is a regression test itself".into());
+            return Ok(Vec::new());
+        }
         self.write(directory.as_ref(), Purpose::Test)
     }
 
@@ -64,6 +69,10 @@ impl ExhaustiveCheck {
         for (index, path, notice) in placed {
             let command = format!("dynamo-sim run {}", quoted(&path.to_string_lossy()));
             self.report.findings[index].command = Some(self.scenario.source.policies().command(&command));
+            let StoryFinding { status, faults, .. } = self.report.findings[index];
+            if purpose == Purpose::Story && status == Status::Violated && !self.scenario.is_regression_test() {
+                self.report.findings[index].test_command = faults.map(|faults| self.test_command(faults));
+            }
             if let Some(notice) = notice {
                 self.report.notices.push(format!("{}: {notice}", path.file_name().unwrap_or_default().display()));
             }
@@ -88,11 +97,15 @@ impl ExhaustiveCheck {
             Some(with_control) if scenario.is_violated(with_control) => with_control,
             Some(_) | None => story,
         };
-        let test = scenario.test_of_story(story);
+        let test = scenario.test_of_story(story, &finding.client_groups);
         let notice = if scenario.own_file().is_some() { limits(test.as_ref()) } else { None };
         let files = match test {
             Some(test) => vec![NewFile { path, bytes: test.text_in(directory).into() }],
-            None => scenario.derived_files(&path, story),
+            None => {
+                let mut file = serde_json::from_str(story).ok()?;
+                mark_as_test(&mut file);
+                scenario.derived_files(&path, &layout::text(&file))
+            }
         };
         Some(StoryFiles { files, notice })
     }
@@ -125,6 +138,7 @@ fn has_text(path: &Path, text: &[u8]) -> bool {
 fn is_plain_story(path: &Path) -> bool {
     let bytes = untrusted::read(path, Scenario::MAX_BYTES).unwrap_or_default();
     let file: Json = serde_json::from_slice(&bytes).unwrap_or_default();
-    let is_test = !file["extends"].is_null() || file["script"][0]["name"] == "control-1";
+    let is_test =
+        !file[regression::FIELD].is_null() || !file["extends"].is_null() || file["script"][0]["name"] == "control-1";
     !is_test && file["about"].as_str().is_some_and(is_about_a_story)
 }

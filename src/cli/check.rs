@@ -105,8 +105,12 @@ fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
     Suite { command: "check", files, format, details, quiet }.run(|file, part| {
         if arguments.stories.exhaustive {
             let folder = part.take_folder(&Scenario::default_name(file));
-            if opened(arguments, file)?.is_beyond_stories()? {
+            let scenario = opened(arguments, file)?;
+            if scenario.is_beyond_stories()? {
                 return Ok(ScenarioReport::beyond_stories(file));
+            }
+            if scenario.is_regression_test() {
+                return Ok(ScenarioReport::of_regression_test(file));
             }
             let mut check = checked_exhaustively(arguments, file)?;
             let paths = write_stories(&mut check, &arguments.stories, Some(&folder));

@@ -14,13 +14,13 @@ use super::shapes::Shapes;
 use super::source::{ParsedFiles, Source};
 use super::spec::forget_origins;
 use super::switches::{SwitchRule, kept_settings};
-use super::{layout, paths, shared_schema, short_forms, text};
+use super::{layout, paths, regression, shared_schema, short_forms, text};
 
 const FIELD: &str = "extends";
 /// The most bases below a scenario.
 const BASES_MAX: usize = 8;
 /// The fields that speak of one file. With the name of its base, each scenario of a folder would write to one directory.
-pub(super) const NOT_INHERITED: [&str; 5] = ["$schema", "name", "about", "claims", "digest"];
+const NOT_INHERITED: [&str; 5] = ["$schema", "name", "about", "claims", "digest"];
 
 impl Bases {
     /// Records the places of a tree that was parsed from the merged text.
@@ -218,7 +218,7 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
     let schema = shared_schema();
     let version = chain.iter().find_map(|(_, tree)| field(tree, "version"));
     let rule = SwitchRule::new(source, version.and_then(|version| version.to_json().as_f64()) == Some(1.0));
-    let layers = chain.into_iter().enumerate().rev().map(|(file, (path, mut tree))| {
+    let mut layers = chain.into_iter().enumerate().rev().map(|(file, (path, mut tree))| {
         without(&mut tree, &[FIELD]);
         if file > 0 {
             without(&mut tree, &NOT_INHERITED);
@@ -226,24 +226,57 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
         }
         (Written::new(&tree, &tree.origin, file), tree)
     });
-    let merged = layers.reduce(|(mut written, mut base), (layer_written, mut layer)| {
+    let (mut written, mut base) = layers.next().expect("a chain has the scenario itself");
+    for (mut layer_written, mut layer) in layers {
         if field(&base, "clients").is_some() {
             let written = |name: &str| Some((name.into(), field(&base, name)?.to_json().to_string()));
             bases.workload = ["clients", "chaos"].into_iter().filter_map(written).collect();
         }
         let shapes = Shapes::new(&schema, [&*schema]);
+        if let Some(origin) = field(&layer, regression::FIELD).map(|marker| marker.origin.clone()) {
+            let file = layer_written.place.0;
+            if let Err(error) = regression::groups::fill_in(&mut layer, &base) {
+                let (name, text) = &bases.files[file];
+                let mut errors = Errors::new(name, text);
+                errors.error_at(format!("{}.groups", regression::FIELD), &origin, error.to_string());
+                return Err(errors);
+            }
+            layer_written = Written::new(&layer, &layer.origin, file);
+            keep_system_under_test((&mut base, &mut written), &layer, &shapes);
+        }
         resolve_switches((&mut base, &mut written), &mut layer, (&shapes, ""), rule, &mut bases.notices);
         forget_replaced_origins(&mut base, &mut written, &layer);
         merge((&mut base, &mut written), (layer, layer_written), &shapes);
-        (written, base)
-    });
-    let (written, tree) = merged.expect("a chain has the scenario itself");
-    let text = layout::text(&tree.to_json());
+    }
+    let text = layout::text(&base.to_json());
     json::parse(&text, false, &mut Errors::default()).inspect(|parsed| bases.trace(parsed, &written));
     for (_, text) in &mut bases.files {
         *text = text::with_line_feeds(text).into();
     }
     Ok((text, bases))
+}
+
+/// Removes the fields of `base` that the regression test `test` does not inherit.
+fn keep_system_under_test((base, written): (&mut Node, &mut Written), test: &Node, shapes: &Shapes) {
+    retain_fields((base, written), shapes, &|name| regression::INHERITED.contains(&name));
+
+    let has_own_delays = field(test, "network").and_then(|network| field(network, "within_region")).is_some();
+    let Value::Map(entries) = &mut base.value else { return };
+    if has_own_delays && let Some(index) = entries.iter().position(|entry| entry.name.eq_ignore_ascii_case("network")) {
+        let network = (&mut entries[index].node, &mut written.parts[index]);
+        retain_fields(network, &shapes.field("network"), &|name| !regression::DELAYS.contains(&name));
+    }
+}
+
+/// Unknown fields always stay, so that they are reported.
+fn retain_fields((object, written): (&mut Node, &mut Written), shapes: &Shapes, keep: &dyn Fn(&str) -> bool) {
+    let Value::Map(entries) = &mut object.value else { return };
+    for index in (0..entries.len()).rev() {
+        if shapes.field_name(&entries[index].name).is_some_and(|name| !keep(name)) {
+            entries.remove(index);
+            written.parts.remove(index);
+        }
+    }
 }
 
 /// Replaces each `on` in `layer` that keeps settings of the base by an empty object, which merges without a change.

@@ -2,14 +2,13 @@
 
 use serde_json::{Map, Value as Json};
 
-use super::extends::{NOT_INHERITED, are_forms};
+use super::extends::are_forms;
 use super::shapes::Shapes;
 use super::shared_schema;
 
-/// The fields that a file needs to turn `base` into `wanted`. Both are in the spelling of the schema.
+/// The fields that a file needs to turn the inherited fields `base` into `wanted`. Both are in the spelling of the schema.
 pub(crate) fn changes(base: &Json, wanted: &Json) -> Map<String, Json> {
-    let mut base = base.as_object().cloned().unwrap_or_default();
-    base.retain(|name, _| !NOT_INHERITED.contains(&name.as_str()));
+    let base = base.as_object().cloned().unwrap_or_default();
     let schema = shared_schema();
     of_fields(&base, wanted.as_object().unwrap_or(&Map::new()), &Shapes::new(&schema, [&*schema]))
 }
@@ -46,8 +45,7 @@ mod tests {
 
     #[test]
     fn only_what_differs_is_written() {
-        let base =
-            json!({ "name": "a", "chaos": {}, "cluster": { "nodes": 3, "cpu": "1ms" }, "script": [1, 2], "seed": 1 });
+        let base = json!({ "chaos": {}, "cluster": { "nodes": 3, "cpu": "1ms" }, "script": [1, 2], "seed": 1 });
         let wanted = json!({ "cluster": { "nodes": 3, "racks": 3 }, "script": [1], "seed": 1 });
         let expected = json!({ "chaos": null, "cluster": { "cpu": null, "racks": 3 }, "script": [1] });
         assert_eq!(Json::from(changes(&base, &wanted)), expected);

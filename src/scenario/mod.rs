@@ -40,6 +40,7 @@ pub(crate) mod peer_timeout;
 pub(crate) mod policies;
 pub mod properties;
 pub(crate) mod quantity;
+pub(crate) mod regression;
 pub(crate) mod requirement;
 pub(crate) mod rewrite;
 pub mod rules;

@@ -9,7 +9,9 @@ use serde_json::{Value as Json, json};
 
 use super::check_wording::{coverage, inconclusive, last_line, line_of, ruling_line, table};
 use crate::campaign::Status;
-use crate::campaign::check::{CheckHarm, CheckHarmKind, Fix, Outcome, Seeds, Survey, UntriedFault, is_over_seeds};
+use crate::campaign::check::{
+    CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
+};
 use crate::campaign::harms::Among;
 use crate::campaign::harms::refutation::wrong_rule;
 use crate::campaign::verdicts::ruling::{Decision, Ruling};
@@ -33,6 +35,9 @@ const FURTHER_GUARANTEES: [Property; 6] = [
     Property::RecreatedKeysSurvive,
 ];
 
+/// Returns a shell command for one violation of a failing run, if there is one.
+pub(crate) type ViolationCommand<'a> = &'a dyn Fn(&Failure, &Violation) -> Option<String>;
+
 /// The data from which all reports of a check are written.
 pub(crate) struct Report<'a> {
     pub name: &'a str,
@@ -49,7 +54,9 @@ pub(crate) struct Report<'a> {
     /// The command that repeats a failing seed.
     pub replay: &'a dyn Fn(u64) -> String,
     /// The command that reduces a failing seed to a small scenario.
-    pub shrink: &'a dyn Fn(u64) -> String,
+    pub shrink: ViolationCommand<'a>,
+    /// The command that writes a regression test.
+    pub test: ViolationCommand<'a>,
     /// The number of expectations that the user has written.
     pub own_expectations: usize,
     /// How the first of the most frequent violations came about.
@@ -87,6 +94,18 @@ impl Report<'_> {
         ])
     }
 
+    /// For each violated property, expectation and step: the command that makes a test of its first failing run.
+    pub fn test_commands(&self) -> Vec<(&str, String)> {
+        let mut commands = Vec::new();
+        for (what, runs) in self.seeds.violations() {
+            let (failure, violation) = runs[0];
+            if let Some(command) = (self.test)(failure, violation) {
+                commands.push((what, command));
+            }
+        }
+        commands
+    }
+
     /// The harms and faults, for a report that has the verdicts elsewhere.
     pub fn survey_text(&self) -> String {
         let harms = self.harms.iter().flat_map(harm_lines);
@@ -117,6 +136,7 @@ impl Report<'_> {
             .explanation
             .map(|explanation| json!({ "events": explanation.events, "cause": explanation.cause }))
             .into();
+        to["test_commands"] = self.test_commands().into_iter().collect();
         to["experiment_runs"] = self.experiment_runs.into();
         to["harms_not_tested"] = survey.untested().into_iter().map(CheckHarmKind::key).collect();
         to["unsettled_runs"] = survey.unsettled_runs().into();

@@ -49,6 +49,10 @@ pub struct StoryFinding {
     pub(crate) file_name: String,
     /// `story` with control steps, if it fails the check.
     pub(crate) with_control: Option<String>,
+    /// The group of each client in `story`.
+    pub(crate) client_groups: BTreeMap<String, String>,
+    /// The shell command that writes `story` as a regression test.
+    pub(crate) test_command: Option<String>,
     /// Whether it gets a line also if nothing is wrong.
     pub(crate) is_of_interest: bool,
     pub(crate) is_named: bool,
@@ -58,7 +62,7 @@ pub struct StoryFinding {
 
 pub(crate) struct Report {
     pub name: String,
-    limits: Limits,
+    pub limits: Limits,
     pub findings: Vec<StoryFinding>,
     pub notices: Vec<String>,
     pub stories: u64,
@@ -140,6 +144,7 @@ impl Report {
                     finding.with_control =
                         with_control(&spec).map(|controlled| scope.file_of(&controlled, goal, &about));
                 }
+                finding.client_groups = scope.client_groups(&story);
                 finding.steps = steps;
                 finding.cause = Some(cause.unwrap_or(example));
             }
@@ -174,6 +179,8 @@ impl Report {
             cause: None,
             story: None,
             with_control: None,
+            client_groups: BTreeMap::new(),
+            test_command: None,
             command: None,
             file_name: format!("{}{number}-{}.json", self.name, String::from_iter(goal.name().chars().map(plain))),
             is_of_interest: goal.is_of_interest() || faults.is_some(),

@@ -61,6 +61,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ("it becomes crashes and replacements before a run begins", &["failures"]),
     ("the relations draw it, and compare it with full runs and with arithmetic", &["sample", "cluster.data"]),
     ("it only renames the nodes of a script", &["roles"]),
+    ("it only says what a test inherits", &["regression"]),
     (
         "it spells out a cluster or keys such as the drawn fields make",
         &[

@@ -39,6 +39,9 @@ pub struct Row {
 pub(crate) struct Failure {
     pub seed: u64,
     pub setting: String,
+    pub setting_number: u32,
+    /// Whether the program or a policy failed.
+    pub has_aborted: bool,
     pub digest: u128,
     pub broken: Vec<Violation>,
 }
@@ -151,8 +154,15 @@ impl Seeds {
             self.kept.entry(run.number).or_default().push((run.answers, run.facts, run.findings));
             if !run.broken.is_empty() {
                 is_broken = true;
-                let SeedResult { seed, setting, digest, broken, .. } = run;
-                self.failures.push(Failure { seed, setting, digest, broken });
+                let SeedResult { seed, setting, number, has_failed, digest, broken, .. } = run;
+                self.failures.push(Failure {
+                    seed,
+                    setting,
+                    setting_number: number,
+                    has_aborted: has_failed,
+                    digest,
+                    broken,
+                });
             }
         }
         self.failing_seeds += u64::from(is_broken);

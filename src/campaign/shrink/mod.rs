@@ -17,10 +17,11 @@ pub mod search;
 mod stretches;
 
 use crate::check::Verdict as Judged;
-use crate::check::expectation::Subject;
+use crate::check::expectation::{Expectation, Subject};
 use crate::check::properties::Property;
 use crate::cluster;
 use crate::cluster::outcome::RunEnd;
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::failures::without_failures;
@@ -306,7 +307,7 @@ fn one_line(text: &str) -> String {
 /// # Errors
 /// Nothing is violated, or the violations cannot be shrunk.
 pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Result<(Target, Spec), String> {
-    find_violation(files, single, wanted)?.ok_or_else(|| no_violation(wanted))
+    find_violation(files, single, wanted, &|_| false)?.ok_or_else(|| no_violation(wanted))
 }
 
 pub(crate) fn no_violation(wanted: Option<Property>) -> String {
@@ -316,16 +317,19 @@ pub(crate) fn no_violation(wanted: Option<Property>) -> String {
     }
 }
 
-/// Like [`find`], but a run without a violation is no error.
+/// Like [`find`], but a run without a violation is no error. An expectation for which `is_last_resort` returns true is
+/// chosen only if no other can be shrunk.
 pub(crate) fn find_violation(
     files: &dyn Source,
     single: &Spec,
     wanted: Option<Property>,
+    is_last_resort: &dyn Fn(&Expectation) -> bool,
 ) -> Result<Option<(Target, Spec)>, String> {
     let mut single = single.clone();
     // The search replaces the values that these describe.
     single.origins.0.clear();
     single.addresses.0.clear();
+    single.regression = None;
     // The search shortens `settle` by itself.
     single.measure.until_settled = false;
     // Name the steps that have expectations, since their indices change during shrinking.
@@ -343,7 +347,9 @@ pub(crate) fn find_violation(
     let mut reasons = Vec::new();
     let ran = case::ran(files, &single).ok_or("this setting cannot be run")?;
     let expectations = super::verdicts::expect::expectations(&ran.ready.loaded)?;
-    for judgement in ran.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken) {
+    let mut violated = Vec::from_iter(ran.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken));
+    sort::by_key(&mut violated, |judgement| is_last_resort(&expectations[judgement.expectation as usize]));
+    for judgement in violated {
         let number = judgement.expectation as usize;
         let found = match &expectations[number].subject {
             Subject::Property { must_break: true, .. } => {

@@ -289,6 +289,8 @@ pub(super) fn plainer_steps(search: &mut Search<'_>, case: &Case<'_>) {
     leave_out_some(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
         ["", "script", _, name] => ["draws", "picks", "repeat", "plus", "expect"].contains(&name),
         ["", "script", _, "expect", _] => false,
+        // The clients of a test must behave like those of the user, or it could still fail after the fix.
+        ["", "script", _, _, "context" | "timeout"] if case.is_test => false,
         ["", "script", _, _, name] => {
             let needed = ["key", "value", "via", "node", "nodes", "between", "from", "to", "by", "with", "task"];
             let is_needed = needed.contains(&name);

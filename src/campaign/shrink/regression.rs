@@ -12,6 +12,9 @@ use crate::workload::config::ContextRule;
 /// The time that the control operations have before the first step of the counterexample.
 const CONTROL: Span = Span::from_secs(1);
 
+/// The time that the first control write gets to reach all replicas, so that weak or local levels read it too.
+const REPLICATION: Span = Span(250_000_000);
+
 /// `smallest` has the user's own expectation, and `result` describes its violation.
 pub(super) fn test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult) -> Spec {
     let ending =
@@ -55,7 +58,8 @@ pub(crate) fn with_control(spec: &Spec) -> Option<Spec> {
     let rare = [delete, update].into_iter().filter(|action| has(action.name()));
     let control = [put.clone(), get.clone(), get, put].into_iter().chain(rare).enumerate().map(|(at, action)| {
         let step = Step { name: Some(name(at + 1)), client: Some(Name("zoe".into())), ..Step::at(Span::ZERO, action) };
-        if at == 0 { step } else { Step { at: None, after: Some(name(at)), ..step } }
+        let plus = if at == 1 { Some(DistSpec::Constant(REPLICATION)) } else { None };
+        if at == 0 { step } else { Step { at: None, after: Some(name(at)), plus, ..step } }
     });
     let later = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL), ..step.clone() });
     let script = control.chain(later).collect();

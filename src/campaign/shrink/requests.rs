@@ -98,6 +98,15 @@ fn client_names(spec: &Spec, config: &RunConfig, recorder: &Recorder) -> BTreeMa
     names
 }
 
+/// The group of `original` from which [`client_names`] derived a name; `None` for a client of its own script.
+pub(crate) fn group_of_client(original: &Spec, client: &str) -> Option<String> {
+    if scripted_clients(original).iter().any(|name| name.0 == client) {
+        return None;
+    }
+    let (group, _session) = client.rsplit_once('-')?;
+    Some(group.into())
+}
+
 fn free_name(mut name: String, taken: &BTreeSet<Name>) -> Name {
     while taken.contains(name.as_str()) {
         name.push('x');

@@ -48,7 +48,6 @@ pub(crate) struct Goal {
 }
 
 /// Whether an expectation is a limit, unlike a property or a harm that must not occur.
-#[cfg(feature = "cli")]
 pub(crate) fn is_sla(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Metric { .. })
         && (0..expectation.settings.len()).all(|place| Goal::of_metric(expectation, place).is_none())

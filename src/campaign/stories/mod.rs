@@ -25,9 +25,7 @@ mod successors;
 mod tests;
 
 pub(crate) use faults::Kinds;
-pub(crate) use goals::Goal;
-#[cfg(feature = "cli")]
-pub(crate) use goals::is_sla;
+pub(crate) use goals::{Goal, is_sla};
 pub(crate) use play::Answer;
 pub(crate) use schedules::Next;
 pub(crate) use scope::Scope;

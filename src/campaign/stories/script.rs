@@ -1,12 +1,12 @@
 //! Writes a story as a scenario.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::cases::StoryCase;
 use super::goals::Goal;
 use super::pace::UNKNOWN_TIME;
 use super::quorums::members;
-use super::schedules::{Next, Operation};
+use super::schedules::{Next, Operation, Session};
 use super::scope::Scope;
 use super::story::{Choice, Onset, Outage, Phase, Story};
 use crate::check::assumptions::Guarantee;
@@ -18,7 +18,6 @@ use crate::protocol::config::Detector;
 use crate::scenario::build::TIMEOUT;
 use crate::scenario::spec::*;
 use crate::scenario::story_file::Expected;
-use crate::version::MergeRule;
 use crate::workload::OpKind;
 
 pub(crate) const KEY: &str = "K";
@@ -125,6 +124,12 @@ impl Scope {
         self.file.with_script(spec, expectation, about)
     }
 
+    /// The name of the group that each client of a story belongs to.
+    pub(crate) fn client_groups(&self, story: &Story) -> BTreeMap<String, String> {
+        let clients = &self.cases[story.case].clients;
+        Session::ALL.map(|session| (session.name().into(), clients.role(session).group.name.0.clone())).into()
+    }
+
     /// The far and the near side of the partition that begins in a phase. Nodes that take no part stand in for owners, so
     /// they are with the stand-ins that are cut off, if any is.
     pub(crate) fn sides(&self, story: &Story, phase: usize) -> [Vec<String>; 2] {
@@ -225,11 +230,7 @@ impl Writer<'_> {
         let reaches = None;
         let context = PutContext::Rule(group.context_of_writes().unwrap_or(group.context));
         let value = self.value(number);
-        let merge = match group.data {
-            Data::Set(MergeRule::SetOrSet) => Some(UpdateMerge::OrSet),
-            Data::Set(MergeRule::SetNewest) | Data::Counter(MergeRule::CounterNewest) => Some(UpdateMerge::Newest),
-            _ => None,
-        };
+        let merge = group.scripted_merge();
         #[rustfmt::skip]
         let action = match operation.kind {
             OpKind::Get => Action::Get(Get { key, via, r, read_level, n, quorum, timeout, reaches, legs }),

@@ -115,6 +115,9 @@ impl Checklist {
             }
             None => checklist.is_any_judged |= steps.any(|spec| spec.script.iter().any(|step| step.expect.is_some())),
         }
+        if command.without_steps.is_none() && loaded.settings.iter().any(|setting| setting.spec.needs_another_ring()) {
+            checklist.omissions.push(Omission::new("the original failure", RING_CHANGED, Excuse::None));
+        }
         if checklist.is_any_judged || !checklist.omissions.is_empty() {
             let because = "the command leaves it out";
             checklist
@@ -177,6 +180,9 @@ impl Checklist {
         judged.max(if is_open { Status::Inconclusive } else { Status::Passed })
     }
 }
+
+const RING_CHANGED: &str = "the ring has changed, so the test's keys may have other replicas; \
+    generate the test again, or remove `regression.ring` to accept this ring";
 
 const NO_RULE: &str = "no rule gives it a verdict, which is a bug of the program";
 

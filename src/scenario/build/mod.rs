@@ -28,7 +28,7 @@ pub(crate) use chaos::suppresses_faults;
 pub(crate) use distributions::typical;
 pub(super) use network::slowest_delay;
 pub(crate) use operations::TIMEOUT;
-pub(crate) use roles::current_roles;
+pub(crate) use roles::{current_roles, key_position};
 
 use super::files::Files;
 use super::name_table::{NameTable, step_numbers};

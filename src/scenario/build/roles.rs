@@ -7,7 +7,7 @@ use crate::kernel::ids::NodeId;
 use crate::measure::wording::list;
 use crate::network::EndpointSet;
 use crate::scenario::files::Files;
-use crate::scenario::spec::{Map, Roles, Spec};
+use crate::scenario::spec::{Map, Position, Roles, Spec};
 
 /// The roles that those members play for a key whose names pass a test.
 pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_named: impl Fn(&str) -> bool) -> Roles {
@@ -22,6 +22,14 @@ pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_named: imp
         }
     }
     Roles { key: key.into(), places: Map(places) }
+}
+
+/// A position on the ring that has the same replicas as `key`.
+pub(crate) fn key_position(spec: &Spec, files: &Files, key: &str) -> Option<Position> {
+    let mut builder = Builder::new(spec, spec.seed.0, files);
+    builder.place_keys();
+    let segment = builder.segment("roles.key", key)?;
+    Some(Position(builder.first_ring().0.middle_of(segment)))
 }
 
 impl Builder<'_> {

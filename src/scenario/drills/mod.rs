@@ -189,7 +189,7 @@ pub(crate) fn write(
 
 /// Reduces a file to the cluster under its steady load, and to the expectations that `keeps` marks.
 pub(crate) fn remove_faults(file: &mut Json, keeps: &[bool]) {
-    remove_fields(file, &[&REPLACED[..], &["name", "claims", "digest", "series", "show"]].concat());
+    remove_fields(file, &[&REPLACED[..], &["name", "claims", "digest", "regression", "series", "show"]].concat());
     for group in file.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
         remove_fields(group, &["start", "stop", "operations"]);
         if let Some(open) = group.pointer_mut("/arrival/open") {

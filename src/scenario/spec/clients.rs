@@ -19,6 +19,7 @@ use super::driver::{FailuresKnown, Reach, RetryRule, WrittenRetries};
 use super::level_choice::LevelChoice;
 use super::levels::{Level, WrittenAnswers};
 use super::policy::NamedPolicy;
+use super::script::UpdateMerge;
 use super::trace_contents::{TraceContents, WrittenArrival};
 use crate::kernel::time::Span;
 use crate::protocol::config::{Hedge, Quorum};
@@ -102,6 +103,15 @@ impl ClientGroup {
     /// A group whose other fields have their defaults.
     pub fn new(name: Name, arrival: Arrival) -> ClientGroup {
         decoded(&json!({ "name": name.encode(), "arrival": arrival.encode() })).expect("all else has a default")
+    }
+
+    /// The `merge` of a scripted update that stands for one of this group.
+    pub(crate) fn scripted_merge(&self) -> Option<UpdateMerge> {
+        match self.data {
+            Data::Set(MergeRule::SetOrSet) => Some(UpdateMerge::OrSet),
+            Data::Set(MergeRule::SetNewest) | Data::Counter(MergeRule::CounterNewest) => Some(UpdateMerge::Newest),
+            _ => None,
+        }
     }
 }
 

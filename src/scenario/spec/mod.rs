@@ -67,6 +67,8 @@ object! {
         version: Version as WrittenVersion and derives_peer_timeout: bool,
         /// A base file, whose fields this one changes: objects merge, and lists replace.
         extends: Option<String>,
+        /// Written by `--test`: marks a regression test, which inherits only the system under test from its base.
+        regression: Option<Regression>,
         /// Results go to `results/<name>/`. Default: the file's stem.
         name: Option<Name>,
         /// A one-line description, shown by `list`.
@@ -126,6 +128,24 @@ object! {
     }
     check origins::check_origins, of origins;
     finish super::levels::with_counts;
+}
+
+/// How a regression test depends on its base.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Regression {
+    pub(crate) groups: Map<String>,
+    pub(crate) ring: Option<Digest>,
+}
+
+object! {
+    /// How a regression test depends on its base.
+    spells Regression {
+        /// For each client of the test, the group of the base whose levels and other settings it takes.
+        groups: Map<String> = {},
+        /// A hash of the ring that the failure needs. On another ring, a pass is inconclusive.
+        ring: Option<Digest>,
+    }
 }
 
 /// The parts that nodes play for a key.

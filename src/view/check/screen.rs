@@ -179,7 +179,11 @@ impl Report<'_> {
             match number {
                 _ if self.is_built_in => {}
                 0 => lines.extend(self.first_violation(runs[0])),
-                _ => lines.extend(harm.into_iter().flat_map(cause_lines).chain([self.repeat_line(failure.seed)])),
+                _ => {
+                    lines.extend(harm.into_iter().flat_map(cause_lines));
+                    lines.push(self.repeat_line(failure.seed));
+                    lines.extend(self.reduce_line(runs[0]));
+                }
             }
         }
         let unpassed = Vec::from_iter(self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling)));
@@ -216,10 +220,12 @@ impl Report<'_> {
             None => [wrapped("    seed    ", &example), harm.into_iter().flat_map(cause_lines).collect()].concat(),
         };
         lines.push(self.repeat_line(failure.seed));
-        if failure.setting.is_empty() && self.outcome.verdict == Status::Violated {
-            lines.push(format!("    reduce  {}", (self.shrink)(failure.seed)));
-        }
+        lines.extend(self.reduce_line((failure, violation)));
         lines
+    }
+
+    fn reduce_line(&self, (failure, violation): (&Failure, &Violation)) -> Option<String> {
+        Some(format!("    reduce  {}", (self.shrink)(failure, violation)?))
     }
 
     fn repeat_line(&self, seed: u64) -> String {

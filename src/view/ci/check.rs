@@ -4,7 +4,7 @@
 use crate::campaign::nines::is_about_nines;
 use std::collections::BTreeMap;
 
-use super::{Markdown, Suite, TestCase};
+use super::{Markdown, Suite, TEST_ADVICE, TestCase};
 use crate::campaign::Status;
 use crate::campaign::check::{ADDED_FAULTS, CheckHarm, Outcome, Seeds, is_over_seeds};
 use crate::campaign::verdicts::ruling::Ruling;
@@ -42,6 +42,11 @@ pub fn junit(
 /// The JUnit report of a check, including the harms found in a user's scenario.
 pub(crate) fn suite(report: &Report<'_>) -> Suite {
     let mut cases = cases(report.seeds, report.expectations, report.outcome, report.replay);
+    for (what, command) in report.test_commands() {
+        if let Some(case) = cases.iter_mut().find(|case| case.name == what) {
+            case.text += &format!("{TEST_ADVICE}\n  {command}\n");
+        }
+    }
     cases.extend(report.harms.iter().map(|harm| {
         let setting = if harm.setting.is_empty() { String::new() } else { format!(" ({})", harm.setting) };
         TestCase::harm(&format!("{}{setting}", harm.kind.words()), &harm_lines(harm).join("\n"))
@@ -74,6 +79,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
     page.code(&report.explanation_lines().join("\n"));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
+    page.test_commands(&Vec::from_iter(report.test_commands().into_iter().map(|(_, command)| command)));
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
     page.collapsible("Commands, and the faults that were tried", |page| {
         page.code(&(report.survey_text() + &crate::view::check_wording::last_line(report.seeds)))

@@ -25,6 +25,8 @@ record! {
 record! {
     pub(super) struct TestCase {
         pub name: String,
+        /// Replaces `name` beside a verdict, where a name such as `PROPERTY holds` would contradict it.
+        pub subject: Option<String>,
         /// `None` for a harm, and for a property that was not tested.
         pub status: Option<Status>,
         /// The details of the case. The first line becomes the `message` attribute.
@@ -35,24 +37,29 @@ record! {
 impl TestCase {
     /// The name must stay the same from build to build, so that a CI system can say since when the case fails.
     pub fn new(name: &str, status: Status, text: &str) -> TestCase {
-        TestCase { name: name.into(), status: Some(status), text: text.into() }
+        TestCase { name: name.into(), subject: None, status: Some(status), text: text.into() }
     }
 
     /// Makes a test case from a verdict. An untested verdict becomes a skipped case.
     pub fn judged(name: &str, decision: Option<Decision>, text: &str) -> TestCase {
         let status = decision.and_then(Decision::status);
-        TestCase { name: name.into(), status, text: text.into() }
+        TestCase { name: name.into(), subject: None, status, text: text.into() }
     }
 
     /// A harm neither passes nor fails, so it is a skipped case. Its name, too, must not change with its count.
     pub fn harm(name: &str, text: &str) -> TestCase {
-        TestCase { name: format!("harm: {name}"), status: None, text: text.into() }
+        TestCase { name: format!("harm: {name}"), subject: None, status: None, text: text.into() }
     }
 
     /// What has no verdict is a skipped case, or an error if it makes the result inconclusive.
     pub fn omitted(omission: &Omission) -> TestCase {
         let status = if omission.excuse == Excuse::None { Some(Status::Inconclusive) } else { None };
-        TestCase { name: format!("not judged: {}", omission.what), status, text: omission.predicate() }
+        TestCase { name: format!("not judged: {}", omission.what), subject: None, status, text: omission.predicate() }
+    }
+
+    /// What to call the case beside its verdict.
+    pub fn label(&self) -> &str {
+        self.subject.as_ref().unwrap_or(&self.name)
     }
 
     fn element(&self) -> Option<&'static str> {

@@ -53,7 +53,7 @@ impl Markdown {
         open.retain(|(status, _)| *status != Status::Passed);
         open.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
         let row = |(status, case): (Status, &TestCase)| {
-            [format!("{} {status}", sign(status)), case.name.clone(), case.text.lines().next().unwrap_or("").into()]
+            [format!("{} {status}", sign(status)), case.label().into(), case.text.lines().next().unwrap_or("").into()]
         };
         self.table(["verdict", "of", "why"], open.into_iter().map(row));
     }
@@ -62,6 +62,14 @@ impl Markdown {
         let fence = fence(text, 3);
         let lines = text.lines().map(|line| printable(line).into()).collect();
         self.block(&format!("{fence}text\n"), lines, &format!("{fence}\n"));
+    }
+
+    /// Adds the commands that write regression tests, if there are any.
+    pub fn test_commands(&mut self, commands: &[String]) {
+        if !commands.is_empty() {
+            self.paragraph(super::TEST_ADVICE);
+            self.code(&commands.join("\n"));
+        }
     }
 
     /// Adds a collapsed `<details>` section. The summary is raw HTML, so it must not contain a user's text.

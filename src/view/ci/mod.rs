@@ -14,6 +14,9 @@ use crate::campaign::Status;
 use junit::{Suite, TestCase};
 use markdown::Markdown;
 
+/// Introduces the commands that write regression tests.
+const TEST_ADVICE: &str = "To write a regression test:";
+
 /// The JUnit report of a command that could not be carried out.
 pub(crate) fn junit_of_error(name: &str, command: &str, why: &str) -> String {
     Suite::new(name, vec![TestCase::new(command, Status::Inconclusive, why)]).xml()

@@ -5,6 +5,7 @@ use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::measure::wording::{count, counted};
 use crate::plot::table::Table;
+use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};
 use crate::view::cases::{self, CaseSheet, Selection};
 use crate::view::caveats::Caveats;
@@ -207,9 +208,19 @@ fn of_run(run: &SummaryOfRun) -> Vec<TestCase> {
         let status = if step.held? { Status::Passed } else { Status::Violated };
         Some(TestCase::new(&format!("step {}", step.step), status, &step.broken.join("; ")))
     });
-    steps
-        .chain(run.expect.iter().map(|verdict| TestCase::judged(&verdict.text, verdict.decision, &verdict.because)))
-        .collect()
+    let expectations = run.expect.iter().map(|verdict| TestCase {
+        subject: property_label(verdict.subject.as_ref()),
+        ..TestCase::judged(&verdict.text, verdict.decision, &verdict.because)
+    });
+    steps.chain(expectations).collect()
+}
+
+fn property_label(subject: Option<&ExpectationSubject>) -> Option<String> {
+    match ExpectationKind::from_subject(subject) {
+        ExpectationKind::Holds(property) => Some(property.into()),
+        ExpectationKind::Breaks(property) => Some(format!("a counterexample to {property}")),
+        ExpectationKind::Metric => None,
+    }
 }
 
 fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64) -> Option<String>) -> Vec<TestCase> {
@@ -234,11 +245,9 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64)
             }
             None => verdict.because.clone(),
         };
-        cases.push(TestCase::judged(
-            &in_setting(&verdict.text, sweep, verdict.setting),
-            verdict.decision,
-            text.trim_end(),
-        ));
+        let name = in_setting(&verdict.text, sweep, verdict.setting);
+        let subject = property_label(verdict.subject.as_ref()).map(|label| in_setting(&label, sweep, verdict.setting));
+        cases.push(TestCase { subject, ..TestCase::judged(&name, verdict.decision, text.trim_end()) });
     }
     if sweep.has_step_expectations {
         let lines = sweep.violated_steps.iter().map(|violation| {

@@ -79,7 +79,7 @@ impl ScenarioReport {
     pub fn of_results(file: &str, report: &results::Report<'_>, directory: Option<&Path>) -> ScenarioReport {
         let cases = report.cases();
         let first = cases.iter().find(|case| case.status == Some(report.status) && report.status != Status::Passed);
-        let verdict = report.verdict(&cases) + &first.map_or(String::new(), |case| format!(": {}", case.name));
+        let verdict = report.verdict(&cases) + &first.map_or(String::new(), |case| format!(": {}", case.label()));
         let verdict = verdict + &report.caveats().voiding.first().map_or(String::new(), |text| format!("; but {text}"));
         let directory = directory.map(|path| path.display().to_string());
         let untested =
@@ -113,6 +113,15 @@ impl ScenarioReport {
     /// A scenario of which stories can judge nothing.
     pub fn beyond_stories(file: &str) -> ScenarioReport {
         let because = "stories judge only properties and harms that must be 0; `run` judges its expectations";
+        Self::skipped(file, because)
+    }
+
+    /// A regression test, for which the exhaustive search would only repeat that of its base.
+    pub fn of_regression_test(file: &str) -> ScenarioReport {
+        Self::skipped(file, "it is a regression test, which `run` judges")
+    }
+
+    fn skipped(file: &str, because: &str) -> ScenarioReport {
         let report = Self::of_omission(&Omission::new(file, because, Excuse::Design));
         ScenarioReport { counted_as: "skipped".into(), is_skipped: true, ..report }
     }

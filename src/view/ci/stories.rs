@@ -1,6 +1,6 @@
 //! The reports of an exhaustive check. A test case is a property in a setting, and the text of its failure is the story.
 
-use super::{Markdown, Suite, TestCase};
+use super::{Markdown, Suite, TEST_ADVICE, TestCase};
 use crate::campaign::Status;
 use crate::view::stories::{Report, StoryFinding};
 
@@ -12,7 +12,10 @@ fn cases(report: &Report) -> Vec<TestCase> {
             Status::Inconclusive => ", but the budget is used up",
             _ => "",
         };
-        let text = [vec![finding.sentence() + end], finding.story_lines()].concat().join("\n");
+        let mut text = [vec![finding.sentence() + end], finding.story_lines()].concat().join("\n");
+        if let Some(command) = &finding.test_command {
+            text += &format!("\n{TEST_ADVICE}\n  {command}");
+        }
         let is_skipped = finding.status == Status::Passed
             && !finding.is_named
             && finding.survives.is_none_or(|_| finding.faults.is_some());
@@ -41,6 +44,11 @@ pub(crate) fn markdown(report: &Report) -> String {
     page.list(remarks);
     let first = report.violations().into_iter().find(|finding| finding.status == Status::Violated);
     first.inspect(|finding| page.code(&finding.story_lines().join("\n")));
+    // The command with the most faults also writes the other tests.
+    let testable = report.findings.iter().filter(|finding| finding.test_command.is_some());
+    if let Some(finding) = testable.max_by_key(|finding| finding.faults) {
+        page.test_commands(finding.test_command.as_slice());
+    }
     let shown = report.findings.iter().filter(|finding| finding.is_of_interest);
     page.table(["property", "fewest faults that violate it"], shown.map(|finding| [finding.subject(), finding.cell()]));
     page.collapsible("What was tried", |page| page.code(&report.scope().join("\n")));

@@ -226,6 +226,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
         ],
     ),
     ("it only renames the nodes of a script", &["roles"]),
+    ("it only says what a test inherits", &["regression"]),
     (
         "it is drawn below the name of a key or a leg",
         &["keys", "script.get.legs.lost", "script.put.legs.lost", "script.delete.legs.lost", "script.update.legs.lost"],

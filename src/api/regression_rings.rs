@@ -1,0 +1,122 @@
+//! Keeps a regression test from passing only because its base has another ring.
+
+use serde_json::{Value as Json, json};
+
+use super::{Scenario, Status};
+use crate::scenario::build::{current_roles, key_position};
+use crate::scenario::decode::Decode;
+use crate::scenario::files::Files;
+use crate::scenario::regression;
+use crate::scenario::spec::{Action, Nodes, Spec};
+
+/// Seeds with other tokens and delays, which are tried for each cluster size.
+const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_011;
+
+/// The seeds of a test that fails only in some runs.
+const SEEDS_OF_A_RACE: u64 = 100;
+
+/// The lowest failure rate at which these seeds reliably include a failing one.
+const FAILURE_RATE_MIN: f64 = 0.125;
+
+/// The most keys that are tried as the key of the roles.
+const KEYS_MAX: usize = 4;
+
+impl Scenario {
+    /// Gives a failing test roles, so that it fails on any ring. Where that does not work, the test records its ring
+    /// instead, and is inconclusive on others.
+    pub(super) fn guard_against_ring_changes(&self, mut test: Json) -> Option<Json> {
+        let (loaded, _) = self.neighbour(&test.to_string()).loaded().ok()?;
+        let spec = &loaded.settings.first()?.spec;
+
+        let keys = keys_for_roles(spec);
+        for key in keys.iter().take(KEYS_MAX) {
+            let Some(mut candidate) = with_roles(&test, spec, &loaded.files, key, &keys) else { continue };
+            if !self.is_violated(&candidate.to_string()) {
+                continue;
+            }
+            let failure_rate = self.failure_rate_on_other_rings(&candidate, spec);
+            if failure_rate < FAILURE_RATE_MIN {
+                continue;
+            }
+            // Each node draws its own service times, so with other nodes in its roles a race may need another seed.
+            if failure_rate < 1.0 {
+                candidate["sweep"] = json!({ "seeds": SEEDS_OF_A_RACE });
+            }
+            return Some(candidate);
+        }
+
+        test[regression::FIELD]["ring"] = spec.ring_digest().encode();
+        Some(test)
+    }
+
+    /// Runs a test with other seeds and more nodes. Returns 0 if it never fails at one of the cluster sizes.
+    fn failure_rate_on_other_rings(&self, test: &Json, spec: &Spec) -> f64 {
+        let mut variants = vec![test.clone()];
+        if let Nodes::Count(count) = spec.cluster.nodes {
+            for larger in [count + 1, count * 2] {
+                let mut variant = test.clone();
+                variant["cluster"]["nodes"] = larger.into();
+                variants.push(variant);
+            }
+        }
+
+        let mut statuses = Vec::new();
+        for mut variant in variants {
+            let mut of_size = Vec::new();
+            for seed in OTHER_SEEDS {
+                variant["seed"] = seed.into();
+                // A ring with explicit tokens is invalid at other sizes.
+                if let Ok(run) = self.neighbour(&variant.to_string()).run() {
+                    of_size.push(run.status());
+                }
+            }
+            if !of_size.is_empty() && !of_size.contains(&Status::Violated) {
+                return 0.0;
+            }
+            statuses.extend(of_size);
+        }
+        let failures = statuses.iter().filter(|status| **status == Status::Violated).count();
+        failures as f64 / statuses.len().max(1) as f64
+    }
+}
+
+/// The keys of a script apart from its control steps, the last used first. Empty if roles cannot describe the test.
+fn keys_for_roles(spec: &Spec) -> Vec<&String> {
+    // Roles do not tell whether a node that joins takes the key.
+    let has_join = spec.script.iter().any(|step| matches!(step.action, Action::Join(_)));
+    if has_join || !spec.clients.is_empty() {
+        return Vec::new();
+    }
+    let mut keys = Vec::new();
+    for step in spec.script.iter().rev() {
+        let is_control = step.name.as_ref().is_some_and(|name| name.starts_with("control-"));
+        for key in step.action.keys() {
+            if !is_control && !keys.contains(&key) {
+                keys.push(key);
+            }
+        }
+    }
+    keys
+}
+
+/// Returns a test that finds its nodes by `key`. All `keys` move to its position, so they share replicas on any ring.
+fn with_roles(test: &Json, spec: &Spec, files: &Files, key: &str, keys: &[&String]) -> Option<Json> {
+    let script = spec.script.encode().to_string();
+    let roles = current_roles(spec, files, key, |name| script.contains(&Json::from(name).to_string()));
+    let mut fields = test.as_object()?.clone();
+    if spec.roles.is_none() {
+        let script_index = fields.keys().position(|field| field == "script")?;
+        fields.shift_insert(script_index, "roles".into(), roles.encode());
+    }
+    let mut test = Json::from(fields);
+
+    if keys.len() > 1 {
+        let position = key_position(spec, files, key)?.encode();
+        for &key in keys {
+            let entry = &mut test["keys"][key];
+            entry["at"] = position.clone();
+            entry.as_object_mut()?.shift_remove("first");
+        }
+    }
+    Some(test)
+}

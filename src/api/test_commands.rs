@@ -1,0 +1,95 @@
+//! The commands with which reports offer to shrink a failure, or to turn it into a regression test.
+
+use std::path::Path;
+
+use serde_json::{Value as Json, json};
+
+use super::{Check, ExhaustiveCheck, ExhaustiveOptions, Property, Scenario};
+use crate::campaign::check::{Failure, Violation};
+use crate::check::Expectation;
+use crate::results::command::{assignments, quoted, shrink_of_seed};
+use crate::scenario::swarm::Additions;
+use crate::scenario::{Draft, regression};
+
+impl Scenario {
+    /// Whether the scenario is a generated regression test.
+    pub(crate) fn is_regression_test(&self) -> bool {
+        Draft::read(self.sharing_source(), &self.set).is_ok_and(|draft| draft.says(regression::FIELD))
+    }
+
+    /// The folder of the scenario's file, where a pattern such as `scenarios/*.json` will also find its tests.
+    fn test_folder(&self) -> &Path {
+        self.own_file().and_then(Path::parent).unwrap_or(Path::new(""))
+    }
+}
+
+impl Check {
+    /// The command that shrinks this violation and no other of its run; `None` if it cannot be shrunk.
+    pub(super) fn shrink_command(&self, failure: &Failure, violation: &Violation) -> Option<String> {
+        if failure.has_aborted {
+            return None;
+        }
+        let scenario = &self.scenario;
+        let mut set = scenario.set.clone();
+        let mut options = String::new();
+        if !failure.setting.is_empty() {
+            options += &format!(" --setting {}", failure.setting_number);
+        }
+
+        if let Some(property) = Property::from_name(&violation.what) {
+            if failure.broken.len() > 1 || self.additions != Additions::Chaos {
+                options += &format!(" --property {}", property.name());
+            }
+        } else {
+            let written = Draft::read(scenario.sharing_source(), &set).ok()?.to_json();
+            let expect = self.only_expectation(&written["expect"], violation);
+            if !expect[0]["versus"]["where"].is_null() {
+                return None;
+            }
+            if self.own_expectations > 0 && expect != written["expect"] {
+                set.retain(|(path, _)| path.split('.').next() != Some("expect"));
+                set.push(("expect".into(), expect.to_string()));
+            }
+        }
+
+        let command = shrink_of_seed(scenario.argument(), self.additions, &set, failure.seed);
+        Some(scenario.source.policies().command(&(command + &options)))
+    }
+
+    /// Reduces the list `written` to the violated expectation. The list is empty if a step was violated.
+    fn only_expectation(&self, written: &Json, violation: &Violation) -> Json {
+        let is_violated = |expectation: &Expectation| {
+            (0..expectation.settings.len()).any(|index| expectation.text(index) == violation.what)
+        };
+        match self.expectations.iter().position(is_violated) {
+            Some(index) => json!([written[index]]),
+            None => json!([]),
+        }
+    }
+
+    /// The command that writes a regression test for a violation, beside the scenario.
+    pub(super) fn test_command(&self, failure: &Failure, violation: &Violation) -> Option<String> {
+        if self.is_built_in || self.scenario.is_regression_test() {
+            return None;
+        }
+        let words = violation.what.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        let subject = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
+        let path = self.scenario.test_folder().join(format!("{}-{}-{subject}.json", self.name, failure.seed));
+        Some(format!("{} --test -o {}", self.shrink_command(failure, violation)?, quoted(&path.to_string_lossy())))
+    }
+}
+
+impl ExhaustiveCheck {
+    /// The command that writes regression tests for the violations with up to `faults` faults, beside the scenario.
+    pub(super) fn test_command(&self, faults: u32) -> String {
+        let scenario = &self.scenario;
+        let mut command = format!("dynamo-sim check {} --exhaustive --faults {faults}", quoted(scenario.argument()));
+        if self.report.limits.stories > ExhaustiveOptions::default().budget {
+            command += &format!(" --budget {}", self.report.limits.stories);
+        }
+        let folder = scenario.test_folder().to_string_lossy();
+        let folder = if folder.is_empty() { "." } else { &folder };
+        command += &format!("{} --test -o {}", assignments(&scenario.set), quoted(folder));
+        scenario.source.policies().command(&command)
+    }
+}

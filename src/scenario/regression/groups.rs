@@ -1,0 +1,164 @@
+//! Lets the clients of a regression test take their settings, such as consistency levels, from the groups of its base.
+//!
+//! [`extract`] removes these settings when the test is written, and [`fill_in`] restores them when it is read.
+
+use serde_json::{Value as Json, json};
+
+use super::FIELD;
+use crate::measure::wording::list;
+use crate::scenario::decode::{Decode, decoded};
+use crate::scenario::input_error::InputError;
+use crate::scenario::json::{Node, Origin, Value};
+use crate::scenario::spec::{ClientGroup, Update};
+use crate::scenario::{shared_schema, spelling, version};
+
+/// The fields that each kind of scripted operation takes from a group.
+const OPERATION_FIELDS: [(&str, &[&str]); 4] = [
+    ("get", &["n", "r", "quorum", "timeout"]),
+    ("put", &["n", "w", "quorum", "timeout", "context"]),
+    ("delete", &["n", "w", "quorum", "timeout", "context"]),
+    ("update", &["n", "r", "w", "quorum", "timeout", "merge"]),
+];
+
+/// The fields that a group of the test takes. The others describe its load.
+const GROUP_FIELDS: &[&str] = &[
+    "n",
+    "r",
+    "w",
+    "levels",
+    "quorum",
+    "timeout",
+    "context",
+    "data",
+    "routing",
+    "retries",
+    "hedge",
+    "failures_known",
+    "one_at_a_time",
+];
+
+/// A client group of the base.
+struct BaseGroup {
+    name: String,
+    /// The fields as written, with the store's defaults.
+    written: Json,
+    /// The fields that differ from their defaults, in canonical form, plus the `merge` of a scripted update.
+    canonical: Json,
+}
+
+/// Returns `None` if the base's `clients` are invalid.
+fn base_groups(base: &Node) -> Option<Vec<BaseGroup>> {
+    let mut tree = base.clone();
+    spelling::respell(&mut tree, &shared_schema());
+    let file = version::with_defaults(&tree).to_json();
+    if file["clients"].is_null() {
+        return Some(Vec::new());
+    }
+
+    let mut groups = Vec::new();
+    for written in file["clients"].as_array()? {
+        let group: ClientGroup = decoded(written)?;
+        let mut update: Update = decoded(&json!({ "key": "K", "add": "v" }))?;
+        update.merge = group.scripted_merge();
+        update.merge_policy.clone_from(&group.merge_policy);
+        let mut canonical = group.encode();
+        canonical["merge"] = update.encode()["merge"].take();
+        groups.push(BaseGroup { name: group.name.0, written: written.clone(), canonical });
+    }
+    Some(groups)
+}
+
+/// Removes from `test` the settings that its clients can take from `base`, and records each client's group.
+/// `group_of` gives the group that a scripted client was derived from.
+pub(crate) fn extract(test: &mut Json, base: &Json, group_of: &dyn Fn(&str) -> Option<String>) {
+    let groups = base_groups(&Node::from_json(base, &Origin::Nowhere)).unwrap_or_default();
+    let mut links = serde_json::Map::new();
+
+    for step in test.get_mut("script").and_then(Json::as_array_mut).into_iter().flatten() {
+        let Some(client) = step["client"].as_str() else { continue };
+        let Some(name) = group_of(client) else { continue };
+        let Some(group) = groups.iter().find(|group| group.name == name) else { continue };
+        links.insert(client.into(), name.into());
+        for (kind, fields) in OPERATION_FIELDS {
+            if let Some(operation) = step.get_mut(kind) {
+                remove_shared_fields(operation, fields, group);
+            }
+        }
+    }
+    for copy in test.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
+        let Some(group) = groups.iter().find(|group| copy["name"] == group.name) else { continue };
+        links.insert(group.name.clone(), group.name.clone().into());
+        remove_shared_fields(copy, GROUP_FIELDS, group);
+    }
+
+    if !links.is_empty() {
+        test[FIELD]["groups"] = links.into();
+    }
+}
+
+/// A value that differs from the group's stays, as `null` if it is the default.
+fn remove_shared_fields(object: &mut Json, fields: &[&str], group: &BaseGroup) {
+    let Some(object) = object.as_object_mut() else { return };
+    for &field in fields {
+        let value = object.get(field).cloned().unwrap_or_default();
+        if value == group.canonical[field] || (!value.is_null() && value == group.written[field]) {
+            object.shift_remove(field);
+        } else {
+            object.insert(field.into(), value);
+        }
+    }
+}
+
+/// Gives the clients of `test` the current settings of their groups in `base`, except those that they set themselves.
+pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<(), InputError> {
+    let Some(links) = test.get(FIELD).and_then(|marker| marker.given("groups")).cloned() else { return Ok(()) };
+    let groups = base_groups(base).ok_or_else(|| InputError::new("the base has invalid `clients`; validate it"))?;
+    let group_name = |client: Option<&Node>| links.get(client?.as_text()?)?.as_text();
+
+    for step in items_mut(test, "script") {
+        let Some(name) = group_name(step.get("client")) else { continue };
+        let Some(group) = find_group(&groups, name)? else { continue };
+        for (kind, fields) in OPERATION_FIELDS {
+            let Some(operation) = step.get_mut(kind) else { continue };
+            if operation.as_text().is_some() {
+                *operation = operation.clone().under("key");
+            }
+            add_missing_fields(operation, fields, &group.canonical);
+        }
+    }
+    for copy in items_mut(test, "clients") {
+        let Some(name) = group_name(copy.get("name")) else { continue };
+        let Some(group) = find_group(&groups, name)? else { continue };
+        add_missing_fields(copy, GROUP_FIELDS, &group.written);
+    }
+    Ok(())
+}
+
+/// If the group was renamed or removed, any other will do, provided that all have the same settings.
+fn find_group<'a>(groups: &'a [BaseGroup], name: &str) -> Result<Option<&'a BaseGroup>, InputError> {
+    if let Some(group) = groups.iter().find(|group| group.name == name) {
+        return Ok(Some(group));
+    }
+    for pair in groups.windows(2) {
+        if GROUP_FIELDS.iter().any(|field| pair[0].canonical[field] != pair[1].canonical[field]) {
+            let known = list(groups.iter().map(|group| group.name.as_str()), 6);
+            return Err(InputError::new(format!("the base has no client group {name:?}; its groups are {known}")));
+        }
+    }
+    Ok(groups.first())
+}
+
+fn items_mut<'a>(tree: &'a mut Node, field: &str) -> &'a mut [Node] {
+    match tree.get_mut(field) {
+        Some(Node { value: Value::List(items), .. }) => items,
+        _ => &mut [],
+    }
+}
+
+fn add_missing_fields(object: &mut Node, fields: &[&str], values: &Json) {
+    for &field in fields {
+        if object.get(field).is_none() && !values[field].is_null() {
+            object.set_if_absent(field, Node::from_json(&values[field], &object.origin));
+        }
+    }
+}

@@ -3,6 +3,9 @@
 mod comparisons;
 mod doubts;
 mod endings;
+mod generated_tests;
+mod harmful_edits;
+mod project;
 mod questions;
 mod regression_tests;
 mod required;

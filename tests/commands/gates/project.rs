@@ -1,0 +1,85 @@
+//! A user's project, laid out as the example workflow expects: `cluster.json`, and `scenarios/steady.json` on top of it.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{Folder, folder, json_files, printed, read_json, run, status};
+
+pub const STEADY: &str = "scenarios/steady.json";
+
+/// Changes to a base that say nothing about the system under test.
+pub const UNRELATED_EDITS: [&str; 6] = [
+    r#"warmup=5s seed=77 windows.late={"from":"6s","to":"9s"}"#,
+    r#"chaos=["crash"]"#,
+    r#"series=["ops.success"]"#,
+    r#"sweep.axes={"clients.0.count":[2,3]}"#,
+    r#"windows.late={"from":"6s","to":"9s"} show.metrics=["get.count\u0020in\u0020late"]"#,
+    r#"script=[{"at":"1s","crash":"n1"}] keys.K.value=other"#,
+];
+
+pub struct Project {
+    pub folder: Folder,
+    healthy: Json,
+}
+
+impl Project {
+    /// One of the projects in `tests/data/projects`.
+    pub fn named(name: &str) -> Project {
+        Project::new(read_json(format!("tests/data/projects/{name}.json")))
+    }
+
+    pub fn new(mut healthy: Json) -> Project {
+        let steady = json!({ "extends": "../cluster.json", "expect": healthy["expect"].take() });
+        let folder = folder(&[(STEADY, &steady.to_string()), ("cluster.json", &healthy.to_string())]);
+        Project { folder, healthy }
+    }
+
+    /// Replaces `cluster.json` by the healthy one with these edits: words of the form `PATH=VALUE`.
+    pub fn edit(&self, edits: &str) {
+        let mut base = self.healthy.clone();
+        for edit in edits.split_whitespace() {
+            let (path, value) = edit.split_once('=').expect("an edit is PATH=VALUE");
+            let mut field = &mut base;
+            for step in path.split('.') {
+                field = match step.parse::<usize>() {
+                    Ok(index) => &mut field[index],
+                    Err(_) => &mut field[step],
+                };
+            }
+            *field = serde_json::from_str(value).unwrap_or_else(|_| value.into());
+        }
+        self.folder.write("cluster.json", base.to_string());
+    }
+
+    /// The exit status and the output of a test, with these edits to the healthy base.
+    pub fn run_test(&self, test: &str, edits: &str) -> (i32, String) {
+        self.edit(edits);
+        let output = self.folder.run(&format!("run {test} --force"));
+        (status(&output), printed(&output))
+    }
+
+    /// Runs a command from a report, whose arguments may be in single quotes.
+    pub fn run_printed(&self, command: &str) -> (i32, String) {
+        let mut words = Vec::new();
+        for (index, part) in command.split('\'').enumerate() {
+            if index % 2 == 1 {
+                words.push(part);
+            } else {
+                words.extend(part.split_whitespace());
+            }
+        }
+        let output = run(&words[1..], self.folder.path());
+        (status(&output), printed(&output))
+    }
+
+    /// The paths of the tests that were written beside the scenario.
+    pub fn tests(&self) -> Vec<String> {
+        let files = json_files(self.folder.join("scenarios"));
+        let paths = files.iter().map(|path| format!("scenarios/{}", path.file_name().unwrap().display()));
+        paths.filter(|path| path != STEADY).collect()
+    }
+}
+
+/// The commands in a report that write regression tests.
+pub fn test_commands(report: &str) -> Vec<&str> {
+    report.lines().map(str::trim).filter(|line| line.starts_with("dynamo-sim ") && line.contains(" --test ")).collect()
+}

@@ -79,6 +79,9 @@ pub enum Progress<'a> {
     /// An exhaustive check has run `done` stories of a setting, and is at those with so many faults. `setting` counts from 0.
     #[non_exhaustive]
     Stories { setting: usize, settings: usize, faults: u32, done: u64, budget: u64 },
+    /// An exhaustive check has found a story that fails it. `line` names the property and the number of faults.
+    #[non_exhaustive]
+    Counterexample { line: &'a str },
     /// Shrinking has found a smaller scenario.
     #[non_exhaustive]
     Shrinking { runs: u64, budget: u64, operations: usize, faults: usize },

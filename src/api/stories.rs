@@ -3,7 +3,7 @@
 use super::host::Abort;
 use super::{Error, Progress, Scenario, Status};
 use crate::campaign::Campaign;
-use crate::campaign::stories::{Limits, Scope, Search, Searched};
+use crate::campaign::stories::{Goal, Limits, Scope, Search, Searched};
 use crate::results::files::pretty;
 use crate::scenario::combinations::labels;
 use crate::scenario::input_error::InputError;
@@ -20,11 +20,13 @@ pub struct ExhaustiveOptions {
     pub faults: u32,
     /// The most stories in each setting; by default 200 000. A search that needs more is inconclusive.
     pub budget: u64,
+    /// Ends the search once this many findings fail the check. The unfinished findings are inconclusive.
+    pub fail_fast: Option<u64>,
 }
 
 impl Default for ExhaustiveOptions {
     fn default() -> ExhaustiveOptions {
-        ExhaustiveOptions { faults: 3, budget: 200_000 }
+        ExhaustiveOptions { faults: 3, budget: 200_000, fail_fast: None }
     }
 }
 
@@ -68,6 +70,7 @@ impl Scenario {
         let campaign =
             Campaign::without_nines(draft.understand()?, Some((seed, seed))).map_err(|why| self.error(why))?;
         let mut report = Report::new(&campaign.loaded, limits);
+        let failures_max = options.fail_fast.unwrap_or(u64::MAX).max(1);
         let mut drafts = draft.combinations();
         for setting in &campaign.loaded.settings {
             let (_, draft) =
@@ -75,7 +78,13 @@ impl Scenario {
             let scope = Scope::new(&campaign, &swarm, (setting, draft), self.sharing_source())
                 .map_err(|why| self.error(why.into()))?;
             let place = (setting.number as usize, campaign.loaded.settings.len());
-            let searched = self.search_stories(&scope, limits, place)?;
+            let announce = |goal: &Goal, faults: u32| {
+                self.host.progress(Progress::Counterexample { line: &report.announcement(setting, goal, faults) });
+            };
+            let mut search = Search::new(&scope, limits);
+            search.failures_left = failures_max.saturating_sub(report.failure_count());
+            search.on_failure = &announce;
+            let searched = self.search_stories(search, limits, place)?;
             report.add(setting, &scope, searched).map_err(|why| self.error(why.into()))?;
         }
 
@@ -87,13 +96,13 @@ impl Scenario {
 
     fn search_stories(
         &self,
-        scope: &Scope,
+        search: Search<'_>,
         limits: Limits,
         (setting, settings): (usize, usize),
     ) -> Result<Searched, Error> {
         let host = &*self.host;
         let panic = std::cell::Cell::new(None);
-        let searched = Search::new(scope, limits).run(&|jobs, play, (done, faults)| {
+        let searched = search.run(&|jobs, play, (done, faults)| {
             host.progress(Progress::Stories { setting, settings, faults, done, budget: limits.stories });
             let played: Result<Vec<Result<_, InputError>>, Abort> =
                 host.map(jobs, |job| host.guarded(|| play(job))).into_iter().collect();

@@ -13,7 +13,7 @@ use crate::{counted, duration};
 #[derive(Debug, clap::Args)]
 pub(super) struct StoryArguments {
     /// Try every small story on one key instead of random faults, and find the fewest faults that violate each property
-    #[arg(long, requires = "file", conflicts_with_all = ["seeds", "as_is", "fail_fast", "skip_sla"])]
+    #[arg(long, requires = "file", conflicts_with_all = ["seeds", "as_is", "skip_sla"])]
     exhaustive: bool,
     /// The most faults in a story, instead of 3
     #[arg(long, value_name = "N", requires = "exhaustive", value_parser = super::count::<u32>(0..=16))]
@@ -144,9 +144,13 @@ fn opened(arguments: &CheckArguments, file: &str) -> Result<Scenario, Stop> {
 fn checked_exhaustively(arguments: &CheckArguments, file: &str) -> Result<ExhaustiveCheck, Stop> {
     let StoryArguments { faults, budget, .. } = arguments.stories;
     let usual = ExhaustiveOptions::default();
-    let options =
-        ExhaustiveOptions { faults: faults.unwrap_or(usual.faults), budget: budget.map_or(usual.budget, u64::from) };
-    let terminal = Terminal::new(arguments.jobs.count, Display::Progress);
+    let options = ExhaustiveOptions {
+        faults: faults.unwrap_or(usual.faults),
+        budget: budget.map_or(usual.budget, u64::from),
+        fail_fast: arguments.fail_fast.map(u64::from),
+    };
+    let display = if arguments.quiet { Display::Progress } else { Display::Counterexamples };
+    let terminal = Terminal::new(arguments.jobs.count, display);
     terminal.with(opened(arguments, file)?, |scenario| scenario.check_exhaustively_until_stopped(&options))
 }
 

@@ -19,6 +19,8 @@ pub(super) enum Display {
     Time,
     /// Progress, and each failing seed on standard output.
     FailingSeeds,
+    /// Progress, and a line on standard error for each counterexample of an exhaustive check.
+    Counterexamples,
 }
 
 pub(super) struct Terminal {
@@ -140,7 +142,7 @@ impl Terminal {
                 runs,
                 budget,
             )),
-            Progress::Message(_) => None,
+            Progress::Message(_) | Progress::Counterexample { .. } => None,
         }
     }
 }
@@ -161,6 +163,7 @@ impl Host for Terminal {
     fn progress(&self, progress: Progress<'_>) {
         match progress {
             Progress::Message(line) => say(line),
+            Progress::Counterexample { line } if self.display == Display::Counterexamples => say(line),
             Progress::Runs { done, total, .. } => stop::listen(done < total),
             Progress::Fitting { .. }
             | Progress::Shrinking { .. }

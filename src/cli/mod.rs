@@ -233,7 +233,7 @@ struct CheckArguments {
     /// Also print every setting and failing seed, the table of properties and the coverage points
     #[arg(long)]
     details: bool,
-    /// Stop after this number of failing seeds
+    /// Stop after this number of failing seeds, or of properties with --exhaustive
     #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
     fail_fast: Option<u32>,
     /// Print only errors, and what --format asks for

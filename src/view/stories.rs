@@ -36,7 +36,7 @@ pub struct StoryFinding {
     pub faults: Option<u32>,
     /// No story with up to so many faults violates the property.
     pub survives: Option<u32>,
-    /// Why no story could have violated the property, if none could.
+    /// Why no story could have violated the property, or that `fail_fast` ended its search.
     pub not_tested: Option<String>,
     /// What happens in the violating story, in sentences.
     pub steps: Vec<String>,
@@ -72,6 +72,8 @@ pub(crate) struct Report {
     /// Those that the stories of all settings could have.
     allowed: Vec<FaultKind>,
     pub is_interrupted: bool,
+    /// The properties whose search `fail_fast` ended early in some setting.
+    unfinished: Vec<String>,
     /// Why its stories could not be written.
     pub output_error: Option<String>,
     /// What else the clusters can suffer, and no story has.
@@ -98,6 +100,7 @@ impl Report {
             had: Kinds::default(),
             allowed: FaultKind::ALL.into(),
             is_interrupted: false,
+            unfinished: Vec::new(),
             beyond: BTreeSet::new(),
             keys: BTreeSet::new(),
             has_one_setting: loaded.settings.len() == 1,
@@ -132,6 +135,12 @@ impl Report {
 
         for (goal, answer) in scope.goals.iter().zip(searched.answers) {
             let mut finding = self.finding(setting, goal, &answer);
+            if searched.has_failed_fast && matches!(answer, Answer::Survived(_)) {
+                finding.not_tested = Some("--fail-fast left its search unfinished".into());
+                if !self.unfinished.contains(&finding.property) {
+                    self.unfinished.push(finding.property.clone());
+                }
+            }
             // A scenario that writes nothing has not passed, although it names no property.
             if searched.stories == 0 {
                 finding.status = Status::Inconclusive;
@@ -199,6 +208,16 @@ impl Report {
         let without_steps = Some("stories take the place of the script; `run` judges it");
         self.checklist =
             Checklist::new(loaded, expectations, &Command { handling: &handling, without_steps, removed: &removed });
+    }
+
+    pub fn failure_count(&self) -> u64 {
+        self.findings.iter().filter(|finding| finding.status == Status::Violated).count() as u64
+    }
+
+    /// The line that reports a violation while the search is still running.
+    pub fn announcement(&self, setting: &Setting, goal: &Goal, faults: u32) -> String {
+        let subject = screen::subject(&goal.name(), &describe(&setting.values));
+        format!("{}: found a violation of {subject} ({})", self.name, counted(faults, "fault"))
     }
 
     pub fn omissions(&self) -> &[Omission] {

@@ -224,10 +224,8 @@ fn beyond(user: &Spec, pace: Pace, kinds: Kinds, joiners: usize) -> Vec<&'static
         (any(|group| group.retries > 0), "retries of clients"),
         (any(|group| group.shares().remove > 0.0), "removals from sets"),
         (any(ClientGroup::deletes) && keeps_long, "outages that outlast tombstones"),
-        (
-            has_unplayed_window || hints.is_some_and(|hints| hints.ttl > Some(LONGEST_WAIT)),
-            "outages that outlast hints",
-        ),
+        (has_unplayed_window, "outages that outlast hints"),
+        (!has_unplayed_window && hints.is_some_and(|hints| hints.ttl > Some(LONGEST_WAIT)), "expiry of stored hints"),
         (matches!(cluster.versioning, Versioning::VectorClock(_)), "clocks that grow until they are truncated"),
     ];
     all.into_iter().filter_map(|(applies, words)| applies.then_some(words)).collect()

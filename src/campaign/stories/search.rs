@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use super::faults::Kinds;
+use super::goals::Goal;
 use super::outlook::{Agenda, Outlook};
 use super::play::{Answer, Job, StoryRun};
 use super::schedules::Next;
@@ -40,6 +41,8 @@ pub(crate) struct Searched {
     pub tried: Kinds,
     /// Whether the runner has ended it.
     pub is_stopped: bool,
+    /// Whether it ended early because enough asserted goals were violated.
+    pub has_failed_fast: bool,
 }
 
 /// Plays jobs in parallel, given the number of stories so far and the faults of these. `None` ends the search.
@@ -54,6 +57,10 @@ pub(crate) struct Search<'a> {
     scope: &'a Scope,
     limits: Limits,
     pub(super) prunes: bool,
+    /// How many more asserted goals may be violated before the search ends. The current batch is always finished.
+    pub failures_left: u64,
+    /// Called when an asserted goal is first violated, with the number of faults.
+    pub on_failure: &'a dyn Fn(&Goal, u32),
     agenda: Agenda<'a>,
     /// By faults, phases and choices, so that the simplest story is found first.
     queue: BTreeMap<u64, VecDeque<Job>>,
@@ -66,7 +73,18 @@ pub(crate) struct Search<'a> {
 impl<'a> Search<'a> {
     pub fn new(scope: &'a Scope, limits: Limits) -> Search<'a> {
         let (queue, known, opportunities, tried) = Default::default();
-        Search { scope, limits, prunes: true, agenda: Agenda::new(scope), queue, known, opportunities, tried }
+        Search {
+            scope,
+            limits,
+            prunes: true,
+            failures_left: u64::MAX,
+            on_failure: &|_, _| {},
+            agenda: Agenda::new(scope),
+            queue,
+            known,
+            opportunities,
+            tried,
+        }
     }
 
     pub fn run(mut self, runner: &Runner<'_>) -> Result<Searched, InputError> {
@@ -77,7 +95,13 @@ impl<'a> Search<'a> {
         let mut hasher = xxhash_rust::xxh3::Xxh3Default::new();
         let mut finished = Some(self.limits.faults);
         let mut is_stopped = false;
+        let mut has_failed_fast = false;
         while let Some((faults, batch)) = self.next_batch() {
+            if self.failures_left == 0 {
+                finished = faults.checked_sub(1);
+                has_failed_fast = true;
+                break;
+            }
             let is_affordable = stories + batch.len() as u64 <= self.limits.stories;
             let results =
                 is_affordable.then(|| runner(&batch, &|job| job.play(self.scope, &self.agenda), (stories, faults)));
@@ -94,11 +118,19 @@ impl<'a> Search<'a> {
             }
         }
         let answers = self.agenda.answers.into_iter().zip(&self.scope.goals).map(|(answer, goal)| {
-            let untested = if finished.is_some() { self.opportunities.untested(goal.property) } else { None };
+            let untested =
+                if finished.is_some() && !has_failed_fast { self.opportunities.untested(goal.property) } else { None };
             answer
                 .unwrap_or(untested.map_or(Answer::Survived(finished), |untested| Answer::NotTested(untested.because)))
         });
-        Ok(Searched { answers: answers.collect(), stories, digest: hasher.digest128(), tried: self.tried, is_stopped })
+        Ok(Searched {
+            answers: answers.collect(),
+            stories,
+            digest: hasher.digest128(),
+            tried: self.tried,
+            is_stopped,
+            has_failed_fast,
+        })
     }
 
     /// The next stories that an open goal still needs, which all have the same number of faults.
@@ -165,8 +197,14 @@ impl<'a> Search<'a> {
         for choice in &story.last().choices {
             self.tried = self.tried.with(self.kinds_of(story, before, *choice));
         }
-        for (goal, answer) in violations {
-            self.agenda.answer(goal, answer);
+        for (number, answer) in violations {
+            let goal = &self.scope.goals[number];
+            if matches!(answer, Answer::Violated { .. }) && goal.is_asserted() && self.agenda.answers[number].is_none()
+            {
+                self.failures_left = self.failures_left.saturating_sub(1);
+                (self.on_failure)(goal, story.faults);
+            }
+            self.agenda.answer(number, answer);
         }
         match (seen.at, story.last().operation) {
             (None, _) => {}

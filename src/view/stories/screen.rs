@@ -2,7 +2,7 @@
 
 use super::{Report, StoryFinding};
 use crate::campaign::Status;
-use crate::measure::wording::{count, counted};
+use crate::measure::wording::{count, counted, list};
 use crate::scenario::swarm::FaultKind;
 use crate::scenario::text::printable;
 use crate::trace::explain::with_and;
@@ -16,9 +16,13 @@ fn stories(number: u64) -> String {
     format!("{} {}", count(number), if number == 1 { "story" } else { "stories" })
 }
 
+pub(super) fn subject(property: &str, setting: &str) -> String {
+    if setting.is_empty() { property.into() } else { format!("{property} with {setting}") }
+}
+
 impl StoryFinding {
     pub(in crate::view) fn subject(&self) -> String {
-        if self.setting.is_empty() { self.property.clone() } else { format!("{} with {}", self.property, self.setting) }
+        subject(&self.property, &self.setting)
     }
 
     /// The finding in one sentence, without a full stop.
@@ -66,6 +70,11 @@ impl Report {
             }
             _ if status == Status::Passed => {
                 format!("{}{}.", self.answer_of_the_stories().trim_end_matches('.'), omissions::reservation(left_out))
+            }
+            _ if !self.unfinished.is_empty() => {
+                let properties = list(self.unfinished.iter().map(String::as_str), 8);
+                let settings = if self.has_one_setting { "" } else { " in some settings" };
+                format!("{} Left unfinished by --fail-fast{settings}: {properties}.", self.answer_of_the_stories())
             }
             _ => self.answer_of_the_stories(),
         }

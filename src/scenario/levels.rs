@@ -1,5 +1,7 @@
 //! The quorums that a scenario's operations wait for, and whether every read quorum intersects every write quorum.
 
+pub(crate) mod overlap;
+
 use serde_json::Value as Json;
 
 use super::decode::Decode;
@@ -325,11 +327,14 @@ fn home_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Option<
         Routing::RingAware(polling) => polling.among == Reach::Near,
         Routing::ClientDriven(_) => true,
     };
+    if stays { located_region(group, name_table) } else { None }
+}
+
+/// The region of a group's clients, if they are all in one.
+fn located_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Option<&'w str> {
     match &group.location {
-        Location::Region(region) if stays => Some(region),
-        Location::Rack(rack) if stays => {
-            name_table.racks.iter().find(|(name, _)| *name == rack.0).map(|(_, of)| &of[..])
-        }
+        Location::Region(region) => Some(region),
+        Location::Rack(rack) => name_table.racks.iter().find(|(name, _)| *name == rack.0).map(|(_, of)| &of[..]),
         _ => None,
     }
 }

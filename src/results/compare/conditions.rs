@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
-use super::groups::{differ_only_in_name, matched_groups, offer_same_load};
+use super::groups::{differ_only_in_name, matched_groups, offer_same_load, offers_more_load};
 use super::guarantees::background_repairs;
 use super::rule::{Measurement, Subject};
 use super::side::{Side, StoredSetting};
@@ -22,6 +22,8 @@ pub(super) struct Conditions {
     pub duration: bool,
     pub faults: bool,
     pub load: bool,
+    /// Whether the load differs only in that some groups send more.
+    pub has_more_load: bool,
     /// Whether the new runs have more time for random faults, and so more and longer ones.
     pub has_more_random_faults: bool,
     pub has_fewer_repairs: bool,
@@ -29,6 +31,8 @@ pub(super) struct Conditions {
     pub is_only_settle: bool,
     /// Maps the new name of each matched client group to its old name.
     pub old_names: BTreeMap<String, String>,
+    /// Two regions that trade places between the old and the new drill, as `region:NAME`.
+    pub swapped_regions: Option<[String; 2]>,
     /// The old and the new `settle`, if both scenarios can be read.
     pub settle: Option<[Span; 2]>,
 }
@@ -40,17 +44,22 @@ impl Conditions {
         let old_names = BTreeMap::from_iter(names.into_iter().map(|[old, new]| (new, old)));
         let old_name = |name: &str| old_names.get(name).map_or(name, String::as_str).to_string();
         let scripts = [Fingerprint::of(old, &str::to_string), Fingerprint::of(new, &old_name)];
+        let has_same_senders = scripts[0].has_same_other_steps(&scripts[1])
+            && [old, new].iter().all(|spec| spec.clients.len() == groups.len());
+        let changed = Vec::from_iter(groups.iter().filter(|[old, new]| !offer_same_load(old, new)));
         Conditions {
             duration: (old.warmup, old.after_recovery) != (new.warmup, new.after_recovery)
                 || old.after_recovery.is_none() && old.duration != new.duration,
             faults: old.faults_by_chance() != new.faults_by_chance() || !scripts[0].has_same_faults(&scripts[1]),
-            load: !scripts[0].has_same_other_steps(&scripts[1])
-                || [old, new].iter().any(|spec| spec.clients.len() != groups.len())
-                || !groups.iter().all(|[old, new]| offer_same_load(old, new)),
+            load: !has_same_senders || !changed.is_empty(),
+            has_more_load: has_same_senders
+                && !changed.is_empty()
+                && changed.iter().all(|[old, new]| offers_more_load(old, new)),
             has_more_random_faults: has_random_faults(new) && new.duration > old.duration,
             has_fewer_repairs: background_repairs(new) < background_repairs(old),
             is_only_settle: Spec { settle: new.settle, ..old.single(0) } == new.single(0),
             old_names,
+            swapped_regions: None,
             settle: Some([old.settle, new.settle]),
         }
     }
@@ -63,7 +72,11 @@ impl Conditions {
     }
 
     pub fn old_name_of<'a>(&'a self, group: &'a str) -> &'a str {
-        self.old_names.get(group).map_or(group, String::as_str)
+        match &self.swapped_regions {
+            Some([old, new]) if group == new => old,
+            Some([old, new]) if group == old => new,
+            _ => self.old_names.get(group).map_or(group, String::as_str),
+        }
     }
 
     /// Whether both sides settled long enough for their last writes to reach all replicas.
@@ -90,6 +103,13 @@ impl Conditions {
             || rows.iter().filter(is_of_repair).any(|measured| measured.row.verdict <= Undecided);
         for measured in rows.iter_mut().filter(|measured| measured.row.lost_guarantee.is_none()) {
             let doubt = match (measured.row.verdict, self.differences()) {
+                // A fault often harms a fixed number of operations, which more load dilutes.
+                (Better, _) if self.has_more_load && !self.duration && !self.faults && measured.has_no_more_events => {
+                    measured.row.verdict = NoChangeSeen;
+                    measured.row.reason = "lower under more load".into();
+                    measured.row.reason_is_size = false;
+                    continue;
+                }
                 (Better, Some(differences)) => format!("other {differences}"),
                 (Worse, _) if measured.subject == Subject::Throughput && self.load => "other load".into(),
                 // In a shorter run, the same number of harmed operations is a larger share.

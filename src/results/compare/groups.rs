@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::scenario::spec::{ClientGroup, Spec};
+use crate::scenario::spec::{Arrival, ClientGroup, Spec};
 
 /// Whether two groups send the same operations at the same times.
 pub(super) fn offer_same_load(old: &ClientGroup, new: &ClientGroup) -> bool {
@@ -10,6 +10,19 @@ pub(super) fn offer_same_load(old: &ClientGroup, new: &ClientGroup) -> bool {
         && (&old.arrival, &old.keys, old.shares()) == (&new.arrival, &new.keys, new.shares())
         && (&old.value_size, &old.read_after) == (&new.value_size, &new.read_after)
         && (old.fan_out, old.scrambled) == (new.fan_out, new.scrambled)
+}
+
+/// Whether the new group sends the same operations as the old one, but at a higher rate or from more closed-loop sessions.
+pub(super) fn offers_more_load(old: &ClientGroup, new: &ClientGroup) -> bool {
+    let mut scaled = ClientGroup { count: new.count.max(old.count), ..old.clone() };
+    match (&mut scaled.arrival, &new.arrival) {
+        (Arrival::Open(open), Arrival::Open(faster)) if faster.rate.per_second() > open.rate.per_second() => {
+            open.rate = faster.rate;
+        }
+        (Arrival::Closed(_), Arrival::Closed(_)) if new.count > old.count => {}
+        _ => return false,
+    }
+    offer_same_load(&scaled, new)
 }
 
 pub(super) fn differ_only_in_name(old: &ClientGroup, new: &ClientGroup) -> bool {

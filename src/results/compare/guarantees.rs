@@ -7,9 +7,11 @@ use super::groups::matched_groups;
 use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_of};
 use crate::check::Property;
 use crate::check::assumptions::Threat;
+use crate::kernel::time::Span;
 use crate::protocol::config::Deletes;
 use crate::scenario::levels::Replicas;
 use crate::scenario::levels::copies_at_ack;
+use crate::scenario::levels::overlap::{GroupQuorums, Overlap, Quorums};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 
@@ -121,6 +123,63 @@ fn is_relied_on(property: Property, reason: &Reason) -> bool {
 
 fn is_about_late_writes(reason: &Reason) -> bool {
     Threat::OF_LATE_WRITES.iter().any(|threat| threat.name() == reason.kind)
+}
+
+/// The client groups whose read quorums no longer intersect the write quorums of some group, by property and reason.
+///
+/// Threats cannot show this if other quorums on the same keys never intersected, as with `local_quorum` in two regions.
+pub(super) fn lost_overlaps<'a>(old: &'a Spec, new: &'a Spec) -> BTreeMap<(Property, &'static str), Vec<&'a str>> {
+    let before = Quorums::new(old);
+    let after = Quorums::new(new);
+    // Groups with equal quorums are merged, because every pair is examined.
+    let mut classes: Vec<([GroupQuorums; 2], Vec<&str>)> = Vec::new();
+    for [old_group, new_group] in matched_groups(old, new) {
+        let quorums = [before.for_group(old_group), after.for_group(new_group)];
+        match classes.iter_mut().find(|(known, _)| *known == quorums) {
+            Some((_, names)) => names.push(&new_group.name),
+            None => classes.push((quorums, vec![&new_group.name])),
+        }
+    }
+
+    let mut lost: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for (reader, names) in &classes {
+        let weakened = |writer: &[GroupQuorums; 2]| {
+            let old_overlap = before.overlap(&reader[0], &writer[0])?;
+            after.overlap(&reader[1], &writer[1]).filter(|new_overlap| *new_overlap < old_overlap)
+        };
+        let loss = if weakened(reader) == Some(Overlap::None) {
+            let is_local = reader[0].has_local_reads();
+            let reason = if is_local { "local quorums no longer overlap" } else { "their quorums no longer overlap" };
+            (Property::ReadYourWrites, reason)
+        } else if classes.iter().any(|(writer, _)| weakened(writer).is_some()) {
+            (Property::Regular, "their quorums no longer overlap those of some writers")
+        } else {
+            continue;
+        };
+        lost.entry(loss).or_default().extend(names);
+    }
+    lost
+}
+
+/// How long a delete is remembered; `None` means forever.
+pub(super) fn tombstone_lifetime(spec: &Spec) -> Option<Span> {
+    match spec.cluster.deletes {
+        Deletes::Tombstone { keep, .. } => keep,
+        Deletes::Remove => Some(Span::ZERO),
+    }
+}
+
+/// The hint window, if clients delete and the lifetime of tombstones was reduced to below it. An outage that hints used
+/// to cover can then undo a delete.
+pub(super) fn undercut_hint_window(old: &Spec, new: &Spec) -> Option<Span> {
+    let window = hint_window_beyond_tombstones(new)?;
+    let is_new = hint_window_beyond_tombstones(old).is_none() && has_lower_limit(Threat::TombstonesExpire, [old, new]);
+    if is_new && new.threats().in_the_long_run().has(Threat::TombstonesExpire) { Some(window) } else { None }
+}
+
+fn hint_window_beyond_tombstones(spec: &Spec) -> Option<Span> {
+    let window = spec.cluster.hints.as_on()?.window?;
+    (tombstone_lifetime(spec)? < window).then_some(window)
 }
 
 /// A note for each new or nearer threat that needs more time than the runs have.

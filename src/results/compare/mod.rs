@@ -12,6 +12,7 @@ pub(crate) mod files;
 mod fisher;
 mod groups;
 mod guarantees;
+mod matching;
 mod pairs;
 mod rule;
 mod run;
@@ -34,7 +35,7 @@ use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::encoding::{keyed, record};
 use crate::measure::wording::{counted, list};
-use crate::scenario::quantity::same_label;
+use matching::{Matching, unify_axis_spellings};
 use setting::Comparison;
 pub(crate) use side::Side;
 use side::StoredSetting;
@@ -267,7 +268,7 @@ impl Changes {
         }
         unify_axis_spellings(&mut settings);
         let Matching { matched, only_old, only_new } = Matching::new(&settings);
-        let compared = matched.into_iter().map(|settings| Comparison::new(sides, settings, tolerance));
+        let compared = matched.into_iter().map(|pair| Comparison::new(sides, pair, tolerance));
         let mut compared: Vec<Comparison<'_>> = compared.collect::<Result<_, _>>()?;
         let seeds = compared.iter().map(|comparison| comparison.seeds);
         let (Some(fewest_seeds), Some(most_seeds)) = (seeds.clone().min(), seeds.max()) else {
@@ -312,7 +313,7 @@ impl Changes {
 
     /// Adds the rows of one setting. `tests` counts those of the second tier in all settings.
     fn add_rows(&mut self, mut comparison: Comparison<'_>, sides: [&Side<'_>; 2], tests: [usize; 2]) {
-        let name = comparison.name().to_string();
+        let name = comparison.name.clone();
         let number = comparison.settings[1].number;
         let with_setting = |row: Change| Change {
             setting: name.clone(),
@@ -321,6 +322,11 @@ impl Changes {
         };
 
         comparison.conditions.mark_confounded(&mut comparison.rows);
+        if comparison.conditions.differences().is_none() {
+            for measured in &mut comparison.rows {
+                measured.credit_gained_guarantee();
+            }
+        }
         let second_tier = comparison.second_tier.rows(tests, &comparison.conditions, &comparison.rows);
         self.rows.extend(comparison.rows.into_iter().map(|measured| with_setting(measured.row)));
         for row in second_tier {
@@ -333,56 +339,6 @@ impl Changes {
         self.rows.extend(comparison.not_compared.into_iter().map(with_setting));
         if let Some(row) = conditions::undecided_if_sampled(sides, comparison.settings) {
             self.rows.push(with_setting(row));
-        }
-    }
-}
-
-/// The settings that are compared with each other, and the names of those without a partner.
-#[derive(Default)]
-struct Matching<'a> {
-    matched: Vec<[&'a StoredSetting; 2]>,
-    only_old: Vec<&'a str>,
-    only_new: Vec<&'a str>,
-}
-
-impl<'a> Matching<'a> {
-    fn new(settings: &'a [Vec<StoredSetting>; 2]) -> Matching<'a> {
-        let by_values = settings
-            .each_ref()
-            .map(|all| BTreeMap::from_iter(all.iter().map(|setting_pair| (setting_pair.values.clone(), setting_pair))));
-        let partner = |side: usize, of: &StoredSetting| {
-            by_values[side].get(&of.values).or_else(|| by_values[side].get(&of.without_drill_location()?)).copied()
-        };
-        let mut all = Matching::default();
-        for old in &settings[0] {
-            match partner(1, old) {
-                Some(new) => all.matched.push([old, new]),
-                None => all.only_old.push(&old.name),
-            }
-        }
-        for new in settings[1].iter().filter(|new| !by_values[0].contains_key(&new.values)) {
-            match partner(0, new) {
-                Some(old) => all.matched.push([old, new]),
-                None => all.only_new.push(&new.name),
-            }
-        }
-        all
-    }
-}
-
-/// Respells old axis values as the new side spells the same quantity, so that their settings match. Spellings that both
-/// sides have are kept, and each value is matched at most once.
-fn unify_axis_spellings([old, new]: &mut [Vec<StoredSetting>; 2]) {
-    let [of_old, of_new] =
-        [&*old, &*new].map(|all| BTreeSet::from_iter(all.iter().flat_map(|setting_pair| setting_pair.values.clone())));
-    let mut unpaired = Vec::from_iter(of_new.difference(&of_old));
-    for (axis, label) in of_old.difference(&of_new) {
-        let Some(at) = unpaired.iter().position(|(on, other)| on == axis && same_label(label, other)) else { continue };
-        let (_, spelling) = unpaired.remove(at);
-        for value in
-            old.iter_mut().filter_map(|setting_pair| setting_pair.values.get_mut(axis)).filter(|value| *value == label)
-        {
-            value.clone_from(spelling);
         }
     }
 }
@@ -411,7 +367,7 @@ fn merged_notes(compared: &[Comparison<'_>]) -> Vec<String> {
         texts.extend_from_slice(&comparison.notes);
         for (position, text) in texts.into_iter().enumerate() {
             let (_, settings) = notes.entry(text).or_insert((position, BTreeSet::new()));
-            settings.insert(comparison.name().to_string());
+            settings.insert(comparison.name.clone());
         }
     }
 

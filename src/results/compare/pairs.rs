@@ -138,6 +138,7 @@ impl<'a> Pairs<'a> {
         let [old, new] = self.all.map(|runs| harmed_share(runs, kind));
         found.family = Family::from_metric(&kind.declaration().metric);
         found.has_only_higher_share = !is_count && !has_event_count_risen(events.iter().copied());
+        found.has_no_more_events = !is_count && !is_count_clearly_higher(events.iter().copied());
         found.is_only_shorter = self.are_drills && new >= old;
         Some(found)
     }
@@ -364,6 +365,7 @@ impl<'a> Pairs<'a> {
         let shares = self.each(|run| slow.count_in(run).map(Events::fraction));
         let mut found = self.values(Subject::Latency, &percentile_name(op, q), "ms", values.map(Some)).with(&shares);
         let counts = self.pairs.iter().map(|pair| pair.map(|run| slow.count_in(run).unwrap_or_default()));
+        found.has_no_more_events = !is_count_clearly_higher(counts.clone());
         found.has_only_higher_share = !has_event_count_risen(counts);
         if counts_failures {
             found.cells = Some([0, 1].map(|side| {
@@ -449,12 +451,17 @@ fn harm_events(run: &StoredRun, kinds: &[CheckHarmKind], is_count: bool) -> Opti
 /// count has clearly risen.
 fn has_event_count_risen(pairs: impl Iterator<Item = [Events; 2]> + Clone) -> bool {
     let [old, new] = [0, 1].map(|side| pairs.clone().map(|pair| pair[side].operations).sum::<u64>());
+    new >= old || is_count_clearly_higher(pairs)
+}
+
+/// Whether the new runs have significantly more events per run.
+fn is_count_clearly_higher(pairs: impl Iterator<Item = [Events; 2]>) -> bool {
     let differences = Vec::from_iter(pairs.map(|[old, new]| new.count as f64 - old.count as f64));
-    let is_clear = || {
-        let (mean, error) = mean_and_error(&differences);
-        mean > student(TAIL, differences.len() - 1) * error
-    };
-    new >= old || differences.len() > 1 && is_clear()
+    if differences.len() < 2 {
+        return false;
+    }
+    let (mean, error) = mean_and_error(&differences);
+    mean > student(TAIL, differences.len() - 1) * error
 }
 
 pub(super) fn percentile_name(op: usize, q: f64) -> String {

@@ -62,6 +62,10 @@ pub(super) struct Measurement {
     pub is_only_shorter: bool,
     /// Whether the number of harmed or slow operations has not clearly risen, even if their share has.
     pub has_only_higher_share: bool,
+    /// For a rate of harmed or slow operations: whether their count per run has not clearly risen.
+    pub has_no_more_events: bool,
+    /// For a harm: whether the change rules it out.
+    pub gains_guarantee: bool,
     /// For a percentile: its quantile, such as 0.99, and the new latencies.
     pub percentile: Option<(f64, Pool)>,
     /// What tables show, if that may not be the values of `row`.
@@ -120,6 +124,15 @@ pub(super) fn moved(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f64; 2], &'s
 impl Measurement {
     fn differs(&self) -> bool {
         self.differences.iter().any(|difference| *difference != 0.0)
+    }
+
+    /// Marks a row as better if the change rules its harm out, however rare the harm was in the old runs.
+    pub fn credit_gained_guarantee(&mut self) {
+        if self.gains_guarantee && self.row.verdict > Undecided && self.row.new == Some(0.0) {
+            self.row.verdict = Better;
+            self.row.reason = "a guarantee is gained".into();
+            self.row.reason_is_size = false;
+        }
     }
 
     /// The mean of only the runs that ended would make "never" look fast.

@@ -7,8 +7,10 @@ use super::conditions::{Conditions, has_random_faults};
 use super::edits::changed_files;
 use super::groups::{differ_only_in_name, matched_groups};
 use super::guarantees::{
-    Weakening, background_repairs, by_property, fewer_copies, fewer_kept, given_up, long_run_threats, weakening,
+    Weakening, background_repairs, by_property, fewer_copies, fewer_kept, given_up, long_run_threats, lost_overlaps,
+    tombstone_lifetime, undercut_hint_window, weakening,
 };
+use super::matching::SettingPair;
 use super::pairs::{Pairs, percentile_name, quantile_ms};
 use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun};
@@ -20,7 +22,7 @@ use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_of};
 use crate::campaign::harms::{Among, CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::{NoticeKind, topic};
 use crate::check::Property;
-use crate::measure::wording::list;
+use crate::measure::wording::{duration, list};
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
 use crate::scenario::spec::{Arrival, ClientGroup, Spec};
@@ -53,6 +55,7 @@ const RECOUNTED: &str = "the two builds count them differently, so run the basel
 pub(super) struct Comparison<'a> {
     sides: [&'a Side<'a>; 2],
     pub settings: [&'a StoredSetting; 2],
+    pub name: String,
     pub conditions: Conditions,
     /// The number of pairs of runs.
     pub seeds: usize,
@@ -71,7 +74,7 @@ pub(super) struct Comparison<'a> {
 impl<'a> Comparison<'a> {
     pub fn new(
         sides: [&'a Side<'a>; 2],
-        settings: [&'a StoredSetting; 2],
+        SettingPair { settings, name, swapped_regions }: SettingPair<'a>,
         tolerance: f64,
     ) -> Result<Comparison<'a>, StoredError> {
         let mut runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
@@ -88,6 +91,7 @@ impl<'a> Comparison<'a> {
             && changed_files(sides).is_empty();
         pairs.have_faults = settings.into_iter().all(has_faults);
         let mut conditions = specs.map(|(old, new)| Conditions::between(old, new)).unwrap_or_default();
+        conditions.swapped_regions = swapped_regions;
         // A drill picks its target and the kind of crash to suit the cluster, so two drills count as equal if their
         // steps last equally long.
         if let Some((old, new)) = specs.filter(|(old, _)| old.after_recovery.is_some() && sides[0].has_cases()) {
@@ -100,6 +104,7 @@ impl<'a> Comparison<'a> {
         let mut comparison = Comparison {
             sides,
             settings,
+            name,
             conditions,
             seeds,
             rows,
@@ -142,12 +147,6 @@ impl<'a> Comparison<'a> {
                 self.notes.push(format!("only in new: {}", notice.text));
             }
         }
-    }
-
-    /// The name of the setting. For a drill `NAME:PLACE` that is matched with `NAME`, this is the longer name.
-    pub fn name(&self) -> &str {
-        let [old, new] = self.settings;
-        if old.name.len() > new.name.len() { &old.name } else { &new.name }
     }
 
     fn add_second_tier(&mut self, pairs: &Pairs<'_>, tolerance: f64) {
@@ -257,7 +256,50 @@ impl<'a> Comparison<'a> {
             let whose = format!(" for the clients {}", list(affected(property, &groups, pairs), 3));
             self.lose_guarantee(property, &whose, &reason, pairs);
         }
+        self.add_lost_overlaps(old, new, pairs);
         self.add_lost_redundancy(old, new, pairs);
+        self.add_short_tombstone_lifetime(old, new, pairs);
+        self.add_gained_guarantees(old, new);
+    }
+
+    fn add_lost_overlaps(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
+        let is_reported = self.row_of(Property::Regular).is_some_and(|at| self.rows[at].row.lost_guarantee.is_some());
+        if is_reported {
+            return;
+        }
+        for ((property, reason), groups) in lost_overlaps(old, new) {
+            self.lose_guarantee(property, &format!(" for the clients {}", list(groups, 3)), reason, pairs);
+        }
+    }
+
+    fn add_short_tombstone_lifetime(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
+        let Some(window) = undercut_hint_window(old, new) else { return };
+        let lifetimes = [old, new].map(|spec| Some(tombstone_lifetime(spec)?.as_ms()));
+        let mut found = pairs.values(Subject::Guarantee, "tombstones kept for", "ms", lifetimes);
+        found.row.lost_guarantee = Some(format!(
+            "an outage within the hint window of {} can undo a delete, since tombstones now expire sooner",
+            duration(window.as_ms())
+        ));
+        self.rows.push(found);
+    }
+
+    /// Reports the guarantees that reverting the change would lose. Milder faults therefore gain none.
+    fn add_gained_guarantees(&mut self, old: &Spec, new: &Spec) {
+        let faults_differ = self.conditions.faults;
+        let lost_if_reverted = LazyCell::new(|| given_up([new, old], &[vec![None], vec![None]], faults_differ));
+        let mut gained = Vec::new();
+        for (property, before, after) in by_property(self.settings.map(|setting| &setting.guarantees[..])) {
+            if before.guaranteed || !after.guaranteed || !lost_if_reverted.contains_key(&(0, property)) {
+                continue;
+            }
+            gained.push(format!("`{}`", property.name()));
+            if let Some(at) = self.row_of(property) {
+                self.rows[at].gains_guarantee = true;
+            }
+        }
+        if !gained.is_empty() {
+            self.notes.push(format!("guaranteed only in new: {}", gained.join(", ")));
+        }
     }
 
     /// Adds what makes data less safe, although runs may show only gains.

@@ -82,16 +82,9 @@ impl StoredSetting {
     pub fn lacks_a_trace(&self) -> bool {
         self.spec.iter().flat_map(|spec| &spec.clients).any(|group| group.is_trace() && group.trace().is_none())
     }
-
-    /// For a drill `NAME:PLACE`, the setting's axis values with plain `NAME`. A side on which that location behaves
-    /// like the first one has only `NAME`.
-    pub fn without_drill_location(&self) -> Option<BTreeMap<String, String>> {
-        let (name, _) = self.values.get(DRILL)?.split_once(':')?;
-        Some(self.values.clone().into_iter().chain([(DRILL.into(), name.into())]).collect())
-    }
 }
 
-const DRILL: &str = "drill";
+pub(super) const DRILL: &str = "drill";
 
 impl<'a> Side<'a> {
     pub fn new(files: &'a Results, journal: Option<&'a [u8]>, source: &'a dyn Source) -> Result<Side<'a>, StoredError> {

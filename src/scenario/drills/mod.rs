@@ -8,6 +8,7 @@ mod subject;
 
 use serde_json::{Value as Json, json};
 
+pub(crate) use places::target_region;
 use places::{Locations, Target};
 pub(crate) use subject::Subject;
 

@@ -1,11 +1,15 @@
 //! Chooses the regions, racks and nodes in which a drill is tried: one of each distinct kind, because losing a small
 //! rack says nothing about losing a large one.
 
+use std::collections::BTreeSet;
+
 use super::Subject;
 use super::subject::loads;
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::sort;
 use crate::network::Site;
+use crate::scenario::name_table::NameTable;
+use crate::scenario::spec::{Action, Spec};
 use crate::workload::config::Routing;
 
 /// Shares and loads that differ by less than this fraction count as equal. Random tokens alone cause such differences.
@@ -192,4 +196,30 @@ impl<'s, 'a> Locations<'s, 'a> {
         }
         victims
     }
+}
+
+/// The region that a written drill hits, judging by its first step; `None` unless that is a single region.
+pub(crate) fn target_region(drill: &Spec) -> Option<String> {
+    let names = NameTable::of(drill);
+    let only_region = |nodes: BTreeSet<usize>| {
+        let region = &names.nodes[*nodes.first()?].region;
+        nodes.iter().all(|node| names.nodes[*node].region == *region).then(|| region.clone())
+    };
+    let selector = match &drill.script.first()?.action {
+        Action::Crash(crash) => &crash.nodes,
+        Action::Pause(pause) => &pause.nodes,
+        Action::Slow(slow) => &slow.nodes,
+        Action::Join(join) => return Some(names.nodes[names.node(&join.node)?].region.clone()),
+        Action::Cut(cut) => {
+            let [isolated, others] = cut.between.as_deref()? else { return None };
+            // A partition between two regions hits both alike.
+            if only_region(names.nodes_of(others)?).is_some() {
+                return None;
+            }
+            isolated
+        }
+        // No drill with a place begins with another action.
+        _ => return None,
+    };
+    only_region(names.nodes_of(selector)?)
 }

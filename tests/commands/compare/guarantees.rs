@@ -3,7 +3,7 @@
 use dynamo_sim::ChangeVerdict::Worse;
 use dynamo_sim::Status;
 
-use super::{PLAIN, compared_files, compared_options, edit, reverse, row, swept};
+use super::{PLAIN, compared_files, compared_json, compared_options, edit, measures_with, reverse, row, swept};
 use crate::common::copy_of;
 
 /// What `compare` says of a change, with this exit status.
@@ -131,9 +131,55 @@ fn a_lost_guarantee_names_the_affected_clients_and_is_listed_after_observed_anom
 #[ignore = "slow"]
 fn a_hint_or_tombstone_limit_that_the_runs_cannot_reach_is_mentioned_but_no_regression() {
     let folder = copy_of(&["compare/groups"]);
-    for (name, change) in [("bank", "deletes.tombstone.keep=1h"), ("carts", "hints.max_per_node=10000000")] {
+    for (name, change) in [("bank", "deletes.tombstone.keep=4h"), ("carts", "hints.max_per_node=10000000")] {
         let new = format!("{name}.json --set cluster.{change}");
         compared_files(&folder, [&format!("{name}.json"), &new], 0, &["not within these runs"]);
     }
     compared_files(&folder, ["carts.json", "carts.json --set cluster.hints.max_per_node=1000"], 1, &["can be lost"]);
+}
+
+#[test]
+fn quorums_that_stop_overlapping_are_worse_although_others_never_overlapped() {
+    let own_writes = &["read-your-writes violations"][..];
+    let everywhere = r#"--set clients=[{"count":2,"rate":"20/s","mix":{"get":1,"put":1}}]"#;
+    // Each region has 3 replicas: 2 + 2 and 1 + 3 overlap, and 1 + 2 do not.
+    for (given, change, worse) in [
+        ("", "--set r=local_one", own_writes),
+        ("", "--set clients.eu.r=local_one", own_writes),
+        (everywhere, "--set r=local_one", own_writes),
+        ("--set clients.eu.r=all", "--set clients.eu.r=local_quorum", &["stale reads"]),
+        ("", "--set clients.eu.r=local_one --set clients.eu.w=all", &[]),
+        (r#"--set clients.eu.mix={"get":1}"#, "--set clients.eu.r=local_one", &[]),
+    ] {
+        let changes = compared_json(&format!("run regions.json {given}"), change);
+        assert_eq!(measures_with("worse", &changes), worse, "{given} {change}");
+    }
+}
+
+#[test]
+fn tombstones_that_newly_expire_within_the_hint_window_are_worse() {
+    // Cassandra's hint window is 3 h.
+    for (deletes, old, new, status) in [
+        (1, "10d", "179min", "broken"),
+        (1, "forever", "1h", "broken"),
+        (1, "10d", "3h", "held"),
+        (1, "2h", "1h", "held"),
+        (0, "10d", "1h", "held"),
+    ] {
+        let keep = "--set cluster.deletes.tombstone.keep";
+        let command = format!("run regions.json --set clients.us.mix.delete={deletes} {keep}={old}");
+        assert_eq!(compared_json(&command, &format!("{keep}={new}"))["status"], status, "{old} → {new}");
+    }
+}
+
+#[test]
+fn a_guarantee_is_gained_by_durable_writes_but_not_by_milder_faults() {
+    let command = r#"sweep gate.json --seeds 5 --set duration=200ms --set settle=0s --set cluster.storage.flush=1s
+        --set script=[{"at":"0ms","for":"1ms","crash":{"nodes":"n1","disk":"tail_lost"}}]"#;
+    for (change, is_gained) in [("cluster.storage.flush=before_ack", true), ("script.0.crash.disk=kept", false)] {
+        let changes = compared_json(command, &format!("--set {change}"));
+        assert_eq!(measures_with("better", &changes).contains(&"lost writes"), is_gained, "{changes}");
+        assert_eq!(changes["notes"].to_string().contains("no_lost_acknowledged_writes"), is_gained, "{changes}");
+        assert_eq!(changes["status"], "held");
+    }
 }

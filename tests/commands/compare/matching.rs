@@ -4,7 +4,9 @@ use dynamo_sim::ChangeVerdict::{Better, Worse};
 use dynamo_sim::Status;
 use serde_json::json;
 
-use super::{PLAIN, compared_files, compared_options, drilled, edit, has_better, reverse, swept};
+use super::{
+    PLAIN, compared_files, compared_json, compared_options, drilled, edit, has_better, measures_with, reverse, swept,
+};
 use crate::common::{copy_of, printed};
 
 #[test]
@@ -76,5 +78,49 @@ fn rolling_faults_and_partitions_match_their_step_by_step_equivalents() {
         edit(&folder, "strict.json", |file| file["script"] = long);
         folder.ok("run edited.json -o long --force");
         assert_eq!(printed(&folder.run("compare short long")).contains("differ in faults"), differ);
+    }
+}
+
+/// Compares short drills, each of which pauses one region. `old` and `new` list their labels and regions.
+#[track_caller]
+fn compare_regional_drills(options: &str, [old, new]: [&[(&str, &str)]; 2]) -> serde_json::Value {
+    let [old, new] = [old, new].map(|drills| {
+        let points = drills.iter().map(|(label, region)| {
+            let step = json!({ "at": "100ms", "for": "500ms", "pause": format!("region:{region}") });
+            json!({ "label": label, "set": { "script": [step] } })
+        });
+        format!("--set sweep.axes={}", json!([{ "name": "drill", "cases": true, "points": Vec::from_iter(points) }]))
+    });
+    compared_json(&format!("sweep regions.json --seeds 8 --set duration=1s {options} {old}"), &new)
+}
+
+#[test]
+fn drills_are_paired_by_the_region_of_their_target() {
+    let changes =
+        compare_regional_drills("", [&[("pause", "us"), ("pause:eu", "eu")], &[("pause", "eu"), ("pause:us", "us")]]);
+    assert_eq!(changes["status"], "held");
+    assert_eq!(measures_with("identical", &changes).len(), changes["rows"].as_array().unwrap().len());
+}
+
+#[test]
+fn a_drill_may_move_to_an_equivalent_region() {
+    let everywhere = r#"--set clients=[{"count":2,"rate":"100/s","mix":{"get":1}}]"#;
+    let changes = compare_regional_drills(everywhere, [&[("pause", "us")], &[("pause", "eu")]]);
+    assert_eq!(changes["status"], "held", "{changes}");
+}
+
+#[test]
+fn a_failure_rate_that_more_load_dilutes_passes_unless_the_count_rises() {
+    // One node is down, so every read of `all` fails, and no read of `one` does.
+    let command = r#"sweep gate.json --seeds 8 --set duration=1s --set settle=0s --set expect=null --set cluster.nodes=3
+        --set network.within_region=1ms --set network.client=1ms --set script=[{"at":"0s","crash":"n1"}]
+        --set clients=[{"name":"all","r":3,"rate":"20/s","mix":{"get":1}},{"name":"one","r":1,"rate":"20/s","mix":{"get":1}}]"#;
+    for (change, verdict) in [
+        ("--set clients.one.rate=200/s", "no change seen"),
+        ("--set clients.one.rate=200/s --set clients.all.rate=40/s", "undecided"),
+        ("--set clients.one.rate=200/s --set clients.all.rate=10/s", "undecided"),
+    ] {
+        let changes = compared_json(command, change);
+        assert!(measures_with(verdict, &changes).contains(&"failed operations"), "{change}: {changes}");
     }
 }

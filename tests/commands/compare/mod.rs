@@ -67,6 +67,20 @@ fn compared_options(command: &str, [old, new]: [&str; 2], exit: i32, says: &[&st
     place.exits("compare old new", exit, says)
 }
 
+/// The JSON of `compare` for a command on a file of `regressions/`, without and with a change.
+#[track_caller]
+fn compared_json(command: &str, change: &str) -> Json {
+    let place = copy_of(&["compare/regressions"]);
+    place.ok(&format!("{command} -q -o old"));
+    place.ok(&format!("{command} -q -o new {change}"));
+    serde_json::from_slice(&place.run("compare old new --format json").stdout).unwrap()
+}
+
+fn measures_with<'a>(verdict: &str, changes: &'a Json) -> Vec<&'a str> {
+    let rows = changes["rows"].as_array().unwrap().iter().filter(|row| row["verdict"] == verdict);
+    rows.map(|row| row["measure"].as_str().unwrap()).collect()
+}
+
 const PLAIN: &str = "sweep one-copy.json --seeds 8 --set duration=2s";
 
 /// Saves an edited copy of a scenario as `edited.json`.

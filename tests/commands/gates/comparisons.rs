@@ -27,7 +27,7 @@ fn one_failure_under_faults_is_named_and_a_small_shift_shows_what_was_tested() {
 fn a_suite_keeps_the_note_that_longer_runs_lose_a_guarantee() {
     let place = inputs();
     place.ok("run cassandra.json node.json --seeds 2 -o old");
-    place.ok("run cassandra.json node.json --seeds 2 --set cluster.deletes.tombstone.keep=60s -o new");
+    place.ok("run cassandra.json node.json --seeds 2 --set cluster.deletes.tombstone.keep=4h -o new");
     for format in ["text", "markdown", "junit", "json"] {
         place.exits(&format!("compare old new --format {format}"), 0, &["longer ones lose guarantees"]);
     }

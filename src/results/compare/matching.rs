@@ -1,0 +1,139 @@
+//! Pairs the settings of two results: by their values on the axes, and drills also by the region that they hit.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::side::{DRILL, StoredSetting};
+use crate::campaign::runs::names::REGION;
+use crate::scenario::drills::target_region;
+use crate::scenario::name_table::NameTable;
+use crate::scenario::quantity::same_label;
+
+/// An old and a new setting that are compared.
+pub(super) struct SettingPair<'a> {
+    pub settings: [&'a StoredSetting; 2],
+    pub name: String,
+    /// The regions that the old and the new drill hit, as `region:NAME`, if one stands for the other.
+    pub swapped_regions: Option<[String; 2]>,
+}
+
+impl<'a> SettingPair<'a> {
+    fn new(settings: [&'a StoredSetting; 2], name: String) -> SettingPair<'a> {
+        SettingPair { settings, name, swapped_regions: swapped_regions(settings) }
+    }
+}
+
+/// The settings that are compared with each other, and the names of those without a partner.
+#[derive(Default)]
+pub(super) struct Matching<'a> {
+    pub matched: Vec<SettingPair<'a>>,
+    pub only_old: Vec<&'a str>,
+    pub only_new: Vec<&'a str>,
+}
+
+impl<'a> Matching<'a> {
+    pub fn new([old_settings, new_settings]: &'a [Vec<StoredSetting>; 2]) -> Matching<'a> {
+        let old_index = Index::new(old_settings);
+        let new_index = Index::new(new_settings);
+        let mut matching = Matching::default();
+        let mut paired_new = BTreeSet::new();
+        for old in old_settings {
+            let Some(new) = new_index.partner(old) else {
+                matching.only_old.push(&old.name);
+                continue;
+            };
+            let is_mutual = old_index.partner(new).is_some_and(|partner| partner.number == old.number);
+            let name = if is_mutual {
+                paired_new.insert(new.number);
+                // Of two spellings of the same values, the longer one is shown.
+                let is_respelled = old.values == new.values && old.name.len() > new.name.len();
+                if is_respelled { old.name.clone() } else { new.name.clone() }
+            } else if new_settings.iter().any(|setting| setting.name == old.name) {
+                format!("{} of old", old.name)
+            } else {
+                old.name.clone()
+            };
+            matching.matched.push(SettingPair::new([old, new], name));
+        }
+        for new in new_settings.iter().filter(|new| !paired_new.contains(&new.number)) {
+            match old_index.partner(new) {
+                Some(old) => matching.matched.push(SettingPair::new([old, new], new.name.clone())),
+                None => matching.only_new.push(&new.name),
+            }
+        }
+        matching
+    }
+}
+
+/// The settings of one side, by [`values_without_place`].
+struct Index<'a>(BTreeMap<BTreeMap<String, String>, Vec<&'a StoredSetting>>);
+
+impl<'a> Index<'a> {
+    fn new(settings: &'a [StoredSetting]) -> Index<'a> {
+        let mut index = Index(BTreeMap::new());
+        for setting in settings {
+            index.0.entry(values_without_place(setting)).or_default().push(setting);
+        }
+        index
+    }
+
+    /// Finds the partner for a setting of the other side. The label of a drill depends on the ring, so its region comes
+    /// first. A place without a drill of its own is represented by the plain `NAME`.
+    fn partner(&self, setting: &StoredSetting) -> Option<&'a StoredSetting> {
+        let plain = values_without_place(setting);
+        let candidates = self.0.get(&plain)?;
+        let region = drill_region(setting);
+        if region.is_some() {
+            let nearby = candidates.iter().filter(|other| drill_region(other) == region);
+            if let Some(best) = nearby.min_by_key(|other| other.values != setting.values) {
+                return Some(best);
+            }
+        }
+        let equal = candidates.iter().find(|other| other.values == setting.values);
+        equal.or_else(|| candidates.iter().find(|other| other.values == plain)).copied()
+    }
+}
+
+/// The values on the axes, with `NAME` for a drill `NAME:PLACE`.
+fn values_without_place(setting: &StoredSetting) -> BTreeMap<String, String> {
+    let mut values = setting.values.clone();
+    if let Some(label) = values.get_mut(DRILL)
+        && let Some(colon) = label.find(':')
+    {
+        label.truncate(colon);
+    }
+    values
+}
+
+fn drill_region(setting: &StoredSetting) -> Option<String> {
+    if setting.values.contains_key(DRILL) { target_region(setting.spec.as_ref()?) } else { None }
+}
+
+/// Only one of several equivalent regions is drilled, and the ring decides which.
+fn swapped_regions(settings: [&StoredSetting; 2]) -> Option<[String; 2]> {
+    let targets = [drill_region(settings[0])?, drill_region(settings[1])?];
+    if targets[0] == targets[1] {
+        return None;
+    }
+    for setting in settings {
+        let regions = NameTable::of(setting.spec.as_ref()?).regions;
+        if !targets.iter().all(|target| regions.contains(target)) {
+            return None;
+        }
+    }
+    Some(targets.map(|target| format!("{REGION}{target}")))
+}
+
+/// Respells old axis values as the new side spells the same quantity, so that their settings match. Spellings that both
+/// sides have are kept, and each value is matched at most once.
+pub(super) fn unify_axis_spellings([old, new]: &mut [Vec<StoredSetting>; 2]) {
+    let [of_old, of_new] =
+        [&*old, &*new].map(|all| BTreeSet::from_iter(all.iter().flat_map(|setting| setting.values.clone())));
+    let mut unpaired = Vec::from_iter(of_new.difference(&of_old));
+    for (axis, label) in of_old.difference(&of_new) {
+        let Some(at) = unpaired.iter().position(|(on, other)| on == axis && same_label(label, other)) else { continue };
+        let (_, spelling) = unpaired.remove(at);
+        for value in old.iter_mut().filter_map(|setting| setting.values.get_mut(axis)).filter(|value| *value == label) {
+            value.clone_from(spelling);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Whether the read quorums of one client group intersect the write quorums of another.
+//!
+//! Clients are assumed to use coordinators in their own region, so an overlap here is weaker than a guarantee.
+
+use super::{Demand, Demands, QuorumOverride, Replicas, located_region};
+use crate::scenario::name_table::NameTable;
+use crate::scenario::spec::{ClientGroup, Spec};
+
+/// When a read quorum must intersect a write quorum, from the weakest to the strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Overlap {
+    None,
+    /// Only if the reader and the writer are in the same region.
+    WithinRegion,
+    Always,
+}
+
+/// The quorums of one client group. Groups with equal values have the same overlaps.
+#[derive(PartialEq, Eq)]
+pub(crate) struct GroupQuorums {
+    reads: Vec<Demand>,
+    writes: Vec<Demand>,
+    /// An index into [`Quorums::key_sets`].
+    key_set: Option<usize>,
+}
+
+impl GroupQuorums {
+    pub fn has_local_reads(&self) -> bool {
+        self.reads.iter().any(|read| read.has(super::Scope::Local))
+    }
+}
+
+/// The quorums of a scenario's client groups.
+pub(crate) struct Quorums<'a> {
+    spec: &'a Spec,
+    names: NameTable,
+    /// The sets of groups that share keys.
+    key_sets: Vec<Vec<&'a ClientGroup>>,
+}
+
+impl<'a> Quorums<'a> {
+    pub fn new(spec: &'a Spec) -> Quorums<'a> {
+        Quorums { spec, names: NameTable::of(spec), key_sets: spec.groups_by_shared_keys() }
+    }
+
+    pub fn for_group(&self, group: &ClientGroup) -> GroupQuorums {
+        let location = located_region(group, &self.names);
+        let region = self.names.regions.iter().position(|name| Some(name.as_str()) == location);
+        let region = region.map(|index| index as u32);
+        let mut demands = self.demands(Vec::new(), Vec::new());
+        for overrides in QuorumOverride::all_of_group(group) {
+            if group.reads() {
+                demands.add_read(overrides, region);
+            }
+            if group.writes() {
+                demands.add_write(overrides, region);
+            }
+        }
+        let key_set = self.key_sets.iter().position(|groups| groups.iter().any(|other| other.name == group.name));
+        GroupQuorums { reads: demands.reads, writes: demands.writes, key_set }
+    }
+
+    /// Returns `None` if `reader` reads nothing that `writer` writes.
+    pub fn overlap(&self, reader: &GroupQuorums, writer: &GroupQuorums) -> Option<Overlap> {
+        if reader.reads.is_empty() || writer.writes.is_empty() || reader.key_set != writer.key_set {
+            return None;
+        }
+        let demands = self.demands(reader.reads.clone(), writer.writes.clone());
+        if demands.meet(&demands.reads, &demands.writes) {
+            return Some(Overlap::Always);
+        }
+
+        let mut overlap = Overlap::None;
+        for region in 0..demands.replicas.regions {
+            let reads = in_region(&demands.reads, region);
+            let writes = in_region(&demands.writes, region);
+            if reads.is_empty() || writes.is_empty() {
+                continue;
+            }
+            if !demands.meet(&reads, &writes) {
+                return Some(Overlap::None);
+            }
+            overlap = Overlap::WithinRegion;
+        }
+        Some(overlap)
+    }
+
+    fn demands(&self, reads: Vec<Demand>, writes: Vec<Demand>) -> Demands<'a> {
+        Demands { replicas: Replicas::of(self.spec, &self.names), reads, writes }
+    }
+}
+
+/// Restricts demands to the clients in one region.
+fn in_region(demands: &[Demand], region: u32) -> Vec<Demand> {
+    let present = demands.iter().filter(|demand| demand.region.is_none() || demand.region == Some(region));
+    present.map(|demand| Demand { region: Some(region), ..*demand }).collect()
+}

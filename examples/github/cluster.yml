@@ -14,6 +14,8 @@ env:
   FAULTS: 1
   DRILLS: node-down rolling-restart
   DRILL_SEEDS: 20
+  # What every drill must meet, separated by `;`. This replaces the `expect` of the base; "" uses that instead.
+  DRILL_BOUNDS: lost.writes = 0
 jobs:
   simulate:
     runs-on: ubuntu-latest
@@ -59,14 +61,16 @@ jobs:
         if: ${{ !cancelled() }}
         run: |
           read -ra drills <<< "$DRILLS"
-          dynamo-sim drill "$BASE" "${drills[@]}" --seeds "$DRILL_SEEDS" -o results/pr-drills --format markdown >> "$GITHUB_STEP_SUMMARY"
+          IFS=';' read -ra bounds <<< "$DRILL_BOUNDS"
+          dynamo-sim drill "$BASE" "${drills[@]}" "${bounds[@]/#/--require=}" --seeds "$DRILL_SEEDS" -o results/pr-drills --format markdown >> "$GITHUB_STEP_SUMMARY"
       - name: Compare the drills
         if: ${{ !cancelled() }}
         run: |
           [ -f "$RUNNER_TEMP/base/$BASE" ] || exit 0
           read -ra drills <<< "$DRILLS"
+          IFS=';' read -ra bounds <<< "$DRILL_BOUNDS"
           # A violated expectation must not end the step. Missing results fail the comparison.
-          dynamo-sim drill "$RUNNER_TEMP/base/$BASE" "${drills[@]}" --seeds "$DRILL_SEEDS" -o results/base-drills --quiet || true
+          dynamo-sim drill "$RUNNER_TEMP/base/$BASE" "${drills[@]}" "${bounds[@]/#/--require=}" --seeds "$DRILL_SEEDS" -o results/base-drills --quiet || true
           dynamo-sim compare results/base-drills results/pr-drills --format markdown >> "$GITHUB_STEP_SUMMARY"
       - name: Compare the scenarios
         if: ${{ !cancelled() }}

@@ -41,6 +41,8 @@ fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
 fn steps_of_the_workflow(folder: &Folder, own_env: &str, is_wanted: fn(&&str) -> bool) -> Vec<i32> {
     let env = "BASE=cluster.json SCENARIOS=scenarios DRILLS=node-down=2s DRILL_SEEDS=5 RUNNER_TEMP=tmp GITHUB_STEP_SUMMARY=summary.md";
     let workflow = read("examples/github/cluster.yml");
+    let bounds = workflow.lines().find_map(|line| line.strip_prefix("  DRILL_BOUNDS: ")).unwrap_or_default();
+    let env = format!("{env} DRILL_BOUNDS='{bounds}'");
     let steps = workflow.split("run: |\n").skip(1).map(|rest| rest.split("\n      - ").next().unwrap());
     steps.filter(is_wanted).map(|step| shell(folder, "", &format!("{env} {own_env}\n{step}")).0).collect()
 }
@@ -112,6 +114,17 @@ fn the_ci_workflow_reports_a_missing_baseline_scenario_and_passes() {
     assert_eq!(ended, [0; 7], "{summary}");
     assert!(summary.starts_with("The base branch has no cluster.json"), "{summary}");
     assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 4, "{summary}");
+}
+
+#[test]
+fn the_drill_step_fails_if_acknowledged_writes_are_lost() {
+    // Updates of one key overlap, and last write wins keeps only one of them.
+    for (versioning, status) in [("dotted", 0), ("last_write_wins", 1)] {
+        let base = serde_json::json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": versioning },
+            "network": { "client": "100ms" }, "clients": [{ "count": 2, "rate": "4/s", "keys": 1, "mix": { "update": 1 } }] });
+        let folder = folder(&[("cluster.json", &base.to_string())]);
+        assert_eq!(steps_of_the_workflow(&folder, "DRILL_SEEDS=1", |step| step.contains(r#"drill "$BASE""#)), [status]);
+    }
 }
 
 #[test]

@@ -126,3 +126,15 @@ fn a_skew_that_has_ended_is_named_as_the_cause_of_a_timestamp() {
     let (code, text) = said(&folder(&[("skew.json", scenario)]), "check skew.json --as-is --seeds 1");
     assert!(code == 1 && in_one_line(&text).contains("(clock of n1 2000 ms ahead until shortly before"), "{text}");
 }
+
+#[test]
+fn two_writes_of_one_session_have_different_names() {
+    // The updates of the only session overlap, so one replaces another that it has not seen.
+    let scenario = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 3, "versioning": "vector_clock" },
+        "network": { "client": "20ms" }, "clients": [ { "count": 1, "rate": "100/s", "keys": 1, "mix": { "update": 1 } } ],
+        "expect": [ "no_lost_acknowledged_writes" ] }"#;
+    let said = crate::common::folder(&[("s.json", scenario)]).exits("check s.json --as-is --seeds 1", 1, &[]);
+    let (_, rest) = said.split_once("replica keeps ").expect(&said);
+    let (kept, dropped) = rest.split_once(", and drops ").expect(&said);
+    assert!(!dropped.starts_with(kept), "{said}");
+}

@@ -77,6 +77,16 @@ impl WriteTracker<'_> {
         }
     }
 
+    /// The subject, with its time if `other` would otherwise read the same.
+    fn distinct_subject(&self, operation: &Operation, other: &Operation) -> String {
+        let subject = self.subject(operation);
+        if subject == self.subject(other) {
+            format!("{subject} (sent at {})", instant(operation.began))
+        } else {
+            subject
+        }
+    }
+
     pub(super) fn quorum(&self, operation: &Operation) -> String {
         let name = |(place, node): (usize, &NodeId)| {
             let name = self.name(*node);
@@ -140,7 +150,7 @@ impl WriteTracker<'_> {
             Fate::Shed => format!("{name} is overloaded or too late, and drops the write"),
             Fate::Stored => format!("{name} stores the write"),
             Fate::Hinted(owner) => format!("{name} keeps the write as a hint for {}", self.name(owner)),
-            Fate::Displaced(by) => format!("{name} keeps {} in the place of the write", self.other(by)),
+            Fate::Displaced(by) => format!("{name} keeps {} in the place of the write", self.replacement(by, write)),
             Fate::Destroyed(DiskFate::Lost) => format!("{name} loses its disk, and the write with it"),
             Fate::Destroyed(DiskFate::TailLost) => format!("{name} loses power before it has flushed the write"),
             Fate::Destroyed(DiskFate::Kept) => format!("{name} crashes while the write is only in its memory"),
@@ -154,15 +164,16 @@ impl WriteTracker<'_> {
         (if is_pending { until } else { at }, clause + &later)
     }
 
-    fn other(&self, write: OpId) -> String {
-        self.operation(write).map_or("an older version".into(), |write| self.subject(write))
+    fn replacement(&self, rival: OpId, write: &Operation) -> String {
+        self.operation(rival).map_or("an older version".into(), |rival| self.distinct_subject(rival, write))
     }
 
     /// When the last replica gives a write up for its rival.
     pub(super) fn displacement(&self, write: &Operation, rival: &Operation) -> Option<Event> {
         let (at, ..) = write.fates.iter().rfind(|(.., fate)| matches!(fate, Fate::Displaced(_)))?;
-
-        Some((*at, format!("the last replica keeps {}, and drops {}", self.subject(rival), self.subject(write))))
+        let kept = self.distinct_subject(rival, write);
+        let dropped = self.distinct_subject(write, rival);
+        Some((*at, format!("the last replica keeps {kept}, and drops {dropped}")))
     }
 
     pub(super) fn cause_in_words(&self, read: &Operation, write: &Operation) -> String {
@@ -187,8 +198,8 @@ impl WriteTracker<'_> {
 
     /// Why replicas prefer a write that had no right to replace another.
     pub(super) fn why_hidden(&self, write: &Operation, rival: &Operation) -> String {
-        let winner = self.subject(rival);
-        let loser = self.subject(write);
+        let winner = self.distinct_subject(rival, write);
+        let loser = self.distinct_subject(write, rival);
         let stamps = [write, rival].map(|operation| operation.version.as_ref().map(Version::stamp));
         let skews = [write.skew.filter(|skew| !skew.has_ended), rival.skew];
         let skew = skews.into_iter().flatten().max_by_key(|skew| !skew.has_ended).map(|skew| {

@@ -16,7 +16,7 @@ use crate::scenario::input_error::InputError;
 use crate::trace::diagram::Diagram;
 use crate::trace::exports::{operations, perfetto};
 use crate::trace::recording::{FindKind, Recording, record};
-use crate::trace::{self, FindFilter, Lines, Style, TraceFilter};
+use crate::trace::{self, FindFilter, Lines, Loss, Style, TraceFilter};
 use crate::view::playback::is_idle;
 
 /// One run, and a filter for its events. The run is simulated when its events are asked for.
@@ -26,6 +26,8 @@ pub struct Trace {
     recording: OnceCell<Recording>,
     /// The keys of the selected operations, while these are the result of [`Trace::find`].
     found_keys: Option<BTreeSet<KeyId>>,
+    /// The losses of the writes that [`Trace::find`] has found.
+    losses: Vec<Loss>,
     /// Whether the lines include the critical path of each operation.
     explains_latencies: bool,
 }
@@ -79,6 +81,7 @@ impl Scenario {
             filter: TraceFilter::default(),
             recording: OnceCell::new(),
             found_keys: None,
+            losses: Vec::new(),
             explains_latencies: false,
         })
     }
@@ -150,10 +153,16 @@ impl Trace {
             None => &self.filter.search(&find_filter, config).map_err(|error| scenario.error(error.into()))?,
         };
         let found = self.filter.select_finds(&find_filter, recording, config);
-        let (description, keys) = found.map_err(|error| scenario.error(error.into()))?.unzip();
-        self.found_keys = keys;
+        let found = found.map_err(|error| scenario.error(error.into()))?;
         self.explains_latencies = finds.slowest > 0;
-        Ok(description)
+        let Some(found) = found else {
+            self.found_keys = None;
+            self.losses.clear();
+            return Ok(None);
+        };
+        self.found_keys = Some(found.keys);
+        self.losses = found.losses;
+        Ok(Some(found.description))
     }
 
     /// Records the whole run now, if an export in this format will need that. [`Trace::find`] then simulates nothing.
@@ -185,6 +194,7 @@ impl Trace {
         let trace = trace::Trace::new(config, &self.filter, style, &Lines::default());
         let mut trace = trace.map_err(|reason| scenario.error(reason))?;
         trace.found_keys = self.found_keys.clone();
+        trace.losses = self.losses.clone().into();
         if self.explains_latencies {
             trace.explain_latencies();
         }

@@ -10,6 +10,7 @@ pub(crate) mod explain;
 pub(crate) mod exports;
 mod filter;
 mod line;
+mod losses;
 mod messages;
 mod node_events;
 mod picked;
@@ -18,12 +19,13 @@ mod recent;
 pub(crate) mod recording;
 mod steps;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde_json::{Value as Json, json};
 
 pub use filter::{Kind, TraceFilter};
 pub use line::{Lines, Style};
+pub(crate) use losses::Loss;
 pub(crate) use picked::FindFilter;
 
 use crate::campaign::runs::simulate::SLICE;
@@ -60,6 +62,8 @@ pub struct Trace<'a> {
     filter: Filter,
     /// The keys of the selected operations, if a search has found them. No other key needs to be watched then.
     pub(crate) found_keys: Option<BTreeSet<KeyId>>,
+    /// The losses that a search has found and that are yet to be shown, in the order of time.
+    pub(crate) losses: VecDeque<Loss>,
     style: Style,
     /// Whether related events are merged into one line. With `all`, each event gets its own line.
     gathers: bool,
@@ -155,6 +159,7 @@ impl<'a> Trace<'a> {
             names,
             filter: Filter::new(asked, config)?,
             found_keys: None,
+            losses: VecDeque::new(),
             style,
             gathers: style == Style::Text && !asked.all,
             columns: Columns { who: (client.max(node) + node + 4).clamp(6, 32), op: op.min(20) },
@@ -182,6 +187,7 @@ impl<'a> Trace<'a> {
     /// Ends the trace with the script steps that violated their expectations, and the run's digest. Both are omitted if
     /// `end` is `None`, as for a run that was cut short.
     pub fn finish(mut self, end: Option<&RunEnd>) {
+        self.emit_losses_before(SimTime::MAX);
         self.flush();
         let Some(end) = end else { return };
         for step in &end.steps {
@@ -396,6 +402,7 @@ impl Observer for Trace<'_> {
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        self.emit_losses_before(now);
         self.tracker.observe(now, observation);
         if let Some(paths) = &mut self.paths {
             paths.observe(now, observation);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::filter::{Filter, Kind, LineTags, TraceFilter};
+use super::losses::{Loss, losses};
 use super::messages::kind_of;
 use super::node_events::op_of;
 use super::recent::Recent;
@@ -80,7 +81,7 @@ impl TraceFilter {
     }
 
     /// Narrows the filter to the requested finds and their related operations. Keys and times choose among the finds,
-    /// but do not truncate them. Returns a sentence about the finds and their keys, or `None` if there are none.
+    /// but do not truncate them. Returns `None` if there are none.
     ///
     /// # Errors
     /// The filter names a key, node or operation that the run does not have.
@@ -89,7 +90,7 @@ impl TraceFilter {
         find_filter: &FindFilter,
         recording: &Recording,
         config: &RunConfig,
-    ) -> Result<Option<(String, BTreeSet<KeyId>)>, InputError> {
+    ) -> Result<Option<SelectedFinds>, InputError> {
         let filter = Filter::new(self, config)?;
         let from = self.from.take().unwrap_or_default();
         let to = self.to.take().unwrap_or(SimTime::MAX);
@@ -99,8 +100,8 @@ impl TraceFilter {
         let slowest = recording.slowest(find_filter.slowest, |operation| is_asked(operation.key, operation.begins));
         let finds: Vec<Find> = finds.copied().chain(slowest).collect();
         let names = Names { config };
-        let shown = finds.iter().take(find_filter.most);
-        let neighbours: BTreeSet<u32> = shown.flat_map(|find| recording.neighbours(find)).collect();
+        let shown = &finds[..finds.len().min(find_filter.most)];
+        let neighbours: BTreeSet<u32> = shown.iter().flat_map(|find| recording.neighbours(find)).collect();
         let neighbours = neighbours.iter().map(|index| &recording.operations[*index as usize]);
         self.ops = neighbours.map(|operation| names.op(operation.id, operation.step)).collect();
         let mut said = describe_finds(&finds, recording, names);
@@ -112,8 +113,16 @@ impl TraceFilter {
         if finds.is_empty() {
             return Ok(None);
         }
-        Ok(Some((said, finds.iter().map(|find| find.key).collect())))
+        let keys = finds.iter().map(|find| find.key).collect();
+        Ok(Some(SelectedFinds { description: said, keys, losses: losses(shown, recording, names) }))
     }
+}
+
+/// The finds to which a filter was narrowed.
+pub(crate) struct SelectedFinds {
+    pub description: String,
+    pub keys: BTreeSet<KeyId>,
+    pub losses: Vec<Loss>,
 }
 
 /// Describes the finds by kind, with their number and their operations.

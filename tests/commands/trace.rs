@@ -343,3 +343,20 @@ fn a_search_of_a_part_of_the_run_says_nothing_about_the_rest() {
     let said = "no such operation among the chosen keys and times";
     folder.exits("trace ce-3-sloppy-stale-after-ack --stale --to 1ms", 0, &[said]);
 }
+
+#[test]
+fn the_trace_of_a_lost_write_shows_each_destroyed_copy_and_then_the_loss() {
+    let scenario = r#"{ "version": 2, "cluster": { "nodes": 3, "anti_entropy": "off" }, "script": [
+        { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1" } },
+        { "at": "1s", "wipe": "n1" }, { "at": "2s", "wipe": ["n2", "n3"] } ] }"#;
+    let place = crate::common::folder(&[("s.json", scenario)]);
+    let mut losses = Vec::new();
+    for line in place.ok("trace s.json --lost --format json").lines() {
+        let line: serde_json::Value = serde_json::from_str(line).unwrap();
+        if line["event"] == "copy_lost" || line["event"] == "write_lost" {
+            losses.push(format!("{} {}", line["at_ms"].as_f64().unwrap(), line["node"].as_str().unwrap_or("all")));
+        }
+    }
+    assert_eq!(losses, ["1000 n1", "2000 n2", "2000 n3", "2000 all"]);
+    assert_eq!(place.ok("trace s.json --lost").matches("LOST").count(), 1);
+}

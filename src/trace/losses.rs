@@ -1,0 +1,95 @@
+//! The lines that show how acknowledged writes were lost. Only a finished run tells which writes are lost, so these
+//! lines come from a recording and are merged into the trace by time.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
+
+use super::Trace;
+use super::filter::{Kind, LineTags};
+use super::recording::{Find, FindKind, Recording};
+use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::sort;
+use crate::kernel::time::SimTime;
+use crate::version::Version;
+use dynamo_sim_data::narration::names::Names;
+
+/// The loss of an acknowledged write, or of one of its copies.
+#[derive(Clone, Debug)]
+pub(crate) struct Loss {
+    at: SimTime,
+    /// The node that loses its copy; `None` for the loss of the write itself.
+    node: Option<NodeId>,
+    key: KeyId,
+    version: Version,
+    operation: String,
+}
+
+/// The losses of the lost writes among `finds`, in the order of time.
+pub(super) fn losses(finds: &[Find], recording: &Recording, names: Names<'_>) -> Vec<Loss> {
+    let mut by_version = BTreeMap::new();
+    for find in finds.iter().filter(|find| find.kind == FindKind::LostWrite) {
+        let write = &recording.operations[find.operation as usize];
+        for &index in &write.made {
+            let version = recording.versions[index as usize].version.clone();
+            let operation = names.op(write.id, write.step);
+            by_version.insert(index, Loss { at: find.at, node: None, key: find.key, version, operation });
+        }
+    }
+
+    let keys = BTreeSet::from_iter(by_version.values().map(|loss| loss.key));
+    let mut losses = Vec::new();
+    let mut held = BTreeMap::new();
+    for stored in recording.stored.iter().filter(|stored| keys.contains(&stored.key)) {
+        let after = Vec::from_iter(stored.versions.iter().filter_map(|version| recording.index_of(version)));
+        let before = held.insert((stored.node, stored.key), after.clone()).unwrap_or_default();
+        // A write that replaces the copy has a line of its own.
+        if stored.by.is_some() {
+            continue;
+        }
+        for index in before.iter().filter(|index| !after.contains(index)) {
+            if let Some(loss) = by_version.get(index) {
+                losses.push(Loss { at: stored.at, node: Some(stored.node), ..loss.clone() });
+            }
+        }
+    }
+
+    // Two coordinators may have made two versions of one write.
+    let mut operations = BTreeSet::new();
+    for (index, loss) in by_version {
+        if operations.insert(recording.versions[index as usize].operation) {
+            losses.push(loss);
+        }
+    }
+    sort::by_key(&mut losses, |loss| (loss.at, loss.node.is_none()));
+    losses
+}
+
+impl Trace<'_> {
+    /// Emits the losses before `now`, so that each follows the events of its instant, which have caused it.
+    pub(super) fn emit_losses_before(&mut self, now: SimTime) {
+        while self.losses.front().is_some_and(|loss| loss.at < now)
+            && let Some(loss) = self.losses.pop_front()
+        {
+            if self.filter.has_key(loss.key) {
+                self.emit_loss(loss);
+            }
+        }
+    }
+
+    fn emit_loss(&mut self, loss: Loss) {
+        let key = self.names.key(loss.key);
+        let write = format!("{key} = {}", self.names.version(&loss.version));
+        let mut fields = vec![("key", json!(key)), ("version", json!(self.names.version_as_data(&loss.version)))];
+        let (tags, who, text) = match loss.node {
+            Some(node) => {
+                let name = self.names.node(node);
+                fields.push(("node", json!(name)));
+                (LineTags::new(Kind::Storage, "copy_lost").node(node), name, format!("loses {write}"))
+            }
+            None => (LineTags::new(Kind::Operations, "write_lost"), "run".into(), format!("{write} is LOST")),
+        };
+        // The operation was selected, but may be too old for the filter to recognise it.
+        self.emit_line(loss.at, &tags.frame(), who, Some(loss.operation), (text, fields));
+    }
+}

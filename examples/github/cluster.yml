@@ -15,6 +15,7 @@ env:
   DRILLS: node-down rolling-restart
   DRILL_SEEDS: 20
   # What every drill must meet, separated by `;`. This replaces the `expect` of the base; "" uses that instead.
+  # If no client writes, choose another bound, since this one is then inconclusive.
   DRILL_BOUNDS: lost.writes = 0
 jobs:
   simulate:

@@ -235,12 +235,13 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
         let shapes = Shapes::new(&schema, [&*schema]);
         if let Some(origin) = field(&layer, regression::FIELD).map(|marker| marker.origin.clone()) {
             let file = layer_written.place.0;
-            if let Err(error) = regression::groups::fill_in(&mut layer, &base) {
+            let notices = regression::groups::fill_in(&mut layer, &base).map_err(|error| {
                 let (name, text) = &bases.files[file];
                 let mut errors = Errors::new(name, text);
                 errors.error_at(format!("{}.groups", regression::FIELD), &origin, error.to_string());
-                return Err(errors);
-            }
+                errors
+            })?;
+            bases.notices.extend(notices);
             layer_written = Written::new(&layer, &layer.origin, file);
             keep_system_under_test((&mut base, &mut written), &layer, &shapes);
         }

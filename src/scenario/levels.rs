@@ -321,7 +321,7 @@ pub fn label(count: u32, level: Option<Level>) -> String {
 }
 
 /// The region that the requests of a group never leave.
-fn home_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Option<&'w str> {
+pub(super) fn home_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Option<&'w str> {
     let stays = match &group.routing {
         Routing::LoadBalancer(balancer) => balancer.among == Among::Near && balancer.failover == Failover::Never,
         Routing::RingAware(polling) => polling.among == Reach::Near,

@@ -5,6 +5,7 @@
 use serde_json::{Value as Json, json};
 
 use super::FIELD;
+use super::requests::PossibleRequests;
 use crate::measure::wording::list;
 use crate::scenario::decode::{Decode, decoded};
 use crate::scenario::input_error::InputError;
@@ -40,17 +41,22 @@ const GROUP_FIELDS: &[&str] = &[
 /// A client group of the base.
 struct BaseGroup {
     name: String,
+    spec: ClientGroup,
     /// The fields as written, with the store's defaults.
     written: Json,
     /// The fields that differ from their defaults, in canonical form, plus the `merge` of a scripted update.
     canonical: Json,
 }
 
-/// Returns `None` if the base's `clients` are invalid.
-fn base_groups(base: &Node) -> Option<Vec<BaseGroup>> {
+/// Returns the base in the spelling of the schema, with the store's defaults.
+fn normalized(base: &Node) -> Json {
     let mut tree = base.clone();
     spelling::respell(&mut tree, &shared_schema());
-    let file = version::with_defaults(&tree).to_json();
+    version::with_defaults(&tree).to_json()
+}
+
+/// Returns `None` if the `clients` of the normalized base are invalid.
+fn base_groups(file: &Json) -> Option<Vec<BaseGroup>> {
     if file["clients"].is_null() {
         return Some(Vec::new());
     }
@@ -63,7 +69,7 @@ fn base_groups(base: &Node) -> Option<Vec<BaseGroup>> {
         update.merge_policy.clone_from(&group.merge_policy);
         let mut canonical = group.encode();
         canonical["merge"] = update.encode()["merge"].take();
-        groups.push(BaseGroup { name: group.name.0, written: written.clone(), canonical });
+        groups.push(BaseGroup { name: group.name.0.clone(), spec: group, written: written.clone(), canonical });
     }
     Some(groups)
 }
@@ -71,7 +77,7 @@ fn base_groups(base: &Node) -> Option<Vec<BaseGroup>> {
 /// Removes from `test` the settings that its clients can take from `base`, and records each client's group.
 /// `group_of` gives the group that a scripted client was derived from.
 pub(crate) fn extract(test: &mut Json, base: &Json, group_of: &dyn Fn(&str) -> Option<String>) {
-    let groups = base_groups(&Node::from_json(base, &Origin::Nowhere)).unwrap_or_default();
+    let groups = base_groups(&normalized(&Node::from_json(base, &Origin::Nowhere))).unwrap_or_default();
     let mut links = serde_json::Map::new();
 
     for step in test.get_mut("script").and_then(Json::as_array_mut).into_iter().flatten() {
@@ -110,14 +116,22 @@ fn remove_shared_fields(object: &mut Json, fields: &[&str], group: &BaseGroup) {
 }
 
 /// Gives the clients of `test` the current settings of their groups in `base`, except those that they set themselves.
-pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<(), InputError> {
-    let Some(links) = test.get(FIELD).and_then(|marker| marker.given("groups")).cloned() else { return Ok(()) };
-    let groups = base_groups(base).ok_or_else(|| InputError::new("the base has invalid `clients`; validate it"))?;
+/// Returns a notice for each kind of request that had to be replaced.
+pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<String>, InputError> {
+    let Some(links) = test.get(FIELD).and_then(|marker| marker.given("groups")).cloned() else { return Ok(Vec::new()) };
+    let base = normalized(base);
+    let groups = base_groups(&base).ok_or_else(|| InputError::new("the base has invalid `clients`; validate it"))?;
+    let specs: Vec<&ClientGroup> = groups.iter().map(|group| &group.spec).collect();
+    let mut requests = PossibleRequests::new(&base, &specs, test);
     let group_name = |client: Option<&Node>| links.get(client?.as_text()?)?.as_text();
 
     for step in items_mut(test, "script") {
         let Some(name) = group_name(step.get("client")) else { continue };
         let Some(group) = find_group(&groups, name)? else { continue };
+        // A substitute for a renamed group may be in another region.
+        if group.name == name {
+            requests.adapt(step, &group.spec);
+        }
         for (kind, fields) in OPERATION_FIELDS {
             let Some(operation) = step.get_mut(kind) else { continue };
             if operation.as_text().is_some() {
@@ -131,7 +145,7 @@ pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<(), I
         let Some(group) = find_group(&groups, name)? else { continue };
         add_missing_fields(copy, GROUP_FIELDS, &group.written);
     }
-    Ok(())
+    Ok(requests.replacements.iter().map(|replacement| format!("{FIELD}: {replacement}")).collect())
 }
 
 /// If the group was renamed or removed, any other will do, provided that all have the same settings.

@@ -1,6 +1,7 @@
 //! The field `regression`, which marks a generated test and limits what the test inherits from its base.
 
 pub(crate) mod groups;
+mod requests;
 
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_128;

@@ -171,3 +171,26 @@ fn generated_tests_are_not_searched_again() {
     project.folder.exits(&WRITE_TESTS.replace('*', "renamed"), 1, &[]);
     assert_eq!(project.tests(), ["scenarios/renamed.json", TEST]);
 }
+
+/// Generates the tests for a harmful edit, and checks that they fail only with that edit.
+#[track_caller]
+fn assert_undoing_fixes_the_test(name: &str, edit: &str) {
+    let project = Project::named(name);
+    project.edit(edit);
+    project.folder.exits(&format!("{WRITE_TESTS} --fail-fast 1"), 1, &[]);
+    let test = &project.tests()[0];
+    for (edit, expected) in [(edit, 1), ("", 0)] {
+        let (code, output) = project.run_test(test, edit);
+        assert_eq!(code, expected, "{edit}: {output}");
+    }
+}
+
+#[test]
+fn a_test_sends_no_updates_once_its_base_has_none() {
+    assert_undoing_fixes_the_test("cassandra", "clients.0.mix.update=2");
+}
+
+#[test]
+fn a_test_uses_local_coordinators_once_its_group_does() {
+    assert_undoing_fixes_the_test("regions", "clients.1.location=nowhere");
+}

@@ -15,6 +15,16 @@ const HARMFUL_EDITS: &[(&str, &str)] = &[
     ("cassandra", "cluster.read_repair=off"),
     ("riak", "cluster.storage.flush=30s cluster.replication.w=1"),
     ("regions", "cluster.replication.w=local_one"),
+    ("dynamo", "cluster.replication.n=5"),
+    ("dynamo", "cluster.anti_entropy=off cluster.read_repair=off"),
+    ("cassandra", "cluster.deletes.tombstone.keep=1s"),
+    ("cassandra", "cluster.versioning.last_write_wins.tick=1s"),
+    ("cassandra", "clients.0.mix.update=2"),
+    ("riak", "cluster.versioning=newest_sibling"),
+    ("riak", "cluster.hints.ttl=1s"),
+    ("regions", "clients.0.routing.ring_aware.among=all"),
+    ("regions", "cluster.replication.n.per_region=1 cluster.storage.flush=10s"),
+    ("regions", "cluster.versioning.last_write_wins.clock=lamport"),
 ];
 const EDITS_IN_CI: usize = 4;
 

@@ -101,6 +101,13 @@ impl Builder<'_> {
             return Err(format!("there is no place {place}; take one from 1 to {}", peers.len()));
         }
         let actor = peers[place as usize - 1];
+        if taken.contains(&actor) && !self.per_region().is_empty() {
+            let region = &self.name_table.nodes[namesake.index()].region;
+            return Err(format!(
+                "two names have place {place} in the region {region}; if the regions have changed, \
+                 rename each role and its uses in the script after a node of its former region"
+            ));
+        }
         if taken.contains(&actor) {
             return Err(format!("two names have place {place}; give each its own"));
         }

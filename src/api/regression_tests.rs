@@ -143,16 +143,20 @@ impl RegressionTest {
     fn own_settings(&self) -> Vec<String> {
         let mut paths = Vec::new();
         push_paths(&self.file["cluster"], "cluster", &mut paths);
-        if self.file["script"].as_array().into_iter().flatten().any(sets_a_quorum) {
+        let items = |field: &str| self.file[field].as_array().into_iter().flatten();
+        if items("script").any(sets_a_quorum) || items("clients").any(has_quorum) {
             paths.push("the clients' own quorums".into());
         }
         paths
     }
 }
 
+fn has_quorum(object: &Json) -> bool {
+    ["n", "r", "w", "quorum"].iter().any(|field| object.get(field).is_some())
+}
+
 fn sets_a_quorum(step: &Json) -> bool {
     let Some(fields) = step.as_object() else { return false };
-    let has_quorum = |action: &Json| ["n", "r", "w", "quorum"].iter().any(|field| action.get(field).is_some());
     step["client"] != PROBING_CLIENT && fields.values().any(has_quorum)
 }
 

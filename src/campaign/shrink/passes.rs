@@ -306,6 +306,8 @@ pub(super) fn plainer_config(search: &mut Search<'_>, case: &Case<'_>) {
     leave_out_some(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
         ["", "warmup" | "measure" | "windows" | "network"] => true,
         ["", "network", "within_region"] | ["", "cluster", "nodes" | "ring", ..] => false,
+        // A test whose groups had other levels or locations would fail for a different reason.
+        ["", "clients", ..] if case.is_test => false,
         // Removing these fields would only increase a group's work.
         ["", "clients", _, "arrival" | "keys" | "operations" | "count" | "mix" | "stop", ..] => false,
         ["", "network" | "measure" | "windows" | "keys" | "clients", _, ..] => true,

@@ -31,6 +31,7 @@ const GROUP_FIELDS: &[&str] = &[
     "timeout",
     "context",
     "data",
+    "location",
     "routing",
     "retries",
     "hedge",
@@ -125,9 +126,10 @@ pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<S
     let mut requests = PossibleRequests::new(&base, &specs, test);
     let group_name = |client: Option<&Node>| links.get(client?.as_text()?)?.as_text();
 
+    let scripted_fields = OPERATION_FIELDS.map(|(_, fields)| fields).concat();
     for step in items_mut(test, "script") {
         let Some(name) = group_name(step.get("client")) else { continue };
-        let Some(group) = find_group(&groups, name)? else { continue };
+        let Some(group) = find_group(&groups, name, &scripted_fields)? else { continue };
         // A substitute for a renamed group may be in another region.
         if group.name == name {
             requests.adapt(step, &group.spec);
@@ -142,19 +144,19 @@ pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<S
     }
     for copy in items_mut(test, "clients") {
         let Some(name) = group_name(copy.get("name")) else { continue };
-        let Some(group) = find_group(&groups, name)? else { continue };
+        let Some(group) = find_group(&groups, name, GROUP_FIELDS)? else { continue };
         add_missing_fields(copy, GROUP_FIELDS, &group.written);
     }
     Ok(requests.replacements.iter().map(|replacement| format!("{FIELD}: {replacement}")).collect())
 }
 
-/// If the group was renamed or removed, any other will do, provided that all have the same settings.
-fn find_group<'a>(groups: &'a [BaseGroup], name: &str) -> Result<Option<&'a BaseGroup>, InputError> {
+/// If the group was renamed or removed, any other will do, provided that all agree on `fields`.
+fn find_group<'a>(groups: &'a [BaseGroup], name: &str, fields: &[&str]) -> Result<Option<&'a BaseGroup>, InputError> {
     if let Some(group) = groups.iter().find(|group| group.name == name) {
         return Ok(Some(group));
     }
     for pair in groups.windows(2) {
-        if GROUP_FIELDS.iter().any(|field| pair[0].canonical[field] != pair[1].canonical[field]) {
+        if fields.iter().any(|field| pair[0].canonical[field] != pair[1].canonical[field]) {
             let known = list(groups.iter().map(|group| group.name.as_str()), 6);
             return Err(InputError::new(format!("the base has no client group {name:?}; its groups are {known}")));
         }

@@ -194,3 +194,26 @@ fn a_test_sends_no_updates_once_its_base_has_none() {
 fn a_test_uses_local_coordinators_once_its_group_does() {
     assert_undoing_fixes_the_test("regions", "clients.1.location=nowhere");
 }
+
+#[test]
+fn a_test_with_load_keeps_the_levels_of_its_groups() {
+    // The cluster's own R = W = 1 also allows stale reads, but no group uses it.
+    let project = Project::new(json!({
+        "version": 2, "duration": "1s",
+        "network": { "within_region": "1ms", "links": [{ "between": ["region:us", "region:eu"], "delay": "100ms" }] },
+        "cluster": { "nodes": 2, "regions": ["us", "eu"], "replication": { "n": { "per_region": 1 }, "r": 1, "w": 1 } },
+        "clients": [
+            { "name": "us", "location": "region:us", "rate": "20/s", "keys": 1, "mix": { "put": 1 }, "w": "all" },
+            { "name": "eu", "location": "region:eu", "rate": "20/s", "keys": 1, "mix": { "get": 1 } },
+        ],
+        "expect": ["stale.reads = 0"],
+    }));
+    let harmful = "clients.0.w=local_one";
+    project.edit(harmful);
+    project.folder.ok(&format!("shrink {STEADY} --test -o test.json"));
+    assert!(project.folder.json("test.json")["clients"].is_array());
+    for (edit, expected) in [(harmful, 1), ("", 0)] {
+        let (code, output) = project.run_test("test.json", edit);
+        assert_eq!(code, expected, "{edit}: {}\n{output}", project.folder.read("test.json"));
+    }
+}

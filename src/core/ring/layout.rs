@@ -448,11 +448,11 @@ fn partition_of(position: u128, count: u32) -> u32 {
 
 /// The first position of partition `index`, among `count` equal partitions: `ceil(index × 2^128 / count)`.
 fn partition_start(index: u32, count: u32) -> u128 {
-    let index = u128::from(index);
-    let count = u128::from(count);
-    let high = (index << 64) / count;
-    let rest = ((index << 64) % count) << 64;
-    (high << 64) + rest.div_ceil(count)
+    // With 2^128 = quotient × count + remainder, only one slow 128-bit division is needed.
+    let quotient = u128::MAX / u128::from(count);
+    let remainder = (u128::MAX % u128::from(count)) as u64 + 1;
+    let carried = (u64::from(index) * remainder).div_ceil(u64::from(count));
+    u128::from(index) * quotient + u128::from(carried)
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ pub mod expectations;
 pub(crate) mod extends;
 pub(crate) mod extension;
 mod file_axes;
+pub(crate) mod file_kind;
 pub mod files;
 mod healthy;
 pub(crate) mod identity;
@@ -212,6 +213,11 @@ impl<'a> Draft<'a> {
             return Err(cx);
         }
         let Some(mut tree) = json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
+        if file_kind::is_result_file(&tree) {
+            let message = "this is a result file, not a scenario; results keep their scenario in scenario.json";
+            cx.error(&Origin::Nowhere, message);
+            return Err(cx);
+        }
         let schema = shared_schema();
         spelling::respell(&mut tree, &schema);
         let file_axes = FileAxes::new(&tree, overrides, &schema);

@@ -3,7 +3,7 @@
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::{Disk, Memory};
 
-use crate::common::folder;
+use crate::common::{folder, scenario_text};
 
 /// A scenario that is right, with places to spoil it.
 fn scenario(cluster: &str, rest: &str) -> String {
@@ -554,4 +554,18 @@ fn an_error_shows_the_source_line_with_a_marker() {
         "error: cluster.replicaton: unknown field; did you mean `replication`?\n \
          --> x.json:3:26\n  |\n3 | \"cluster\": { \"nodes\": 5, \"replicaton\": {} }\n  |                          ^^^^^^^^^^^^\n"
     );
+}
+
+#[test]
+fn a_result_file_given_as_a_scenario_is_one_error() {
+    let folder = folder(&[("a.json", &scenario_text("folders/small"))]);
+    folder.ok("run a.json -o run");
+    folder.ok("sweep a.json --seeds 2 -o sweep");
+    folder.write("copy.json", folder.read("run/summary.json"));
+    for file in ["run/manifest.json", "run/summary.json", "sweep/summary.json", "copy.json"] {
+        let arguments = format!("validate {file}");
+        let message = folder.exits(&arguments, 2, &["scenario.json"]);
+        assert_eq!(message.matches(file).count(), 1, "{message}");
+    }
+    folder.ok("validate run/scenario.json");
 }

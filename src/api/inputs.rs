@@ -1,4 +1,4 @@
-//! Keeps a command from writing over a file that it reads, or over a file of finished results.
+//! Keeps a command from writing over a file that it reads, a scenario, or a file of finished results.
 
 use std::path::{Path, PathBuf};
 
@@ -13,6 +13,15 @@ pub(crate) fn protect_files(output: &Path, inputs: &[impl AsRef<Path>]) -> Resul
         return Err(refusal(output, "is a file of finished results"));
     }
     protect_inputs(output, inputs)
+}
+
+/// Fails if `output` holds a scenario. Results do not record the path of theirs, so only the content can identify it.
+#[cfg(feature = "cli")]
+pub(crate) fn protect_scenarios(output: &Path) -> Result<(), Error> {
+    if crate::scenario::file_kind::looks_like_scenario(output) {
+        return Err(refusal(output, "looks like a scenario"));
+    }
+    Ok(())
 }
 
 fn protect_inputs(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {

@@ -136,7 +136,7 @@ pub use host::{Host, Progress, Threads};
 pub use import::Import;
 pub use input::InputFile;
 #[cfg(feature = "cli")]
-pub(crate) use inputs::{is_same_path, protect_files};
+pub(crate) use inputs::{is_same_path, protect_files, protect_scenarios};
 pub use nines::{Bias, Cause, Nines, NinesSetting, Risk};
 pub use numbers::RunValue;
 pub use plan::{Destination, Existing, Plan};

@@ -41,6 +41,7 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
     }
     if let Some(out) = &arguments.out {
         crate::protect_files(out, &directories)?;
+        crate::protect_scenarios(out)?;
     }
     if arguments.playback && found.iter().all(Results::is_sweep) {
         return refuse(

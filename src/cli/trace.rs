@@ -206,6 +206,7 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
     let scenario = which.scenario()?;
     if let Some(out) = &export.out {
         scenario.protect_from(out)?;
+        crate::protect_scenarios(out)?;
     }
     let name = scenario.source().name();
     let trace = scenario.trace()?.between(*from, *to)?.background(*all);
@@ -266,6 +267,7 @@ fn playback(arguments: &TraceArguments) -> Result<u8, Stop> {
     let scenario = which.scenario()?;
     if let Some(out) = &export.out {
         scenario.protect_from(out)?;
+        crate::protect_scenarios(out)?;
     }
     let page = scenario.playback(&PlaybackOptions { from: *from, to: *to, key: key.first().cloned() })?;
     write_to(export.out.as_deref(), page.file_name.as_ref(), &page.html)

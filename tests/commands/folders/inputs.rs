@@ -99,3 +99,19 @@ fn a_scenario_may_be_rewritten_as_a_scenario() {
     folder.ok("run out/scenario.json --seed 2 -o out --force");
     folder.ok("validate own.json b.json out/scenario.json");
 }
+
+#[test]
+fn no_report_or_trace_replaces_a_scenario() {
+    let folder = project_with_data();
+    folder.write("base.jsonc", "// Incomplete.\n{ \"network\": {} }");
+    folder.ok("run a.json -o out");
+    for command in ["report out", "trace out --format html", "trace out --format perfetto", "trace b.json --format csv"]
+    {
+        for scenario in ["a.json", "own.json", "base.jsonc"] {
+            assert_refused(&folder, &format!("{command} -o {scenario}"), scenario);
+        }
+        for _ in 0..2 {
+            folder.ok(&format!("{command} -o export.json"));
+        }
+    }
+}

@@ -102,24 +102,33 @@ impl FolderRequest<'_> {
             FORCE.into()
         };
 
-        let has_given_way = path != usual && !matches!(self.kind, FolderKind::RunWithChaos { .. });
+        let has_given_way = path != usual && usual.exists() && !matches!(self.kind, FolderKind::RunWithChaos { .. });
         ChosenFolder { path, occupied: has_given_way.then_some(usual), force_advice }
     }
 
     /// The first of `NAME`, `NAME-2`, … without other results.
     fn numbered_folder(&self, parent: &Path, runs: &NewRuns<'_>) -> PathBuf {
         let name = self.kind.name();
-        let folders = || numbered_names(&name).map(|name| parent.join(name));
-        let first_free = folders().find(|path| !has_other_results(path, runs)).expect("the names do not end");
+        let mut folders = numbered_names(&name).map(|name| parent.join(name));
+        let first_free = folders.find(|path| !has_other_results(path, runs)).expect("the names do not end");
         if !self.resume && !first_free.join(journal::NAME).exists() {
             return first_free;
         }
 
         // Since these runs were interrupted, other commands may have changed the folders before theirs.
-        let mut existing = folders().take_while(|path| path.exists() || *path == first_free);
-        let interrupted = existing.find(|path| has_journal_of(path, runs.provenance));
-        interrupted.unwrap_or_else(|| first_free.clone())
+        let interrupted =
+            existing_folders(parent, &name).into_iter().find(|path| has_journal_of(path, runs.provenance));
+        interrupted.unwrap_or(first_free)
     }
+}
+
+/// Those of `NAME`, `NAME-2`, … that exist, in this order. Deleted folders leave gaps in the numbers.
+fn existing_folders(parent: &Path, name: &str) -> Vec<PathBuf> {
+    let Ok(entries) = std::fs::read_dir(parent) else { return Vec::new() };
+    let mut folders: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
+    folders.retain(|path| is_named_after(path, name));
+    folders.sort_by_key(|path| (path.as_os_str().len(), path.clone()));
+    folders
 }
 
 /// `check` suggests commands with `--chaos`, and they must work whatever results already exist.

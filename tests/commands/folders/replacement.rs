@@ -98,6 +98,16 @@ fn each_of_two_interrupted_sweeps_can_be_resumed() {
 }
 
 #[test]
+fn resume_finds_a_sweep_after_a_gap_in_the_folder_numbers() {
+    let folder = project();
+    interrupt(&folder, "sweep a.json --seeds 5000 -o results/a/sweep-3");
+    let before = folder.read("results/a/sweep-3/journal.partial");
+    assert_eq!(status(&interrupt(&folder, "sweep a.json --seeds 5000 --resume")), 130);
+    assert!(folder.read("results/a/sweep-3/journal.partial").len() > before.len());
+    assert!(!folder.join("results/a/sweep").exists());
+}
+
+#[test]
 fn a_journal_without_its_first_line_permits_no_replacement() {
     let folder = project();
     folder.ok("sweep a.json --seeds 2 -o out");

@@ -1,7 +1,7 @@
 //! Does for paths what the shells of Windows leave to the program: it expands `*` and `?`, and removes single quotes.
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Component, Path};
 
 /// Replaces each positional argument that names no file by the paths that it stands for, if there are any.
 pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &clap::ArgMatches) -> Vec<OsString> {
@@ -49,7 +49,8 @@ fn paths_meant_by(argument: &str) -> Vec<OsString> {
     for entry in found {
         // The command then reports a directory that cannot be read.
         let path = entry.unwrap_or_else(|error| error.path().into());
-        if is_hidden(&path) && !is_hidden(Path::new(&pattern)) {
+        // Each leading dot in the pattern matches one hidden name, so any further one was matched by a wildcard.
+        if count_hidden_names(&path) > count_hidden_names(Path::new(&pattern)) {
             continue;
         }
         // A leading dash would be parsed as an option.
@@ -59,6 +60,7 @@ fn paths_meant_by(argument: &str) -> Vec<OsString> {
     paths
 }
 
-fn is_hidden(path: &Path) -> bool {
-    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))
+fn count_hidden_names(path: &Path) -> usize {
+    let names = path.components().filter(|component| matches!(component, Component::Normal(_)));
+    names.filter(|name| name.as_os_str().to_string_lossy().starts_with('.')).count()
 }

@@ -39,3 +39,15 @@ fn a_file_with_a_wildcard_in_its_name_stands_for_itself() {
     folder.write("s[1]/*.json", folder.read("s[1]/a.json"));
     assert!(!folder.exits("validate s[1]/*.json", 0, &[]).contains("a.json"));
 }
+
+#[test]
+fn a_wildcard_enters_a_hidden_folder_only_after_a_literal_dot() {
+    let scenario = scenario_text("folders/small");
+    let folder = folder(&[("s/new/a.json", &scenario), ("s/.old/b.json", &scenario), ("s/.old/.git/c.json", "{")]);
+    for pattern in ["s/*/*.json", "./s/../s/*/*.json", "s/**/*.json"] {
+        assert!(!folder.exits(&format!("validate {pattern}"), 0, &["a.json"]).contains("b.json"), "{pattern}");
+    }
+    for pattern in ["s/.old/*.json", "s/.o*/*.json", "s/.old/**/*.json"] {
+        folder.exits(&format!("validate {pattern}"), 0, &["b.json"]);
+    }
+}

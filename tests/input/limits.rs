@@ -59,3 +59,31 @@ fn five_hundred_dependent_steps_all_run() {
     assert_eq!((end.steps.len(), end.notices), (500, Vec::new()));
     assert!(end.ended_at.as_ms() < 1_000.0, "it ends with its last step");
 }
+
+/// The user CPU time of printing a stored run with this many equal client groups.
+#[cfg(target_os = "linux")]
+fn seconds_to_print(group_count: usize) -> f64 {
+    use crate::common::{tested_program, text};
+
+    let group =
+        |number| json!({ "name": format!("g{number}"), "count": 1, "rate": "40/s", "keys": 3, "mix": { "get": 1 } });
+    let clients: Vec<_> = (0..group_count).map(group).collect();
+    let scenario = json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": clients });
+    let folder = folder(&[("a.json", &scenario.to_string())]);
+    folder.ok("run a.json -q -o out");
+
+    let mut shell = std::process::Command::new("bash");
+    shell.args(["-c", r#"TIMEFORMAT=%U; time "$0" report out --text 2>&1"#]).arg(tested_program());
+    let output = shell.env("LC_ALL", "C").current_dir(folder.path()).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    text(&output.stderr).trim().parse().unwrap()
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn printing_time_is_linear_in_the_number_of_client_groups() {
+    let few = seconds_to_print(50);
+    let many = seconds_to_print(750);
+    // Linear growth gives a factor of 15, and quadratic growth 225. The constant allows for the clock's resolution.
+    assert!(many < 20.0 * few + 0.2, "{few} s and {many} s");
+}

@@ -1,5 +1,7 @@
 //! The groups and regions of clients that get rows of their own.
 
+use std::collections::BTreeSet;
+
 use super::Contents;
 use crate::check::query::REGION;
 use crate::measure::metrics::Stat;
@@ -23,16 +25,18 @@ impl<'a> ClientRows<'a> {
     pub fn new(table: &'a [Outcome], windows: &[Window], contents: Contents) -> ClientRows<'a> {
         let mut groups = Vec::new();
         let mut regions = Vec::new();
+        let mut seen = BTreeSet::new();
         for outcome in table.iter().filter(|outcome| !outcome.is_of_all_clients()) {
             let names = if outcome.clients.starts_with(REGION) { &mut regions } else { &mut groups };
-            if !names.contains(&outcome.clients.as_str()) {
+            if seen.insert(outcome.clients.as_str()) {
                 names.push(outcome.clients.as_str());
             }
         }
 
         let group_count = groups.len();
         if group_count > GROUPS_MAX && contents != Contents::All {
-            groups.retain(|group| outcomes_of(table, group).any(|outcome| has_fared_badly(table, outcome)));
+            let affected = harmed_or_slow_clients(table);
+            groups.retain(|group| affected.contains(group));
         }
         let mut windows_of_groups = windows.to_vec();
         if contents == Contents::Harms {
@@ -80,21 +84,35 @@ fn outcomes_of<'a>(table: &'a [Outcome], clients: &str) -> impl Iterator<Item = 
     table.iter().filter(move |outcome| outcome.clients == clients)
 }
 
-/// The outcomes of some clients in the setting and the window of another.
-fn peers<'a>(table: &'a [Outcome], outcome: &Outcome, names: &[&str]) -> impl Iterator<Item = &'a Outcome> {
-    let in_setting = of_setting(table, outcome.setting).iter();
-    in_setting.filter(move |peer| peer.window == outcome.window && names.contains(&peer.clients.as_str()))
+fn by_setting(table: &[Outcome]) -> impl Iterator<Item = &[Outcome]> {
+    table.chunk_by(|left, right| left.setting == right.setting)
 }
 
-fn has_fared_badly(table: &[Outcome], outcome: &Outcome) -> bool {
-    outcome.is_harmed() || of_setting(table, outcome.setting).iter().any(|other| is_slower(outcome, other))
+fn harmed_or_slow_clients(table: &[Outcome]) -> BTreeSet<&str> {
+    let mut names = BTreeSet::new();
+    for outcomes in by_setting(table) {
+        let outcomes: Vec<&Outcome> = outcomes.iter().collect();
+        let harmed = outcomes.iter().copied().filter(|outcome| outcome.is_harmed());
+        for outcome in harmed.chain(slow_outcomes(&outcomes)) {
+            names.insert(outcome.clients.as_str());
+        }
+    }
+    names
 }
 
 fn do_clients_differ(table: &[Outcome], names: &[&str], window: Window, contents: Contents) -> bool {
-    for outcome in table.iter().filter(|outcome| outcome.window == window && names.contains(&outcome.clients.as_str()))
-    {
-        for peer in peers(table, outcome, names) {
-            if has_more_harm(outcome, peer) || contents != Contents::Harms && is_slower(outcome, peer) {
+    let names: BTreeSet<&str> = names.iter().copied().collect();
+    for outcomes in by_setting(table) {
+        let peers: Vec<&Outcome> = outcomes
+            .iter()
+            .filter(|outcome| outcome.window == window && names.contains(outcome.clients.as_str()))
+            .collect();
+        if contents != Contents::Harms && !slow_outcomes(&peers).is_empty() {
+            return true;
+        }
+        // Significance depends on both sample sizes, so no single peer can represent the others.
+        for outcome in peers.iter().filter(|outcome| outcome.is_harmed()) {
+            if peers.iter().any(|peer| has_more_harm(outcome, peer)) {
                 return true;
             }
         }
@@ -105,7 +123,8 @@ fn do_clients_differ(table: &[Outcome], names: &[&str], window: Window, contents
 /// Whether the clients of a region are those of one group.
 fn repeats_a_group(table: &[Outcome], region: &Outcome, groups: &[&str]) -> bool {
     let counts = |outcome: &Outcome| [outcome.count, outcome.failed, outcome.stale];
-    peers(table, region, groups).any(|group| counts(group) == counts(region))
+    let mut peers = of_setting(table, region.setting).iter().filter(|peer| peer.window == region.window);
+    peers.any(|peer| counts(peer) == counts(region) && groups.contains(&peer.clients.as_str()))
 }
 
 fn has_more_harm(outcome: &Outcome, other: &Outcome) -> bool {
@@ -119,17 +138,22 @@ fn is_greater_share(share: [u64; 2], other: [u64; 2]) -> bool {
     share[1].min(other[1]) >= OPERATIONS_MIN && exceeds(with_weight(share), with_weight(other))
 }
 
-/// Whether P50 or P99 of some operation is known to be at least twice that of the other outcome.
-fn is_slower(outcome: &Outcome, other: &Outcome) -> bool {
+/// The outcomes in which P50 or P99 of some operation is known to be at least twice the lowest. They may repeat.
+fn slow_outcomes<'a>(outcomes: &[&'a Outcome]) -> Vec<&'a Outcome> {
+    let mut slow = Vec::new();
     for class in CLASSES {
         for stat in [Stat::P50, Stat::P99] {
-            if let (Ok(ms), Ok(other_ms)) = (outcome.latency(class, stat).value, other.latency(class, stat).value)
-                && ms > 0.0
-                && ms >= 2.0 * other_ms
-            {
-                return true;
+            let latencies = outcomes.iter().filter_map(|outcome| outcome.latency(class, stat).value.ok());
+            let lowest_ms = latencies.fold(f64::INFINITY, f64::min);
+            for outcome in outcomes {
+                if let Ok(ms) = outcome.latency(class, stat).value
+                    && ms > 0.0
+                    && ms >= 2.0 * lowest_ms
+                {
+                    slow.push(*outcome);
+                }
             }
         }
     }
-    false
+    slow
 }

@@ -7,6 +7,7 @@ pub mod cache;
 pub mod cells;
 pub mod columns;
 mod dates;
+mod delay_kind;
 pub mod fractions;
 pub mod heading;
 pub mod histogram_log;

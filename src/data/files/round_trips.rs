@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::delay_kind::DelayKind;
 use super::heading::Heading;
 use super::samples::likely_columns;
 use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
@@ -32,6 +33,8 @@ pub struct RoundTrips {
     lacks_unit: bool,
     /// Whether the table has one-way delays in place of round trips.
     is_one_way: bool,
+    /// The kind that the heading of the entries states, which overrides the title.
+    heading_kind: Option<DelayKind>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -74,18 +77,25 @@ impl Regions {
     }
 }
 
-/// Whether a heading or a title speaks of one-way delays, or else of round trips. `None` if of neither.
-fn says_one_way(text: &str) -> Option<bool> {
-    let text = text.to_lowercase();
-    let words = Vec::from_iter(text.split(|sign: char| !sign.is_alphanumeric()));
-    let letters = words.concat();
-    if words.iter().any(|word| ["rtt", "ping", "halve"].contains(word)) || letters.contains("roundtrip") {
-        return Some(text.contains("rtt/2") || letters.contains("halfrtt"));
+/// Explains how the entries are read, unless their heading leaves no doubt.
+fn kind_notice(title: Option<DelayKind>, heading: Option<DelayKind>) -> Option<String> {
+    let kind = heading.or(title)?;
+    let reading = if kind.is_one_way { "one-way delays" } else { "round trips, and halved" };
+    if kind.is_ambiguous {
+        return Some(format!(
+            "the table is ambiguous about one-way delays and round trips; its entries are read as {reading}. \
+             Put either `one_way` or `rtt` in the column's heading or the table's corner"
+        ));
     }
-    if !words.contains(&"owd") && !letters.contains("oneway") && !letters.contains("1way") {
-        return None;
+
+    let title = title?;
+    if !title.is_ambiguous && title.is_one_way != kind.is_one_way {
+        Some(format!("the heading overrides the title, so the entries are read as {reading}"))
+    } else if heading.is_none() && title.is_one_way {
+        Some("the title says that the delays are one-way, so they are not halved".into())
+    } else {
+        None
     }
-    Some(true)
 }
 
 fn too_many() -> InputError {
@@ -107,16 +117,14 @@ impl RoundTrips {
         }
         let mut trips = RoundTrips { first_line: sheet.line, ..RoundTrips::default() };
         let titles = String::from_iter(text.split_inclusive('\n').take(sheet.line as usize - 1));
-        let is_title_one_way = says_one_way(&titles).unwrap_or(false);
-        trips.is_one_way = is_title_one_way;
+        let title_kind = DelayKind::from_text(&titles);
+        trips.is_one_way = title_kind.is_some_and(|kind| kind.is_one_way);
         let find = |names: &[&str]| sheet.headings.iter().position(|heading| names.contains(&&*heading.name));
         match (find(&SOURCES), find(&TARGETS)) {
             (Some(from), Some(to)) => trips.read_pairs(&mut sheet, [from, to])?,
             _ => trips.read_matrix(&mut sheet)?,
         }
-        if is_title_one_way && trips.is_one_way {
-            sheet.notices.push("the title says that the delays are one-way, so they are not halved".into());
-        }
+        sheet.notices.extend(kind_notice(title_kind, trips.heading_kind));
         Ok(Parsed { value: trips, notices: sheet.notices })
     }
 
@@ -197,7 +205,10 @@ impl RoundTrips {
     fn column(&mut self, sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Result<Column, FileErrors> {
         // In `rtt_min` and `region(s)` there is no unit.
         if let Some(heading) = sheet.headings.get_mut(number) {
-            self.is_one_way = says_one_way(&heading.text).unwrap_or(self.is_one_way);
+            self.heading_kind = DelayKind::from_text(&heading.text);
+            if let Some(kind) = self.heading_kind {
+                self.is_one_way = kind.is_one_way;
+            }
             let is_plural = heading.text.ends_with("(s)") && ["region", "site", "location"].contains(&&*heading.name);
             let is_brief = matches!(heading.unit_of(Dimension::Time), Unit::Known(ns) if ns.digits <= 1_000_000_000);
             heading.unit.take_if(|_| is_plural || !is_brief);

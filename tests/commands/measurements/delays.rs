@@ -18,3 +18,23 @@ fn one_way_delays_are_not_halved() {
         place.exits("run one-way-delays.json", status, &[if status == 0 { "80 ms" } else { "40 ms" }]);
     }
 }
+
+#[test]
+fn titles_that_mention_both_kinds_are_resolved_or_reported() {
+    let place = inputs();
+    for (title, column, is_one_way, is_ambiguous) in [
+        ("One-way delays in ms (half the round trip)", "latency_ms", true, false),
+        ("One-way delays, not round trips", "latency_ms", true, false),
+        ("Ping (RTT / 2)", "latency_ms", true, false),
+        ("One-way delays, derived from ping", "latency_ms", true, true),
+        ("Round trips (one way = RTT/2)", "latency_ms", false, true),
+        ("For one way, halve the RTT", "latency_ms", false, true),
+        ("RTT and one way", "one_way_ms", true, false),
+        ("One way and RTT", "rtt_ms", false, false),
+    ] {
+        place.write("one-way-delays.csv", format!("# {title}\nfrom,to,{column}\neast,west,40\nwest,east,40\n"));
+        let (status, latency) = if is_one_way { (0, "80 ms") } else { (1, "40 ms") };
+        let output = place.exits("run one-way-delays.json", status, &[latency]);
+        assert_eq!(output.contains("`one_way`"), is_ambiguous, "{title}: {output}");
+    }
+}

@@ -12,7 +12,7 @@ use super::json::{self, Entry, MAX_BYTES, Node, Origin, Value};
 use super::policies::Policies;
 use super::shapes::Shapes;
 use super::source::{ParsedFiles, Source};
-use super::spec::forget_origins;
+use super::spec::{forget_origins, percentiles};
 use super::switches::{SwitchRule, kept_settings};
 use super::{layout, paths, regression, shared_schema, short_forms, text};
 
@@ -38,6 +38,34 @@ impl Bases {
         };
         for (node, part) in parts.into_iter().zip(&written.parts) {
             self.trace(node, part);
+        }
+    }
+
+    /// Warns about each distribution whose percentiles come from several files, since an inherited tail is easy to miss.
+    fn note_inherited_percentiles(&mut self, node: &Node, written: &Written, shapes: &Shapes, path: &str) {
+        // Lists are replaced as a whole, so their contents come from one file.
+        let Value::Map(entries) = &node.value else { return };
+        let fields = entries.iter().zip(&written.parts).filter(|(entry, _)| entry.node.value != Value::Null);
+        if !shapes.is_percentiles() {
+            for (entry, part) in fields {
+                let name = shapes.field_name(&entry.name).unwrap_or(&entry.name);
+                let path = if path.is_empty() { name.into() } else { format!("{path}.{name}") };
+                self.note_inherited_percentiles(&entry.node, part, &shapes.field(name), &path);
+            }
+            return;
+        }
+
+        let Some(top_file) = fields.clone().map(|(_, part)| part.place.0).min() else { return };
+        let mut inherited = Vec::new();
+        for (entry, part) in fields {
+            let file = part.place.0;
+            if file != top_file {
+                inherited.push(format!("`{}` ({}) from {}", entry.name, entry.node.brief(), self.files[file].0));
+            }
+        }
+        if !inherited.is_empty() {
+            let points = inherited.join(", ");
+            self.notices.push(format!("{path}: inherits {points}; give each point a value, or `null` to remove it"));
         }
     }
 
@@ -249,6 +277,7 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
         forget_replaced_origins(&mut base, &mut written, &layer);
         merge((&mut base, &mut written), (layer, layer_written), &shapes);
     }
+    bases.note_inherited_percentiles(&base, &written, &Shapes::new(&schema, [&*schema]), "");
     let text = layout::text(&base.to_json());
     json::parse(&text, false, &mut Errors::default()).inspect(|parsed| bases.trace(parsed, &written));
     for (_, text) in &mut bases.files {
@@ -367,6 +396,11 @@ fn have_one_form(shapes: &Shapes, left: &[Entry], right: &[Entry]) -> bool {
     !right.iter().any(|entry| left.iter().any(|known| are_forms(shapes, &entry.name, &known.name)))
 }
 
+/// Returns the name that all spellings of a field share.
+fn canonical_name(shapes: &Shapes, name: &str) -> String {
+    if shapes.is_percentiles() { percentiles::field_name(name) } else { shapes.field_name(name).unwrap_or(name).into() }
+}
+
 /// Objects merge field by field, unless they are different forms of a choice. Anything else replaces what the base has.
 fn merge((base, written): (&mut Node, &mut Written), (mut layer, mut layer_written): (Node, Written), shapes: &Shapes) {
     // A short form, such as a list of faults, stands for an object.
@@ -389,14 +423,21 @@ fn merge((base, written): (&mut Node, &mut Written), (mut layer, mut layer_writt
             written.name = layer_written.name;
             written.place = layer_written.place;
             // Two spellings of one field must both stay, to be reported.
-            let name_of = |entry: &Entry| shapes.field_name(&entry.name).unwrap_or(&entry.name).to_string();
+            let name_of = |entry: &Entry| canonical_name(shapes, &entry.name);
             let mut open = BTreeMap::<String, Vec<usize>>::new();
             for (at, entry) in known.iter().enumerate().rev() {
                 open.entry(name_of(entry)).or_default().push(at);
             }
             for (entry, part) in entries.into_iter().zip(layer_written.parts) {
                 let name = name_of(&entry);
-                match open.get_mut(&name).and_then(Vec::pop) {
+                let candidates = open.entry(name.clone()).or_default();
+                // A base may remove a percentile under one spelling and set it under another.
+                let same_spelling = candidates.iter().position(|&at| known[at].name == entry.name);
+                let target = match same_spelling {
+                    Some(index) => Some(candidates.remove(index)),
+                    None => candidates.pop(),
+                };
+                match target {
                     Some(at) => {
                         let inner = shapes.field(&name);
                         known[at].name = entry.name;

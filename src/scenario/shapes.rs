@@ -88,6 +88,10 @@ impl<'a> Shapes<'a> {
         self.types.contains(&declared_type)
     }
 
+    pub fn is_percentiles(&self) -> bool {
+        self.is("PercentilesOfDuration") || self.is("PercentilesOfSize")
+    }
+
     pub fn allowed_words(&self) -> impl Iterator<Item = &'a str> {
         let listed = self.with("enum").filter_map(Json::as_array).flatten();
         listed.chain(self.with("const")).filter_map(Json::as_str)

@@ -154,7 +154,7 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
             *node = node.clone().under("per_region")
         }
         Value::Map(entries) if shapes.is("ClientGroup") => expand_rate(entries),
-        Value::Map(entries) if shapes.is("PercentilesOfDuration") || shapes.is("PercentilesOfSize") => {
+        Value::Map(entries) if shapes.is_percentiles() => {
             for entry in entries {
                 entry.name = percentiles::field_name(&entry.name);
             }

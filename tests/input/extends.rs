@@ -170,3 +170,36 @@ fn thousands_of_named_keys_are_merged_by_their_names() {
     let values = ["key1999", "key2000", "key5999"].map(|key| merged["keys"][key]["value"].as_str().unwrap());
     assert_eq!((merged["keys"].as_object().unwrap().len(), values), (6_000, ["base", "own", "own"]));
 }
+
+/// Writes `own.json`, which overrides the percentiles of its base with `points`.
+fn percentile_files(points: Json) -> Folder {
+    let network = |points: Json| json!({ "client": { "percentiles": points } });
+    let base = json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "20/s" }],
+        "network": network(json!({ "p50": "1ms", "p99": "9ms", "p99.9": "35ms" })) });
+    let own = json!({ "extends": "base.json", "network": network(points) });
+    folder(&[("base.json", &base.to_string()), ("own.json", &own.to_string())])
+}
+
+#[test]
+fn inherited_percentiles_are_reported_until_removed() {
+    let folder = percentile_files(json!({ "p50": "100us", "p99": "300us" }));
+    for command in ["validate own.json", "run own.json"] {
+        folder.exits(command, 0, &["network.client.percentiles", "`p99.9`", "35ms", "base.json"]);
+    }
+
+    let top = r#"{ "extends": "own.json", "network": { "client": { "percentiles": { "p999": null } } } }"#;
+    folder.write("top.json", top);
+    assert!(!folder.exits("validate top.json", 0, &[]).contains("35ms"));
+}
+
+#[test]
+fn spellings_of_a_percentile_override_each_other() {
+    let digests = [["p50", "p99.9"], ["median", "p999"], ["P50", "p99_9"]].map(|[median, tail]| {
+        let folder = percentile_files(json!({ median: "100us", "p99": "300us", tail: "400us" }));
+        folder.ok("run own.json -o out");
+        folder.json("out/summary.json")["digest"].take()
+    });
+    assert!(digests.iter().all(|digest| digest.is_string() && *digest == digests[0]), "{digests:?}");
+
+    percentile_files(json!({ "p999": "40ms", "p99.9": "50ms" })).exits("validate own.json", 2, &["twice"]);
+}

@@ -62,6 +62,11 @@ impl Import {
         &self.0.findings.not_simulated
     }
 
+    /// The settings under which the healthy cluster may fail requests, each with the option that would resolve it.
+    pub fn warnings(&self) -> &[Finding] {
+        &self.0.findings.warnings
+    }
+
     /// The delays that had to be assumed, as [`Scenario::fit`] takes them: `network`, `storage`, both or none.
     pub fn unknown_delays(&self) -> &[&'static str] {
         &self.0.unknown_delays

@@ -2,6 +2,7 @@
 
 mod clients;
 mod keyspace;
+mod levels;
 mod mechanisms;
 pub(crate) mod read;
 mod shares;
@@ -82,6 +83,8 @@ pub struct Findings {
     pub assumed: Vec<Finding>,
     /// Settings in the files that the scenario does not reflect.
     pub not_simulated: Vec<Finding>,
+    /// Settings under which the healthy cluster may fail requests.
+    pub warnings: Vec<Finding>,
 }
 
 /// An imported scenario with its report.
@@ -150,6 +153,7 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
     }
     measured_files.dedup();
     let (text, loaded) = written(&writer, options)?;
+    writer.findings.warnings = levels::warnings(&loaded.settings[0].spec);
     let assumed = loaded.settings[0].spec.assumed_delays();
     let unknown = ["network", "storage"].into_iter().filter(|name| assumed.iter().any(|path| path.contains(name)));
     Ok(Imported { text, findings: writer.findings, measured_files, unknown_delays: unknown.collect() })

@@ -276,7 +276,7 @@ impl<'a> Demands<'a> {
     }
 
     /// The quotas of replicas that a demand requires, for each coordinator that it may have.
-    fn quotas(&self, demand: &Demand) -> Vec<Vec<Quota>> {
+    pub(crate) fn quotas(&self, demand: &Demand) -> Vec<Vec<Quota>> {
         let Some(level) = demand.answers.level else {
             return vec![vec![Quota { count: demand.answers.count, region: None, of: Scope::Any }]];
         };

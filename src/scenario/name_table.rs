@@ -216,7 +216,7 @@ impl NameTable {
     }
 
     /// The number of members in a region that hold data at the start.
-    pub(super) fn holders_in(&self, region: &str) -> usize {
+    pub(crate) fn holders_in(&self, region: &str) -> usize {
         self.nodes.iter().filter(|node| node.member && node.capacity > 0.0 && node.region == region).count()
     }
 

@@ -3,13 +3,14 @@
 use super::terminal::{BOLD, RESET, paragraph};
 use crate::import::{Finding, Findings};
 
-/// Three lists, with a line for each finding: its subject, its text, and its source in parentheses.
+/// Formats the lists, with a line for each finding: its subject, its text, and its source in parentheses.
 pub fn text(findings: &Findings, width: usize) -> String {
     const SUBJECT_MAX: usize = 22;
     let lists = [
         ("Taken", &findings.taken),
         ("Assumed, and what would set it", &findings.assumed),
         ("Not simulated", &findings.not_simulated),
+        ("Warnings, and what would resolve them", &findings.warnings),
     ];
     let lengths = lists.iter().flat_map(|(_, list)| *list).map(|finding| finding.subject.chars().count());
     let column = lengths.filter(|length| *length <= SUBJECT_MAX).max().unwrap_or(0);

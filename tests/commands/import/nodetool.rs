@@ -87,3 +87,17 @@ fn status_and_ring_give_a_machine_the_same_name() {
     assert_eq!(of_status["cluster"]["nodes"], of_ring["cluster"]["nodes"]);
     assert_eq!(of_ring["cluster"]["ring"]["tokens"], json!({ "n1": [3], "n2": [1], "n3": [2], "n4": [0] }));
 }
+
+#[test]
+fn local_levels_warn_if_replication_ignores_data_centres() {
+    let schema = "CREATE KEYSPACE app WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};";
+    let place = crate::common::folder(&[("status.txt", super::STATUS), ("schema.cql", schema)]);
+    let command = "import status.txt schema.cql --force";
+    // West has two members, which may hold two of the three replicas.
+    place.exits(&format!("{command} --level local_quorum"), 0, &["Warnings", "2 replicas in East", "1 of 3"]);
+    place.exits(&format!("{command} --write-level local_one"), 0, &["1 replica in west", "0 of 3"]);
+
+    for options in ["--level quorum", "--level local_quorum --copies 2"] {
+        assert!(!place.exits(&format!("{command} {options}"), 0, &[]).contains("Warnings"), "{options}");
+    }
+}

@@ -1,0 +1,42 @@
+//! Warns about consistency levels that the imported cluster cannot meet even when it is healthy.
+
+use super::Finding;
+use crate::measure::wording::counted;
+use crate::scenario::levels::Demands;
+use crate::scenario::name_table::NameTable;
+use crate::scenario::spec::Spec;
+
+/// SimpleStrategy ignores data centres, so a key may have fewer local replicas than a local level requires.
+pub(super) fn warnings(spec: &Spec) -> Vec<Finding> {
+    if spec.cluster.replication.per_region.is_some() {
+        return Vec::new();
+    }
+
+    let names = NameTable::of(spec);
+    let holders = Vec::from_iter(names.regions.iter().map(|region| names.holders_in(region) as u32));
+    let total_holders: u32 = holders.iter().sum();
+    let demands = Demands::from_spec(spec, &names);
+    let mut warnings = Vec::new();
+    for (subject, side) in [("read level", &demands.reads), ("write level", &demands.writes)] {
+        'side: for demand in side {
+            for quota in demands.quotas(demand).into_iter().flatten() {
+                let Some(region) = quota.region else { continue };
+                let remote_holders = total_holders - holders[region as usize];
+                let fewest_local = demand.n.saturating_sub(remote_holders);
+                if fewest_local < quota.count {
+                    let text = format!(
+                        "needs {} in {}, but replication ignores data centres and may place {fewest_local} of {} there, \
+                         so requests can fail in a healthy cluster",
+                        counted(quota.count, "replica"),
+                        names.regions[region as usize],
+                        demand.n,
+                    );
+                    let source = "--copies, or a level that is not local".into();
+                    warnings.push(Finding { subject: subject.into(), text, source });
+                    break 'side;
+                }
+            }
+        }
+    }
+    warnings
+}

@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 
 use super::names::{default_folder, is_named_after, numbered_names};
 use super::replacement::FORCE;
+use crate::kernel::sort;
 use crate::results::command::quoted;
+use crate::results::files::sorted_entries;
 use crate::results::journal;
 use crate::results::provenance::Provenance;
 use crate::results::run_dir::StoredResults;
@@ -124,10 +126,10 @@ impl FolderRequest<'_> {
 
 /// Those of `NAME`, `NAME-2`, … that exist, in this order. Deleted folders leave gaps in the numbers.
 fn existing_folders(parent: &Path, name: &str) -> Vec<PathBuf> {
-    let Ok(entries) = std::fs::read_dir(parent) else { return Vec::new() };
-    let mut folders: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
+    let entries = sorted_entries(parent).unwrap_or_default();
+    let mut folders: Vec<PathBuf> = entries.iter().map(|entry| parent.join(entry)).collect();
     folders.retain(|path| is_named_after(path, name));
-    folders.sort_by_key(|path| (path.as_os_str().len(), path.clone()));
+    sort::by_key(&mut folders, |path| path.as_os_str().len());
     folders
 }
 

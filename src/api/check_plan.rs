@@ -124,7 +124,7 @@ impl CheckPlan {
 
     /// A hash of everything that decides how seeds are judged.
     fn origin(&self, campaign: &Campaign) -> u64 {
-        xxh3_64(format!("{:?} {:?}", Provenance::of(campaign, None), self.options).as_bytes())
+        xxh3_64(format!("{} {:?}", Provenance::of(campaign, None).identity(), self.options).as_bytes())
     }
 }
 

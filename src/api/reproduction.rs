@@ -35,7 +35,11 @@ impl Results {
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
             // A sweep that has reused earlier runs keeps all that those had recorded.
             let has_more = name == journal::FINISHED && self.manifest.recorded != again.manifest.recorded;
-            if again.store.has(name) && !has_more {
+            // A journal's checksums cover the scenario's hash, which may be in an earlier form.
+            let is_rehashed = name == journal::FINISHED
+                && is_same_build
+                && self.manifest.scenario_hash != again.manifest.scenario_hash;
+            if again.store.has(name) && !has_more && !is_rehashed {
                 differences.compare(name, &self.file(name)?, &again.file(name)?)?
             } else {
                 left_out.push(name.to_string())

@@ -162,7 +162,7 @@ impl Plan {
     ) -> Result<Sweep, Error> {
         let destination = destination.into();
         let mut plan = self.of_earlier_example(shards).unwrap_or_else(|| self.clone());
-        let build = shards.first().and_then(|shard| build_of_shard(&plan.campaign, shard));
+        let build = shards.first().and_then(|shard| build_of_shard(shard));
         if build.is_some_and(|build| build.resets_switched_mechanisms()) {
             let source = Scenario::from_source(WithResettingSwitches(Arc::clone(&plan.scenario.source))).source;
             plan = plan.scenario.clone().with_source(source).validate()?;

@@ -237,8 +237,7 @@ impl ManifestFile {
     /// Whether the stored results are of the same scenario as `runs` but from another build. Never true for a later
     /// format, which may have files that this build would not find.
     pub(super) fn is_superseded_by(&self, runs: &Provenance) -> bool {
-        let is_same = self.scenario_hash == runs.header.scenario_hash || runs.aliases.contains(&self.scenario_hash);
-        is_same && self.build() != runs.build() && self.format() <= FORMAT
+        runs.has_scenario_hash(&self.scenario_hash) && self.build() != runs.build() && self.format() <= FORMAT
     }
 
     /// Describes how the stored results differ from `runs`; `None` if they are the same runs.
@@ -251,7 +250,7 @@ impl ManifestFile {
         };
         Some(if provenance.build() != runs.build() {
             format!("results of {}, not of {}", provenance.build(), runs.build())
-        } else if provenance.header.scenario_hash != runs.header.scenario_hash {
+        } else if !runs.has_scenario_hash(&self.scenario_hash) {
             "results of another scenario, or with other --set values or bounds".into()
         } else if let Some(files) = changed_files(provenance.data.as_ref(), runs.data.as_ref()) {
             format!("results that were run with {files}")

@@ -56,7 +56,7 @@ pub(crate) fn join(
     coverage: Coverage,
 ) -> Result<MergedRuns, StoredError> {
     let parts: Result<Vec<ShardJournal<'_>>, StoredError> =
-        directories.iter().map(|directory| part(campaign, directory, coverage)).collect();
+        directories.iter().map(|directory| part(directory, coverage)).collect();
     let parts = parts?;
     let first = parts.first().ok_or_else(|| Cause::NoDirectory.at(""))?;
     let (from, to) = first.provenance.header.seeds;
@@ -113,11 +113,11 @@ pub(crate) fn join(
 }
 
 /// The build that simulated the runs in the directory of a shard or an interrupted sweep, if its journal is readable.
-pub(crate) fn build_of_shard(campaign: &Campaign, directory: &Path) -> Option<Build> {
-    Some(part(campaign, directory, Coverage::Partial).ok()?.provenance.build())
+pub(crate) fn build_of_shard(directory: &Path) -> Option<Build> {
+    Some(part(directory, Coverage::Partial).ok()?.provenance.build())
 }
 
-fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<ShardJournal<'a>, StoredError> {
+fn part(directory: &Path, coverage: Coverage) -> Result<ShardJournal<'_>, StoredError> {
     let complete = directory.join(journal::COMPLETE);
     let interrupted = directory.join(journal::NAME);
     let (path, is_complete) = match (complete.is_file(), interrupted.is_file(), coverage) {
@@ -133,12 +133,8 @@ fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Res
         StoredResults::read(directory)?.check(journal::COMPLETE)?;
     }
     let mut provenance = journal::provenance(&path)?;
-    // Journals still belong together if they differ in their sampling, or have an older hash of the same scenario.
+    // Journals still belong together if they differ in their sampling.
     provenance.sampling = Sampling::Fixed;
-    let hash = &mut provenance.header.scenario_hash;
-    if u128::from_str_radix(hash, 16).is_ok_and(|stored| campaign.loaded.has_hash(stored)) {
-        *hash = format!("{:032x}", campaign.loaded.hash);
-    }
     Ok(ShardJournal { directory, path, is_complete, provenance })
 }
 

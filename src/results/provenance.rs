@@ -175,6 +175,25 @@ impl Provenance {
         Build { program: self.header.program.clone(), mark: self.mark.clone() }
     }
 
+    /// Whether `stored` is a hash that this or an earlier version gives the scenario and its overrides.
+    pub(super) fn has_scenario_hash(&self, stored: &str) -> bool {
+        self.header.scenario_hash == stored || self.aliases.iter().any(|alias| alias == stored)
+    }
+
+    /// Returns the header with the scenario hash of `wanted`, if its own is an earlier hash of the same scenario.
+    pub(super) fn upgraded_header(&self, wanted: &Provenance) -> Header {
+        let mut header = self.header.clone();
+        if wanted.has_scenario_hash(&header.scenario_hash) {
+            header.scenario_hash.clone_from(&wanted.header.scenario_hash);
+        }
+        header
+    }
+
+    /// A text that identifies the runs within one build. It leaves out the aliases, which depend on whitespace.
+    pub(crate) fn identity(&self) -> String {
+        format!("{:?}", Provenance { aliases: Vec::new(), ..self.clone() })
+    }
+
     /// Why these runs cannot be joined with the wanted ones, apart from their shards.
     pub fn differs(&self, wanted: &Provenance) -> Option<String> {
         if self.build() != wanted.build() {
@@ -185,7 +204,7 @@ impl Provenance {
         }
         let files = || changed_files(self.data.as_ref(), wanted.data.as_ref());
         let lacking = wanted.recorded.iter().find(|name| !self.recorded.contains(name));
-        self.header
+        self.upgraded_header(wanted)
             .differs(&wanted.header)
             .or_else(|| Some(format!("it was run with {}", files()?)))
             .or_else(|| Some(format!("its runs did not record {}; give it to `--show` when they begin", lacking?)))

@@ -33,10 +33,12 @@ impl EarlierRuns {
         let stored = StoredResults::read(path).ok()?;
         let wanted = Provenance::of(campaign, None);
         let has_all = wanted.recorded.iter().all(|name| stored.declared.recorded.contains(name));
+        let found = stored.declared.provenance();
         let earlier = Provenance {
+            header: found.upgraded_header(&wanted),
             aliases: wanted.aliases.clone(),
             recorded: wanted.recorded.clone(),
-            ..stored.declared.provenance()
+            ..found
         };
         let (first, last) = stored.declared.seeds_run()?;
         let (from, to) = campaign.seeds;

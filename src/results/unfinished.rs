@@ -25,7 +25,7 @@ pub(super) struct Leftovers {
 }
 
 fn identity(runs: &Provenance) -> String {
-    format!("{:032x}", xxh3_128(format!("{runs:?}").as_bytes()))
+    format!("{:032x}", xxh3_128(runs.identity().as_bytes()))
 }
 
 pub(super) fn leftovers(directory: &Path, runs: &Provenance) -> Leftovers {

@@ -1,12 +1,14 @@
-//! Hashes the inputs of runs: the scenario's text, its overrides and the data files that it names.
+//! Hashes the inputs of runs: the scenario, its overrides and the data files that it names.
 //!
-//! Line endings are ignored, so that checkouts on Windows and Linux have the same hash. `show` is ignored too, because
-//! it changes no run.
+//! A scenario is hashed as compact JSON, so whitespace and comments do not count. Neither does `show`, which changes no
+//! run. Data files ignore only line endings, so that checkouts on Windows and Linux have the same hash.
 
 use jsonc_parser::ast::Value;
 use jsonc_parser::parse_to_ast;
+use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
+use super::json::{self, Entry, Node};
 use super::text::with_lf;
 
 /// The hash of a data file's text.
@@ -17,7 +19,10 @@ pub(crate) fn of_data(text: &str) -> u128 {
 /// The overrides of a scenario in the form in which they are hashed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Overrides {
-    bytes: Vec<u8>,
+    /// Each path with its value as compact JSON.
+    compact: Vec<u8>,
+    /// Each path with its value as it was typed, which versions before 0.14 hashed.
+    verbatim: Vec<u8>,
     /// Whether one of them replaces all expectations, as `--require` does.
     pub replaces_expectations: bool,
     /// The paths and values that the user gave, without those that `check` draws.
@@ -25,30 +30,85 @@ pub(super) struct Overrides {
 }
 
 impl Overrides {
-    pub fn push(&mut self, path: &str, value: &str) {
+    /// Adds an override whose `value` was parsed from `text`.
+    pub fn push(&mut self, path: &str, text: &str, value: &Node) {
         self.replaces_expectations |= path == "expect";
-        if path.split('.').next() != Some("show") {
-            push_text(&mut self.bytes, path);
-            push_text(&mut self.bytes, value);
+        if path.split('.').next() == Some("show") {
+            return;
         }
+        let mut compact = String::new();
+        write_compact(&mut compact, value);
+        push_text(&mut self.compact, path);
+        push_text(&mut self.compact, &compact);
+        push_text(&mut self.verbatim, path);
+        push_text(&mut self.verbatim, text);
     }
 
-    /// The hash of a scenario's text with these overrides.
-    pub fn hash(&self, text: &str) -> u128 {
-        self.hash_verbatim(&without_show(&with_lf(text)))
+    /// The hash of a scenario with these overrides.
+    pub fn hash(&self, scenario: &CompactText) -> u128 {
+        hash_both(&scenario.0, &self.compact)
     }
 
-    /// The hashes that version 0.1.0 may have stored for this text, since it hashed line ends as they were.
-    pub fn hashes_verbatim(&self, text: &str) -> [u128; 2] {
-        [self.hash_verbatim(text), self.hash_verbatim(&with_lf(text).replace('\n', "\r\n"))]
+    /// The hashes that versions before 0.14 may have stored for this text. They hashed whitespace and comments, and
+    /// version 0.1.0 also hashed line endings.
+    pub fn earlier_hashes(&self, text: &str) -> [u128; 3] {
+        let unix = with_lf(text);
+        [&without_show(&unix), text, &unix.replace('\n', "\r\n")].map(|text| hash_both(text, &self.verbatim))
     }
+}
 
-    fn hash_verbatim(&self, text: &str) -> u128 {
-        let mut hasher = Xxh3::new();
-        hasher.update(text.as_bytes());
-        hasher.update(&self.bytes);
-        hasher.digest128()
+/// A scenario as JSON without whitespace, comments, trailing commas and `show`.
+#[derive(Clone)]
+pub(super) struct CompactText(String);
+
+impl CompactText {
+    pub fn new(scenario: &Node) -> CompactText {
+        let mut text = String::new();
+        match &scenario.value {
+            json::Value::Map(entries) => write_object(&mut text, entries.iter().filter(|entry| entry.name != "show")),
+            _ => write_compact(&mut text, scenario),
+        }
+        CompactText(text)
     }
+}
+
+/// Appends a value as compact JSON. Unlike [`Node::to_json`], this keeps every digit of a number.
+fn write_compact(out: &mut String, node: &Node) {
+    match &node.value {
+        json::Value::Null | json::Value::Bool(_) | json::Value::Text(_) => out.push_str(&node.to_json().to_string()),
+        json::Value::Number(digits) => out.push_str(digits),
+        json::Value::List(items) => {
+            out.push('[');
+            for (index, item) in items.iter().enumerate() {
+                if index > 0 {
+                    out.push(',');
+                }
+                write_compact(out, item);
+            }
+            out.push(']');
+        }
+        json::Value::Map(entries) => write_object(out, entries.iter()),
+    }
+}
+
+fn write_object<'a>(out: &mut String, entries: impl Iterator<Item = &'a Entry>) {
+    out.push('{');
+    for (index, entry) in entries.enumerate() {
+        if index > 0 {
+            out.push(',');
+        }
+        out.push_str(&Json::from(entry.name.as_str()).to_string());
+        out.push(':');
+        write_compact(out, &entry.node);
+    }
+    out.push('}');
+}
+
+fn hash_both(text: &str, overrides: &[u8]) -> u128 {
+    let mut hasher = Xxh3::new();
+    hasher.update(text.as_bytes());
+    hasher.update(overrides);
+    hasher.digest128()
 }
 
 /// Appends a text with its length, so that adjacent texts cannot run together.

@@ -77,7 +77,7 @@ use decode::{Decode, Definitions};
 use errors::{Errors, Problem};
 use files::Files;
 
-use identity::Overrides;
+use identity::{CompactText, Overrides};
 use json::{Node, Origin};
 use memory_estimate::Needs;
 pub(crate) use nullable::published_schema;
@@ -97,7 +97,7 @@ pub struct Loaded {
     pub name: String,
     /// A one-line description of the scenario.
     pub about: String,
-    /// xxh3 of the text, with LF line ends, and of the overrides. [`Files::hashes`] has those of data files.
+    /// xxh3 of the text and the overrides, without whitespace and comments. [`Files::hashes`] has those of data files.
     pub hash: u128,
     /// The scenario without any axis.
     pub base: Spec,
@@ -154,7 +154,7 @@ impl Loaded {
 
     /// The hashes that earlier versions may have given this text and these overrides.
     pub(crate) fn earlier_hashes(&self) -> impl Iterator<Item = u128> + use<> {
-        self.overrides.hashes_verbatim(&self.text).into_iter()
+        self.overrides.earlier_hashes(&self.text).into_iter()
     }
 }
 
@@ -194,6 +194,8 @@ pub fn load(source: &dyn Source, overrides: &[(String, String)]) -> Result<Loade
 #[derive(Clone)]
 pub struct Draft<'a> {
     source: &'a dyn Source,
+    /// The source's text in the form in which it is hashed.
+    compact_text: CompactText,
     tree: Node,
     schema: Arc<Json>,
     overrides: Overrides,
@@ -218,14 +220,23 @@ impl<'a> Draft<'a> {
             cx.error(&Origin::Nowhere, message);
             return Err(cx);
         }
+        let compact_text = CompactText::new(&tree);
         let schema = shared_schema();
         spelling::respell(&mut tree, &schema);
         let file_axes = FileAxes::new(&tree, overrides, &schema);
-        let mut draft =
-            Draft { source, tree, schema, overrides: Overrides::default(), with_commas: Vec::new(), file_axes };
+        let mut draft = Draft {
+            source,
+            compact_text,
+            tree,
+            schema,
+            overrides: Overrides::default(),
+            with_commas: Vec::new(),
+            file_axes,
+        };
         for (path, value) in overrides {
             let origin = Origin::Command(format!("{path}={value}").into());
             let node = command_value(value, &origin);
+            draft.overrides.push(path, value, &node);
             let field = if source.is_before_0_11() {
                 path.clone()
             } else {
@@ -237,7 +248,6 @@ impl<'a> Draft<'a> {
             if let Err(message) = apply_override(&mut draft.tree, &field, node, source, &draft.schema) {
                 cx.error_at(path.clone(), &origin, message);
             }
-            draft.overrides.push(path, value);
             if path.split('.').next() != Some("show") {
                 draft.overrides.given.push((path.clone(), value.clone()));
             }
@@ -253,8 +263,8 @@ impl<'a> Draft<'a> {
 
     /// As [`Loaded::has_hash`], without reading data files.
     pub(crate) fn has_hash(&self, stored: u128) -> bool {
-        let text = self.source.text();
-        self.overrides.hash(text) == stored || self.overrides.hashes_verbatim(text).contains(&stored)
+        self.overrides.hash(&self.compact_text) == stored
+            || self.overrides.earlier_hashes(self.source.text()).contains(&stored)
     }
 
     /// Whether the scenario sets a value at this path.
@@ -307,7 +317,7 @@ impl<'a> Draft<'a> {
 
     fn set_by(&mut self, set: paths::Setter, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
         let origin = Origin::Point { axis: "check".into(), point: why.into() };
-        self.overrides.push(path, &value.to_json().to_string());
+        self.overrides.push(path, &value.to_json().to_string(), value);
         set(&mut self.tree, path, value.clone().moved_to(&origin), &self.schema).map_err(|message| {
             let mut cx = errors_of(self.source);
             cx.error_at(path.to_string(), &origin, message);
@@ -318,7 +328,7 @@ impl<'a> Draft<'a> {
     /// Adds a member to a list of the scenario.
     pub fn append(&mut self, list: &str, member: &impl Decode) {
         let member = member.encode_node();
-        self.overrides.push(list, &member.to_json().to_string());
+        self.overrides.push(list, &member.to_json().to_string(), &member);
         let json::Value::Map(entries) = &mut self.tree.value else { return };
         match entries.iter_mut().find(|entry| entry.name == list).map(|entry| &mut entry.node) {
             Some(Node { value: json::Value::List(members), .. }) => members.push(member),
@@ -354,7 +364,7 @@ impl<'a> Draft<'a> {
     }
 
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
-        let Draft { source, tree, schema, overrides, with_commas, file_axes } = self;
+        let Draft { source, compact_text, tree, schema, overrides, with_commas, file_axes } = self;
         let Some((mut base, with_defaults)) = decode_with_defaults(tree, *source) else {
             // The rules between fields are checked in the same round, if it is clear what the file means.
             let mut mended = Draft { tree: mistakes::explain(tree, schema, cx)?, ..self.clone() };
@@ -405,7 +415,7 @@ impl<'a> Draft<'a> {
         let name = base.name.as_ref().map_or_else(|| source.stem().to_string(), |name| name.to_string());
         // The description is printed, and a terminal would interpret control characters.
         let about = base.about.replace(char::is_control, " ");
-        let hash = overrides.hash(source.text());
+        let hash = overrides.hash(compact_text);
         let text = source.text().to_string();
         let assumes_one_worker = self.assumes_one_worker(&base, &settings);
         let overrides = overrides.clone();

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use super::{Error, Goal, Loaded, Nines, Scenario, hash, view};
+use super::{Error, Goal, Loaded, Nines, Scenario, view};
 use crate::api::{Existing, Layout, OutputError};
 use crate::results::files::{failed, is_negligible, remove, replace, sorted_entries};
 use crate::results::folders::names::default_folder;
@@ -49,7 +49,8 @@ fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal, note: 
     std::fs::create_dir_all(path).map_err(failed(path))?;
     let bytes = read_description(&path.join(SUMMARY)).unwrap_or_default();
     let earlier: Json = serde_json::from_slice(&bytes).unwrap_or_default();
-    if earlier["scenario_hash"] == hash(loaded) && earlier["seed"] == goal.seed {
+    let earlier_hash = earlier["scenario_hash"].as_str().and_then(|hash| u128::from_str_radix(hash, 16).ok());
+    if earlier_hash.is_some_and(|hash| loaded.has_hash(hash)) && earlier["seed"] == goal.seed {
         return Ok(());
     }
 

@@ -42,12 +42,13 @@ impl Found {
     fn add_unmerged_shards(&mut self) {
         let mut finished = Vec::new();
         for manifest in self.finished.iter().filter_map(|path| manifest_in(path)) {
-            finished.push((manifest.scenario_hash, BTreeSet::from_iter(manifest.digests)));
+            let digests = BTreeSet::from_iter(manifest.digests.clone());
+            finished.push((manifest, digests));
         }
         for path in &self.shards {
             let is_merged = manifest_in(path).is_some_and(|shard| {
-                let shard_digests = BTreeSet::from_iter(shard.digests);
-                finished.iter().any(|(hash, digests)| *hash == shard.scenario_hash && shard_digests.is_subset(digests))
+                let shard_digests = BTreeSet::from_iter(shard.digests.clone());
+                finished.iter().any(|(merged, digests)| may_include(merged, &shard) && shard_digests.is_subset(digests))
             });
             if !is_merged {
                 self.unfinished.push((path.clone(), Cause::IsShard));
@@ -114,4 +115,11 @@ pub(crate) fn has_results_nearby(path: &Path) -> bool {
 
 fn manifest_in(path: &Path) -> Option<ManifestFile> {
     Some(StoredResults::read(path).ok()?.declared)
+}
+
+/// Whether results may have been merged from a shard. A later version stores its own hash of the scenario when it
+/// merges, so the hashes may differ in that case.
+fn may_include(results: &ManifestFile, shard: &ManifestFile) -> bool {
+    let is_merged_by_other_build = results.merged_by.is_some() && results.build() == shard.build();
+    results.scenario_hash == shard.scenario_hash || is_merged_by_other_build
 }

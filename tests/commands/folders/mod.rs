@@ -1,6 +1,7 @@
 //! The second and third command in one folder: nothing that is finished gets lost, and nothing outdated passes as new.
 
 mod current;
+mod identity;
 mod inputs;
 #[cfg(unix)]
 mod replacement;

@@ -92,7 +92,10 @@ pub(super) fn all(
     warnings.extend(measured_failures(problem));
     for series in problem.measured {
         for doubt in &series.doubts {
-            warnings.push(warning(WarningKind::MeasuredFailures, format!("{}: {doubt}", series.source)));
+            let warning = warning(WarningKind::MeasuredFailures, format!("{}: {doubt}", series.source));
+            if !warnings.contains(&warning) {
+                warnings.push(warning);
+            }
         }
     }
     warnings.extend(problem.measured.iter().find(|series| series.has_synthetic_samples).map(|series| {

@@ -3,6 +3,7 @@
 mod delays;
 mod figures;
 mod histories;
+mod levels;
 mod percentiles;
 mod reports;
 mod stores;

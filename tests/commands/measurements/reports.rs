@@ -10,7 +10,7 @@ fn file(name: &str) -> String {
 }
 
 /// The JSON of a comparison with a report.
-fn compared(label: &str, text: &str) -> Json {
+pub(super) fn compared(label: &str, text: &str) -> Json {
     let place = inputs();
     place.write("m", text);
     let options = "--set clients.0.mix.update=1 --samples 4000 --format json";
@@ -28,7 +28,7 @@ fn tails(fit: &Json) -> Json {
 }
 
 #[track_caller]
-fn assert_says(texts: &Json, words: &str) {
+pub(super) fn assert_says(texts: &Json, words: &str) {
     assert!(texts.to_string().contains(words), "{texts}");
 }
 
@@ -149,4 +149,98 @@ fn the_level_of_a_pasted_command_is_used() {
     ] {
         assert_eq!(compared("", &text)["series"][0]["level"], "quorum", "{text}");
     }
+}
+
+fn failure_warnings(fit: &Json) -> usize {
+    fit["warnings"].as_array().unwrap().iter().filter(|warning| warning["kind"] == "measured_failures").count()
+}
+
+#[test]
+fn an_ignored_column_of_errors_gives_a_warning() {
+    for (heading, cell, warnings) in [
+        ("errors", "800", 1),
+        ("error_rate", "0.4", 1),
+        ("timeouts", "3", 1),
+        ("errors", "0", 0),
+        ("timeout_ms", "2000", 0),
+        ("std_error", "0.1", 0),
+        ("read_errors", "800", 0),
+    ] {
+        let fit = compared("", &format!("events,put_p50_ms,{heading}\n2000,2,{cell}\n"));
+        assert_eq!(failure_warnings(&fit), warnings, "{heading}: {fit}");
+    }
+}
+
+/// 180 s at 10,000/s are 1.8 million responses, of which hey keeps one million.
+#[test]
+fn the_mean_of_hey_is_left_out_above_a_million_responses() {
+    let statuses = "Status code distribution:\n [200] 1000000 responses\n";
+    for (total, statuses, mean) in [
+        ("Total: 180.0000 secs", statuses, Json::Null),
+        ("Total: 180.0000 secs", "", Json::Null),
+        ("", statuses, Json::Null),
+        ("Total: 100.0000 secs", statuses, json!(2.3)),
+    ] {
+        let text = format!(
+            "{total}\nAverage: 0.0023 secs\nRequests/sec: 10000.0000\nLatency distribution:\n 99% in 0.0028 secs\n{statuses}"
+        );
+        assert_eq!(compared("get=", &text)["series"][0]["mean"]["measured_ms"], mean, "{text}");
+    }
+}
+
+fn median_ms(fit: &Json) -> Json {
+    let quantiles = fit["series"][0]["quantiles"].as_array().unwrap();
+    quantiles.iter().find(|quantile| quantile["quantile"] == 0.5).unwrap()["measured_ms"].clone()
+}
+
+#[test]
+fn a_ycsb_summary_takes_the_larger_of_the_found_and_the_not_found_reads() {
+    for (label, name, absent, median) in [
+        ("", "READ-FAILED", 8000, 0.6),
+        ("", "READ-NOT_FOUND", 8000, 0.6),
+        ("", "READ-FAILED", 500, 1.2),
+        ("tag:READ=", "READ-FAILED", 8000, 1.2),
+        ("get,tag:READ-FAILED=", "READ-FAILED", 500, 0.6),
+    ] {
+        let text = format!(
+            "[READ], Operations, 2000\n[READ], 50thPercentileLatency(us), 1200\n[READ], Return=OK, 2000\n\
+             [READ], Return=NOT_FOUND, {absent}\n[{name}], Operations, {absent}\n[{name}], 50thPercentileLatency(us), 600\n"
+        );
+        let fit = compared(label, &text);
+        assert_eq!((median_ms(&fit), failure_warnings(&fit)), (json!(median), 0), "{label} {text}");
+        assert!(!fit["notes"].to_string().contains("requests failed"), "{fit}");
+    }
+}
+
+/// 20 reads find their key in 1 ms, and 40 find none in 3 ms.
+#[test]
+fn samples_of_reads_that_found_nothing_are_pooled_with_the_others() {
+    let raw = |name: &str, row: &str, count| {
+        format!(
+            "{name} latency raw data: op, timestamp(ms), latency(us)\n{}",
+            format!("{name},1,{row}\n").repeat(count)
+        )
+    };
+    for text in [
+        raw("READ", "1000", 20)
+            + "[READ], Return=OK, 20\n[READ], Return=NOT_FOUND, 40\n"
+            + &raw("READ-FAILED", "3000", 40),
+        raw("READ", "1000", 20) + &raw("READ-NOT_FOUND", "3000", 40),
+        format!("get_ms,status\n{}", "1,OK\n3,NOT_FOUND\n3,NOT_FOUND\n".repeat(20)),
+    ] {
+        let fit = compared("", &text);
+        assert_eq!((median_ms(&fit), failure_warnings(&fit)), (json!(3.0), 0), "{text}");
+    }
+}
+
+#[test]
+fn raw_ycsb_failures_count_only_as_often_as_errors_were_returned() {
+    let text = format!(
+        "READ latency raw data: op, timestamp(ms), latency(us)\n{}[READ], Return=OK, 20\n[READ], Return=ERROR, 1\n\
+         [READ], Return=NOT_FOUND, 39\nREAD-FAILED latency raw data: op, timestamp(ms), latency(us)\n{}",
+        "READ,1,1000\n".repeat(20),
+        "READ-FAILED,1,3000\n".repeat(40)
+    );
+    // Of the 59 answers, 39 took 3 ms.
+    assert_eq!(median_ms(&compared("", &text)), 3.0);
 }

@@ -1,10 +1,14 @@
 //! Latencies in a table: samples, quantiles if a column has fractions, or percentiles that have a column each.
 
 mod choice;
+mod ignored_errors;
+mod levels;
 mod means;
 mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
+
+pub use levels::Quorums;
 
 use super::meaning::{Content, Meaning, is_among};
 use super::series::Resolution;
@@ -29,6 +33,7 @@ pub struct SeriesCells {
     pub kind: Option<OpKind>,
     pub client: Option<String>,
     pub level: Option<String>,
+    pub quorums: Quorums,
     pub samples: Vec<Span>,
     pub quantiles: Vec<QuantileRow>,
     pub mean: Option<Span>,
@@ -73,8 +78,15 @@ pub struct QuantileRow {
     pub line: u32,
 }
 
-/// The client, level and operation of a series.
-type SeriesKey = (Option<String>, Option<String>, Option<&'static str>);
+/// Rows with equal keys belong to one series.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct SeriesKey {
+    client: Option<String>,
+    level: Option<String>,
+    quorums: Quorums,
+    operation: Option<&'static str>,
+}
+
 type AllCells = BTreeMap<SeriesKey, SeriesCells>;
 
 /// The role of each column of a latency table.
@@ -101,6 +113,10 @@ struct Columns {
     failures: Option<usize>,
     client: Option<usize>,
     level: Option<usize>,
+    read_quorum: Option<usize>,
+    write_quorum: Option<usize>,
+    /// Whether each row is one request, rather than a summary of many.
+    has_samples: bool,
     outcome: Option<usize>,
     http_status: Option<usize>,
     error: Option<usize>,
@@ -138,10 +154,13 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
         cells.failed_samples = failures.remove(key).unwrap_or_default();
     }
     columns.add_means(&sheet, &mut all);
+    columns.warn_of_ignored_errors(&sheet, &mut all);
     let skipped = skipped
         .iter()
         .map(|(label, (line, count))| format!("skipped: {} with {label}, from line {line} on", counted(count, "row")));
-    let mut notices: Vec<String> = skipped.chain(columns.column_notice(&sheet.headings)).chain(sheet.notices).collect();
+    let mut notices: Vec<String> = skipped.chain(columns.column_notice(&sheet.headings)).collect();
+    notices.extend(columns.replication_notice(&sheet));
+    notices.extend(sheet.notices);
     if columns.time.is_some() || sheet.headings.iter().any(|heading| ycsb_name_in_heading(&heading.text).is_some()) {
         all.values_mut().for_each(medians);
         notices.push(
@@ -224,6 +243,8 @@ impl Columns {
             return Err(error.hint("leave `unit` out").on_line(sheet.line).into());
         }
         let unit = unit.or(of_tool);
+        let selected = name.and_then(|name| choice::named_column(&sheet.headings, name).ok());
+        columns.find_quorums(sheet, selected.map(|(column, _)| column));
         let chosen = match name.or(columns.tool.and_then(Tool::column)) {
             Some(name) => choice::named_column(&sheet.headings, name).map(|column| vec![column]),
             None => columns.latencies_without_clock(sheet, &first),
@@ -238,7 +259,8 @@ impl Columns {
             return Ok(None);
         }
         let is_across = matches!(chosen[0].1.content, Content::Percentile(_));
-        if columns.quantile.is_none() && columns.count.is_some() && !is_across {
+        columns.has_samples = columns.quantile.is_none() && !is_across;
+        if columns.has_samples && columns.count.is_some() {
             return Err(FileErrors::of_line(
                 sheet.line,
                 "with a count, rows are not single samples; give samples or quantiles",
@@ -327,7 +349,8 @@ impl Columns {
                 .or(called("percentage_served"))
                 .or((headings.is_empty() && width == 2).then_some(0)),
             client: called("client"),
-            level: having("level consistency consistency_level cl", &is_level),
+            level: called("level consistency consistency_level cl")
+                .filter(|at| sheet.rows().any(|row| levels::is_level(row.cell(*at)))),
             outcome: called("expected_response outcome status result return success ok")
                 .or(having("response_code response_status status_code http_status http_code code", &is_status)),
             http_status: called(
@@ -349,13 +372,18 @@ impl Columns {
 
     /// The series of a row's cell, in a column that may name the operation.
     fn series_key(&self, row: &TableLine<'_>, kind: Option<OpKind>) -> SeriesKey {
-        let kind = kind.or(self.operation(row));
-        (cell(row, self.client).map(String::from), cell(row, self.level).and_then(level), kind.map(word))
+        SeriesKey {
+            client: cell(row, self.client).map(String::from),
+            level: cell(row, self.level).and_then(level),
+            quorums: self.quorums(row),
+            operation: kind.or(self.operation(row)).map(word),
+        }
     }
 
     fn used(&self) -> impl Iterator<Item = usize> {
         [self.quantile, self.op, self.client, self.level, self.outcome, self.error, self.count, self.failures]
             .into_iter()
+            .chain([self.read_quorum, self.write_quorum])
             .flatten()
     }
 
@@ -384,20 +412,18 @@ impl Columns {
     }
 
     fn add(&self, row: &TableLine<'_>, all: &mut AllCells) -> Result<(), InputError> {
-        let level = cell(row, self.level)
-            .map(|cell| level(cell).ok_or_else(|| InputError::new("not a level").got(excerpt(cell))));
-        let level = level.transpose()?;
+        if let Some(invalid) = cell(row, self.level).filter(|cell| level(cell).is_none()) {
+            return Err(InputError::new("not a level").got(excerpt(invalid)));
+        }
         for (column, meaning) in &self.values {
             let Some(value) = column.amount(row).map_err(|error| error.field("latency"))? else { continue };
-            let kind = meaning.kind.or(self.operation(row));
-            let client = cell(row, self.client).map(String::from);
             let is_rounded =
                 self.tool == Some(Tool::Locust) && column.context.unit.is_some_and(|ns| ns.floor() == 1_000_000);
-            let key = (client.clone(), level.clone(), kind.map(word));
-            let cells = all.entry(key).or_insert_with(|| SeriesCells {
-                kind,
-                client,
-                level: level.clone(),
+            let cells = all.entry(self.series_key(row, meaning.kind)).or_insert_with_key(|key| SeriesCells {
+                kind: meaning.kind.or(self.operation(row)),
+                client: key.client.clone(),
+                level: key.level.clone(),
+                quorums: key.quorums.clone(),
                 resolution: if is_rounded { Resolution::TwoDigits } else { Resolution::Exact },
                 ..SeriesCells::default()
             });
@@ -430,10 +456,6 @@ impl Columns {
         }
         Ok(())
     }
-}
-
-fn is_level(cell: &str) -> bool {
-    is_among(cell.rsplit('_').next().unwrap_or(cell), "one two three quorum all any")
 }
 
 fn is_status(cell: &str) -> bool {

@@ -21,7 +21,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let mut unanswered = None::<u64>;
     let mut seconds = None;
     let mut rate = None;
-    let report = Report::of_lines(text, |report, line, words| {
+    let mut report = Report::of_lines(text, |report, line, words| {
         match *words {
             // hey prints this for a percentile that has too few requests.
             ["0%" | "0%%", ..] => {}
@@ -63,5 +63,23 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let answered = if responded >= RESPONSES_MAX { sent.saturating_sub(unanswered).max(responded) } else { responded };
     let silent = share_of_failures(answered, unanswered);
     let failed = silent + (1.0 - silent) * share_of_failures(responded - refused, refused);
+    let exceeds_limit = match responded {
+        0 => sent.saturating_sub(unanswered) > RESPONSES_MAX,
+        // The count of responses stops at the limit, so only the rate can show that there were no more.
+        RESPONSES_MAX => sent == 0 || answered > RESPONSES_MAX,
+        _ => responded > RESPONSES_MAX,
+    };
+    if exceeds_limit {
+        drop_mean(&mut report);
+    }
     Ok(Some(report.with_requests((responded > 0).then_some(responded), failed)))
+}
+
+/// hey divides the total time of all responses by the number that it has kept (`finalize` in `requester/report.go`).
+fn drop_mean(report: &mut Report) {
+    for (_, cells) in &mut report.operations {
+        if cells.mean.take().is_some() {
+            report.notes.push("the mean is left out, since hey overstates it above a million responses".into());
+        }
+    }
 }

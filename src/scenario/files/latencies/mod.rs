@@ -19,7 +19,7 @@ pub use label::Label;
 pub use series::{Resolution, Series, Setup, Vantage};
 pub use words::word;
 
-use columns::{QuantileRow, SeriesCells};
+use columns::{QuantileRow, Quorums, SeriesCells};
 use dynamo_sim_data::files::latencies::{columns, series, words};
 use report::Report;
 use trust::{LeftOut, Unusable};
@@ -54,7 +54,7 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>
     let tables = read_histograms(file, text)?;
     let lower = ascii_lowercase(text);
     let reports = [
-        ycsb::read(text, &lower)?,
+        ycsb::read(text, &lower, label.tag.as_deref())?,
         go_ycsb::read(text)?,
         stress::read(text, &lower)?,
         latte::read(text)?,
@@ -169,11 +169,14 @@ impl Found<'_> {
         {
             return Err(FileErrors::of_file(format!("it was measured at {found}, and its label says {given}")));
         }
+        let kind = kind.or(label.kind);
+        let mut setup = Setup { level: level.or(label.setup.level.clone()), ..label.setup.clone() };
+        self.apply_quorums(&mut setup, cells.quorums, kind);
         self.series.push(Series {
             source: self.file.into(),
-            kind: kind.or(label.kind),
+            kind,
             client: client.or(label.client.clone()),
-            setup: Setup { level: level.or(label.setup.level.clone()), ..label.setup.clone() },
+            setup,
             vantage: Vantage::Client,
             points,
             mean: cells.mean,
@@ -185,6 +188,23 @@ impl Found<'_> {
             has_synthetic_samples,
         });
         Ok(self.series.last_mut())
+    }
+
+    /// Applies a table's R and W to the setup of a series. They take precedence over the label, with which they cannot
+    /// be compared: whether `2` is `quorum` depends on the scenario.
+    fn apply_quorums(&mut self, setup: &mut Setup, quorums: Quorums, kind: Option<OpKind>) {
+        if quorums == Quorums::default() {
+            return;
+        }
+        if self.label.setup.level.is_some() || self.label.setup.write_level.is_some() {
+            self.note("its columns for R and W take precedence over the levels in the label".into());
+        }
+        setup.write_level = quorums.write.or(setup.write_level.take()).or(setup.level.clone());
+        // Without a level of their own, writes would take that of the reads.
+        let is_write = matches!(kind, Some(OpKind::Put | OpKind::Delete));
+        if quorums.read.is_some() && (setup.write_level.is_some() || !is_write) {
+            setup.level = quorums.read;
+        }
     }
 
     fn histograms(&mut self, tables: &[Histograms]) -> Result<(), FileErrors> {
@@ -344,6 +364,11 @@ fn series_name(cells: &SeriesCells) -> String {
     }
     if let Some(level) = &cells.level {
         name += &format!(" at {level}");
+    }
+    for (side, quorum) in [("R", &cells.quorums.read), ("W", &cells.quorums.write)] {
+        if let Some(quorum) = quorum {
+            name += &format!(" {side}={quorum}");
+        }
     }
     name
 }

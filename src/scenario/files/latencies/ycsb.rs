@@ -1,5 +1,7 @@
 //! The output of YCSB: its summary, `[READ], 99thPercentileLatency(us), 2500`, and its raw data, `READ,1700000000000,1439`.
 
+mod not_found;
+
 use std::collections::BTreeMap;
 
 use super::Resolution;
@@ -20,11 +22,42 @@ const UNUSED: [&str; 7] = ["latencyvariance", "return=", "below is", "runtime", 
 
 const SUCCESSES: [&str; 3] = ["ok", "0", "batched_ok"];
 
+/// The status of a request for an absent key, which is an answer.
+const NOT_FOUND: &str = "not_found";
+
 /// The width of the buckets of `measurementtype=histogram`.
 pub(super) const BUCKET: Span = Span(1_000_000);
 
-/// `None` if the text is not YCSB's.
-pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors> {
+/// The `Return=` counts of an operation.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct Returns {
+    succeeded: u64,
+    not_found: u64,
+    failed: u64,
+}
+
+impl Returns {
+    /// Adds a line such as `Return=ERROR, 7`.
+    fn add(&mut self, cells: &[&str]) {
+        if let [metric, value] = cells
+            && let (Some(status), Ok(value)) = (metric.to_lowercase().strip_prefix("return="), count(value))
+        {
+            let sum = match status {
+                NOT_FOUND => &mut self.not_found,
+                _ if SUCCESSES.contains(&status) => &mut self.succeeded,
+                _ => &mut self.failed,
+            };
+            *sum = sum.saturating_add(value);
+        }
+    }
+
+    fn failure_rate(self) -> f64 {
+        share_of_failures(self.succeeded.saturating_add(self.not_found), self.failed)
+    }
+}
+
+/// `None` if the text is not YCSB's. `tag` is the operation that the user has selected.
+pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<Report>, FileErrors> {
     let is_summary = ["percentilelatency(", "[overall]"].iter().any(|sign| contains(lower, sign)) && text.contains(']');
     if !is_summary && !contains(lower, RAW) {
         return Ok(None);
@@ -33,7 +66,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     let mut errors = FileErrors::default();
     let mut raw = None::<String>;
     let mut fastest = BTreeMap::new();
-    let mut returns = BTreeMap::new();
+    let mut returns = BTreeMap::<String, Returns>::new();
     let [read_level, write_level] =
         ["readconsistencylevel=", "writeconsistencylevel="].map(|name| property(lower, name));
     for (number, line) in lines(text) {
@@ -47,7 +80,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         } else if let Some(name) = first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'))
             && cells.len() > 1
         {
-            count_returns(returns.entry(name.to_string()).or_default(), &cells[1..]);
+            returns.entry(name.to_string()).or_default().add(&cells[1..]);
             metric(&mut report, &mut fastest, name, &cells[1..], number)
         } else if raw.is_some() && cells.len() > 1 && (raw.as_deref() == Some(first) || ycsb_operation(first).is_some())
         {
@@ -66,6 +99,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         };
         done.unwrap_or_else(|error| errors.add(number, error));
     }
+    not_found::count_as_answers(&mut report, &returns, &mut fastest, tag);
     add_failures(&mut report, &returns);
     // YCSB also times the closing of its connections.
     report
@@ -92,28 +126,18 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     errors.or(Some(report))
 }
 
-/// Adds a line such as `Return=ERROR, 7` to the successes and failures of its operation. "Not found" is an answer.
-fn count_returns([succeeded, failed]: &mut [u64; 2], cells: &[&str]) {
-    if let [metric, value] = cells
-        && let (Some(status), Ok(value)) = (metric.to_lowercase().strip_prefix("return="), count(value))
-    {
-        let sum = if SUCCESSES.contains(&status) || status == "not_found" { succeeded } else { failed };
-        *sum = sum.saturating_add(value);
-    }
-}
-
 /// Gives each operation its failures: by its returns, or else by the operation under which YCSB has timed them.
-fn add_failures(report: &mut Report, returns: &BTreeMap<String, [u64; 2]>) {
+fn add_failures(report: &mut Report, returns: &BTreeMap<String, Returns>) {
     let timed = report.operations.iter().filter_map(|(name, cells)| {
         Some((failed_operation(name)?.to_string(), (cells.count.unwrap_or(0), cells.samples.clone())))
     });
     let mut timed = BTreeMap::from_iter(timed);
     for (name, cells) in &mut report.operations {
-        cells.omits_failures = timed.contains_key(name);
+        cells.omits_failures |= timed.contains_key(name);
         let (count, samples) = timed.remove(name).unwrap_or_default();
-        match returns.get(name.trim_start_matches("Intended-")).filter(|returns| **returns != [0, 0]) {
+        match returns.get(name.trim_start_matches("Intended-")).filter(|returns| **returns != Returns::default()) {
             _ if !samples.is_empty() => cells.failed_samples = samples,
-            Some(&[succeeded, failed]) => cells.failed = share_of_failures(succeeded, failed),
+            Some(returns) => cells.failed = returns.failure_rate(),
             None => cells.failed = cells.count.map_or(0.0, |succeeded| share_of_failures(succeeded, count)),
         }
     }
@@ -180,7 +204,7 @@ fn metric(
     } else if metric.starts_with("min") {
         // If there were no operations, the value is not a latency and is ignored.
         fastest.extend(value().and_then(|value| latency(value, unit_ns)).ok().map(|value| (name.into(), value)));
-    } else if metric.strip_prefix("return=").is_some_and(|status| !SUCCESSES.contains(&status)) {
+    } else if metric.strip_prefix("return=").is_some_and(|status| !SUCCESSES.contains(&status) && status != NOT_FOUND) {
         report.errors.push(line);
     } else if UNUSED.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
     } else if word.ends_with("operations") {

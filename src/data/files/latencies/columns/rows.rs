@@ -71,7 +71,7 @@ impl Columns {
         self.required.iter().all(|(at, cell)| row.cell(*at) == cell)
     }
 
-    /// Returns the cell that marks a row as a total, a failure or another operation, if there is such a cell.
+    /// Returns the cell that marks a row as a total, a failure, another operation or an unsupported level.
     pub(super) fn reason_to_skip(&self, row: &TableLine<'_>, headings: &[Heading]) -> Option<String> {
         if self.tool == Some(Tool::JMeter) && tools::is_transaction(row) {
             return Some("the total of a transaction".into());
@@ -87,6 +87,9 @@ impl Columns {
         let unknown_operation =
             if !self.has_no_operations && self.operation(row).is_none() { cell(row, self.op) } else { None };
         let reason = Some(row.cell(0)).filter(is_total).or(unknown_operation);
+        if let (None, Some(level)) = (reason, self.unsupported_level(row)) {
+            return Some(format!("the unsupported level {}", excerpt(level)));
+        }
         reason.or(self.sign_of_failure(row, headings)).map(excerpt)
     }
 
@@ -94,6 +97,11 @@ impl Columns {
     fn sign_of_failure<'a>(&self, row: &'a TableLine<'_>, headings: &[Heading]) -> Option<&'a str> {
         // Load generators call an absent key a failure.
         if cell(row, self.http_status) == Some("404") {
+            return None;
+        }
+        // Unlike samples, the percentiles of such requests cannot be pooled with those of the other answers.
+        if self.has_samples && [self.outcome, self.error].into_iter().any(|at| cell(row, at).is_some_and(is_not_found))
+        {
             return None;
         }
         // A status of 1 may be a success or a failure.
@@ -136,7 +144,11 @@ pub(super) fn is_success(cell: &str) -> bool {
     is_among(cell, "ok success successful succeeded completed true yes") || is_answer(cell)
 }
 
-fn is_zero(cell: &str) -> bool {
+fn is_not_found(cell: &str) -> bool {
+    is_among(cell, "not_found not-found notfound") || cell.eq_ignore_ascii_case("not found")
+}
+
+pub(super) fn is_zero(cell: &str) -> bool {
     quantity::number(cell, Context::default()).is_ok_and(|number| number.digits == 0)
 }
 

@@ -1,0 +1,60 @@
+//! Warns about columns that count errors but cannot be turned into a failure rate.
+
+use std::collections::BTreeSet;
+
+use super::rows::is_zero;
+use super::{AllCells, Columns};
+use crate::files::heading::Heading;
+use crate::files::latencies::meaning::{Meaning, is_among, words};
+use crate::files::sheet::{Sheet, is_numeric};
+use crate::quantity::Dimension;
+use crate::text::excerpt;
+
+impl Columns {
+    /// Adds a warning to each series that has a row with errors in a column that is otherwise ignored.
+    pub(super) fn warn_of_ignored_errors(&self, sheet: &Sheet<'_>, all: &mut AllCells) {
+        for (column, heading) in sheet.headings.iter().enumerate() {
+            if !self.is_ignored_error_column(column, heading) {
+                continue;
+            }
+            let kind = Meaning::from_heading(heading).kind;
+            let mut warned = BTreeSet::new();
+            for row in sheet.rows().filter(|row| self.counts(row, &sheet.headings)) {
+                let errors = row.cell(column);
+                if !is_numeric(errors) || is_zero(errors) {
+                    continue;
+                }
+                for (_, meaning) in &self.values {
+                    let key = self.series_key(&row, meaning.kind);
+                    let Some(cells) = all.get_mut(&key) else { continue };
+                    let is_other_operation = kind.is_some() && cells.kind.is_some() && kind != cells.kind;
+                    if !is_other_operation && warned.insert(key) {
+                        cells.doubts.push(format!(
+                            "the column {} is ignored, but has {} in line {}, so failures may distort these latencies; \
+                             beside percentiles, the columns `requests` and `errors` give the failure rate",
+                            excerpt(&heading.text),
+                            excerpt(errors),
+                            row.line
+                        ));
+                    }
+                }
+            }
+        }
+    }
+
+    fn is_ignored_error_column(&self, column: usize, heading: &Heading) -> bool {
+        let has_latencies = self.values.iter().any(|(values, _)| values.number == column);
+        if has_latencies || self.used().any(|used| used == column) || heading.is_named_for(Dimension::Time) {
+            return false;
+        }
+
+        let words = words(&heading.text);
+        let has = |known: &str| words.iter().any(|word| is_among(word, known));
+        // On their own, `timeout` and `error` may be a setting and a standard error.
+        let is_count = has("count rate ratio pct percent % num total return");
+        let counts_timeouts = has("timeouts") || has("timeout") && is_count;
+        let counts_errors = has("errors errs failures fails failed") || has("error err failure fail") && is_count;
+        // Beside the column of failures that is used, another such column restates it, as `Failures/s` does.
+        counts_timeouts || counts_errors && self.failures.is_none()
+    }
+}

@@ -225,8 +225,9 @@ impl Drawing {
     /// The drawing as a PNG file, at twice the resolution of the SVG.
     #[cfg(not(target_family = "wasm"))]
     pub fn png(&self, presentation: impl Into<Presentation>) -> Vec<u8> {
-        let (size, mut paint) = self.laid_out(presentation.into());
-        crate::png_of(size, &mut paint)
+        let presentation = presentation.into();
+        let (size, mut paint) = self.laid_out(presentation);
+        crate::png_on_sheet(size, &presentation.sheet, &mut paint)
     }
 
     /// The drawing as an SVG element for a page, without its caption.

@@ -85,17 +85,28 @@ pub fn height(figure: &Figure, sheet: &Sheet) -> f64 {
 /// The figure as a PNG file, at twice the resolution of the SVG.
 pub fn png(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
     let layout = Layout::new(figure, sheet);
-    png_of(layout.size, &mut |canvas| draw::figure(figure, &layout, canvas))
+    png_on_sheet(layout.size, sheet, &mut |canvas| draw::figure(figure, &layout, canvas))
 }
 
 #[cfg(not(target_family = "wasm"))]
-/// Any drawing of this size as a PNG file.
+/// Any drawing of this size as a PNG file, for the default sheet.
 pub fn png_of(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
+    png_on_sheet(size, &Sheet::default(), draw)
+}
+
+#[cfg(not(target_family = "wasm"))]
+/// Any drawing of this size as a PNG file, with the physical size that [`svg_of`] gives it on the same sheet.
+pub fn png_on_sheet(size: At, sheet: &Sheet, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
+    const METRES_PER_SHEET_PIXEL: f64 = 0.0254 / 96.0;
+
     let bitmap = pixels::picture(size, draw);
     let mut file = Vec::new();
     let mut encoder = png::Encoder::new(&mut file, bitmap.width as u32, bitmap.height as u32);
     encoder.set_color(png::ColorType::Rgb);
     encoder.set_depth(png::BitDepth::Eight);
+    let width_in_metres = size.0 * sheet.scale() * METRES_PER_SHEET_PIXEL;
+    let density = (bitmap.width as f64 / width_in_metres).round() as u32;
+    encoder.set_pixel_dims(Some(png::PixelDimensions { xppu: density, yppu: density, unit: png::Unit::Meter }));
     let deflated = deflated_rows(&bitmap);
     let written = encoder.write_header().and_then(|mut writer| writer.write_chunk(png::chunk::IDAT, &deflated));
     written.expect("memory takes every picture");

@@ -57,7 +57,7 @@ impl Diagram {
     /// If the sheet is too narrow for its columns.
     pub fn png(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::new(self, title, sheet)?;
-        Ok(plot::png_of((layout.width, layout.height), &mut |canvas| layout.draw(canvas)))
+        Ok(plot::png_on_sheet((layout.width, layout.height), sheet, &mut |canvas| layout.draw(canvas)))
     }
 
     /// The diagram's preferred width on a screen, in pixels.

@@ -19,6 +19,7 @@ mod finish;
 mod labels;
 mod levels;
 mod papers;
+mod physical_size;
 mod ratios;
 mod references;
 mod styles;

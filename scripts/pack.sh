@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Packs the program with its licences into target/packed, unpacks it in an empty folder, and checks that it gives the README's digest
-# with nothing on the path. Usage: scripts/pack.sh [PROGRAM]; without one it builds the profile `dist`.
+# with nothing on the path and has the licence notices of all dependencies. Needs Python.
+# Usage: scripts/pack.sh [PROGRAM]; without one it builds the profile `dist`.
 # RELEASE_TAG, if it is set, must be `v` and the version, and the program must then start with glibc 2.17.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -27,9 +28,20 @@ if [[ -n ${RELEASE_TAG:-} && $host == *linux-gnu ]]; then
   fi
 fi
 cp README.md CHANGELOG.md LICENSE-* src/plot/DejaVuSans-LICENSE.txt "$work/$name/"
+python3 scripts/licences.py "$host" "$work/$name/THIRD-PARTY-LICENSES.txt"
+# The standard library is linked in too, but cargo's metadata does not list it.
+cp "$(rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html" "$work/$name/RUST-STD-LICENSES.html"
 tar -C "$work" -czf "$work/$name.tar.gz" "$name"
 
 tar -C "$work/empty" -xzf "$work/$name.tar.gz"
+# `cargo tree` lists the crates independently of licences.py.
+crates=$(cargo tree --locked --package dynamo-sim --edges normal --prefix none | cut -d' ' -f1,2 | grep -v '^dynamo-sim' | sort -u)
+while IFS= read -r crate; do
+  if ! grep -qxF "$crate" "$work/empty/$name/THIRD-PARTY-LICENSES.txt"; then
+    echo "the archive lacks the licence notice of $crate" >&2
+    exit 1
+  fi
+done <<<"$crates"
 # The README's first screen is that of the tour.
 expected=$(grep -m1 -Eo '^digest [0-9a-f]{32}' README.md)
 found=$( (cd "$work/empty" && env PATH= "./$name/$program" run tour) | grep -Eo '^digest [0-9a-f]{32}')

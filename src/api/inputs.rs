@@ -2,9 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use super::stored_source::hash_of;
 use super::{Error, Scenario};
 use crate::results::folders::names::FILES_OF_RESULTS;
 use crate::results::folders::replacement::is_file_of_results;
+use crate::results::provenance::DataHashes;
+use crate::results::untrusted;
 use crate::scenario::Loaded;
 
 /// Fails if writing `output` would destroy one of the `inputs`, or finished results.
@@ -40,6 +43,29 @@ pub(crate) fn is_same_path(path: &Path, other: &Path) -> bool {
     matches!((path.canonicalize(), other.canonicalize()), (Ok(path), Ok(other)) if path == other)
 }
 
+/// Fails if `output` has the name or the content of a data file. This is for scenarios whose folder is unknown, such as
+/// those of stored results.
+fn protect_data_files(output: &Path, data: &DataHashes) -> Result<(), Error> {
+    if data.is_empty() || !output.is_file() {
+        return Ok(());
+    }
+    let output_hash = untrusted::read(output, Scenario::MAX_BYTES).ok().and_then(|bytes| hash_of(&bytes));
+    for (name, hash) in data {
+        if Path::new(name).file_name() == output.file_name() || Some(hash) == output_hash.as_ref() {
+            return Err(refusal(output, "looks like a data file of the scenario"));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(feature = "cli")]
+impl super::Results {
+    /// Fails if writing `output` could destroy a data file of the stored scenario.
+    pub(crate) fn protect_data_from(&self, output: &Path) -> Result<(), Error> {
+        protect_data_files(output, &self.manifest.data.clone().flatten().unwrap_or_default())
+    }
+}
+
 impl Scenario {
     /// Fails if writing `output` would destroy this scenario, a file that it needs, or finished results.
     pub(crate) fn protect_from(&self, output: &Path) -> Result<(), Error> {
@@ -53,7 +79,12 @@ impl Scenario {
             return Ok(());
         }
         let (loaded, _) = self.loaded()?;
-        protect_files(output, &self.needed_files(&loaded))
+        protect_files(output, &self.needed_files(&loaded))?;
+        if self.file.is_none() {
+            let hashes = loaded.files.hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}")));
+            protect_data_files(output, &hashes.collect())?;
+        }
+        Ok(())
     }
 
     /// Fails if results in `directory` could take the place of this scenario or of a file that it needs.

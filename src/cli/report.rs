@@ -42,6 +42,7 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
     if let Some(out) = &arguments.out {
         crate::protect_files(out, &directories)?;
         crate::protect_scenarios(out)?;
+        found.iter().try_for_each(|results| results.protect_data_from(out))?;
     }
     if arguments.playback && found.iter().all(Results::is_sweep) {
         return refuse(

@@ -9,6 +9,7 @@ pub(super) fn is_result_file(tree: &Node) -> bool {
 }
 
 /// Whether a file is a JSON object with any field of a scenario. It need not be valid, since a base may be incomplete.
+/// If the file has a syntax error, its first field decides.
 #[cfg(feature = "cli")]
 pub(crate) fn looks_like_scenario(path: &std::path::Path) -> bool {
     use super::errors::Errors;
@@ -20,10 +21,29 @@ pub(crate) fn looks_like_scenario(path: &std::path::Path) -> bool {
         return false;
     }
     let Ok(source) = Disk::open(&path.to_string_lossy()) else { return false };
-    let Some(tree) = json::parse(source.text(), true, &mut Errors::default()) else { return false };
-    let Value::Map(entries) = &tree.value else { return false };
+    let names = match json::parse(source.text(), true, &mut Errors::default()).map(|tree| tree.value) {
+        Some(Value::Map(entries)) => entries.into_iter().map(|entry| entry.name).collect(),
+        Some(_) => Vec::new(),
+        None => Vec::from_iter(first_field(source.text())),
+    };
 
     let schema = super::shared_schema();
     let fields = &schema["$defs"]["Spec"]["properties"];
-    entries.iter().any(|entry| fields.get(entry.name.to_ascii_lowercase()).is_some())
+    names.iter().any(|name| fields.get(name.to_ascii_lowercase()).is_some())
+}
+
+/// The name of the first field, if the text begins like a JSON object. The rest of the text is not read.
+#[cfg(feature = "cli")]
+fn first_field(text: &str) -> Option<String> {
+    use jsonc_parser::Scanner;
+    use jsonc_parser::tokens::Token;
+
+    let mut scanner = Scanner::new(text.trim_start_matches('\u{feff}'), &Default::default());
+    let mut tokens = std::iter::from_fn(|| scanner.scan().ok().flatten())
+        .filter(|token| !matches!(token, Token::CommentLine(_) | Token::CommentBlock(_)));
+    match (tokens.next()?, tokens.next()?) {
+        (Token::OpenBrace, Token::String(name)) => Some(name.into()),
+        (Token::OpenBrace, Token::Word(name)) => Some(name.into()),
+        _ => None,
+    }
 }

@@ -115,3 +115,32 @@ fn no_report_or_trace_replaces_a_scenario() {
         }
     }
 }
+
+#[test]
+fn no_report_or_trace_replaces_a_scenario_with_a_syntax_error() {
+    let folder = project();
+    folder.ok("run a.json -o out");
+    for broken in [r#"{ "version": 2 "duration": "1s" }"#, "// Unfinished.\n{ cluster: { \"nodes"] {
+        folder.write("broken.json", broken);
+        for command in ["report out", "trace out --format csv"] {
+            assert_refused(&folder, &format!("{command} -o broken.json"), "broken.json");
+        }
+    }
+    // This export also begins with a brace and is not JSON.
+    for _ in 0..2 {
+        folder.ok("trace out --format edn -o history.edn");
+    }
+}
+
+#[test]
+fn no_report_or_trace_of_results_replaces_a_data_file() {
+    let folder = project_with_data();
+    folder.exits("run own.json -o out", 1, &[]);
+    folder.write("renamed.csv", folder.read("latency.csv"));
+    folder.write("latency.csv", "3ms\n");
+    for command in ["report out", "trace out --format csv"] {
+        for data in ["latency.csv", "renamed.csv"] {
+            assert_refused(&folder, &format!("{command} -o {data}"), data);
+        }
+    }
+}

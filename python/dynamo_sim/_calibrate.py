@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import warnings
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple, TypeAlias
 
@@ -104,7 +105,8 @@ def import_files(
 ) -> Imported:
     """Writes a scenario from `cassandra.yaml`, CQL and the output of `nodetool`, each a path or a pasted text.
 
-    The keywords are the options of `dynamo-sim import`. Raises `ScenarioError`.
+    The keywords are the options of `dynamo-sim import`. Raises `ScenarioError`. Issues a `UserWarning` if the
+    replication may not meet a local consistency level.
     """
     options = {
         "store": store,
@@ -122,7 +124,9 @@ def import_files(
         "overrides": [(path, _value(value)) for path, value in (overrides or {}).items()],
     }
     text, lists, unknown = _native.import_files([_file(file, number) for number, file in enumerate(files, 1)], options)
-    taken, assumed, not_simulated = ([Finding(*finding) for finding in findings] for findings in lists)
+    taken, assumed, not_simulated, problems = ([Finding(*finding) for finding in findings] for findings in lists)
+    for problem in problems:
+        warnings.warn(f"{problem.subject}: {problem.text}; use {problem.source}", stacklevel=2)
     return Imported(json.loads(text), taken, assumed, not_simulated, unknown)
 
 

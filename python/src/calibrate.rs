@@ -41,13 +41,13 @@ pub struct Options {
 /// Subject, text and source.
 type Findings = Vec<(String, String, String)>;
 
-/// The scenario, what was taken, assumed and not simulated, and the unknown delays.
+/// The scenario, what was taken, assumed and not simulated, the warnings, and the unknown delays.
 #[pyfunction]
 pub fn import_files(
     py: Python<'_>,
     files: Vec<File>,
     given: Options,
-) -> PyResult<(String, [Findings; 3], Vec<&'static str>)> {
+) -> PyResult<(String, [Findings; 4], Vec<&'static str>)> {
     detached(py, || {
         let mut options = ImportOptions::default();
         options.store = given.store;
@@ -66,8 +66,8 @@ pub fn import_files(
         let files: Vec<InputFile> = files.iter().map(File::read).collect::<Result<_, _>>()?;
         let import = Import::new(&files, &options)?;
         let tuple = |finding: &Finding| (finding.subject.clone(), finding.text.clone(), finding.source.clone());
-        let findings =
-            [import.taken(), import.assumed(), import.not_simulated()].map(|list| list.iter().map(tuple).collect());
+        let findings = [import.taken(), import.assumed(), import.not_simulated(), import.warnings()]
+            .map(|list| list.iter().map(tuple).collect());
         Ok((import.scenario_json().into(), findings, import.unknown_delays().into()))
     })
 }

@@ -19,6 +19,13 @@ def test_paths_and_pasted_texts_make_a_scenario_that_runs():
     assert ds.run(imported.scenario).metrics["ops.success"] == 1
 
 
+def test_a_local_level_warns_if_replication_ignores_data_centres():
+    schema = "CREATE KEYSPACE app WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};\n"
+    with pytest.warns(UserWarning) as caught:
+        ds.import_files(FILES / "status.txt", schema, level="local_quorum")
+    assert any("2 replicas in East" in str(warning.message) for warning in caught)
+
+
 def test_a_fit_gives_a_scenario_a_table_and_a_figure():
     scenario = ds.import_files(FILES / "tablehistograms.txt", overrides={"warmup": "0s"}).scenario
     measured = {"get": "50%,4ms\n95%,7ms\n"}

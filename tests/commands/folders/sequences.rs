@@ -300,8 +300,16 @@ impl User {
         let old_runs = finished_runs(before, folder);
         let new_runs = finished_runs(after, folder);
         let has_grown = old_runs.is_subset(&new_runs) && new_runs.len() > old_runs.len();
-        old_runs.is_empty() || has_grown || path.ends_with("report.partial")
+        // Repeating the runs of a reformatted scenario stores its new text, and the hash of that file.
+        let is_reformatted = (path.ends_with("scenario.json") || path.ends_with("manifest.json"))
+            && old_runs == new_runs
+            && stored_scenario(before, folder) == stored_scenario(after, folder);
+        old_runs.is_empty() || has_grown || is_reformatted || path.ends_with("report.partial")
     }
+}
+
+fn stored_scenario(files: &Snapshot, folder: &Path) -> Option<Json> {
+    files.get(&folder.join("scenario.json")).map(|text| serde_json::from_slice(text).unwrap())
 }
 
 /// The hash of the scenario with the digest of each run.

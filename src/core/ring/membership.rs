@@ -132,6 +132,12 @@ impl ChangeLog {
         self.initial
     }
 
+    /// Whether `node` was a member when the run began.
+    pub(crate) fn is_initial_member(&self, node: NodeId) -> bool {
+        let first_change = self.by_node.get(node.index()).and_then(|changes| changes.first());
+        first_change.is_some_and(|&number| number < self.initial)
+    }
+
     /// The number of changes.
     pub fn len(&self) -> u32 {
         self.changes.len() as u32

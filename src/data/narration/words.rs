@@ -280,7 +280,9 @@ impl Names<'_> {
             Message::ProbeAck => "probe ack".into(),
             Message::InProgress { .. } => "batch still in progress".into(),
             Message::Heartbeat { .. } => "heartbeat".into(),
-            Message::Counters { .. } => "heartbeats of all nodes".into(),
+            Message::Counters { answers: false, .. } => "heartbeat digest".into(),
+            Message::CountersAck { .. } => "newer heartbeats, and a request for others".into(),
+            Message::Counters { answers: true, .. } => "requested heartbeats".into(),
         }
     }
 

@@ -277,6 +277,11 @@ const GAPS: &[Gap] = &[
         "with tablets, a tombstone is kept until a repair by default; here it expires, as in `tombstone_gc` mode `timeout`, \
          so deleted values can return",
     ),
+    gap(
+        SCYLLADB,
+        Sign::None,
+        "a ping waits for up to 22 s, so a silent node is marked down after 22 to 24 s; here after 20 to 22 s, like a killed one",
+    ),
     gap(SCYLLADB, Sign::None, "shards and heat-weighted load balancing"),
     gap(
         RIAK,

@@ -6,6 +6,7 @@ mod defaults;
 mod disks;
 mod drivers;
 mod garage;
+mod gossip;
 mod hints;
 mod joins;
 mod levels;
@@ -29,7 +30,7 @@ use dynamo_sim::{Scenario, Status, cluster};
 use dynamo_sim_core::node::message::Message;
 use serde_json::{Value as Json, json};
 
-use crate::common::{config, json_files};
+use crate::common::{config, folder, json_files};
 
 /// Regions east and west with three replicas each; E4 holds no data. Storage and clients take no time.
 fn two_regions() -> Json {
@@ -76,6 +77,18 @@ fn put(via: &str, w: impl Into<Json>) -> Json {
 fn with(mut value: Json, path: &str, new: impl Into<Json>) -> Json {
     *path.split('.').fold(&mut value, |value, field| &mut value[field]) = new.into();
     value
+}
+
+/// The events of one kind that `trace` prints for a scenario.
+fn traced_events(scenario: &Json, kind: &str) -> Vec<Json> {
+    let trace =
+        folder(&[("s.json", &scenario.to_string())]).ok(&format!("trace s.json --format json --all --kind {kind}"));
+    trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+/// The time of a traced event.
+fn seconds(event: &Json) -> f64 {
+    event["at_ms"].as_f64().unwrap() / 1e3
 }
 
 struct Sent {

@@ -366,6 +366,7 @@ fn is_periodic(message: &Message) -> bool {
         Message::Gossip(_)
             | Message::Heartbeat { .. }
             | Message::Counters { .. }
+            | Message::CountersAck { .. }
             | Message::Probe { .. }
             | Message::ProbeAck
     )

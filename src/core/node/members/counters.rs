@@ -1,9 +1,18 @@
-//! Heartbeats that travel with gossip, as in Cassandra.
+//! Heartbeats that travel with gossip, as in Cassandra's `Gossiper`.
 //!
-//! In each round a node increments its heartbeat counter, and exchanges all counters that it knows with up to three
-//! peers. Any increase of a peer's counter is a heartbeat for phi accrual, whichever node relayed it, so a single cut
-//! link convicts no node. A suspected peer is trusted again once its counter has increased and it has answered a direct
-//! probe.
+//! In each round a node increments its heartbeat counter and starts an exchange with up to three peers:
+//!
+//! | message | Cassandra's name | content |
+//! |---|---|---|
+//! | digest | `GossipDigestSyn` | all counters that the initiator knows. The responder only compares them with its own |
+//! | ack | `GossipDigestAck` | the responder's newer counters, and a request for the initiator's newer ones |
+//! | final ack | `GossipDigestAck2` | the current values of the requested counters |
+//!
+//! Only the two acks update counters. Both carry current values, so the digests that queue up during a partition or a
+//! pause result in one heartbeat, and do not shorten the mean interval of the failure detector.
+//!
+//! Any increase of a peer's counter is a heartbeat for phi accrual, whichever node relayed it, so a single cut link
+//! convicts no node. A suspected peer is trusted again once its counter has increased and it has answered a direct probe.
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -17,9 +26,11 @@ use crate::node::members::detector::CounterIncrease;
 use crate::node::message::Message;
 use crate::node::{Context, Memory};
 
-/// A node whose own round is late by more than this convicts no peer in that round, because its own pause explains the
-/// missing heartbeats.
-const OWN_PAUSE: Span = Span::from_secs(5);
+/// How long a node convicts no peer after a pause of its own (Cassandra's `max_local_pause_in_ms`).
+const GRACE_AFTER_PAUSE: Span = Span::from_secs(5);
+
+/// A round that is later than this reveals a pause. Cassandra's limit is 5 s between two rounds that are due every second.
+const ROUND_DELAY_MAX: Span = Span::from_secs(4);
 
 /// The gossiped heartbeat counters that a process knows.
 #[derive(Debug, Default)]
@@ -28,6 +39,8 @@ pub(crate) struct Counters {
     /// and the lower 32 bits its number of rounds.
     known: Vec<u64>,
     last_round_at: Option<SimTime>,
+    /// The end of the grace period after the last pause of this process.
+    convicts_from: SimTime,
 }
 
 impl Counters {
@@ -36,6 +49,16 @@ impl Counters {
     pub fn skip_rounds(&mut self, now: SimTime, skipped: Span) {
         self.last_round_at = self.last_round_at.map(|at| now.min(at + skipped));
     }
+
+    /// Records the start of a round, and returns whether the round may convict peers.
+    fn begin_round(&mut self, now: SimTime, period: Span) -> bool {
+        if let Some(last) = self.last_round_at.replace(now)
+            && now.since(last) > period + ROUND_DELAY_MAX
+        {
+            self.convicts_from = now + GRACE_AFTER_PAUSE;
+        }
+        now >= self.convicts_from
+    }
 }
 
 fn known<'a>(cx: &'a mut Context) -> &'a mut Vec<u64> {
@@ -43,13 +66,9 @@ fn known<'a>(cx: &'a mut Context) -> &'a mut Vec<u64> {
     &mut cx.memory.counters.known
 }
 
-fn send(cx: &mut Context, to: NodeId, op: OpId, answers: bool) {
-    let counters = Rc::from(&known(cx)[..]);
-    cx.out.send_node(to, op, Message::Counters { counters, answers });
-}
-
-/// Chooses the gossip targets of a round: one live peer; a suspected peer with probability suspects / (live + 1); and,
-/// unless the live peer is a seed, a seed with probability seeds / peers. `peers` must be sorted.
+/// Chooses the gossip targets of a round: one live peer; a suspected peer with probability suspects / (live + 1); and a
+/// seed with probability seeds / peers, or always if no peer is live. The seed is omitted if the live peer is a seed,
+/// unless there are fewer live peers than seeds. `peers` must be sorted.
 fn choose(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
     let entity = u64::from(cx.id.0) << 40 ^ u64::from(cx.disk.incarnation) << 28 ^ u64::from(round);
     let mut draws = Stream::new(cx.shared.config.seed, Purpose::Heartbeats, entity);
@@ -67,32 +86,56 @@ fn choose(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
         |nodes: &[NodeId], all: usize| nodes.get(draws.below(all.max(nodes.len()).max(1) as u64) as usize).copied();
     let first = one_of(&live, 0);
     let suspect = one_of(&suspects, live.len() + 1);
-    let seed = if first.is_none_or(|first| !seeds.contains(&first)) { one_of(&seeds, peers.len()) } else { None };
+    let seed = match first {
+        None => one_of(&seeds, 0),
+        Some(first) if seeds.contains(&first) && live.len() >= seeds.len() => None,
+        Some(_) => one_of(&seeds, peers.len()),
+    };
     first.into_iter().chain(suspect).chain(seed).collect()
 }
 
-/// Increments this node's counter and gossips all counters, if other nodes monitor this node. Returns whether this node
-/// may convict peers in this round, which it may not after a pause of its own.
+/// Increments this node's counter and sends its digest, if other nodes monitor this node. Returns whether this node
+/// may convict peers in this round.
 pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_watched: bool) -> bool {
-    let last = cx.memory.counters.last_round_at.replace(cx.now);
     if is_watched {
         let me = cx.id.index();
         let first = u64::from(cx.disk.incarnation) << 32;
         let counter = &mut known(cx)[me];
         *counter = first.max(*counter) + 1;
         let round = *counter as u32;
+        let digest: Rc<[u64]> = Rc::from(&known(cx)[..]);
         for peer in choose(cx, peers, round) {
             let op = cx.next_background_op();
-            send(cx, peer, op, false);
+            cx.out.send_node(peer, op, Message::Counters { counters: Rc::clone(&digest), answers: false });
         }
     }
-    last.is_none_or(|last| cx.now.since(last) <= period + OWN_PAUSE)
+    cx.memory.counters.begin_round(cx.now, period)
 }
 
-/// Merges a peer's counters into this node's. Records a heartbeat for each counter that has increased, probes the
-/// suspected nodes among those, and replies unless the message is itself a reply.
+/// Answers a peer's digest with an ack.
+pub fn on_digest(cx: &mut Context, from: NodeId, op: OpId, digest: Rc<[u64]>) {
+    let counters = Rc::from(&known(cx)[..]);
+    cx.out.send_node(from, op, Message::CountersAck { digest, counters });
+}
+
+/// Merges the counters of an ack, and answers with the counters that the responder has requested.
+pub fn on_ack(cx: &mut Context, from: NodeId, op: OpId, digest: &[u64], theirs: &[u64]) {
+    // This process has sent no digest yet, so the ack was meant for an earlier incarnation.
+    if cx.memory.counters.last_round_at.is_none() {
+        return;
+    }
+    merge(cx, theirs);
+
+    let is_requested = digest.iter().zip(theirs).map(|(sent, theirs)| sent > theirs);
+    let counters =
+        known(cx).iter().zip(is_requested).map(|(&mine, is_requested)| if is_requested { mine } else { 0 }).collect();
+    cx.out.send_node(from, op, Message::Counters { counters, answers: true });
+}
+
+/// Merges a peer's counters into this node's. Records a heartbeat for each counter that has increased, and probes the
+/// suspected nodes among those.
 #[inline(never)]
-pub fn on_counters(cx: &mut Context, (from, op): (NodeId, OpId), theirs: &[u64], answers: bool) {
+pub fn merge(cx: &mut Context, theirs: &[u64]) {
     let me = cx.id.index();
     let is_quiescent = cx.memory.detector.is_quiescent();
     for (first, theirs) in (0..).step_by(64).zip(theirs.chunks(64)) {
@@ -107,9 +150,20 @@ pub fn on_counters(cx: &mut Context, (from, op): (NodeId, OpId), theirs: &[u64],
         for at in places.clone() {
             detector.prefetch_heartbeat(NodeId((first + at) as u32));
         }
+        let runs_since_start = |node, incarnation| incarnation == 0 && cx.shared.changes.is_initial_member(node);
         let increases = places.clone().map(|at| {
-            let is_first = std::mem::replace(&mut counters.known[first + at], theirs[at]) == 0;
-            CounterIncrease { peer: NodeId((first + at) as u32), incarnation: (theirs[at] >> 32) as u32, is_first }
+            let peer = NodeId((first + at) as u32);
+            let incarnation = (theirs[at] >> 32) as u32;
+            let previous = std::mem::replace(&mut counters.known[first + at], theirs[at]);
+            if previous != 0 && previous >> 32 == u64::from(incarnation) {
+                (peer, CounterIncrease::SameIncarnation)
+            } else if previous != 0 {
+                (peer, CounterIncrease::Restarted)
+            } else if runs_since_start(cx.id, cx.disk.incarnation) && runs_since_start(peer, incarnation) {
+                (peer, CounterIncrease::FirstOfRun)
+            } else {
+                (peer, CounterIncrease::FirstContact)
+            }
         });
         detector.counters_have_risen(&cx.shared.config.detector, cx.now, increases);
         for peer in places.take_while(|_| !is_quiescent).map(|at| NodeId((first + at) as u32)) {
@@ -118,8 +172,5 @@ pub fn on_counters(cx: &mut Context, (from, op): (NodeId, OpId), theirs: &[u64],
                 cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now });
             }
         }
-    }
-    if !answers {
-        send(cx, from, op, true);
     }
 }

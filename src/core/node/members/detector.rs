@@ -33,13 +33,16 @@ impl Rumour {
     pub const BYTES: u64 = 9;
 }
 
-/// A peer whose gossiped heartbeat counter has increased.
+/// How a peer's gossiped heartbeat counter has increased.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct CounterIncrease {
-    pub peer: NodeId,
-    pub incarnation: u32,
-    /// Whether this is the first counter of the peer that this process has seen.
-    pub is_first: bool,
+pub(crate) enum CounterIncrease {
+    /// The first counter that this process sees, if both processes were members when the run began.
+    FirstOfRun,
+    /// The first counter that this process sees, after a restart or a join of either node.
+    FirstContact,
+    /// The previous counter was from an earlier incarnation of the peer.
+    Restarted,
+    SameIncarnation,
 }
 
 /// The effect of a received rumour on the failure detector.
@@ -197,26 +200,34 @@ impl Detector {
         }
     }
 
-    /// Records one heartbeat for each peer whose gossiped heartbeat counter has increased.
+    /// Records one heartbeat for each peer whose gossiped heartbeat counter has increased. Source: Cassandra's
+    /// `Gossiper.notifyFailureDetector` and `ArrivalWindow.add`.
     pub(crate) fn counters_have_risen(
         &mut self,
         config: &Config,
         now: SimTime,
-        peers: impl Iterator<Item = CounterIncrease>,
+        peers: impl Iterator<Item = (NodeId, CounterIncrease)>,
     ) {
         let &Config::Phi { window, longest_interval, heartbeat_every, .. } = config else {
             unreachable!("only phi accrual gossips heartbeat counters")
         };
         let longest = longest_interval.unwrap_or(Span(u64::MAX));
-        for CounterIncrease { peer, incarnation, is_first } in peers {
+        for (peer, increase) in peers {
+            // A new window starts with a long interval, so that two early heartbeats cannot cause a conviction.
+            let first_interval = match increase {
+                // A run begins in a cluster that has been up for long, where the mean interval is the period.
+                CounterIncrease::FirstOfRun => Some(heartbeat_every),
+                CounterIncrease::FirstContact => Some(heartbeat_every * 2),
+                CounterIncrease::Restarted if !self.trusts(peer) => Some(heartbeat_every * 2),
+                CounterIncrease::Restarted | CounterIncrease::SameIncarnation => None,
+            };
             let (arrivals, windows) = self.watch(now, peer);
-            arrivals.skip_interval_above(now, longest);
-            // A peer's first counter seeds the window with the heartbeat period. Otherwise two counters that arrive
-            // within a millisecond would determine the whole mean.
-            if let Some(interval) = arrivals.beat(now, incarnation) {
+            let interval = arrivals.beat(now);
+            if let Some(first_interval) = first_interval {
+                arrivals.clear(windows);
+                arrivals.add(first_interval, window, windows);
+            } else if interval <= longest {
                 arrivals.add(interval, window, windows);
-            } else if is_first {
-                arrivals.add(heartbeat_every, window, windows);
             }
         }
     }

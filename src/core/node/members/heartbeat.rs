@@ -82,6 +82,10 @@ pub fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) ->
 /// Reports to the failure detector that a peer has not answered in time, and starts probing if the peer is now
 /// suspected.
 pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
+    // Cassandra convicts only in its gossip rounds, which make allowance for a pause of the node itself.
+    if cx.shared.config.gossips_heartbeats() {
+        return;
+    }
     if cx.shared.quiescent_links.skips_rounds && matches!(cx.shared.config.detector, Detector::Phi { .. }) {
         return;
     }

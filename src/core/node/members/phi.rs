@@ -72,21 +72,29 @@ impl Arrivals {
     /// because a dead process sends nothing.
     #[inline]
     pub fn record(&mut self, now: SimTime, incarnation: u32, window: u32, windows: &mut Windows) {
-        if let Some(interval) = self.beat(now, incarnation) {
+        let interval = self.beat(now);
+        if self.incarnation.replace(incarnation) == Some(incarnation) {
             self.add(interval, window, windows);
         }
     }
 
-    /// Records the time of a heartbeat. Returns the interval since the previous heartbeat, if both are of one
-    /// incarnation.
+    /// Records the time of a heartbeat, and returns the interval since the previous one.
     #[inline]
-    pub(crate) fn beat(&mut self, now: SimTime, incarnation: u32) -> Option<Span> {
+    pub(crate) fn beat(&mut self, now: SimTime) -> Span {
         self.last_at = now;
-        let interval = now.since(std::mem::replace(&mut self.heartbeat_at, now));
-        if self.incarnation.replace(incarnation) != Some(incarnation) {
-            return None;
+        now.since(std::mem::replace(&mut self.heartbeat_at, now))
+    }
+
+    /// Empties the window.
+    #[cold]
+    pub(crate) fn clear(&mut self, windows: &mut Windows) {
+        // `add` subtracts the entry that it overwrites from the sum.
+        for index in 0..self.count {
+            *windows.entry(self.column as usize, index as usize) = 0;
         }
-        Some(interval)
+        self.count = 0;
+        self.next = 0;
+        self.sum = 0;
     }
 
     /// Keeps the current interval out of the window if it exceeds `longest`, so that a long partition does not delay

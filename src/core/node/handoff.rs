@@ -37,6 +37,7 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
+use crate::node::context::Periodic;
 use crate::node::members::heartbeat;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::Deliver;
@@ -109,6 +110,20 @@ impl Context<'_> {
 }
 
 impl Handoff {
+    /// Schedules the first scan when the process starts.
+    pub fn start(&mut self, cx: &mut Context) {
+        let Some(config) = cx.shared.config.hints else { return };
+        let restarts_dispatcher = config.deliver == Deliver::SecondScan && cx.disk.incarnation > 0;
+        if restarts_dispatcher {
+            self.load_hint_files(cx);
+        }
+        if let Some(period) = config.scan_every {
+            // Cassandra's first scan is one period after the start (`HintsService.startDispatch`).
+            let delay = if restarts_dispatcher { period } else { cx.initial_offset(Periodic::HintScan, period) };
+            cx.out.set_background_timer(delay, BackgroundTimer::HintScan);
+        }
+    }
+
     /// Runs the periodic scan of the stored hints, and schedules the next scan.
     pub fn on_scan_timer(&mut self, cx: &mut Context) {
         self.scan(cx);

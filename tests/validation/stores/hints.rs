@@ -77,3 +77,31 @@ fn each_node_replays_hints_at_its_share_of_the_throttle_from_its_second_scan() {
         );
     }
 }
+
+/// The times at which X starts to send hints.
+fn hint_batches_of_x(scenario: Json, steps: &[Json]) -> Vec<f64> {
+    let is_batch = |event: &&Json| event["event"] == "sent" && event["leg"] == "hint" && event["from"] == "X";
+    traced_events(&with(scenario, "script", steps), "hints").iter().filter(is_batch).map(seconds).collect()
+}
+
+/// Sources: `HintsCatalog.load` and `HintsService.startDispatch`.
+#[test]
+fn a_restarted_node_sends_its_hint_files_at_its_first_scan_after_ten_seconds() {
+    let restart = json!({ "at": "20s", "for": "10s", "crash": "X" });
+    let steps = [with(down(&["C"]), "for", "25s"), put("X", "one"), restart];
+    assert_eq!(hint_batches_of_x(with(one_region(), "settle", "40s"), &steps), [40.0]);
+}
+
+/// Source: `HintsDispatchTrigger.run`. K's batch is in flight from 10 s to 10.8 s, and L's hint is stored at its timeout,
+/// 10.2 s. So the scan at 10.5 s is skipped, the next one closes L's file, and the one after that sends it.
+#[test]
+fn a_scan_closes_no_hint_file_while_an_older_one_is_being_sent() {
+    let scenario = with(one_region(), "cluster.hints", json!({ "scan_every": "never", "flush_every": "0s" }));
+    let missing_c = |at: &str, key: &str| {
+        with(with(with(put("X", "one"), "at", at), "put.key", key), "put.reaches", json!(["A", "B"]))
+    };
+    let scans =
+        ["5s", "10s", "10500ms", "15s", "20s"].map(|at| json!({ "at": at, "run": { "task": "hints", "node": "X" } }));
+    let steps = [&[missing_c("1s", "K"), missing_c("8200ms", "L")], &scans[..]].concat();
+    assert_eq!(hint_batches_of_x(with(scenario, "network.within_region", "400ms"), &steps), [10.0, 20.0]);
+}

@@ -150,6 +150,8 @@ pub(super) struct Deliveries {
     throttles: Map<NodeId, Throttle>,
     /// The last scan at which each owner could take its hints.
     scanned_at: Map<NodeId, SimTime>,
+    /// The last of those scans that has certainly closed the owner's hint file, because no delivery was in progress.
+    closed_at: Map<NodeId, SimTime>,
     /// Owners that have called for their hints, and have not been told that none is left.
     callers: Vec<NodeId>,
 }
@@ -181,6 +183,14 @@ impl Deliveries {
         if let Some(mail) = at.received {
             self.on_message(at, mail, hints, &mut due);
         }
+        if let Input::Start = at.input {
+            // A restart closes all hint files.
+            for owner in at.here.hints().owners() {
+                self.scanned_at.insert(owner, at.now);
+                self.closed_at.insert(owner, at.now);
+            }
+        }
+        let closed_files = if is_scan(at) { self.files_closed_by_scan(at, config) } else { Vec::new() };
         let mut batches = at.node_events.iter().filter(|node_event| matches!(node_event, NodeEvent::HintsSent { .. }));
         for &mail in &at.sent {
             match *mail.message {
@@ -223,6 +233,20 @@ impl Deliveries {
         if !due.is_empty() || is_scan(at) || at.node_events.iter().any(may_fall_due) {
             self.due_hints_go(at, hints, config, due);
         }
+        for owner in closed_files {
+            self.closed_at.insert(owner, at.now);
+        }
+    }
+
+    /// Returns the owners whose hint files this scan certainly closes. Call before the step's batches are recorded.
+    fn files_closed_by_scan(&mut self, at: &AuditedStep<'_>, config: Hints) -> Vec<NodeId> {
+        let mut owners = at.here.hints().owners();
+        owners.retain(|&owner| {
+            let is_in_flight = self.batches.values().any(|batch| batch.owner == owner && !batch.is_late);
+            let may_be_queued = self.throttle(at, owner, config).is_busy(at.now) || at.is_catching_up();
+            at.has_left(owner) || at.trusts(owner) && !is_in_flight && !may_be_queued
+        });
+        owners
     }
 
     fn on_message(
@@ -401,7 +425,7 @@ impl Deliveries {
         for (owner, first) in due {
             let waits_for_scan = config.deliver == Deliver::SecondScan && !self.callers.contains(&owner);
             let closed_at =
-                if waits_for_scan { self.scanned_at.get(&owner).copied().unwrap_or_default() } else { at.now };
+                if waits_for_scan { self.closed_at.get(&owner).copied().unwrap_or_default() } else { at.now };
             let buffered = if self.callers.contains(&owner) { Span::ZERO } else { config.flush_every };
             let has_left = at.has_left(owner);
             if has_left && !at.protocol().membership.redirects_hints {

@@ -12,9 +12,17 @@ use super::Handoff;
 use super::redirect::has_left;
 
 impl Handoff {
+    /// Marks all hint files on disk as closed, as a restarted process does (`HintsCatalog.load`).
+    pub(super) fn load_hint_files(&mut self, cx: &mut Context) {
+        for owner in cx.disk.hints.owners() {
+            self.closed.insert(owner, cx.hints_flushed());
+        }
+    }
+
     /// Sends the closed hint files of `owner` and, if its hints can be delivered, closes its current file.
     pub(super) fn dispatch_hint_files(&mut self, cx: &mut Context, owner: NodeId) {
-        let closes_file = cx.trusts(owner) || has_left(cx, owner);
+        // `HintsDispatchTrigger` skips an owner whose hints are still being sent.
+        let closes_file = has_left(cx, owner) || cx.trusts(owner) && !self.is_sending(owner);
         // Cassandra's dispatcher continues until no closed file is left. If it has an older file to send, as after a
         // kill that the first scans had not noticed, it also finds the file that this scan closes.
         let closed_below = self.closed_below(owner);

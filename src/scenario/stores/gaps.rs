@@ -176,6 +176,12 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         RIAK,
+        Sign::Scenario(|spec| matches!(spec.cluster.versioning, Versioning::LastWriteWins(_))),
+        "with `last_write_wins`, a vnode keeps the write that arrives last, so a late handoff can overwrite a newer value; \
+         here the highest timestamp wins, so clock skew loses writes instead. For `allow_mult: false`, use `newest_sibling`",
+    ),
+    gap(
+        RIAK,
         Sign::Run(|_, run| {
             let stats = run.stats(&Scope::default());
             stats.puts_closed > 0 && stats.forwarded > 0

@@ -158,3 +158,16 @@ fn a_stale_replica_gets_all_its_missing_siblings_in_one_repair() {
         assert_eq!(story.last(), ("ok", latency), "{mode}");
     }
 }
+
+/// A vnode keeps the last arrival (`prepare_blind_put`), which is not modelled. `allow_mult: false` is.
+#[test]
+fn last_write_wins_is_reported_as_a_gap() {
+    let is_reported = |versioning: &str| {
+        let scenario = json!({ "version": 2, "store": "riak-3", "duration": "1s", "cluster": { "nodes": 5, "versioning": versioning },
+            "clients": [{ "rate": "10/s" }] });
+        crate::common::run_text(&scenario.to_string(), &[])
+            .screen
+            .contains("differs from Riak 3: with `last_write_wins`")
+    };
+    assert_eq!(["last_write_wins", "newest_sibling", "dotted"].map(is_reported), [true, false, false]);
+}

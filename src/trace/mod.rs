@@ -93,8 +93,8 @@ pub struct Trace<'a> {
     views: Vec<View>,
     /// The description of each membership change, by its number.
     changes: BTreeMap<u32, String>,
-    /// The admin command that is being issued, with its time and node.
-    command: Option<(At, Admin)>,
+    /// The command whose membership change is about to appear in a view.
+    command: Option<Admin>,
 }
 
 /// The peers that a node begins to suspect, or to trust, at one instant.

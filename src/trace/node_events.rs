@@ -86,6 +86,7 @@ impl Trace<'_> {
                 ("has a disk error, for which it shuts down".into(), Vec::new())
             }),
             NodeEvent::QuietWork(work) => self.on_quiet_work(at, *work),
+            NodeEvent::CommandAnnounced { command } => self.command = Some(*command),
             NodeEvent::ViewChanged => self.on_view(at, nodes),
             NodeEvent::ChangeInPlace { change } => self.on_change_in_place(at, *change),
             NodeEvent::RangeArrived { keys, bytes } => self.on_range_arrived(at, (*keys).into(), *bytes),
@@ -360,8 +361,8 @@ impl Trace<'_> {
             }
             if !self.changes.contains_key(&number) {
                 // A new change: this node announces a command that it received, or its own readiness.
-                let what = match self.command.take_if(|(told, _)| *told == at) {
-                    Some((_, command)) => self.names.command(command),
+                let what = match self.command.take() {
+                    Some(command) => self.names.command(command),
                     None => format!("{} has received all its new ranges", self.names.node(at.1)),
                 };
                 self.changes.insert(number, what);

@@ -19,9 +19,8 @@ impl Trace<'_> {
             }
             // The start of a fault is reported by its own observation.
             Action::Fault(_) => return,
-            Action::Admin { command, via } => self.command = Some(((now, *via), *command)),
             Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Run { .. } => {}
-            Action::Repair { .. } | Action::Replicate { .. } => {}
+            Action::Admin { .. } | Action::Repair { .. } | Action::Replicate { .. } => {}
         }
         let about = LineTags::new(Kind::Faults, "step").frame().detail(matches!(action, Action::Inspect(_)));
         let text = self.names.action(action);

@@ -147,6 +147,7 @@ impl<'a> Marker<'a> {
             | NodeEvent::NotYetHeard { .. }
             | NodeEvent::Replied { .. }
             | NodeEvent::Counted { .. }
+            | NodeEvent::CommandAnnounced { .. }
             | NodeEvent::Ready { .. }
             | NodeEvent::Denied { .. }
             | NodeEvent::WrittenOut { .. }

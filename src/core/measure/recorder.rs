@@ -426,6 +426,7 @@ impl Recorder {
             | NodeEvent::NotYetHeard { .. }
             | NodeEvent::Replied { .. }
             | NodeEvent::Counted { .. }
+            | NodeEvent::CommandAnnounced { .. }
             | NodeEvent::Ready { .. }
             | NodeEvent::Denied { .. }
             | NodeEvent::Answered { .. }

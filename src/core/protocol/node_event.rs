@@ -8,6 +8,7 @@ use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::version::{Siblings, Version};
 
+use super::admin::Admin;
 use super::config::QuorumSettingsId;
 use super::coverage::CoveragePoint;
 use super::operation::{Outcome, RequestId};
@@ -138,6 +139,8 @@ pub enum NodeEvent {
         /// The number of replies that the request required: R for a read, W for a write.
         need: u8,
     },
+    /// A node announces the membership change that an administrator's command asks for.
+    CommandAnnounced { command: Admin },
     /// A node announces that it has received all its new ranges.
     Ready {
         /// Identifies the set of membership changes that will be in force once all pending replicas are ready.

@@ -24,6 +24,7 @@ impl Gossip {
             }
             Admin::Join(_) | Admin::Leave(_) | Admin::Replace { .. } => return false,
         };
+        cx.out.report(|| NodeEvent::CommandAnnounced { command: admin });
         self.announce(cx, kind);
         if let Some(node) = newcomer.filter(|node| *node != cx.id) {
             let view = cx.disk.view.clone();

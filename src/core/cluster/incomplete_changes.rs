@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::kernel::ids::NodeId;
+use crate::protocol::admin::Admin;
 use crate::ring::Step;
 
 use super::config::Action;
@@ -13,7 +14,10 @@ use super::script::{Script, step_name};
 /// Returns a notice for each incomplete membership change, which says what the change is waiting for.
 pub(super) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String> {
     let waiting = script.put_off.iter().filter(|begun| begun.stops(env.config).is_empty()).map(|begun| {
-        let cause = "the new node has not announced itself yet (`cluster.membership.replacement_wait`)";
+        let cause = match env.config.steps[begun.step as usize].action {
+            Action::Admin { command: Admin::Join(_), .. } => "it is waiting for a seed (`cluster.membership.seeds`)",
+            _ => "the new node has not announced itself yet (`cluster.membership.replacement_wait`)",
+        };
         format!("{} was not complete when the run ended: {cause}", described(env, begun.step))
     });
     let waiting: Vec<String> = waiting.collect();

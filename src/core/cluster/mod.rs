@@ -37,6 +37,7 @@ mod repairs;
 mod replication;
 mod sampled_keys;
 mod script;
+mod seed_discovery;
 mod series;
 mod settling;
 mod simulation;

@@ -1,10 +1,11 @@
-//! Steps that wait between their beginning and their effect: a clean stop for its requests in flight, and a replacement to
-//! see that the old node stays silent.
+//! Steps that wait between their start and their effect. A graceful shutdown waits for requests in flight, a replacement
+//! checks that the old node stays silent, and a join may have to wait for a seed.
 
 use super::config::{Action, Fault, RunConfig, WindowSpan};
 use super::environment::Environment;
 use super::event::Event;
 use super::script::Script;
+use super::seed_discovery::{Discovery, discover};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::admin::Admin;
@@ -40,6 +41,10 @@ impl Begun {
         };
         match env.config.steps[self.step as usize].action {
             Action::Admin { command: Admin::Replace { .. }, .. } => left_of(membership.replacement_wait),
+            Action::Admin { command: Admin::Join(_), via } => match discover(env, via, env.now.since(self.at)) {
+                Discovery::RetryAfter(delay) => delay,
+                Discovery::Found(_) | Discovery::SeparateRing | Discovery::Failed => Span::ZERO,
+            },
             _ if self.stops(env.config).iter().any(is_busy) => {
                 left_of(membership.drain_timeout.min(self.lasts.unwrap_or(Span::MAX))).min(POLL_EVERY)
             }

@@ -21,6 +21,7 @@ use super::inspect::judge;
 use super::outcome::{MoveResult, StepResult};
 use super::recovery::Recoveries;
 use super::repairs::Repairs;
+use super::seed_discovery::{Discovery, discover};
 use super::transcript::Transcript;
 use super::windows::Windows;
 
@@ -289,9 +290,12 @@ impl Script {
         via: NodeId,
     ) {
         let step = step_name(env.config, number);
-        let via = announcer(env, command, via);
-        let node = &env.config.node_names[via.index()];
         self.windows.on_change(env);
+        let Some(via) = self.announcer(env, (number, from), command, via) else {
+            self.end_command(env, number);
+            return;
+        };
+        let node = &env.config.node_names[via.index()];
         if !self.reaches(env, number, via) {
             self.end_command(env, number);
             return;
@@ -321,6 +325,32 @@ impl Script {
         } else {
             env.views.announced(env.now, change, |node| env.nodes[node.index()].view().contains(change));
         }
+    }
+
+    /// Returns the node that announces a membership command, which is `via` if that node knows the ring. Returns `None`
+    /// and adds a notice if a join fails for lack of a seed.
+    fn announcer(
+        &mut self,
+        env: &Environment<'_>,
+        (number, from): (u32, SimTime),
+        command: Admin,
+        via: NodeId,
+    ) -> Option<NodeId> {
+        match command {
+            Admin::Join(_) => {}
+            Admin::Leave(_) => return Some(via),
+            Admin::Replace { old, new } => return Some(replacement_announcer(env, old, new, via)),
+        }
+        let (announcer, result) = match discover(env, via, env.now.since(from)) {
+            Discovery::Found(node) => return Some(node),
+            Discovery::SeparateRing => (Some(via), "creates a separate ring"),
+            Discovery::Failed => (None, "fails"),
+            Discovery::RetryAfter(_) => unreachable!("the step is deferred until discovery ends"),
+        };
+        let names = &env.config.node_names;
+        let cause = format!("{} reaches no seed in the ring (`cluster.membership.seeds`)", names[via.index()]);
+        self.notice(env.config, number, &format!("{} {result}: {cause}", command.described(names)));
+        announcer
     }
 
     fn end_move(&mut self, env: &mut Environment<'_>, place: usize) {
@@ -458,10 +488,9 @@ impl Listener for Script {
     }
 }
 
-/// Returns the node that announces a membership command, normally `via`. A replacement node knows no members yet, so it
-/// uses a running member, as a node started with Cassandra's `replace_address` does.
-fn announcer(env: &Environment<'_>, command: Admin, via: NodeId) -> NodeId {
-    let Admin::Replace { old, new } = command else { return via };
+/// Returns the node that announces the replacement of `old` by `new`, normally `via`. The new node knows no members yet,
+/// so it uses a running member, as a node started with Cassandra's `replace_address` does.
+fn replacement_announcer(env: &Environment<'_>, old: NodeId, new: NodeId, via: NodeId) -> NodeId {
     if via != new || !env.processes.is_up(new) || env.nodes[new.index()].view().numbers().next().is_some() {
         return via;
     }

@@ -88,6 +88,10 @@ impl Builder<'_> {
             from::Action::Cleanup(cleanup) => to::Action::Cleanup(self.nodes(&format!("{here}.nodes"), &cleanup.nodes)),
             from::Action::Join(admin) => {
                 let node = self.node_id(&admin.node);
+                // Riak has no seeds: the command on a joining node names the member to contact.
+                if self.spec.expanded_store == Some(from::Store::Riak3) && admin.via.as_ref() == Some(&admin.node) {
+                    return self.admin(Admin::Join(node), &None, &[node]);
+                }
                 self.admin(Admin::Join(node), &admin.via, &[node])
             }
             from::Action::Leave(admin) => {

@@ -17,6 +17,7 @@ mod reads;
 mod riak;
 mod riak_measured;
 mod running;
+mod seeds;
 mod vnodes;
 mod waits;
 

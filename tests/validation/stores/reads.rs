@@ -176,3 +176,17 @@ fn with_two_regions_the_snitch_prefers_the_faster_local_replica_however_little_f
     let asked = Vec::from_iter(later.map(|sent| &sent.to[..]));
     assert!(asked.len() > 150 && asked.iter().filter(|node| **node == "E2").count() < 10, "{asked:?}");
 }
+
+/// ScyllaDB rounds its decayed counts down. At 20 reads a second, each node's histogram then forgets the tail within a
+/// second, and far more than 1 % of the reads exceed its P99.
+#[test]
+fn scylladb_hedges_more_reads_at_a_low_rate() {
+    let hedged = |rate: &str, duration: &str| {
+        let scenario = json!({ "version": 2, "store": "scylladb-6", "duration": duration, "warmup": "20s",
+            "cluster": { "nodes": 3, "storage": { "read": { "lognormal": { "median": "20ms", "p99": "200ms" } } } },
+            "clients": [{ "rate": rate, "mix": { "get": 1 } }] });
+        crate::common::run_text(&scenario.to_string(), &[]).metric("reads.hedged")
+    };
+    let (low, high) = (hedged("60/s", "220s"), hedged("1500/s", "30s"));
+    assert!(low > 2.0 * high, "{low} and {high}");
+}

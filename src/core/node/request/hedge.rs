@@ -147,24 +147,58 @@ impl HedgeDelay {
         if now < self.renews_at {
             return;
         }
-        let all: f64 = self.weights.values().sum();
-        let mut below = 0.0;
-        let reaches = |&(_, &weight): &(&Span, &f64)| {
-            below += weight;
-            weight > 0.0 && below >= self.rules.percentile * all
-        };
-        if let Some((edge, _)) = self.weights.iter().find(reaches) {
-            // ScyllaDB rounds the delay down to whole milliseconds.
-            let is_rounded = self.rules.of == HedgeSamples::Replies && *edge >= Span::from_ms(1);
-            self.delay = Some(if is_rounded { Span::from_ms(edge.0 / 1_000_000) } else { *edge });
+        let next = self.next_renewal(now);
+        match self.rules.of {
+            HedgeSamples::Reads => self.renew_from_reads(now, next.since(self.renews_at)),
+            HedgeSamples::Replies => self.renew_from_replies(now),
+        }
+        self.renews_at = next;
+    }
+
+    fn renew_from_reads(&mut self, now: SimTime, elapsed: Span) {
+        let total: f64 = self.weights.values().sum();
+        if let Some(edge) = self.edge_at_rank(self.rules.percentile * total) {
+            self.delay = Some(edge);
             self.warm_start.take_if(|warm| warm.until <= now);
         }
-        let next = self.next_renewal(now);
-        let factor = pow(0.5, next.since(self.renews_at).0 as f64 / self.rules.half_life.0 as f64);
+        let factor = self.decay_factor(elapsed);
         for weight in self.weights.values_mut() {
             *weight *= factor;
         }
-        self.renews_at = next;
+    }
+
+    /// Follows ScyllaDB's `table::get_coordinator_read_latency_percentile`, which rounds the rank, the delay and the
+    /// decayed counts down. A bucket with one sample is empty after one renewal, so low rates lead to earlier hedges.
+    fn renew_from_replies(&mut self, now: SimTime) {
+        let total: f64 = self.weights.values().sum();
+        match self.edge_at_rank((self.rules.percentile * total).floor()) {
+            Some(edge) => {
+                self.delay = Some(if edge >= Span::from_ms(1) { Span::from_ms(edge.0 / 1_000_000) } else { edge });
+                self.warm_start.take_if(|warm| warm.until <= now);
+            }
+            None => self.delay = Some(self.rules.at_least),
+        }
+        // Reads trigger the renewals, so periods without reads cause no decay.
+        let factor = self.decay_factor(self.rules.every);
+        for weight in self.weights.values_mut() {
+            *weight = (*weight * factor).floor();
+        }
+    }
+
+    /// Returns the upper edge of the first non-empty bucket at which the cumulative count reaches `rank`.
+    fn edge_at_rank(&self, rank: f64) -> Option<Span> {
+        let mut cumulative = 0.0;
+        for (&edge, &weight) in &self.weights {
+            cumulative += weight;
+            if weight > 0.0 && cumulative >= rank {
+                return Some(edge);
+            }
+        }
+        None
+    }
+
+    fn decay_factor(&self, elapsed: Span) -> f64 {
+        pow(0.5, elapsed.0 as f64 / self.rules.half_life.0 as f64)
     }
 }
 
@@ -240,6 +274,19 @@ mod tests {
             delay.record(at(1), Span::from_us(trip_us));
             assert_eq!(delay.at(at(5)), Some(Span::from_ms(delay_ms)));
         }
+    }
+
+    /// Of 10 samples, the P99 has rank floor(9.9) = 9. One renewal later, the counts 8 and 2 have decayed to 7 and 1, and
+    /// the rank is floor(7.92) = 7.
+    #[test]
+    fn round_trip_counts_decay_in_integers() {
+        let (every, half_life) = (Span::from_secs(1), Span::from_ms(6_600));
+        let rules = HedgePercentile { of: HedgeSamples::Replies, every, half_life, ..RULES };
+        let mut delay = HedgeDelay::new(rules, Buckets::Coarse, None, at(0));
+        for trip_us in [2_500; 8].into_iter().chain([9_500; 2]) {
+            delay.record(at(0), Span::from_us(trip_us));
+        }
+        assert_eq!([1, 2].map(|second| delay.at(at(second))), [9, 2].map(|ms| Some(Span::from_ms(ms))));
     }
 
     #[test]

@@ -91,6 +91,8 @@ def of_nodes(history: History, victims: list[str]) -> Measures:
         return list(first.values())
 
     span("down", verdicts("suspected", begin), begin)
+    if later_faults := history.times("fault_begins")[1:]:
+        span("down_later", verdicts("suspected", later_faults[-1]), later_faults[-1])
     span("up", verdicts("trusted", end - 2), end)
     found["hints"], found["hints_delivered"] = history.total("hint_stored"), history.total("hint_delivered")
     span("replay", [at for at in history.times("hint_delivered") if at > end - 2], end)

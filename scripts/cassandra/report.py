@@ -27,6 +27,7 @@ PARTS = ("known", "predicted", "independent")
 OF_CLIENTS = {"failed": "failed", "timeout": "timed out", "slow": "succeeded after over 1 s"}
 OF_NODES = {
     "down_last_s": "marked down by all, s",
+    "down_later_last_s": "marked down by all after the last fault began, s",
     "hints": "hints",
     "hints_delivered": "hints delivered",
     "replay_last_s": "last hint, s",
@@ -112,6 +113,9 @@ class Experiment:
         for name, label in (labels | OF_NODES).items():
             # The runs with other drivers come from another generator, which recorded fewer measures.
             measured = name in real[0] or "per_second" in self.runs[0]
+            if name == "down_later_last_s":
+                # Older records of several faults lack this measure.
+                measured = any(name in run for run in [*real, *self.runs[0]["predicted"]])
             whole = name.replace("_timeout", "_failed").replace("_delivered", "")
             repeats = whole != name and (values(name) == values(whole) or max(map(max, values(name))) <= 10)
             if measured and not repeats and (name in always or any(map(any, values(name)))):

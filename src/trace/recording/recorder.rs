@@ -46,8 +46,9 @@ pub(crate) struct Recorder<'a> {
     next_step: Map<SessionId, u32>,
     /// For each node and key, the index of its latest entry in `stored`.
     held: BTreeMap<(NodeId, KeyId), u32>,
-    /// The indices of the hints that nodes currently hold.
-    hints: BTreeMap<(NodeId, HintKey), u32>,
+    /// The indices of the hints that nodes currently hold. Sorted by key first, because every hint event looks up the
+    /// hints of one key.
+    hints: BTreeMap<(NodeId, KeyId, HintKey), u32>,
     /// The indices of the spans that are still open: faults by step, nodes that are down or paused, and suspicions.
     faults: Vec<(u32, u32)>,
     down: Map<NodeId, u32>,
@@ -116,7 +117,7 @@ impl<'a> Recorder<'a> {
                 self.stranded.arriving.extend(forecast.arriving(key).cloned());
             }
         }
-        for (&(holder, hint), &index) in &self.hints {
+        for (&(holder, _, hint), &index) in &self.hints {
             if !forecast.delivers_hint(holder, hint.owner, hint.key) {
                 self.stranded.hints.insert(index as usize);
                 self.stranded.arriving.extend(forecast.arriving(hint.key).cloned());
@@ -225,17 +226,18 @@ impl<'a> Recorder<'a> {
     /// Reads a node's hints for one key or for all keys. Hints that have disappeared are recorded as ended by `how`.
     fn poll_hints(&mut self, (now, holder): At, key: Option<KeyId>, how: HintEnd, nodes: Inspector<'_>) {
         let Some(state) = nodes.get(holder) else { return };
-        let first = |holder| (holder, HintKey { owner: NodeId(0), key: KeyId(0), seq: 0 });
-        let of_holder = first(holder)..first(NodeId(holder.0 + 1));
-        let known = self.hints.range(of_holder).filter(|((_, at), _)| key.is_none_or(|key| key == at.key));
-        let gone: Vec<HintKey> = known.map(|((_, at), _)| *at).filter(|at| state.hints().get(*at).is_none()).collect();
+        let first = HintKey { owner: NodeId(0), key: KeyId(0), seq: 0 };
+        let last = HintKey { owner: NodeId(u32::MAX), key: KeyId(u32::MAX), seq: u64::MAX };
+        let known =
+            self.hints.range((holder, key.unwrap_or(first.key), first)..=(holder, key.unwrap_or(last.key), last));
+        let gone: Vec<HintKey> = known.map(|((.., at), _)| *at).filter(|at| state.hints().get(*at).is_none()).collect();
         for at in gone {
-            if let Some(index) = self.hints.remove(&(holder, at)) {
+            if let Some(index) = self.hints.remove(&(holder, at.key, at)) {
                 self.recording.hints[index as usize].ends = Some((now, how));
             }
         }
         for (at, hint) in key.into_iter().flat_map(|key| state.hints().iter_key(key)) {
-            self.hints.entry((holder, *at)).or_insert_with(|| {
+            self.hints.entry((holder, at.key, *at)).or_insert_with(|| {
                 let HintKey { owner, key, .. } = *at;
                 self.recording.hints.push(Hint {
                     at: now,

@@ -1,6 +1,7 @@
 //! The analysis after a run: which writes are lost, which writes reads missed, and which operations are notable
 //! ("finds").
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::overwrites::Overwrites;
@@ -40,10 +41,13 @@ impl Recording {
     pub fn slowest(&self, count: usize, is_asked: impl Fn(&Operation) -> bool) -> Vec<Find> {
         let is_done = |of: &Operation| !of.part && of.outcome == Some(Outcome::Ok) && is_asked(of);
         let done = (0..).zip(&self.operations).filter(|(_, of)| is_done(of));
-        let mut indices: Vec<u32> = done.map(|(at, _)| at).collect();
-        sort::by_key(&mut indices, |at| std::cmp::Reverse(self.operations[*at as usize].latency()));
-        indices.truncate(count);
-        indices.into_iter().map(|operation| self.find(FindKind::Slowest, operation, None)).collect()
+        let mut ranked: Vec<_> = done.map(|(index, operation)| (Reverse(operation.latency()), index)).collect();
+        if count < ranked.len() {
+            ranked.select_nth_unstable(count);
+            ranked.truncate(count);
+        }
+        sort::ascending(&mut ranked);
+        ranked.into_iter().map(|(_, operation)| self.find(FindKind::Slowest, operation, None)).collect()
     }
 
     /// The operations related to a find: its own first, then the writes that a read missed, or that are concurrent with

@@ -10,7 +10,7 @@ import zlib
 from itertools import pairwise
 from pathlib import Path
 
-COMMAND = re.compile(r"^(?:\$ )?(?:dynamo-sim|cargo run --release --) (\w+) ([^-\s]\S*)(.*)", re.MULTILINE)
+COMMAND = re.compile(r"^(?:\$ )?(?:dynamo-sim|cargo run (?:--release )?--) (\w+) ([^-\s]\S*)(.*)", re.MULTILINE)
 SIMULATING = {"run", "sweep", "trace"}
 # These add faults, bounds or seeds of their own, so their link has the scenario alone.
 OTHERS = {"check", "choose", "drill", "nines", "predict", "shrink"}

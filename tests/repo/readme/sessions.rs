@@ -66,7 +66,7 @@ fn printed(command: &str, folder: &Path) -> String {
     let mut path = program.parent().expect("a program lies in a folder").as_os_str().to_owned();
     path.push(":");
     path.push(std::env::var_os("PATH").unwrap_or_default());
-    let command = command.replace("cargo run --release --", "dynamo-sim");
+    let command = command.replace("cargo run --release -- ", "dynamo-sim ").replace("cargo run -- ", "dynamo-sim ");
     let run = Command::new("sh").args(["-c", &command]).env("PATH", path).current_dir(folder).output();
     let run = run.expect("a shell starts");
     // 1 and 3 are verdicts, all others mean that the command is wrong.

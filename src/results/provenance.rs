@@ -15,7 +15,7 @@ use crate::scenario::switches::WithResettingSwitches;
 
 /// Marks what this source simulates and measures: a hash of the files in `tests/golden` that pin runs, metrics and stores,
 /// and of the names of the metrics. A test in `tests/compat/stored.rs` prints the new value when one changes.
-pub const BUILD: &str = "a1e5ad7e030b";
+pub const BUILD: &str = "9ea157139a5c";
 
 /// The releases of version 0.1.0 stored no mark. Their formats tell them apart, and their commits name them.
 pub(super) const FIRST_RELEASE: &str = "be0eea6";

@@ -62,7 +62,7 @@ fn each_membership_and_transfer_option_has_its_effect() {
             join,
             &[&set("cluster.membership.seeds", r#"["n1"]"#), &set("cluster.membership.seeds", r#"["n3", "n4"]"#)],
         ),
-        ("via", join, &[&[], &[("script.join.join.via", r#""n4""#)], &[("script.join.join.via", r#""n7""#)]]),
+        ("via", join, &[&[], &[("script.join.join.via", r#""n4""#)], &[("script.join.join.via", r#""n2""#)]]),
     ]);
     let replace: &str = &join.replace(r#""join": { "node": "n7" }"#, r#""replace": { "node": "n2", "with": "n7" }"#);
     let replaced = simulate(replace, &set("cluster.membership.fan_out", "1"));

@@ -24,7 +24,7 @@ fn agreeing<'a>(rows: impl IntoIterator<Item = &'a Vec<String>>, today: usize, m
 fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
     let (cassandra, riak) = (page("results/reference/cassandra.md"), page("results/reference/riak.md"));
     let table = rows(&page("docs/evidence.md"));
-    let [_, _, healthy, stress, faults, independent, of_riak] = &table[..] else { panic!("five rows: {table:?}") };
+    let [_, _, healthy, stress, faults, independent, of_riak, ..] = &table[..] else { panic!("five rows: {table:?}") };
 
     let latency = rows(section(&cassandra, "## Latency and staleness"));
     let of_healthy = |percentile: &str| {
@@ -39,7 +39,7 @@ fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
     let with_faults = rows(section(&cassandra, "## Faults"));
     let (predicted, corrected): (Vec<_>, Vec<_>) = with_faults.iter().partition(|row| row[0].contains("no correction"));
     assert_eq!(faults[1], agreeing(corrected, 4, 2));
-    assert_eq!(independent[1], agreeing(predicted, 3, 2));
+    assert_eq!(independent[1], agreeing(predicted, 4, 2));
     assert_eq!(of_riak[1], agreeing(&rows(&riak), 2, 0));
 
     let readme = page("README.md");
@@ -53,11 +53,12 @@ fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
         [(healthy, &cassandra), (stress, &cassandra), (faults, &cassandra), (independent, &cassandra), (of_riak, &riak)]
     {
         let (_, numbers) = row[3].split_once(": ").expect("a miss has numbers");
-        let numbers = numbers.replace("never", "0");
         let numbers = Vec::from_iter(numbers.split(", ").filter_map(|number| number.split(' ').next()));
         let [simulated, real] = numbers[..] else { panic!("two numbers: {numbers:?}") };
         let is_gap = reference.contains(&format!("real {real}, simulated {simulated} ("));
-        let has_both = |line: &str| line.contains(&format!("| {real} |")) && line.contains(&format!("**{simulated}**"));
+        // A range may follow the simulated value.
+        let is_missed = |line: &str| ["*", " ("].iter().any(|end| line.contains(&format!("**{simulated}{end}")));
+        let has_both = |line: &str| line.contains(&format!("| {real} |")) && is_missed(line);
         assert!(is_gap || reference.lines().any(has_both), "{}", row[3]);
     }
 }

@@ -1,5 +1,6 @@
 //! The readers of `fit` take what a report has.
 
+use dynamo_sim::{InputFile, Measurements, Scenario};
 use serde_json::{Value as Json, json};
 
 use super::inputs;
@@ -11,10 +12,11 @@ fn file(name: &str) -> String {
 
 /// The JSON of a comparison with a report.
 pub(super) fn compared(label: &str, text: &str) -> Json {
-    let place = inputs();
-    place.write("m", text);
-    let options = "--set clients.0.mix.update=1 --samples 4000 --format json";
-    serde_json::from_str(&place.ok(&format!("fit base.json --measured {label}m {options}"))).unwrap()
+    let scenario = Scenario::from_text(&file("base.json")).unwrap().set("clients.0.mix.update", 1).unwrap();
+    // At a high rate the samples take little virtual time.
+    let scenario = scenario.set("clients.0.rate", "10000/s").unwrap().set("clients.0.keys", 100).unwrap();
+    let measured = Measurements::default().with(label.trim_end_matches('='), &InputFile::from_text("m", text)).unwrap();
+    serde_json::from_str(&scenario.fit(&measured, &[]).unwrap().json()).unwrap()
 }
 
 /// The highest quantile that is used of each operation.

@@ -1,10 +1,11 @@
 //! A time that the end of a run cuts off is not fast, in any view; and a time measures only what its label says.
 
+use dynamo_sim::{Scenario, Status};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::{assert_near, numbers, says};
-use crate::common::{Dice, Folder, copy_of, folder, run};
+use crate::common::{Dice, Folder, copy_of, folder, one_line, run};
 
 fn inputs() -> Folder {
     copy_of(&["numbers"])
@@ -178,7 +179,7 @@ fn no_bound_is_met_by_a_drawn_time_that_a_table_shows_beyond_it() {
 }
 
 /// A fault lasts until 1 s. If a put misses C, D keeps a hint for it, which it sends only when a step says so.
-fn with_a_waiting_hint((kind, target): &(&str, Json), steps: &[Json]) -> Folder {
+fn with_a_waiting_hint((kind, target): &(&str, Json), steps: &[Json]) -> Scenario {
     let first = [
         json!({ "name": "first", "at": "100ms", "for": "900ms", *kind: target }),
         json!({ "at": "200ms", "client": "a", "put": { "key": "K", "value": "v", "via": "A" } }),
@@ -191,7 +192,14 @@ fn with_a_waiting_hint((kind, target): &(&str, Json), steps: &[Json]) -> Folder 
         "script": ([&first[..], steps].concat()),
         "expect": [{ "metric": "recovered.after", "step": "first", "below": "3s" }]
     });
-    folder(&[("s.json", &file.to_string())])
+    Scenario::from_text(&file.to_string()).unwrap()
+}
+
+#[track_caller]
+fn assert_run_says(scenario: &Scenario, status: Status, part: &str) {
+    let run = scenario.run().unwrap();
+    let output = one_line(&anstream::adapter::strip_str(&run.text(100)).to_string());
+    assert!(run.status() == status && output.contains(part), "{output}");
 }
 
 #[test]
@@ -208,12 +216,12 @@ fn a_second_fault_does_not_end_a_recovery() {
     ];
     for (first, node) in faults.iter().flat_map(|first| [(first, "C"), (first, "D")]) {
         let for_good = with_a_waiting_hint(first, &[json!({ "at": "1010ms", "crash": node })]);
-        says(&for_good, "run s.json", 1, &["> 2.01 s"]);
+        assert_run_says(&for_good, Status::Violated, "> 2.01 s");
         for (kind, target) in [("crash", json!(node)), ("pause", json!(node)), ("cut", json!([["C"], ["D"]]))] {
             let second = json!({ "at": "2s", "for": "500ms", kind: target });
             let for_a_time = with_a_waiting_hint(first, &[second, send.clone()]);
             // The hint is gone just after 3 s, which the poll at 3.1 s sees.
-            says(&for_a_time, "run s.json", 0, &["recovered.after of first 2.1 s"]);
+            assert_run_says(&for_a_time, Status::Passed, "recovered.after of first 2.1 s");
         }
     }
 }
@@ -228,12 +236,12 @@ fn every_repetition_of_a_fault_has_a_recovery() {
         ("link", json!({ "from": "A", "to": "C", "loss": 1 })),
     ];
     for first in &faults {
-        let folder = with_a_waiting_hint(first, std::slice::from_ref(&send));
+        let scenario = with_a_waiting_hint(first, std::slice::from_ref(&send));
         // Only the first repetition causes a hint. The second comes after its delivery, before it, or without a gap.
         for every in ["4s", "1500ms", "900ms"] {
-            let run = format!("run s.json --set script.first.repeat.every={every} --set script.first.repeat.times=2");
+            let repeated = scenario.clone().set("script.first.repeat", json!({ "every": every, "times": 2 })).unwrap();
             // The first ends at 1 s, and the poll at 3.1 s sees that its hint is gone.
-            says(&folder, &run, 0, &["recovered.after of first 2.1 s"]);
+            assert_run_says(&repeated, Status::Passed, "recovered.after of first 2.1 s");
         }
     }
 }
@@ -261,9 +269,9 @@ fn the_recovery_from_a_network_fault_does_not_wait_for_a_node_that_it_never_cut_
     let on_no_side = (("cut", json!([["B"], ["D"]])), "150ms");
     let within_the_timeout = (("link", json!({ "from": "A", "to": "C", "extra": "1ms" })), "150ms");
     for (first, at) in [down_throughout, on_no_side, within_the_timeout] {
-        let folder = with_a_waiting_hint(&first, &[json!({ "at": at, "crash": "C" })]);
+        let scenario = with_a_waiting_hint(&first, &[json!({ "at": at, "crash": "C" })]);
         // That is the first poll.
-        says(&folder, "run s.json", 0, &["recovered.after of first 100 ms"]);
+        assert_run_says(&scenario, Status::Passed, "recovered.after of first 100 ms");
     }
 }
 

@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim::measure::Metric;
 use dynamo_sim::measure::metrics::Unit;
+use dynamo_sim::{Scenario, Status};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use crate::common::{folder, json_files, printed, read, read_json, root, run};
+use crate::common::{json_files, read, read_json, root};
 
 /// Metrics whose exact cases are tests of their own: the start of the path, the file, and the test.
 const LINKED: [(&str, &str, &str); 4] = [
@@ -66,13 +67,16 @@ fn number(text: &str) -> Option<f64> {
 fn wrong_values(case: &Json) -> Vec<String> {
     let mut file = read_json(root().join("tests/data/metrics/base.json"));
     patch(&mut file, &case["with"]);
-    let (folder, values) = (folder(&[("case.json", &file.to_string())]), case["values"].as_object().unwrap());
-    let shown = values.keys().flat_map(|name| ["--show", name]);
-    let output = run(&Vec::from_iter(["run", "case.json", "-o", "out"].into_iter().chain(shown)), folder.path());
-    if !output.status.success() {
-        return vec![format!("{}: {}", case["about"], printed(&output))];
-    }
-    let summary = folder.json("out/summary.json");
+    let values = case["values"].as_object().unwrap();
+    let scenario = Scenario::from_text(&file.to_string());
+    let scenario = scenario.and_then(|scenario| values.keys().try_fold(scenario, |scenario, name| scenario.show(name)));
+    let summary: Json = match scenario.and_then(|scenario| scenario.run()) {
+        Ok(run) if run.status() == Status::Passed => {
+            serde_json::from_slice(&run.file("summary.json").unwrap()).unwrap()
+        }
+        Ok(run) => return vec![format!("{}: {}", case["about"], run.text(120))],
+        Err(error) => return vec![format!("{}: {error}", case["about"])],
+    };
     let name =
         |column: &Json| format!("{} {}", column["of"].as_str().unwrap(), column["narrowed"].as_str().unwrap_or(""));
     let wrong = values.iter().filter_map(|(asked, expected)| {
@@ -112,10 +116,11 @@ fn proved_values() -> BTreeMap<Metric, BTreeSet<String>> {
 /// Whether a path belongs to a row such as `<op>.latency.<stat>` or `fresh_at(T)`.
 fn is_of_row(metric: &Metric, row: &str) -> bool {
     let parts = |path: &str| Vec::from_iter(path.split(['.', '(', '@', ')']).map(String::from));
-    let (own, wanted) = (parts(&metric.to_string()), parts(row));
+    let path = metric.to_string();
+    let (own, wanted) = (parts(&path), parts(row));
     let is_free = |part: &str| part.starts_with('<') || part == "T" || part == "K";
-    let has_own_row = Metric::rows().iter().any(|(other, ..)| other != row && *other == metric.to_string());
-    own.len() == wanted.len() && !has_own_row && own.iter().zip(&wanted).all(|(own, it)| own == it || is_free(it))
+    let has_own_row = || path != row && Metric::rows().iter().any(|(other, ..)| *other == path);
+    own.len() == wanted.len() && own.iter().zip(&wanted).all(|(own, it)| own == it || is_free(it)) && !has_own_row()
 }
 
 #[test]

@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
-use crate::common::PROGRAM;
+use crate::common::{Folder, PROGRAM, folder};
 
-/// Calls the function that bash has for the program with the words of a line.
+/// Calls the function that bash has for the program with the words of a line. Only the first call generates the script.
 const BASH: &str = r#"
-eval "$("$1" completions bash)"
+[[ -e script.bash ]] || "$1" completions bash > script.bash; source ./script.bash
 IFS=' ' read -ra COMP_WORDS <<< "$2"
 [[ "$2" == *' ' ]] && COMP_WORDS+=('')
 COMP_CWORD=$(( ${#COMP_WORDS[@]} - 1 ))
@@ -42,10 +42,10 @@ print -r -- $out
 "#;
 
 /// What the shell offers for the last word of a line.
-fn offered(shell: &str, line: &str) -> Vec<String> {
+fn offered(folder: &Folder, shell: &str, line: &str) -> Vec<String> {
     let mut command = Command::new(shell);
     match shell {
-        "bash" => command.args(["--norc", "-c", BASH, "bash"]),
+        "bash" => command.current_dir(folder.path()).args(["--norc", "-c", BASH, "bash"]),
         "fish" => command.args(["--no-config", "-c", FISH]),
         _ => command.args(["-f", "-c", ZSH, "zsh"]),
     };
@@ -57,6 +57,7 @@ fn offered(shell: &str, line: &str) -> Vec<String> {
 
 #[track_caller]
 fn completes(shell: &str) {
+    let folder = folder(&[]);
     for (line, wanted, other) in [
         ("dynamo-sim sw", "sweep", "run"),
         ("dynamo-sim run --qu", "--quiet", "--seeds"),
@@ -70,7 +71,7 @@ fn completes(shell: &str) {
         if (shell, wanted) == ("fish", "quickstart") {
             continue;
         }
-        let words = offered(shell, line);
+        let words = offered(&folder, shell, line);
         let has = |word: &str| words.iter().any(|offered| offered == word);
         assert!(has(wanted) && !has(other), "{shell} offers for `{line}`: {words:?}");
     }

@@ -70,7 +70,8 @@ fn paths_of(text: &str) -> Vec<Module> {
     paths
 }
 
-fn imports() -> Imports {
+/// The imports of the modules whose path starts with `prefix`.
+fn imports(prefix: &[String]) -> Imports {
     let mut texts = BTreeMap::new();
     for file in rust_files_below("src") {
         let path = file.strip_prefix(root().join("src")).unwrap().with_extension("");
@@ -97,7 +98,7 @@ fn imports() -> Imports {
     let of = |(own, text): (&Module, &String)| {
         (own.clone(), paths_of(text).into_iter().map(|path| resolve(own, path)).filter(|it| it != own).collect())
     };
-    texts.iter().map(of).collect()
+    texts.iter().filter(|(module, _)| module.starts_with(prefix)).map(of).collect()
 }
 
 /// The circles of more than [`CIRCLE_MAX`] modules.
@@ -117,7 +118,7 @@ fn large_circles(mut reaches: Imports) -> BTreeSet<Vec<Module>> {
 
 #[test]
 fn the_large_circles_of_every_folder_are_the_known_ones() {
-    let imports = imports();
+    let imports = imports(&[]);
     let folders = BTreeSet::from_iter(imports.keys().filter_map(|module| Some(module.split_last()?.1)));
     let (mut unknown, mut met) = (Vec::new(), 0);
     for folder in folders {
@@ -139,8 +140,7 @@ fn the_large_circles_of_every_folder_are_the_known_ones() {
 
 #[test]
 fn the_campaign_has_floors_and_no_circle_of_more_than_four_files() {
-    let mut imports = imports();
-    imports.retain(|module, _| module.starts_with(&["campaign".into()]));
+    let imports = imports(&["campaign".into()]);
     // The table of the folder's documentation lists the floors from the top down.
     let page = read("src/campaign/mod.rs");
     let floors = Vec::from_iter(page.lines().filter_map(|line| line.strip_prefix("//! | ")?.split('|').next()));

@@ -1,5 +1,7 @@
 //! What users read is in the words of the field: help, the schema, the output of the examples, and the manual.
 
+use std::collections::BTreeSet;
+
 use dynamo_sim::measure::wording::{brief, duration, percent};
 use serde_json::Value as Json;
 
@@ -45,12 +47,16 @@ const COUNTED: &str = "changes columns events expectations faults hints keys mem
 
 /// Whether a word is this part of a phrase. `#` is any number, and capitals must match.
 fn is(word: &str, part: &str) -> bool {
-    let bare = word.trim_matches(|c: char| !c.is_alphanumeric());
     match part {
         "#" => word.starts_with(|c: char| c.is_ascii_digit()),
         _ if part.ends_with(':') => word == part,
-        _ => bare == part || bare.to_lowercase() == part,
+        _ => bare(word) == part || bare(word).to_lowercase() == part,
     }
+}
+
+/// A word without its surrounding punctuation.
+fn bare(word: &str) -> &str {
+    word.trim_matches(|c: char| !c.is_alphanumeric())
 }
 
 /// What is wrong with the wording of a text. Names in backticks are what users type, and may be anything.
@@ -60,13 +66,17 @@ fn faults(text: &str) -> Vec<String> {
     let prose: Vec<&str> = prose.split('`').step_by(2).collect();
     let prose = prose.join("CODE");
     let words: Vec<&str> = prose.split_whitespace().collect();
+    // Most words begin no phrase, so look that up once instead of trying each phrase.
+    let first_words = PHRASES.iter().filter_map(|(phrase, _)| phrase.split(' ').next());
+    let first_words = BTreeSet::from_iter(first_words.map(|word| bare(word).to_lowercase()));
     let mut found = Vec::new();
     for (at, word) in words.iter().enumerate() {
         let rest = &words[at..];
         let mut report = |advice: &str| {
             found.push(format!("\"{}\": {advice}", words[at.saturating_sub(3)..words.len().min(at + 6)].join(" ")));
         };
-        for (phrase, instead) in PHRASES {
+        let may_begin_phrase = is(word, "#") || first_words.contains(&bare(word).to_lowercase());
+        for (phrase, instead) in if may_begin_phrase { PHRASES } else { &[] } {
             if phrase.split(' ').enumerate().all(|(place, part)| rest.get(place).is_some_and(|word| is(word, part))) {
                 report(&format!("write {instead:?}, not {phrase:?}"));
             }

@@ -5,7 +5,8 @@ use dynamo_sim::Status;
 use serde_json::json;
 
 use super::{
-    PLAIN, compared_files, compared_json, compared_options, drilled, edit, has_better, measures_with, reverse, swept,
+    PLAIN, compare_with_baseline, compared_files, compared_json, compared_options, drilled, edit, has_better,
+    measures_with, reverse, swept,
 };
 use crate::common::{copy_of, printed};
 
@@ -115,12 +116,13 @@ fn a_failure_rate_that_more_load_dilutes_passes_unless_the_count_rises() {
     let command = r#"sweep gate.json --seeds 8 --set duration=1s --set settle=0s --set expect=null --set cluster.nodes=3
         --set network.within_region=1ms --set network.client=1ms --set script=[{"at":"0s","crash":"n1"}]
         --set clients=[{"name":"all","r":3,"rate":"20/s","mix":{"get":1}},{"name":"one","r":1,"rate":"20/s","mix":{"get":1}}]"#;
+    let compare = compare_with_baseline(command);
     for (change, verdict) in [
         ("--set clients.one.rate=200/s", "no change seen"),
         ("--set clients.one.rate=200/s --set clients.all.rate=40/s", "undecided"),
         ("--set clients.one.rate=200/s --set clients.all.rate=10/s", "undecided"),
     ] {
-        let changes = compared_json(command, change);
+        let changes = compare(change);
         assert!(measures_with(verdict, &changes).contains(&"failed operations"), "{change}: {changes}");
     }
 }

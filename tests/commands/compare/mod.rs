@@ -70,10 +70,18 @@ fn compared_options(command: &str, [old, new]: [&str; 2], exit: i32, says: &[&st
 /// The JSON of `compare` for a command on a file of `regressions/`, without and with a change.
 #[track_caller]
 fn compared_json(command: &str, change: &str) -> Json {
+    compare_with_baseline(command)(change)
+}
+
+/// Like [`compared_json`] for several changes, which share one baseline.
+#[track_caller]
+fn compare_with_baseline(command: &str) -> impl Fn(&str) -> Json {
     let place = copy_of(&["compare/regressions"]);
     place.ok(&format!("{command} -q -o old"));
-    place.ok(&format!("{command} -q -o new {change}"));
-    serde_json::from_slice(&place.run("compare old new --format json").stdout).unwrap()
+    move |change| {
+        place.ok(&format!("{command} -q -o new --force {change}"));
+        serde_json::from_slice(&place.run("compare old new --format json").stdout).unwrap()
+    }
 }
 
 fn measures_with<'a>(verdict: &str, changes: &'a Json) -> Vec<&'a str> {

@@ -1,5 +1,7 @@
 //! No command writes over a file that it reads.
 
+use std::collections::BTreeSet;
+
 use super::{edit, project, snapshot};
 use crate::common::{Folder, copy, entries, released, root};
 
@@ -61,14 +63,13 @@ fn force_does_not_replace_an_input() {
 
 #[test]
 fn an_input_may_have_the_name_of_any_file_of_results() {
-    for results in ["run", "sweep", "drill", "shard-1-of-2"] {
-        for path in entries(released("a74fb5d").join(results)) {
-            let name = path.file_name().unwrap().to_str().unwrap();
-            let folder = project_with_data();
-            folder.write(name, "1ms\n2ms\n");
-            edit(&folder, "own.json", "latency.csv", name);
-            assert_refused(&folder, "run own.json -o . --force", REFUSAL);
-        }
+    let paths =
+        ["run", "sweep", "drill", "shard-1-of-2"].map(|results| entries(released("a74fb5d").join(results))).concat();
+    for name in BTreeSet::from_iter(paths.iter().map(|path| path.file_name().unwrap().to_str().unwrap())) {
+        let folder = project_with_data();
+        folder.write(name, "1ms\n2ms\n");
+        edit(&folder, "own.json", "latency.csv", name);
+        assert_refused(&folder, "run own.json -o . --force", REFUSAL);
     }
 }
 

@@ -100,7 +100,11 @@ fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still
 #[test]
 fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
     let place = quick();
-    place.exits("choose quick.json -o own --details", 1, &["No setting meets the bound", "× 5 seeds", "get.count"]);
+    place.exits(
+        "choose quick.json --set n=2 -o own --details",
+        1,
+        &["No setting meets the bound", "× 5 seeds", "get.count"],
+    );
     // No 600 gets can show that under one in a thousand is slow.
     place.exits(
         "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
@@ -108,7 +112,7 @@ fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
         &["too few samples: 620 of 10,000; add seeds"],
     );
     place.exits(
-        "choose quick.json --require recovery.time<1s -o none --details",
+        "choose quick.json --require recovery.time<1s --set n=2 -o none --details",
         3,
         &["× 5 seeds", "recovery.time: no data"],
     );
@@ -256,10 +260,11 @@ fn with_replicas_per_region_choose_tries_named_consistency_levels() {
     let two_regions = two_regions.replace(r#""within_region""#, r#""between_regions": "5ms", "within_region""#);
     let place = folder(&[("quick.json", &two_regions.replace(r#""quorum""#, r#""n": { "per_region": 3 }, "quorum""#))]);
     let plan = |more: &str| place.ok(&format!("{FRESH} --dry-run{more}"));
-    assert!(plan("").contains("local_quorum/each_quorum"), "{}", plan(""));
+    let all = plan("");
+    assert!(all.contains("local_quorum/each_quorum"), "{all}");
     let reads_only = plan(" --set cluster.replication.w=quorum");
     assert!(reads_only.contains("local_one") && !reads_only.contains("each_quorum"), "{reads_only}");
-    assert!(plan("").contains("2/2"), "the scenario's own R and W are tried too: {}", plan(""));
+    assert!(all.contains("2/2"), "the scenario's own R and W are tried too: {all}");
 }
 
 #[test]

@@ -27,7 +27,9 @@ fn a_wildcard_stands_for_its_files_in_every_command() {
 #[test]
 fn a_wildcard_does_not_take_the_files_that_its_command_writes() {
     let folder = project();
-    let options = r#"--exhaustive --faults 0 --set r=1 --set expect=["stale.reads=0"] --test"#;
+    // With a count of nodes, `--test` would also try each test on two larger clusters.
+    let options = r#"--exhaustive --faults 0 --set r=1 --set expect=["stale.reads=0"] --test
+        --set cluster.nodes=["n1","n2","n3"]"#;
     folder.exits(&format!("check s[1]/*.json {options} -o s[1]"), 1, &["2 violated", "b-stale-reads.json"]);
     assert_eq!(json_files(folder.join("s[1]")).len(), 3 + 2);
 }

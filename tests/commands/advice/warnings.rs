@@ -42,7 +42,7 @@ const CASES: [(&str, &str, &str); 13] = [
 #[test]
 fn following_a_warning_ends_it_without_new_harm() {
     for (cause, advice, remedy) in CASES {
-        for variant in ["", HOT_KEY] {
+        for variant in ["", HOT_KEY].into_iter().filter(|variant| variant.is_empty() || !cause.contains(variant)) {
             let cause = format!("{cause} {variant}");
             let after = run(&format!("{cause} {remedy}"));
             assert_cured(advice, &run(&cause), &after);
@@ -128,7 +128,7 @@ fn the_level_of_a_group_is_set_in_the_place_of_the_clusters() {
 
 #[test]
 fn choose_frees_the_levels_of_all_groups_at_once() {
-    let groups = r#"duration=200ms clients=[{"name":"a","rate":"50/s","r":2},{"name":"b","rate":"50/s","r":2}]"#;
+    let groups = r#"n=2 duration=200ms clients=[{"name":"a","rate":"50/s","r":2},{"name":"b","rate":"50/s","r":2}]"#;
     let choose = "choose x.json --require get.latency.p50<20ms --budget 5";
     let before = invoke(choose, groups);
     let overrides = between(&before.screen, "candidate; `", "`").replace("--set", "");

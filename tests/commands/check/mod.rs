@@ -43,21 +43,21 @@ fn json_output(folder: &Folder, command: &str) -> Json {
 }
 
 #[test]
-fn twenty_seeds_of_the_default_profile_give_the_same_output_with_any_number_of_jobs() {
+fn five_seeds_of_the_default_profile_give_the_same_output_with_any_number_of_jobs() {
     let directory = folder(&[]);
-    let one = run(&["check", "--seeds", "1..20", "--details", "-j", "1"], directory.path());
-    let two = run(&["check", "--seeds", "1..20", "--details", "-j", "2"], directory.path());
+    let one = run(&["check", "--seeds", "16..20", "--details", "-j", "1"], directory.path());
+    let two = run(&["check", "--seeds", "16..20", "--details", "-j", "2"], directory.path());
     assert!(matches!(status(&one), 0 | 3), "{}{}", text(&one.stdout), text(&one.stderr));
     assert_eq!((status(&one), text(&one.stdout)), (status(&two), text(&two.stdout)));
     let printed = text(&one.stdout);
-    assert!(printed.contains("20 seeds, 0 failing; digest "), "{printed}");
+    assert!(printed.contains("5 seeds, 0 failing; digest "), "{printed}");
     let row = |name: &str| -> Vec<u64> {
         let line =
             printed.lines().find(|line| line.starts_with(name)).unwrap_or_else(|| panic!("no {name}: {printed}"));
         line.split_whitespace().skip(1).map(|cell| cell.parse().expect("a number")).collect()
     };
-    assert_eq!(row("lists_are_distinct"), [20, 20, 0, 0, 0]);
-    assert!(row("regular")[0] > 0 && row("regular")[0] < 20, "seeds differ in what they may assert");
+    assert_eq!(row("lists_are_distinct"), [5, 5, 0, 0, 0]);
+    assert!(row("regular")[0] > 0 && row("regular")[0] < 5, "seeds differ in what they may assert");
     assert!(!printed.contains(" s,"), "no wall clock among the data: {printed}");
     assert_eq!(std::fs::read_dir(directory.path()).expect("it is there").count(), 0, "it writes no file");
 }

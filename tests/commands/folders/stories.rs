@@ -1,9 +1,11 @@
 //! The files of `check --exhaustive`.
 
 use super::{edit, snapshot};
-use crate::common::{Folder, entries, folder, json_files};
+use crate::common::{Folder, copy, entries, folder, json_files};
 
-const WEAK: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 } },
+/// The nodes are listed, because with a count `--test` also tries each test on two larger clusters.
+const WEAK: &str = r#"{ "version": 2, "duration": "1s",
+    "cluster": { "nodes": ["n1", "n2", "n3"], "replication": { "r": 1, "w": 1 } },
   "clients": [ { "rate": "9/s", "mix": { "get": 1, "put": 1 } } ], "expect": [ "stale.reads = 0" ] }"#;
 const CHECK: &str = "check --exhaustive --faults 0";
 const FIRST: &str = "tests/a-stale-reads.json";
@@ -33,11 +35,13 @@ fn a_second_bug_gets_a_test_of_its_own_and_a_known_bug_none() {
 
 #[test]
 fn neither_a_test_nor_a_story_replaces_an_edited_test() {
+    let original = project();
+    original.exits(&format!("{CHECK} a.json --test -o tests"), 1, &[]);
+    edit(&original, FIRST, r#""extends""#, r#""seed": 7, "extends""#);
+    let edited = original.read(FIRST);
     for option in ["--test", ""] {
-        let folder = project();
-        folder.exits(&format!("{CHECK} a.json --test -o tests"), 1, &[]);
-        edit(&folder, FIRST, r#""extends""#, r#""seed": 7, "extends""#);
-        let edited = folder.read(FIRST);
+        let folder = folder(&[]);
+        copy(original.path(), folder.path());
         folder.exits(&format!("{CHECK} a.json {option} -o tests"), 1, &[]);
         assert_eq!(folder.read(FIRST), edited);
     }

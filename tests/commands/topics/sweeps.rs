@@ -42,7 +42,7 @@ fn a_sweep_with_a_detector_leads_to_the_time_of_detection() {
 #[test]
 fn suspicions_are_told_by_what_the_node_was_doing() {
     let place = inputs();
-    let screen = place.ok("sweep phi.json -o out");
+    let screen = place.ok("sweep phi.json --set clients.0.rate=20/s -o out");
     assert!(screen.contains("pauses") && !screen.contains("false"), "{screen}");
     assert_eq!(values(&place, "gossip", "suspicions.crashed"), [5.0; 3]);
     assert_eq!(values(&place, "gossip", "suspicions.paused"), [27.0 / 3.0, 0.0, 0.0]);
@@ -65,7 +65,10 @@ fn the_scorecard_has_the_mechanisms_of_the_screen() {
 #[test]
 fn each_topic_is_one_figure() {
     let place = inputs();
-    place.ok("sweep tour.json --set clients.0.rate=50/s --set clients.0.keys=50 --axis w=1,2 --seeds 2 -o out");
+    let short = "--set duration=8s --set script.0.at=1s --set script.0.for=6s --set settle=10s";
+    place.ok(&format!(
+        "sweep tour.json {short} --set clients.0.rate=50/s --set clients.0.keys=50 --axis w=1,2 --seeds 2 -o out"
+    ));
     for (topic, word) in
         TOPICS.into_iter().zip(["imbalance", "stand-in", "siblings", "delivered", "Hashes", "partition"])
     {

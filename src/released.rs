@@ -19,7 +19,7 @@ pub mod campaign {
 
     pub mod fold {
         pub use crate::campaign::aggregate::{Aggregate as Folded, *};
-        pub use crate::measure::buckets::Buckets as Cells;
+        pub use crate::measure::buckets::SparseHistogram as Cells;
         pub use crate::released::adapter::runs::KeptRecord as Record;
     }
 

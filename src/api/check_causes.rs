@@ -8,7 +8,7 @@ use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::result::Checks;
 use crate::check::Property;
 use crate::check::expectation::Subject;
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::trace::explain::{Explanation, WriteTracker};
 
 /// Explains the first run with the most frequent violation.
@@ -57,8 +57,11 @@ pub(super) fn of_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [Ch
             continue;
         };
         let part = *reads as f64 / counts.values().sum::<u64>() as f64;
-        let how_many =
-            if part < 1.0 { format!("{} in seed {} because ", share(part), harm.seed) } else { String::new() };
+        let how_many = if part < 1.0 {
+            format!("{} in seed {} because ", precise_percent(part), harm.seed)
+        } else {
+            String::new()
+        };
         harm.cause = how_many + cause.words();
         harm.has_recorded_cause = true;
     }

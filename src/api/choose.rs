@@ -14,7 +14,7 @@ use crate::campaign::advice::ranking::RankBy;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::scenario::decode::Decode;
 use crate::scenario::effects::own_quorums;
 use crate::scenario::errors::nearest;
@@ -285,7 +285,7 @@ impl Scenario {
 fn kept_quorums(loaded: &Loaded) -> Vec<String> {
     let kept = own_quorums(&loaded.base).into_iter().zip(["n", "r", "w"]).filter(|((groups, _), _)| !groups.is_empty());
     let notice = |((groups, _), field): ((Vec<&str>, bool), &str)| {
-        let names = list(groups.iter().copied(), 4);
+        let names = truncated_list(groups.iter().copied(), 4);
         let options = Vec::from_iter(groups.iter().map(|group| format!("--set clients.{group}.{field}=null")));
         format!("clients {names} keep their own `{field}` in every candidate; `{}` lets it vary", options.join(" "))
     };

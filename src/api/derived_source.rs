@@ -21,7 +21,7 @@ impl Source for Derived {
     fn policies(&self) -> Policies {
         self.of.policies()
     }
-    fn parsed_files(&self) -> Option<&crate::scenario::source::ParsedFiles> {
+    fn parsed_files(&self) -> Option<&crate::scenario::source::ParseCache> {
         self.of.parsed_files()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {

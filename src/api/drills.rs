@@ -13,7 +13,7 @@ use crate::campaign::Campaign;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::GroupId;
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::significant;
+use crate::measure::wording::round_significant;
 use crate::measure::{Metric, Scope};
 use crate::scenario::drills::{self, REPLACED, Subject};
 use crate::scenario::rewrite::rewritten;
@@ -120,9 +120,9 @@ impl Scenario {
                 // Sessions with long think times issue too few operations in this short run. Their latency is
                 // negligible, so the rate follows from the think time.
                 Closed { think } if think.mean() >= 1e9 => {
-                    significant(f64::from(group.sessions) * 1e9 / think.mean(), 3)
+                    round_significant(f64::from(group.sessions) * 1e9 / think.mean(), 3)
                 }
-                _ => significant(rate / group.operations_per_arrival(), 3).max(1e-3),
+                _ => round_significant(rate / group.operations_per_arrival(), 3).max(1e-3),
             }
         };
         Ok(given.zip(0..).map(|(rate, number)| rate.unwrap_or_else(|| of_group(number))).collect())

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Error, Figure, InputFile, references};
-use crate::measure::wording::{counted, list};
-use crate::plot::data::Datum;
+use crate::measure::wording::{pluralize, truncated_list};
+use crate::plot::data::DataRecord;
 use crate::plot::has_glyph;
 use crate::scenario::errors::nearest;
 use crate::scenario::files::curves::{self, Reference};
@@ -76,7 +76,7 @@ impl FigureEdits {
         for (figure, before) in figures.iter_mut().zip(outside_before) {
             let count = marks_outside(figure);
             if count > before {
-                let note = format!("Not drawn: {} beyond the limits of the axes.", counted(count, "point"));
+                let note = format!("Not drawn: {} beyond the limits of the axes.", pluralize(count, "point"));
                 figure.drawing.notes_mut().push(note);
             }
         }
@@ -94,7 +94,7 @@ impl FigureEdits {
             several => Err(Error::input(format!(
                 "--title needs a single figure, but there are {} ({}); choose one with --figure or --y",
                 several.len(),
-                list(several.iter().map(|figure| figure.name()), 20)
+                truncated_list(several.iter().map(|figure| figure.name()), 20)
             ))),
         }
     }
@@ -136,13 +136,13 @@ pub(super) fn restyle_all(figures: &mut [&mut Figure], changes: &mut Vec<StyleCh
 
 /// The number of marks beyond the limits of the axes.
 fn marks_outside(figure: &Figure) -> usize {
-    let data: Vec<Datum> = figure.drawing.data();
+    let data: Vec<DataRecord> = figure.drawing.data();
     let mut count = 0;
     for line in data.chunk_by(|datum, next| datum.panel == next.panel && datum.series == next.series) {
         // The corners of a curve are no marks. A reader sees that it is cut.
         let is_curve = line.len() > MARKS_MAX && line.iter().all(|datum| datum.setting == line[0].setting);
         if !is_curve {
-            count += line.iter().filter(|datum| datum.x.is_outside || datum.y.is_outside).count();
+            count += line.iter().filter(|datum| datum.x.is_out_of_range || datum.y.is_out_of_range).count();
         }
     }
     count
@@ -153,7 +153,9 @@ pub(super) fn no_line(label: &str, figures: &mut [&mut Figure]) -> String {
     let names = figures.iter_mut().flat_map(|figure| figure.drawing.styles_mut()).filter(|(name, _)| !name.is_empty());
     match Vec::from_iter(BTreeSet::from_iter(names.map(|(name, _)| format!("{name:?}")))) {
         names if names.is_empty() => format!("no line is called {label:?}; these figures name none"),
-        names => format!("no line is called {label:?}; lines: {}", list(names.iter().map(String::as_str), 20)),
+        names => {
+            format!("no line is called {label:?}; lines: {}", truncated_list(names.iter().map(String::as_str), 20))
+        }
     }
 }
 
@@ -175,7 +177,10 @@ fn no_label(rule: &str, labels: &[String]) -> Error {
     let mut seen = BTreeSet::new();
     let short: Vec<String> =
         labels.iter().filter(is_short).filter(|label| seen.insert(*label)).map(|label| format!("{label:?}")).collect();
-    Error::input(format!("--rename: no label is {old:?}; {near}labels: {}", list(short.iter().map(String::as_str), 20)))
+    Error::input(format!(
+        "--rename: no label is {old:?}; {near}labels: {}",
+        truncated_list(short.iter().map(String::as_str), 20)
+    ))
 }
 
 /// Applies a scale or limits to the figures' axes. `direction` is 0 for horizontal axes, and 1 for vertical ones.

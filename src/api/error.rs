@@ -101,7 +101,7 @@ impl Error {
 
     /// Converts a panic message into an error. The message shows whether a policy or the simulator is at fault.
     pub fn from_panic(message: &str) -> Error {
-        Error::Bug(if plugin::is_failure(message) {
+        Error::Bug(if plugin::is_policy_failure(message) {
             message.into()
         } else {
             format!("a bug of the program: {message}; please report it with this command")
@@ -110,7 +110,7 @@ impl Error {
 
     /// Whether a policy has failed, and not the simulator.
     pub fn is_of_a_policy(&self) -> bool {
-        matches!(self, Error::Bug(message) if message.split(": ").any(plugin::is_failure))
+        matches!(self, Error::Bug(message) if message.split(": ").any(plugin::is_policy_failure))
     }
 
     pub(super) fn input(reason: impl Into<String>) -> Error {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{Error, Results};
 use crate::plot::table::Table;
-use crate::plot::{Caption, Drawing, Presentation};
+use crate::plot::{Caption, Drawing, RenderOptions};
 use crate::results::summary::SettingOfSweep;
 use crate::scenario::show::layout;
 pub use crate::scenario::show::layout::Layout;
@@ -119,7 +119,7 @@ impl Figure {
 
     /// Title and notes as one paragraph.
     pub fn caption(&self) -> String {
-        let Caption { title, about, notes, .. } = self.drawing.caption();
+        let Caption { title, subtitle: about, notes, .. } = self.drawing.caption();
         format!("{title}. {about} {}", notes.join(" "))
     }
 
@@ -175,7 +175,7 @@ impl Figure {
     }
 
     /// The page geometry of this figure. Fails if the figure needs more height than the layout allows.
-    pub(super) fn sheet(&self, layout: &Layout) -> Result<Presentation, Error> {
+    pub(super) fn sheet(&self, layout: &Layout) -> Result<RenderOptions, Error> {
         let error = match self.exact_sheet(layout) {
             Ok(presentation) => return Ok(presentation),
             Err(error) => error,
@@ -189,12 +189,12 @@ impl Figure {
     }
 
     /// As [`Figure::sheet`], without reducing the font size.
-    fn exact_sheet(&self, layout: &Layout) -> Result<Presentation, Error> {
+    fn exact_sheet(&self, layout: &Layout) -> Result<RenderOptions, Error> {
         let needs_legend = |(drawing, shown_layout): &(Drawing, Layout)| {
             layout.or(shown_layout).figure_sheet().is_ok_and(|sheet| drawing.needs_legend(&sheet))
         };
         let sheet = layout.or(&self.layout).figure_sheet().map_err(Error::input)?;
-        let presentation = Presentation { sheet, has_legend: self.set.iter().any(needs_legend) };
+        let presentation = RenderOptions { sheet, force_legend: self.set.iter().any(needs_legend) };
         match sheet.height.map(|height| (height, self.drawing.height(presentation))) {
             Some((height, least)) if least > height + 0.5 => {
                 let field = if layout.height.is_some() { "--height" } else { "`height` in `show`" };

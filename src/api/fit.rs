@@ -14,11 +14,11 @@ use crate::campaign::fit::{
 };
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::exp_m1;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 #[cfg(not(target_family = "wasm"))]
 use crate::results::files::{NewFile, mark_provisional, write_together};
 use crate::scenario::decode::Decode;
-use crate::scenario::files::latencies::{self, Label, Series, Setup};
+use crate::scenario::files::latencies::{self, Label, LatencySeries, MeasurementSetup};
 use crate::scenario::input_error::InputError;
 use crate::scenario::levels::QuorumOverride;
 use crate::scenario::rewrite::rewritten;
@@ -29,7 +29,7 @@ use crate::view;
 /// Measured latencies of whole requests.
 #[derive(Clone, Debug, Default)]
 pub struct Measurements {
-    series: Vec<Series>,
+    series: Vec<LatencySeries>,
     notes: Vec<String>,
     file_names: Vec<String>,
 }
@@ -46,7 +46,7 @@ impl Measurements {
     pub fn with(mut self, label: &str, file: &InputFile) -> Result<Measurements, Error> {
         let label = Label::parse(label).map_err(|error| error.in_file(&file.name))?;
         let read =
-            latencies::read(&file.name, &file.text, &label).map_err(|wrong| Error::input(wrong.text(&file.name)))?;
+            latencies::read(&file.name, &file.text, &label).map_err(|wrong| Error::input(wrong.render(&file.name)))?;
         self.series.extend(read.value);
         self.notes.extend(read.notices);
         self.file_names.push(file.name.clone());
@@ -186,7 +186,7 @@ impl Scenario {
         let steady = self.steady(&whole.base, seeds.map(|(first, _)| first));
         let (loaded, _) = steady.loaded()?;
         let spec = &loaded.settings[0].spec;
-        let as_measured = |series: &Series| {
+        let as_measured = |series: &LatencySeries| {
             steady
                 .set_up(spec, &series.setup, series.client.as_deref())
                 .map_err(|error| Error::input(format!("the level or rate of {}: {error}", series.source)))
@@ -195,7 +195,8 @@ impl Scenario {
         let problem = Problem::new((spec, &loaded.files), (&measured.series, specs), &options.free, effort);
         let problem = problem.map_err(|error| self.error(error.into()))?;
         // A level that the scenario cannot run at needs no forecast.
-        let at = |level: &'static str| Some((level, steady.set_up(spec, &Setup::at(level), None).ok()?));
+        let at =
+            |level: &'static str| Some((level, steady.set_up(spec, &MeasurementSetup::with_level(level), None).ok()?));
         let levels: Vec<_> = ["one", "quorum", "all"].into_iter().filter_map(at).collect();
         let mut driver = HostDriver {
             host: &*self.host,
@@ -232,7 +233,7 @@ impl Scenario {
 
     /// Returns the scenario `written` with the consistency levels and the total request rate of `setup`. If client groups
     /// have levels of their own, only the level of the measured `client` changes.
-    fn set_up(&self, written: &Spec, setup: &Setup, client: Option<&str>) -> Result<Spec, Error> {
+    fn set_up(&self, written: &Spec, setup: &MeasurementSetup, client: Option<&str>) -> Result<Spec, Error> {
         let mut set: Vec<(String, String)> = Vec::new();
         let has_own_levels = written
             .clients
@@ -331,8 +332,10 @@ fn left_out(whole: &Spec, steady: &Spec) -> Option<String> {
     let kept = steady.script.len();
     let has_others = steady.script.len() < whole.script.len();
     let has_more = whole.chaos.is_some() || whole.failures.is_some() || !whole.sweep.axes.is_empty();
-    let with =
-        format!("the scenario was simulated with the {} of its script that pause or slow nodes", counted(kept, "step"));
+    let with = format!(
+        "the scenario was simulated with the {} of its script that pause or slow nodes",
+        pluralize(kept, "step")
+    );
     match (kept, has_others || has_more) {
         (0, false) => None,
         (0, true) => Some("the scenario was simulated without its script, chaos, failures and axes".into()),

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::selection::spelled_as_in;
 use super::{Error, Scenario};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::scenario::decode::Decode;
 use crate::scenario::quantity::label_meant;
 use crate::scenario::short_forms::{axis_name, long_path, with_omitted_prefix};
@@ -118,7 +118,7 @@ impl Scenario {
         let [written, left] =
             [written, left].map(|all| all.iter().filter(|expectation| !expectation.is_null()).count());
         let file = self.argument();
-        let what = counted(written - left, "expectation");
+        let what = pluralize(written - left, "expectation");
         if left < written {
             Some(format!("{file}: note: {option} leaves out {what} about other settings"))
         } else {

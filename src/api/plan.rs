@@ -130,7 +130,7 @@ impl Plan {
         let setting = if values.is_empty() { values } else { format!(", setting {} ({values})", run.setting) };
         let file = self.scenario.argument();
         let replay = self.replay_command(run.setting, run.seed);
-        let blame = if plugin::is_failure(why) { "" } else { "a bug of the program: " };
+        let blame = if plugin::is_policy_failure(why) { "" } else { "a bug of the program: " };
         Some(format!("{file}{setting}, seed {}: {blame}{why}; {replay}", run.seed))
     }
 

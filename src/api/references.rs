@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::campaign::LEVEL_SEPARATOR;
-use crate::measure::wording::{counted, significant};
+use crate::measure::wording::{pluralize, round_significant};
 use crate::plot::figure::{Axis, Form};
-use crate::plot::{Drawing, ReferenceArea};
+use crate::plot::{Drawing, ReferencePanels};
 use crate::results::summary::SettingOfSweep;
 use crate::scenario::files::curves::{Amount, Curves, Prediction, Reference, ReferencePoint};
 use crate::scenario::input_error::InputError;
@@ -23,7 +23,7 @@ pub(super) fn add(
 ) -> Result<Option<Vec<String>>, InputError> {
     match reference {
         Reference::Curves(table) => {
-            drawing.reference_area().map(|area| add_curves(drawing, &area, settings, table)).transpose()
+            drawing.reference_panels().map(|area| add_curves(drawing, &area, settings, table)).transpose()
         }
         Reference::Predictions(all) => {
             let predicted = |number: usize| {
@@ -42,7 +42,7 @@ type Placed<'a> = (&'a ReferencePoint, (f64, f64));
 
 fn add_curves(
     drawing: &mut Drawing,
-    area: &ReferenceArea,
+    area: &ReferencePanels,
     settings: &[SettingOfSweep],
     table: &Curves,
 ) -> Result<Vec<String>, InputError> {
@@ -63,7 +63,7 @@ fn add_curves(
         }
         drawn_lines.extend(in_panel.iter().map(|(point, _)| point.line));
         for (name, curve) in curves(&in_panel, &axes) {
-            drawing.add_reference_to(panel, name, &curve);
+            drawing.add_reference_to_panel(panel, name, &curve);
         }
     }
     let names = axes.iter().map(|at| table.others[*at].as_str()).collect::<Vec<_>>().join(", ");
@@ -76,7 +76,7 @@ fn add_curves(
     let mut notices = Vec::new();
     let left_out = points.iter().filter(|(point, _)| !drawn_lines.contains(&point.line)).count();
     if left_out > 0 {
-        notices.push(format!("no panel has the {names} of {}", counted(left_out, "point")));
+        notices.push(format!("no panel has the {names} of {}", pluralize(left_out, "point")));
     }
     if axes.is_empty() && area.panels.len() > 1 && !settings.is_empty() {
         notices.push("it is repeated in each panel; a column named like an axis of the sweep chooses the panel".into());
@@ -88,7 +88,7 @@ fn add_curves(
 }
 
 /// The other columns that are named like an axis of the sweep. One for the horizontal axis only repeats x.
-fn columns_of_axes(table: &Curves, area: &ReferenceArea, settings: &[SettingOfSweep]) -> Vec<usize> {
+fn columns_of_axes(table: &Curves, area: &ReferencePanels, settings: &[SettingOfSweep]) -> Vec<usize> {
     let Some(setting) = settings.first() else { return Vec::new() };
     let horizontal = area.x.label.split(" (").next();
     let is_axis = |name: &str| value_on(setting, name).is_some() && horizontal != Some(name);
@@ -110,7 +110,7 @@ fn axis_coordinate(amount: Amount, axis: &Axis) -> Result<f64, InputError> {
             .hint("a number without a unit has that of the axis")
     })?;
     // Rounding removes the error of the conversion, which could put a point beyond the limit of an axis.
-    Ok(significant(amount.value / size, 12))
+    Ok(round_significant(amount.value / size, 12))
 }
 
 /// Whether two labels mean the same value, as `2` and `2.0` or `1s` and `1000ms` do.

@@ -10,7 +10,7 @@ use super::inputs::is_same_path;
 use super::{Error, Scenario, Status};
 use crate::campaign::shrink::requests::group_of_client;
 use crate::campaign::stories::PROBING_CLIENT;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::scenario::combinations::labels;
 use crate::scenario::decode::Decode;
 use crate::scenario::rewrite::with_files_renamed;
@@ -173,7 +173,7 @@ pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
     if !settings.is_empty() {
         limits.push(format!(
             "the test sets {} itself, whatever its base has",
-            list(settings.iter().map(String::as_str), 4)
+            truncated_list(settings.iter().map(String::as_str), 4)
         ));
     }
     if !test.file[regression::FIELD]["ring"].is_null() {

@@ -10,7 +10,7 @@ use crate::check::Judgement;
 use crate::cluster::notice::{HasNotices, NoticeKind};
 #[cfg(feature = "cli")]
 use crate::kernel::digest::ContextHash;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
 use crate::results::compare::drift::{Drift, main_metrics};
@@ -41,7 +41,7 @@ impl Scenario {
             let again = self.host.simulate(&selection.config, setting, &Default::default(), false, None)?;
             if again.end.digest != run.end.digest {
                 let what = "is not deterministic: two runs of this seed differ";
-                return Err(Error::Bug(plugin::failure(&Vec::from_iter(policies).join("` or `"), what)));
+                return Err(Error::Bug(plugin::failure_message(&Vec::from_iter(policies).join("` or `"), what)));
             }
         }
         campaign.add_caveat_to_steps(run.seed, &mut run.end);
@@ -66,7 +66,8 @@ impl Scenario {
         let Some(stored) = &self.stored else { return Ok(None) };
         stored.digests.get(&(setting, seed)).copied().ok_or_else(|| {
             let seeds: Vec<String> = stored.seeds(setting).map(|seed| seed.to_string()).collect();
-            let seeds = if seeds.is_empty() { "none".into() } else { list(seeds.iter().map(String::as_str), 8) };
+            let seeds =
+                if seeds.is_empty() { "none".into() } else { truncated_list(seeds.iter().map(String::as_str), 8) };
             Error::input(format!("the results have no run with seed {seed} in this setting; its seeds: {seeds}"))
         })
     }

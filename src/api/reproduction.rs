@@ -10,7 +10,7 @@ use crate::results::provenance::Build;
 use crate::results::reevaluate::RECORDED_EARLIER;
 use crate::results::summary::Summary;
 use crate::scenario::show::name::ShownName;
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 use crate::view::terminal::Reproduction;
 
 impl Results {
@@ -62,7 +62,7 @@ impl Results {
             let name = if stored.values().is_empty() { String::new() } else { stored.to_string() };
             for metric in &metrics {
                 let column = metric.column();
-                drift.add(&printable(&name), metric, stored.metric(&column), now.metric(&column));
+                drift.add(&escape_control_chars(&name), metric, stored.metric(&column), now.metric(&column));
             }
         }
         let method = if self.manifest.seeds.len() > 1 { " These are medians over the seeds." } else { "" };

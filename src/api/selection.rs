@@ -136,7 +136,7 @@ mod tests {
             let (config, _) = scenario.campaign().unwrap().config(0, 2).unwrap();
             assert!(Arc::ptr_eq(samples, &config.shared_samples[0]));
             for delay in config.network.within_region.legs.iter().chain([&config.node.storage.read]) {
-                assert_eq!(*delay, samples.reference());
+                assert_eq!(*delay, samples.to_dist());
             }
         }
     }

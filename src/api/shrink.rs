@@ -12,7 +12,7 @@ use crate::campaign::shrink::search::{Verdict, judge_by};
 use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
 use crate::campaign::stories::is_sla;
 use crate::check::Expectation;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::files::{NewFile, mark_provisional, write_together};
 use crate::scenario::decode::Decode;
 use crate::scenario::scalars::duration_text;
@@ -260,7 +260,7 @@ impl Counterexample {
     pub fn text(&self) -> String {
         let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.found;
         if *after == Size::default() {
-            return format!("{broken} is still violated\n{}, the smallest so far", counted(*runs, "run"));
+            return format!("{broken} is still violated\n{}, the smallest so far", pluralize(*runs, "run"));
         }
         let mut text = format!("{broken} is still violated: {example}\n");
         let cells = |size: &Size| {
@@ -285,7 +285,7 @@ impl Counterexample {
         } else {
             "the budget is used up"
         };
-        format!("{text}{}, {end}", counted(*runs, "run"))
+        format!("{text}{}, {end}", pluralize(*runs, "run"))
     }
 }
 

@@ -81,6 +81,6 @@ impl SpotCheck {
              {} discards the stored runs",
             self.force_advice
         );
-        Err(Error::Bug(plugin::failure(&names.join("` or `"), &what)))
+        Err(Error::Bug(plugin::failure_message(&names.join("` or `"), &what)))
     }
 }

@@ -79,7 +79,7 @@ impl Plan {
                 "is not deterministic: two runs of setting {setting} with seed {seed} differ. Take time and random draws \
                  from `cx`, keep no state in libraries, and do not depend on the order of a hash set"
             );
-            (Job { setting, seed }, Error::Bug(plugin::failure(&Vec::from_iter(names).join("` or `"), &what)))
+            (Job { setting, seed }, Error::Bug(plugin::failure_message(&Vec::from_iter(names).join("` or `"), &what)))
         });
         probes.collect()
     }

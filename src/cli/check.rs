@@ -7,7 +7,7 @@ use super::out::{Stop, print_data, say};
 use super::suite::Suite;
 use super::{CheckArguments, INTERRUPTED, NO_OUTPUT, VerdictFormat, load};
 use crate::{Check, CheckOptions, ExhaustiveCheck, ExhaustiveOptions, Listing, Scenario, ScenarioReport};
-use crate::{counted, duration};
+use crate::{duration_ms, pluralize};
 
 /// The options of the exhaustive search.
 #[derive(Debug, clap::Args)]
@@ -66,8 +66,8 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
     let events = check.event_count();
     let speed = count as f64 / seconds.max(1e-9);
     let digits = if speed < 10.0 { 2 } else { 0 };
-    let simulated = duration(check.simulated_ms());
-    let seeds = counted(count, "seed");
+    let simulated = duration_ms(check.simulated_ms());
+    let seeds = pluralize(count, "seed");
     say(&format!("{seeds} in {seconds:.1} s, {speed:.digits$} per second: {events} events, {simulated} simulated"));
     for Listing { name, about } in check.missed_coverage_points() {
         say(&format!("coverage point {name} was not reached: {about}"));

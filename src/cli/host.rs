@@ -126,7 +126,7 @@ impl Terminal {
             Progress::Stories { setting, settings, faults, done, budget } => {
                 let which =
                     if settings > 1 { format!("setting {} of {settings}, ", setting + 1) } else { String::new() };
-                let text = format!("{which}{done} stories, now those with {}", crate::counted(faults, "fault"));
+                let text = format!("{which}{done} stories, now those with {}", crate::pluralize(faults, "fault"));
                 Some(of_budget(text, setting as u64 * budget + done, (settings as u64).saturating_mul(budget)))
             }
             Progress::Fitting { rounds, runs, runs_max, error } => {

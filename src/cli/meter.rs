@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::out::{is_stderr_a_terminal, replace_status_line, write_line};
-use crate::duration;
+use crate::duration_ms;
 
 const TICK: Duration = Duration::from_millis(100);
 /// How long nothing must have been printed before the line appears, on a terminal and in a log.
@@ -114,7 +114,7 @@ impl Meter {
 }
 
 fn line(reading: &Reading, (since, from): (Duration, f64), now: Duration) -> String {
-    let whole = |seconds: f64| duration(seconds.ceil() * 1e3);
+    let whole = |seconds: f64| duration_ms(seconds.ceil() * 1e3);
     let text = if reading.text.is_empty() { "working" } else { &reading.text };
     let line = format!("{text}; {} so far", whole(now.as_secs() as f64));
     if reading.share <= from || reading.share >= 1.0 {

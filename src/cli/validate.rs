@@ -2,7 +2,7 @@
 
 use super::out::{Stop, print_data, say};
 use super::{HELD, load};
-use crate::counted;
+use crate::pluralize;
 
 /// Checks a scenario without simulating it.
 pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Result<u8, Stop> {
@@ -16,8 +16,8 @@ pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Re
     }
     say(&format!(
         "{file}: valid, {}, {}",
-        counted(plan.setting_count(), "setting"),
-        counted(plan.seeds().count(), "seed")
+        pluralize(plan.setting_count(), "setting"),
+        pluralize(plan.seeds().count(), "seed")
     ));
     Ok(HELD)
 }

@@ -15,15 +15,15 @@ mod deletes;
 mod tips;
 
 pub(crate) use deletes::SentDeletes;
-use tips::Tips;
+use tips::AckFrontiers;
 
 use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::per_key::PerKey;
+use crate::kernel::per_key::KeyMap;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Versioning;
 use crate::protocol::operation::operation_of;
-use crate::version::{Clock, Dot, Entry, Order, Past, Scheme, Siblings, Version, order};
+use crate::version::{CausalContext, Clock, Dot, Entry, Order, Scheme, Siblings, Version, order};
 
 /// The default capacity of the ring buffer.
 const REMEMBERED: u32 = 1 << 16;
@@ -69,7 +69,7 @@ impl Summary {
     fn is_seen_by(&self, versions: &[Version]) -> bool {
         match self {
             Summary::GreatestCounters(all) => have_seen_all(versions, all),
-            Summary::Tips(tips) => tips::are_seen(tips, versions),
+            Summary::Tips(tips) => tips::is_covered_by(tips, versions),
         }
     }
 }
@@ -77,7 +77,7 @@ impl Summary {
 /// What a tombstone replaces. A merged clock also covers versions that it keeps.
 #[derive(Clone, Debug)]
 struct Deleted {
-    past: Past,
+    past: CausalContext,
     kept: Box<[Dot]>,
 }
 
@@ -143,18 +143,18 @@ impl ReadVerdict {
 #[derive(Clone, Debug)]
 pub struct Staleness {
     scheme: Scheme,
-    newest: PerKey<Ack>,
+    newest: KeyMap<Ack>,
     /// Under last write wins: the greatest acknowledged version of each key, and when it was acknowledged.
-    greatest: PerKey<(Version, SimTime)>,
+    greatest: KeyMap<(Version, SimTime)>,
     /// Like `greatest`, but for versions that were not acknowledged, and that a client had seen before it sent a write.
-    seen: PerKey<(Version, SimTime)>,
+    seen: KeyMap<(Version, SimTime)>,
     /// A ring buffer of the older acknowledgements; number i is at `(i - 1) % capacity`.
     older: Vec<Ack>,
     capacity: u32,
     /// Number of the next acknowledgement that enters the ring buffer, from 1.
     next: u32,
     /// Only under dotted version vectors that never issue a dot twice.
-    tips: Option<Tips>,
+    tips: Option<AckFrontiers>,
     pub(crate) deletes: SentDeletes,
 }
 
@@ -167,7 +167,7 @@ impl Staleness {
     /// The judge of a cluster with this versioning.
     pub fn of(versioning: &Versioning) -> Staleness {
         let has_unique_dots = versioning.scheme == Scheme::Dotted && versioning.new_id_after_wipe;
-        Staleness { tips: has_unique_dots.then(Tips::default), ..Staleness::new(versioning.scheme) }
+        Staleness { tips: has_unique_dots.then(AckFrontiers::default), ..Staleness::new(versioning.scheme) }
     }
 
     /// A judge that remembers `acks` acknowledgements besides the newest of each key.
@@ -178,9 +178,9 @@ impl Staleness {
         assert!(acks > 0, "a judge without memory cannot count");
         Staleness {
             scheme,
-            newest: PerKey::default(),
-            greatest: PerKey::default(),
-            seen: PerKey::default(),
+            newest: KeyMap::default(),
+            greatest: KeyMap::default(),
+            seen: KeyMap::default(),
             older: Vec::new(),
             capacity: acks,
             next: 1,
@@ -201,7 +201,7 @@ impl Staleness {
 
     /// Learns the initial value of a key, unless it knows the key.
     #[inline]
-    pub(crate) fn meet<'a>(&mut self, key: KeyId, first: impl FnOnce() -> Option<&'a Version>) {
+    pub(crate) fn ensure_initial_value<'a>(&mut self, key: KeyId, first: impl FnOnce() -> Option<&'a Version>) {
         if self.newest.get(key).is_none()
             && let Some(version) = first()
         {
@@ -227,7 +227,7 @@ impl Staleness {
 
     /// Under last write wins: a client had seen this version when it sent its write.
     fn saw(&mut self, key: KeyId, version: &Version, at: SimTime) {
-        let is_greater = |of: &PerKey<(Version, SimTime)>| {
+        let is_greater = |of: &KeyMap<(Version, SimTime)>| {
             of.get(key).is_none_or(|(known, _)| order(version, known, self.scheme) == Order::After)
         };
         if is_greater(&self.greatest) && is_greater(&self.seen) {
@@ -250,7 +250,7 @@ impl Staleness {
         let sums_up = since == 0 && !is_alone && !matches!(self.scheme, Scheme::LastWriteWins);
         match &mut self.tips {
             Some(tips) if !is_alone => tips.add(key, version, before.dot),
-            Some(tips) if before.flags & ALONE == 0 => tips.forget(key),
+            Some(tips) if before.flags & ALONE == 0 => tips.remove(key),
             _ => {}
         }
         let all = if sums_up { self.sum_up(key, version.dot(), &before).map(Box::new) } else { None };
@@ -259,11 +259,11 @@ impl Staleness {
         let mut deleted = None;
         if version.is_tombstone() {
             flags |= TOMBSTONE;
-            self.deletes.acked(at, key, operation_of(version.write()));
+            self.deletes.record_ack(at, key, operation_of(version.write()));
             let says_what_it_had_seen = !matches!(self.scheme, Scheme::LastWriteWins);
             deleted = if says_what_it_had_seen {
                 Some(Box::new(Deleted {
-                    past: Past::of(std::slice::from_ref(version), self.scheme),
+                    past: CausalContext::from_versions(std::slice::from_ref(version), self.scheme),
                     kept: version.kept().into(),
                 }))
             } else {
@@ -318,7 +318,7 @@ impl Staleness {
 
     fn sum_up(&mut self, key: KeyId, dot: Dot, newest: &Ack) -> Option<Summary> {
         match &mut self.tips {
-            Some(tips) => tips.list(key).map(Summary::Tips),
+            Some(tips) => tips.snapshot_if_due(key).map(Summary::Tips),
             None => Some(Summary::GreatestCounters(self.greatest_counters(dot, newest))),
         }
     }
@@ -439,18 +439,18 @@ impl Staleness {
     /// acknowledged after `sent_at` do not count.
     #[inline]
     pub fn read(&self, key: KeyId, sent_at: SimTime, read: &Siblings) -> ReadVerdict {
-        self.read_ending_at(sent_at, key, sent_at, read)
+        self.check_read(sent_at, key, sent_at, read)
     }
 
     /// Like [`Staleness::read`], for a read that may show the effect of any delete that was sent before `now`.
     #[inline]
-    pub(crate) fn read_ending_at(&self, now: SimTime, key: KeyId, sent_at: SimTime, read: &Siblings) -> ReadVerdict {
-        self.read_with_misses(now, key, sent_at, read, |_| {})
+    pub(crate) fn check_read(&self, now: SimTime, key: KeyId, sent_at: SimTime, read: &Siblings) -> ReadVerdict {
+        self.check_read_with(now, key, sent_at, read, |_| {})
     }
 
-    /// Like [`Staleness::read_ending_at`], and passes each missed write to `on_missed`. An initial value has no put.
+    /// Like [`Staleness::check_read`], and passes each missed write to `on_missed`. An initial value has no put.
     #[inline(always)]
-    pub(crate) fn read_with_misses(
+    pub(crate) fn check_read_with(
         &self,
         now: SimTime,
         key: KeyId,
@@ -472,7 +472,7 @@ impl Staleness {
                 let shown = self.shows(read, shown_version, ack)
                     || deleted.iter().rev().any(|past| past.covers(ack.dot))
                     || Some(ack.at) <= deleted_until
-                    || self.deletes.explain(now, key, read, ack);
+                    || self.deletes.explains_missing_write(now, key, read, ack);
                 if is_newest {
                     verdict.newest_ack = if ack.flags & FIRST == 0 { Some(ack.at) } else { None };
                     verdict.shows_newest = shown;
@@ -604,7 +604,8 @@ mod tests {
     #[test]
     fn the_writes_that_a_read_missed_match_a_scan_of_all_writes() {
         let clocks = Scheme::VectorClock { next: NextCounter::LocalMax, max_entries: None };
-        for (scheme, tips) in [(Scheme::Dotted, Some(Tips::default())), (Scheme::Dotted, None), (clocks, None)] {
+        for (scheme, tips) in [(Scheme::Dotted, Some(AckFrontiers::default())), (Scheme::Dotted, None), (clocks, None)]
+        {
             let mut draws = Stream::new(5, Purpose::Delay, 0);
             let mut judge = Staleness { tips, ..Staleness::new(scheme) };
             let mut written: Vec<Version> = Vec::new();
@@ -636,7 +637,7 @@ mod tests {
     /// A search that went back to the first write would reach the end of the judge's memory, and say so.
     #[test]
     fn a_read_beside_writers_that_never_read_looks_at_recent_writes_only() {
-        let mut judge = Staleness { tips: Some(Tips::default()), ..Staleness::remembering(Scheme::Dotted, 64) };
+        let mut judge = Staleness { tips: Some(AckFrontiers::default()), ..Staleness::remembering(Scheme::Dotted, 64) };
         let mut last: [Vec<Version>; 4] = Default::default();
         for stamp in 1..1_000 {
             let (stored, writer) = (last.concat(), stamp as usize % 4);

@@ -2,28 +2,28 @@
 
 use std::io::Write;
 
-use crate::files::cells::guarded;
+use crate::files::cells::escape_formula;
 use crate::measure::Metric;
 use crate::measure::number::{push_decimal, push_plain};
 
 /// A CSV file that is written row by row.
-pub struct Lines<'a> {
+pub struct CsvWriter<'a> {
     writer: csv::Writer<&'a mut dyn Write>,
     written: Result<(), csv::Error>,
 }
 
-impl<'a> Lines<'a> {
-    pub fn new(out: &'a mut dyn Write, header: Vec<String>) -> Lines<'a> {
+impl<'a> CsvWriter<'a> {
+    pub fn new(out: &'a mut dyn Write, header: Vec<String>) -> CsvWriter<'a> {
         let writer = csv::WriterBuilder::new().terminator(csv::Terminator::Any(b'\n')).from_writer(out);
-        let mut lines = Lines { writer, written: Ok(()) };
-        lines.write(header);
+        let mut lines = CsvWriter { writer, written: Ok(()) };
+        lines.write_row(header);
         lines
     }
 
     /// Writes one row. After the first error, further rows are dropped.
-    pub fn write(&mut self, row: Vec<String>) {
+    pub fn write_row(&mut self, row: Vec<String>) {
         if self.written.is_ok() {
-            self.written = self.writer.write_record(row.into_iter().map(guarded));
+            self.written = self.writer.write_record(row.into_iter().map(escape_formula));
         }
     }
 
@@ -36,7 +36,7 @@ impl<'a> Lines<'a> {
         numbers: &[Option<f64>],
         further: &[Option<f64>],
     ) {
-        let mut row = csv::ByteRecord::from_iter(labels.into_iter().map(guarded));
+        let mut row = csv::ByteRecord::from_iter(labels.into_iter().map(escape_formula));
         let mut cell = String::new();
         for (column, number) in numbers.iter().chain(further).enumerate() {
             cell.clear();

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use super::suggestions::nearest_or_all;
+use super::suggestions::spelling_hint;
 
 /// Reads as `file:line: field: reason (got …, allowed …); hint`, without the parts that it lacks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,7 +94,7 @@ impl InputError {
 
     /// Adds a hint with the nearest known name, or with all known names if none is near.
     pub fn suggest<'a>(self, name: &str, known: impl IntoIterator<Item = &'a str>) -> InputError {
-        self.hint(nearest_or_all(name, &mut known.into_iter()))
+        self.hint(spelling_hint(name, &mut known.into_iter()))
     }
 
     pub fn is_ambiguous(&self) -> bool {

@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 /// # Errors
 /// The bytes are not JSON.
 #[inline(never)]
-pub fn parsed(bytes: &[u8]) -> serde_json::Result<Json> {
+pub fn parse(bytes: &[u8]) -> serde_json::Result<Json> {
     serde_json::from_slice(bytes)
 }
 

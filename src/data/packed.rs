@@ -56,7 +56,7 @@ impl Packer {
     }
 
     /// Appends an integer.
-    pub fn whole(&mut self, mut number: u64) {
+    pub fn write_u64(&mut self, mut number: u64) {
         while number >= 32 {
             self.digit(32 | (number % 32));
             number /= 32;
@@ -65,14 +65,14 @@ impl Packer {
     }
 
     fn tagged(&mut self, kind: Kind, number: u64) {
-        self.whole(number << 3 | kind as u64);
+        self.write_u64(number << 3 | kind as u64);
     }
 
     /// Appends a metric's value exactly, in a compact form if one applies.
-    pub fn value(&mut self, value: MetricValue) {
+    pub fn write_value(&mut self, value: MetricValue) {
         if let MetricValue::AtLeast(least) = value {
             self.tagged(Kind::Other, AT_LEAST);
-            return self.value(MetricValue::Number(least));
+            return self.write_value(MetricValue::Number(least));
         }
         let MetricValue::Number(number) = value else {
             let index = OTHERS.iter().position(|other| *other == value);
@@ -90,7 +90,7 @@ impl Packer {
             self.tagged(Kind::ByMillionth, millionths);
         } else if let Some((part, tagged)) = ratio(number) {
             self.tagged(Kind::Ratio, part);
-            self.whole(tagged);
+            self.write_u64(tagged);
         } else {
             let bits = number.to_bits();
             self.tagged(Kind::Float, bits >> FLOAT);
@@ -101,7 +101,7 @@ impl Packer {
     }
 
     /// Appends values in the order of `vocabulary`, marking the metrics that have no value.
-    pub fn values(&mut self, vocabulary: &[Metric], values: &[(Metric, MetricValue)]) {
+    pub fn write_values(&mut self, vocabulary: &[Metric], values: &[(Metric, MetricValue)]) {
         let mut values = values.iter().peekable();
         let mut last = None;
         let mut pending = (Kind::Absent, 0);
@@ -119,7 +119,7 @@ impl Packer {
             if let Some(kind) = kind {
                 pending = (kind, pending.1 + 1);
             } else if let Some(value) = value {
-                self.value(value);
+                self.write_value(value);
                 last = Some(value);
             }
         }
@@ -130,7 +130,7 @@ impl Packer {
     }
 
     /// The text: letters, digits, `-` and `_`.
-    pub fn text(self) -> String {
+    pub fn finish(self) -> String {
         self.0
     }
 }
@@ -173,7 +173,7 @@ impl<'a> Unpacker<'a> {
     }
 
     /// Whether the whole text has been read.
-    pub fn is_over(&self) -> bool {
+    pub fn is_at_end(&self) -> bool {
         self.0.len() == 0
     }
 
@@ -189,7 +189,7 @@ impl<'a> Unpacker<'a> {
     }
 
     /// Reads an integer.
-    pub fn whole(&mut self) -> Option<u64> {
+    pub fn read_u64(&mut self) -> Option<u64> {
         let mut number = 0u64;
         let mut at = 0;
         loop {
@@ -207,7 +207,7 @@ impl<'a> Unpacker<'a> {
     }
 
     fn tagged(&mut self) -> Option<(Kind, u64)> {
-        let number = self.whole()?;
+        let number = self.read_u64()?;
         Some((KINDS[(number % 8) as usize], number / 8))
     }
 
@@ -217,7 +217,7 @@ impl<'a> Unpacker<'a> {
             Kind::Whole => number as f64,
             Kind::Millionths => number as f64 / 1e6,
             Kind::ByMillionth => number as f64 * 1e-6,
-            Kind::Ratio => number as f64 / self.whole()? as f64,
+            Kind::Ratio => number as f64 / self.read_u64()? as f64,
             Kind::Float => {
                 let mut bits = Some(number).filter(|bits| *bits < 16)? << FLOAT;
                 for from in (0..FLOAT).step_by(6) {
@@ -234,13 +234,13 @@ impl<'a> Unpacker<'a> {
     }
 
     /// Reads a metric's value.
-    pub fn value(&mut self) -> Option<MetricValue> {
+    pub fn read_value(&mut self) -> Option<MetricValue> {
         let (kind, number) = self.tagged()?;
         self.value_of(kind, number)
     }
 
     /// Reads the rest of the text as values of the columns in `vocabulary`, omitting absent ones.
-    pub fn values<C: Clone>(mut self, vocabulary: &[C]) -> Option<Vec<(C, MetricValue)>> {
+    pub fn read_values<C: Clone>(mut self, vocabulary: &[C]) -> Option<Vec<(C, MetricValue)>> {
         let mut values = Vec::with_capacity(vocabulary.len());
         let mut rest = vocabulary;
         while !rest.is_empty() {
@@ -257,7 +257,7 @@ impl<'a> Unpacker<'a> {
                 kind => values.push((here[0].clone(), self.value_of(kind, number)?)),
             }
         }
-        self.is_over().then_some(values)
+        self.is_at_end().then_some(values)
     }
 }
 
@@ -267,8 +267,8 @@ mod tests {
 
     fn packed(value: f64) -> String {
         let mut packer = Packer::default();
-        packer.value(MetricValue::Number(value));
-        packer.text()
+        packer.write_value(MetricValue::Number(value));
+        packer.finish()
     }
 
     #[test]
@@ -282,13 +282,13 @@ mod tests {
             (1..2_000).map(|tagged| 7.0 / f64::from(tagged)).chain((1..2_000).map(|ns| f64::from(ns) * 1.7 / 1e6));
         for number in hard.into_iter().chain(lengths.map(|(number, _)| number)).chain(shares) {
             let text = packed(number);
-            let read = Unpacker::new(&text).value().and_then(MetricValue::number).map(f64::to_bits);
+            let read = Unpacker::new(&text).read_value().and_then(MetricValue::number).map(f64::to_bits);
             assert_eq!(read, Some(number.to_bits()), "{number} is {text}");
         }
         for whole in [0, 31, 32, 1 << 40, u64::MAX] {
             let mut packer = Packer::default();
-            packer.whole(whole);
-            assert_eq!(Unpacker::new(&packer.text()).whole(), Some(whole));
+            packer.write_u64(whole);
+            assert_eq!(Unpacker::new(&packer.finish()).read_u64(), Some(whole));
         }
     }
 
@@ -307,11 +307,11 @@ mod tests {
             })
             .collect();
         let mut packer = Packer::default();
-        packer.values(&vocabulary, &values);
-        let text = packer.text();
-        assert_eq!(Unpacker::new(&text).values(&vocabulary), Some(values));
-        assert_eq!(Unpacker::new(&text[..text.len() - 1]).values(&vocabulary), None);
-        assert_eq!(Unpacker::new(&format!("{text}0")).values(&vocabulary), None);
-        assert_eq!(Unpacker::new("zzzzzzzzzzzzzzzz").whole(), None, "more than 64 bits");
+        packer.write_values(&vocabulary, &values);
+        let text = packer.finish();
+        assert_eq!(Unpacker::new(&text).read_values(&vocabulary), Some(values));
+        assert_eq!(Unpacker::new(&text[..text.len() - 1]).read_values(&vocabulary), None);
+        assert_eq!(Unpacker::new(&format!("{text}0")).read_values(&vocabulary), None);
+        assert_eq!(Unpacker::new("zzzzzzzzzzzzzzzz").read_u64(), None, "more than 64 bits");
     }
 }

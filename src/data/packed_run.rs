@@ -6,7 +6,7 @@ use std::io::{BufRead, BufReader, Seek, SeekFrom};
 use std::sync::Arc;
 
 use crate::kernel::time::Span;
-use crate::measure::buckets::Buckets;
+use crate::measure::buckets::SparseHistogram;
 use crate::measure::freshness::{Freshness, Threshold};
 use crate::measure::histogram::{Histogram, LARGEST};
 use crate::measure::metrics::OpClass;
@@ -25,7 +25,7 @@ pub type Values = Vec<(Metric, MetricValue)>;
 pub type UnknownValues = Vec<(String, MetricValue)>;
 
 /// Reads the line that starts at byte offset `at`.
-pub fn line_of(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
+pub fn read_line_at(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
     let mut line = Vec::new();
     file.seek(SeekFrom::Start(at))?;
     BufReader::with_capacity(4_096, file).read_until(b'\n', &mut line)?;
@@ -33,25 +33,25 @@ pub fn line_of(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
 }
 
 /// Calls `read` if the line is JSON. The parser is generic, and is optimised only if this crate calls it.
-pub fn with_json(line: &[u8], read: &mut dyn FnMut(&serde_json::Value)) {
+pub fn with_parsed_json(line: &[u8], read: &mut dyn FnMut(&serde_json::Value)) {
     serde_json::from_slice(line).iter().for_each(read);
 }
 
 /// A stored column.
 #[derive(Clone, Debug)]
-pub enum Column {
+pub enum JournalColumn {
     Known(Metric),
     Unknown(Arc<str>),
 }
 
 /// Separates the values of this build's metrics, in its order, from the others.
-pub fn split(stored: Vec<(Column, MetricValue)>) -> (Values, UnknownValues) {
+pub fn partition_known(stored: Vec<(JournalColumn, MetricValue)>) -> (Values, UnknownValues) {
     let mut known = Vec::with_capacity(stored.len());
     let mut unknown = Vec::new();
     for (column, value) in stored {
         match column {
-            Column::Known(metric) => known.push((metric, value)),
-            Column::Unknown(name) => unknown.push((name.to_string(), value)),
+            JournalColumn::Known(metric) => known.push((metric, value)),
+            JournalColumn::Unknown(name) => unknown.push((name.to_string(), value)),
         }
     }
     if !known.is_sorted_by(|a, b| a.0 < b.0) {
@@ -62,57 +62,57 @@ pub fn split(stored: Vec<(Column, MetricValue)>) -> (Values, UnknownValues) {
 
 /// The columns whose values a journal packs, in their order.
 #[derive(Clone, Debug)]
-pub enum Columns {
-    /// All are metrics of this build, in its order. Their values need no [`split`].
+pub enum JournalColumns {
+    /// All are metrics of this build, in its order. Their values need no [`partition_known`].
     Known(Vec<Metric>),
-    Mixed(Vec<Column>),
+    Mixed(Vec<JournalColumn>),
 }
 
-impl Columns {
-    pub fn new(columns: Vec<Column>) -> Columns {
+impl JournalColumns {
+    pub fn new(columns: Vec<JournalColumn>) -> JournalColumns {
         let mut metrics = Vec::new();
         for column in &columns {
             match column {
-                Column::Known(metric) if metrics.last().is_none_or(|last| last < metric) => {
+                JournalColumn::Known(metric) if metrics.last().is_none_or(|last| last < metric) => {
                     metrics.push(metric.clone())
                 }
-                Column::Known(_) | Column::Unknown(_) => return Columns::Mixed(columns),
+                JournalColumn::Known(_) | JournalColumn::Unknown(_) => return JournalColumns::Mixed(columns),
             }
         }
-        Columns::Known(metrics)
+        JournalColumns::Known(metrics)
     }
 
     pub fn unpack(&self, text: &str) -> Option<(Values, UnknownValues)> {
         match self {
-            Columns::Known(metrics) => Some((Unpacker::new(text).values(metrics)?, Vec::new())),
-            Columns::Mixed(columns) => Unpacker::new(text).values(columns).map(split),
+            JournalColumns::Known(metrics) => Some((Unpacker::new(text).read_values(metrics)?, Vec::new())),
+            JournalColumns::Mixed(columns) => Unpacker::new(text).read_values(columns).map(partition_known),
         }
     }
 }
 
-pub fn unpack_answers(text: &str) -> Option<Vec<MetricValue>> {
+pub fn unpack_metric_values(text: &str) -> Option<Vec<MetricValue>> {
     let mut from = Unpacker::new(text);
-    std::iter::from_fn(|| (!from.is_over()).then(|| from.value())).collect()
+    std::iter::from_fn(|| (!from.is_at_end()).then(|| from.read_value())).collect()
 }
 
 /// Packs a latency histogram as the gaps between its occupied buckets, and the counts that differ from one.
-pub fn pack_latency(to: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &Buckets)) {
+pub fn pack_latency(to: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &SparseHistogram)) {
     let head = [*kind as u64, *outcome as u64, cells.min, cells.max, cells.cells.len() as u64];
     for number in head {
-        to.whole(number);
+        to.write_u64(number);
     }
     let mut last = 0;
     for (cell, count) in &cells.cells {
-        to.whole(((cell - last) as u64) << 1 | u64::from(*count > 1));
+        to.write_u64(((cell - last) as u64) << 1 | u64::from(*count > 1));
         if *count > 1 {
-            to.whole(*count);
+            to.write_u64(*count);
         }
         last = *cell;
     }
 }
 
 /// Whether a count is plausible. The limit exceeds the operations of any one run.
-pub fn is_count(count: u64) -> bool {
+pub fn is_plausible_count(count: u64) -> bool {
     u32::try_from(count).is_ok()
 }
 
@@ -121,20 +121,20 @@ fn next_cell(last: usize, step: u64, greatest: usize) -> Option<usize> {
     usize::try_from(step).ok().and_then(|step| last.checked_add(step)).filter(|cell| *cell <= greatest)
 }
 
-pub fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), Buckets>> {
+pub fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), SparseHistogram>> {
     let greatest = Histogram::<11>::cell(LARGEST);
     let mut from = Unpacker::new(text);
     let mut all = BTreeMap::new();
-    while !from.is_over() {
-        let kind = from.whole()? as usize;
-        let outcome = from.whole()? as usize;
-        let mut cells = Buckets { min: from.whole()?, max: from.whole()?, ..Buckets::default() };
+    while !from.is_at_end() {
+        let kind = from.read_u64()? as usize;
+        let outcome = from.read_u64()? as usize;
+        let mut cells = SparseHistogram { min: from.read_u64()?, max: from.read_u64()?, ..SparseHistogram::default() };
         let mut last = 0;
-        for _ in 0..from.whole()? {
-            let step = from.whole()?;
+        for _ in 0..from.read_u64()? {
+            let step = from.read_u64()?;
             last = next_cell(last, step >> 1, greatest)?;
-            let count = if step & 1 == 1 { from.whole()? } else { 1 };
-            cells.count = cells.count.checked_add(count).filter(|count| is_count(*count))?;
+            let count = if step & 1 == 1 { from.read_u64()? } else { 1 };
+            cells.count = cells.count.checked_add(count).filter(|count| is_plausible_count(*count))?;
             cells.cells.push((last, count));
         }
         let is_sound = kind < OpClass::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
@@ -153,21 +153,21 @@ pub fn pack_freshness(to: &mut Packer, freshness: &Freshness) {
     if cells.is_empty() && thresholds.is_empty() {
         return;
     }
-    to.whole(cells.len() as u64);
+    to.write_u64(cells.len() as u64);
     let mut last = 0;
     for (cell, [fresh, reads]) in cells {
         let stale = reads - fresh;
-        to.whole(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
+        to.write_u64(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
         for (count, _) in [(reads, 1), (stale, 0)].into_iter().filter(|(count, usual)| count > usual) {
-            to.whole(count);
+            to.write_u64(count);
         }
         last = cell;
     }
     for (threshold, pairs) in thresholds {
         // Zero is no pair.
         match threshold {
-            Threshold::From(after) => [pairs, after.0].map(|number| to.whole(number)),
-            Threshold::Never => [0, pairs].map(|number| to.whole(number)),
+            Threshold::From(after) => [pairs, after.0].map(|number| to.write_u64(number)),
+            Threshold::Never => [0, pairs].map(|number| to.write_u64(number)),
         };
     }
 }
@@ -178,20 +178,20 @@ pub fn unpack_freshness(text: &str) -> Option<Freshness> {
     let mut last = 0;
     let mut reads = 0u64;
     let mut pairs = 0u64;
-    for _ in 0..if from.is_over() { 0 } else { from.whole()? } {
-        let step = from.whole()?;
+    for _ in 0..if from.is_at_end() { 0 } else { from.read_u64()? } {
+        let step = from.read_u64()?;
         last = next_cell(last, step >> 2, Freshness::last_cell())?;
-        let here = if step & 2 == 2 { from.whole()? } else { 1 };
-        let stale = if step & 1 == 1 { from.whole()? } else { 0 };
-        reads = reads.checked_add(here).filter(|reads| is_count(*reads))?;
+        let here = if step & 2 == 2 { from.read_u64()? } else { 1 };
+        let stale = if step & 1 == 1 { from.read_u64()? } else { 0 };
+        reads = reads.checked_add(here).filter(|reads| is_plausible_count(*reads))?;
         freshness.add_cell(last, [here.checked_sub(stale)?, here]);
     }
-    while !from.is_over() {
-        let count = from.whole()?;
-        let other = from.whole()?;
+    while !from.is_at_end() {
+        let count = from.read_u64()?;
+        let other = from.read_u64()?;
         let (threshold, count) =
             if count == 0 { (Threshold::Never, other) } else { (Threshold::From(Span(other)), count) };
-        pairs = pairs.checked_add(count).filter(|pairs| is_count(*pairs))?;
+        pairs = pairs.checked_add(count).filter(|pairs| is_plausible_count(*pairs))?;
         freshness.tried(threshold, count);
     }
     Some(freshness)
@@ -202,17 +202,17 @@ pub fn pack_samples(samples: &Samples) -> String {
     let mut to = Packer::default();
     if let Samples::Freshness(freshness) = samples {
         pack_freshness(&mut to, freshness);
-        return freshness_as_samples(&to.text());
+        return tag_freshness_samples(&to.finish());
     }
     if let Samples::Histogram(ok, failed) = samples {
         pack_latency(&mut to, (&(0, 0), ok));
-        return format!("h{failed}.{}", to.text());
+        return format!("h{failed}.{}", to.finish());
     }
     unreachable!("there are two kinds of samples")
 }
 
 /// The text of [`pack_freshness`] as that of [`pack_samples`].
-pub fn freshness_as_samples(packed: &str) -> String {
+pub fn tag_freshness_samples(packed: &str) -> String {
     format!("f{packed}")
 }
 
@@ -226,12 +226,12 @@ pub fn unpack_samples(text: &str) -> Option<Samples> {
 
 pub fn pack_series(to: &mut Packer, values: &[BucketValue]) {
     for bucket in values {
-        to.value(bucket.value);
-        to.whole(bucket.samples);
-        to.value(MetricValue::Number(bucket.weight));
-        to.whole(bucket.failed);
+        to.write_value(bucket.value);
+        to.write_u64(bucket.samples);
+        to.write_value(MetricValue::Number(bucket.weight));
+        to.write_u64(bucket.failed);
         if bucket.failed > 0 {
-            to.value(bucket.with_failures_last.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
+            to.write_value(bucket.with_failures_last.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
         }
     }
 }
@@ -239,15 +239,15 @@ pub fn pack_series(to: &mut Packer, values: &[BucketValue]) {
 /// Journals before format 13 have no weights and no failures.
 pub fn unpack_series(text: &str, has_weights: bool) -> Option<Vec<BucketValue>> {
     let mut from = Unpacker::new(text);
-    std::iter::from_fn(|| (!from.is_over()).then(|| unpack_bucket(has_weights, &mut from))).collect()
+    std::iter::from_fn(|| (!from.is_at_end()).then(|| unpack_bucket(has_weights, &mut from))).collect()
 }
 
 fn unpack_bucket(has_weights: bool, from: &mut Unpacker) -> Option<BucketValue> {
-    let mut bucket = BucketValue::new(from.value()?, from.whole()?);
+    let mut bucket = BucketValue::new(from.read_value()?, from.read_u64()?);
     if has_weights {
-        bucket.weight = from.value()?.number()?;
-        bucket.failed = from.whole()?;
-        bucket.with_failures_last = if bucket.failed > 0 { from.value()?.number() } else { None };
+        bucket.weight = from.read_value()?.number()?;
+        bucket.failed = from.read_u64()?;
+        bucket.with_failures_last = if bucket.failed > 0 { from.read_value()?.number() } else { None };
     }
     Some(bucket)
 }

@@ -19,24 +19,24 @@ const SHORT: usize = 500;
 
 /// How the numbers of a column are transformed before they are encoded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Form {
+pub enum ColumnEncoding {
     /// Non-negative numbers, unchanged.
     Plain,
     /// Numbers that may be negative.
     Signed,
     /// Deltas from the previous number, none of them negative.
-    Rising,
+    Delta,
     /// Deltas from the previous number, which may be negative.
-    Walking,
+    SignedDelta,
 }
 
-impl Form {
+impl ColumnEncoding {
     const fn name(self) -> &'static str {
         match self {
-            Form::Plain => "plain",
-            Form::Signed => "signed",
-            Form::Rising => "rising",
-            Form::Walking => "walking",
+            ColumnEncoding::Plain => "plain",
+            ColumnEncoding::Signed => "signed",
+            ColumnEncoding::Delta => "rising",
+            ColumnEncoding::SignedDelta => "walking",
         }
     }
 }
@@ -44,23 +44,23 @@ impl Form {
 /// A column that is being filled.
 #[derive(Debug)]
 struct Column {
-    form: Form,
+    form: ColumnEncoding,
     last: i64,
     codes: Vec<u64>,
 }
 
 impl Column {
-    const fn new(form: Form) -> Column {
+    const fn new(form: ColumnEncoding) -> Column {
         Column { form, last: 0, codes: Vec::new() }
     }
 
     fn push(&mut self, number: i64) {
         let from_last = number - std::mem::replace(&mut self.last, number);
         self.codes.push(match self.form {
-            Form::Plain => number as u64,
-            Form::Rising => from_last as u64,
-            Form::Signed => zigzag(number),
-            Form::Walking => zigzag(from_last),
+            ColumnEncoding::Plain => number as u64,
+            ColumnEncoding::Delta => from_last as u64,
+            ColumnEncoding::Signed => zigzag(number),
+            ColumnEncoding::SignedDelta => zigzag(from_last),
         });
     }
 
@@ -72,7 +72,7 @@ impl Column {
         for code in &self.codes {
             varint(*code, &mut bytes);
         }
-        json!([self.form.name(), packed(&bytes)])
+        json!([self.form.name(), deflate_base64(&bytes)])
     }
 }
 
@@ -112,13 +112,16 @@ impl VersionNumbers {
     }
 
     /// The page's numbers for these versions, relative to `origin`. Versions without a number are skipped.
-    pub fn counted_from(&self, origin: i64, key: KeyId, versions: &[Version]) -> Vec<i64> {
+    pub fn relative_to(&self, origin: i64, key: KeyId, versions: &[Version]) -> Vec<i64> {
         versions.iter().filter_map(|version| Some(self.get(key, version)? - origin)).collect()
     }
 }
 
 /// Rows of numbers as named columns.
-pub fn table<const N: usize>(columns: [(&str, Form); N], rows: impl Iterator<Item = [i64; N]>) -> Json {
+pub fn encode_table<const N: usize>(
+    columns: [(&str, ColumnEncoding); N],
+    rows: impl Iterator<Item = [i64; N]>,
+) -> Json {
     let mut filled = columns.map(|(_, form)| Column::new(form));
     for row in rows {
         push_row(&mut filled, &row);
@@ -127,8 +130,8 @@ pub fn table<const N: usize>(columns: [(&str, Form); N], rows: impl Iterator<Ite
 }
 
 /// Encodes one list of numbers per row, as the lists' lengths and their concatenated numbers.
-pub fn lists<I: IntoIterator<Item = i64>>(form: Form, rows: impl Iterator<Item = I>) -> Json {
-    let mut counts = Column::new(Form::Plain);
+pub fn encode_lists<I: IntoIterator<Item = i64>>(form: ColumnEncoding, rows: impl Iterator<Item = I>) -> Json {
+    let mut counts = Column::new(ColumnEncoding::Plain);
     let mut items = Column::new(form);
     for row in rows {
         let mut count = 0;
@@ -142,13 +145,13 @@ pub fn lists<I: IntoIterator<Item = i64>>(form: Form, rows: impl Iterator<Item =
 }
 
 /// Encodes strings, and replaces each line feed in them by a space.
-pub fn texts(texts: impl Iterator<Item = String>) -> Json {
+pub fn encode_strings(texts: impl Iterator<Item = String>) -> Json {
     let lines: Vec<String> = texts.map(|text| text.replace('\n', " ")).collect();
-    if lines.len() <= SHORT { json!(lines) } else { json!(packed(lines.join("\n").as_bytes())) }
+    if lines.len() <= SHORT { json!(lines) } else { json!(deflate_base64(lines.join("\n").as_bytes())) }
 }
 
 /// Deflated, in base64. The highest level takes four times as long, and saves 2 %.
-pub fn packed(bytes: &[u8]) -> String {
+pub fn deflate_base64(bytes: &[u8]) -> String {
     let mut deflated = DeflateEncoder::new(Vec::new(), Compression::new(4));
     let written = deflated.write_all(bytes).and_then(|()| deflated.finish());
     BASE64_STANDARD.encode(written.expect("memory takes all that is written to it"))
@@ -161,10 +164,10 @@ mod tests {
     use flate2::read::DeflateDecoder;
 
     use super::*;
-    use crate::files::histogram_log::from_base64;
+    use crate::files::histogram_log::decode_base64;
 
     fn bytes(text: &Json) -> Vec<u8> {
-        let packed = from_base64(text.as_str().expect("a text")).expect("it is base64");
+        let packed = decode_base64(text.as_str().expect("a text")).expect("it is base64");
         let mut bytes = Vec::new();
         DeflateDecoder::new(&packed[..]).read_to_end(&mut bytes).expect("it is deflated");
         bytes
@@ -173,21 +176,26 @@ mod tests {
     #[test]
     fn a_short_column_is_a_list_and_a_long_one_has_a_byte_for_each_number_near_the_last() {
         let rows = [[1_000, 300, -1, 70], [1_001, 0, 2, 69]];
-        let columns = [("at", Form::Rising), ("lane", Form::Plain), ("by", Form::Signed), ("of", Form::Walking)];
-        let short = table(columns, rows.into_iter());
+        let columns = [
+            ("at", ColumnEncoding::Delta),
+            ("lane", ColumnEncoding::Plain),
+            ("by", ColumnEncoding::Signed),
+            ("of", ColumnEncoding::SignedDelta),
+        ];
+        let short = encode_table(columns, rows.into_iter());
         let expected = json!({ "at": ["rising", [1_000, 1]], "lane": ["plain", [300, 0]], "by": ["signed", [1, 4]], "of": ["walking", [140, 1]] });
         assert_eq!(short, expected);
-        let long = table(columns, rows.into_iter().cycle().take(SHORT + 1));
+        let long = encode_table(columns, rows.into_iter().cycle().take(SHORT + 1));
         assert_eq!(bytes(&long["lane"][1])[..4], [0xac, 0x02, 0, 0xac]);
         assert_eq!(bytes(&long["by"][1])[..3], [1, 4, 1]);
     }
 
     #[test]
     fn lists_are_encoded_with_their_lengths_and_texts_without_line_feeds() {
-        let lists = lists(Form::Plain, [vec![5, 6], vec![], vec![7]].into_iter());
+        let lists = encode_lists(ColumnEncoding::Plain, [vec![5, 6], vec![], vec![7]].into_iter());
         assert_eq!(lists, json!([["plain", [2, 0, 1]], ["plain", [5, 6, 7]]]));
-        assert_eq!(texts(["a".to_string(), "b\nc".to_string()].into_iter()), json!(["a", "b c"]));
-        let many = texts((0..=SHORT).map(|number| number.to_string()));
+        assert_eq!(encode_strings(["a".to_string(), "b\nc".to_string()].into_iter()), json!(["a", "b c"]));
+        let many = encode_strings((0..=SHORT).map(|number| number.to_string()));
         assert!(bytes(&many).starts_with(b"0\n1\n2\n"));
     }
 }

@@ -6,13 +6,13 @@ use crate::packed_run::Values;
 /// One value per run, indexed by setting and then by seed. All settings have the same number of entries.
 pub type Numbers = Vec<Vec<Option<f64>>>;
 
-pub fn number(values: &Values, metric: &Metric) -> Option<f64> {
+pub fn metric_value(values: &Values, metric: &Metric) -> Option<f64> {
     let found = values.binary_search_by(|(known, _)| known.cmp(metric));
     found.ok().and_then(|index| values[index].1.number())
 }
 
 /// Looks up the value of each metric as files hold it. This is fastest if the metrics are in the order of the vocabulary.
-pub fn numbers(values: &Values, metrics: &[Metric]) -> Vec<Option<f64>> {
+pub fn metric_values(values: &Values, metrics: &[Metric]) -> Vec<Option<f64>> {
     let mut next = 0;
     let found = metrics.iter().map(|metric| {
         if values.get(next).is_none_or(|(known, _)| known != metric) {
@@ -36,13 +36,13 @@ pub fn add_metrics(known: &mut Vec<Metric>, values: &Values) {
 }
 
 /// The numbers that are not `None`.
-pub fn present(numbers: &[Option<f64>]) -> Vec<f64> {
+pub fn present_values(numbers: &[Option<f64>]) -> Vec<f64> {
     numbers.iter().copied().flatten().collect()
 }
 
 /// Some columns with a number for each run.
 #[derive(Clone, Debug)]
-pub struct Columns {
+pub struct RunColumns {
     /// NaN marks a missing value, which takes half the memory of an `Option`.
     columns: Vec<Vec<f64>>,
     /// For each run, the number of its setting and the index of its seed.
@@ -50,10 +50,10 @@ pub struct Columns {
     seeds: Vec<u64>,
 }
 
-impl Columns {
+impl RunColumns {
     /// `seeds` are those of all runs, in ascending order.
-    pub fn new(count: usize, runs: usize, seeds: Vec<u64>) -> Columns {
-        Columns {
+    pub fn new(count: usize, runs: usize, seeds: Vec<u64>) -> RunColumns {
+        RunColumns {
             columns: (0..count).map(|_| Vec::with_capacity(runs)).collect(),
             runs: Vec::with_capacity(runs),
             seeds,
@@ -78,7 +78,7 @@ impl Columns {
 }
 
 /// Adds the values of the metrics that a list lacks, and keeps it in the order of the vocabulary.
-pub fn add_missing(known: &mut Vec<(Metric, MetricValue)>, more: &[(Metric, MetricValue)]) {
+pub fn add_missing_values(known: &mut Vec<(Metric, MetricValue)>, more: &[(Metric, MetricValue)]) {
     known.extend_from_slice(more);
     known.sort_by(|left, right| left.0.cmp(&right.0));
     known.dedup_by(|later, first| later.0 == first.0);

@@ -46,10 +46,10 @@ fn nearest_of<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Optio
 
 /// `; did you mean X?` when a known name is near, otherwise the list of what is known.
 pub fn suggestion<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    format!("; {}", nearest_or_all(name, &mut known.into_iter()))
+    format!("; {}", spelling_hint(name, &mut known.into_iter()))
 }
 
-pub fn nearest_or_all(name: &str, known: &mut dyn Iterator<Item = &str>) -> String {
+pub fn spelling_hint(name: &str, known: &mut dyn Iterator<Item = &str>) -> String {
     let all: Vec<&str> = known.collect();
     match (nearest(name, all.iter().copied()), all.len()) {
         (Some(near), _) => format!("did you mean `{near}`?"),

@@ -33,8 +33,8 @@ const WINDOWS_1252: [char; 32] = [
 
 /// The text of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Text {
-    /// With its line ends and a UTF-8 byte-order mark, since stored hashes cover those; [`plain`] removes them.
+pub struct DecodedText {
+    /// With its line ends and a UTF-8 byte-order mark, since stored hashes cover those; [`normalize_text`] removes them.
     pub text: String,
     /// Set if the encoding is a guess.
     pub notice: Option<String>,
@@ -88,7 +88,7 @@ fn too_large(limit: usize) -> InputError {
 }
 
 /// Unpacks and decodes a file of at most `limit` bytes.
-pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, InputError> {
+pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<DecodedText, InputError> {
     if bytes.len() > limit {
         return Err(too_large(limit));
     }
@@ -112,7 +112,7 @@ pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, InputError> {
             Err(error) => return windows_1252(error.as_bytes(), error.utf8_error().valid_up_to()),
         },
     };
-    Ok(Text { text: text?, notice: None })
+    Ok(DecodedText { text: text?, notice: None })
 }
 
 fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, InputError> {
@@ -135,7 +135,7 @@ fn utf_32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, InputError> 
 
 /// Decodes Windows-1252, the default of Excel and Windows PowerShell in western locales. A file that is partly UTF-8 is
 /// refused, because one name could then be spelled in two ways.
-fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<Text, InputError> {
+fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<DecodedText, InputError> {
     if bytes.contains(&0) {
         return Err(InputError::new("this is not a text file"));
     }
@@ -145,7 +145,7 @@ fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<Text, InputError> {
         return Err(InputError::new(reason).hint("save the file as UTF-8"));
     }
     let notice = format!("line {line} is not UTF-8, so the file is read as Windows-1252");
-    Ok(Text { text: bytes.iter().map(windows_1252_character).collect(), notice: Some(notice) })
+    Ok(DecodedText { text: bytes.iter().map(windows_1252_character).collect(), notice: Some(notice) })
 }
 
 fn windows_1252_character(byte: &u8) -> char {
@@ -157,13 +157,13 @@ fn windows_1252_character(byte: &u8) -> char {
 
 /// The text as [`str::lines`] needs it: without lone CRs, and without byte-order marks, which joined files have in
 /// the middle too.
-pub fn plain(text: &str) -> Cow<'_, str> {
-    let text = with_line_feeds(text.trim_start_matches('\u{feff}'));
+pub fn normalize_text(text: &str) -> Cow<'_, str> {
+    let text = lone_cr_to_lf(text.trim_start_matches('\u{feff}'));
     if text.contains("\n\u{feff}") { text.replace("\n\u{feff}", "\n").into() } else { text }
 }
 
 /// Replaces each lone CR by LF, which preserves all byte offsets.
-pub fn with_line_feeds(text: &str) -> Cow<'_, str> {
+pub fn lone_cr_to_lf(text: &str) -> Cow<'_, str> {
     if text.split('\r').skip(1).all(|after| after.starts_with('\n')) {
         return text.into();
     }
@@ -171,7 +171,7 @@ pub fn with_line_feeds(text: &str) -> Cow<'_, str> {
 }
 
 /// The text with LF for each CRLF.
-pub fn with_lf(text: &str) -> Cow<'_, str> {
+pub fn crlf_to_lf(text: &str) -> Cow<'_, str> {
     if text.contains('\r') { text.replace("\r\n", "\n").into() } else { text.into() }
 }
 
@@ -196,7 +196,7 @@ pub fn check_line_count(text: &str, limit: usize) -> Result<(), InputError> {
 }
 
 /// The text with escapes such as `\u{1b}` for its control characters, which a terminal would obey.
-pub fn printable(text: &str) -> Cow<'_, str> {
+pub fn escape_control_chars(text: &str) -> Cow<'_, str> {
     if !text.contains(char::is_control) {
         return text.into();
     }
@@ -263,11 +263,14 @@ mod tests {
 
     #[test]
     fn lines_end_as_on_any_system() {
-        assert_eq!(plain("\u{feff}a\rb\r\n\u{feff}c\n\rd").lines().collect::<Vec<_>>(), ["a", "b", "c", "", "d"]);
+        assert_eq!(
+            normalize_text("\u{feff}a\rb\r\n\u{feff}c\n\rd").lines().collect::<Vec<_>>(),
+            ["a", "b", "c", "", "d"]
+        );
     }
 
     #[test]
     fn control_characters_are_shown_as_escapes() {
-        assert_eq!(printable("größe\u{1b}[2J\u{9b}\n"), "größe\\u{1b}[2J\\u{9b}\\n");
+        assert_eq!(escape_control_chars("größe\u{1b}[2J\u{9b}\n"), "größe\\u{1b}[2J\\u{9b}\\n");
     }
 }

@@ -8,13 +8,13 @@ use dynamo_sim_core::measure::number::decimal;
 use dynamo_sim_core::measure::series::BucketValue;
 use dynamo_sim_core::measure::{Metric, MetricValue};
 
-use crate::csv_lines::Lines;
-use crate::files::cells::unguarded;
+use crate::csv_lines::CsvWriter;
+use crate::files::cells::unescape_formula;
 
 /// The columns after those of the setting.
-pub const SLICES: [&str; 10] =
+pub const SLICE_COLUMNS: [&str; 10] =
     ["seed", "window", "client", "region", "node", "step", "metric", "unit", "value", "at_least"];
-pub const SERIES: [&str; 13] = [
+pub const SERIES_COLUMNS: [&str; 13] = [
     "seed",
     "client",
     "region",
@@ -31,7 +31,7 @@ pub const SERIES: [&str; 13] = [
 ];
 
 /// Writes a table with one row per value. Many rows share their leading cells, so those are quoted only once.
-pub struct Tidy<'a> {
+pub struct TidyCsvWriter<'a> {
     out: &'a mut dyn Write,
     /// The cells with the path and the unit of each metric.
     metrics: BTreeMap<Metric, String>,
@@ -40,7 +40,7 @@ pub struct Tidy<'a> {
 /// Encodes cells as the start of a CSV row, without a line ending.
 fn joined(cells: Vec<String>) -> io::Result<Vec<u8>> {
     let mut text = Vec::new();
-    Lines::new(&mut text, cells).finish()?;
+    CsvWriter::new(&mut text, cells).finish()?;
     text.pop();
     Ok(text)
 }
@@ -54,9 +54,9 @@ fn cell(value: MetricValue) -> String {
     value.or_infinite().map(decimal).unwrap_or_default()
 }
 
-impl<'a> Tidy<'a> {
+impl<'a> TidyCsvWriter<'a> {
     /// An axis with the name of another column gets the ending `_axis`.
-    pub fn new(out: &'a mut dyn Write, axes: &[String], columns: &[&str]) -> io::Result<Tidy<'a>> {
+    pub fn new(out: &'a mut dyn Write, axes: &[String], columns: &[&str]) -> io::Result<TidyCsvWriter<'a>> {
         let mut header = vec!["setting".to_string()];
         for mut axis in axes.iter().cloned() {
             while header.contains(&axis) || columns.contains(&axis.as_str()) {
@@ -65,12 +65,12 @@ impl<'a> Tidy<'a> {
             header.push(axis);
         }
         header.extend(columns.iter().map(|name| name.to_string()));
-        Lines::new(out, header).finish()?;
-        Ok(Tidy { out, metrics: BTreeMap::new() })
+        CsvWriter::new(out, header).finish()?;
+        Ok(TidyCsvWriter { out, metrics: BTreeMap::new() })
     }
 
     /// `run` has the cells of the setting, and the seed.
-    pub fn slice(&mut self, run: &[String], narrow: &Narrow, values: &[(Metric, MetricValue)]) -> io::Result<()> {
+    pub fn write_slice(&mut self, run: &[String], narrow: &Narrow, values: &[(Metric, MetricValue)]) -> io::Result<()> {
         let window = narrow.window.clone().unwrap_or("all".into());
         let step = narrow.step.clone().unwrap_or_default();
         let start = joined([run, &[window], &whose(narrow), &[step]].concat())?;
@@ -87,7 +87,7 @@ impl<'a> Tidy<'a> {
     }
 
     /// The buckets are `bucket_ns` long, and the last one ends at `until_ns`.
-    pub fn series(
+    pub fn write_series(
         &mut self,
         run: &[String],
         query: &Query,
@@ -115,9 +115,9 @@ impl<'a> Tidy<'a> {
 ///
 /// # Errors
 /// The line that cannot be read, or for which `take` returns `None`.
-pub fn read(table: &mut dyn io::Read, take: &mut dyn FnMut(&[&str]) -> Option<()>) -> Result<(), u64> {
+pub fn for_each_row(table: &mut dyn io::Read, take: &mut dyn FnMut(&[&str]) -> Option<()>) -> Result<(), u64> {
     for (line, row) in (2u64..).zip(csv::Reader::from_reader(table).records()) {
-        row.ok().and_then(|row| take(&Vec::from_iter(row.iter().map(unguarded)))).ok_or(line)?;
+        row.ok().and_then(|row| take(&Vec::from_iter(row.iter().map(unescape_formula)))).ok_or(line)?;
     }
     Ok(())
 }

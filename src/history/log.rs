@@ -20,7 +20,7 @@ use crate::protocol::operation::Outcome;
 use crate::trace::verb;
 use crate::version::{Dot, Scheme, Version};
 use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// Writes the history of one run.
 pub struct HistoryLog<'a, W> {
@@ -82,7 +82,7 @@ impl<'a, W: Write> HistoryLog<'a, W> {
     }
 
     fn key(&self, key: KeyId) -> String {
-        Names { config: self.config }.plain_key(key)
+        TraceFormatter { config: self.config }.raw_key(key)
     }
 
     fn started(&mut self, now: SimTime, op: OpId, kind: OpKind, client: &str, key: KeyId) {
@@ -126,7 +126,7 @@ impl<W: Write> Observer for HistoryLog<'_, W> {
                 self.line(&json!({ "at_ns": now.0, "event": "first", "key": self.key(key), "write": write }));
             }
             Observation::Started { op, kind, session, key, .. } => {
-                let client = Names { config: self.config }.session(session);
+                let client = TraceFormatter { config: self.config }.session(session);
                 self.started(now, op, kind, &client, key);
             }
             Observation::Node { note: NodeEvent::Coordinated { op, version, context, .. }, .. } => {

@@ -10,7 +10,7 @@ use crate::history::{Format, parse};
 use crate::kernel::sort;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Recording, SpanKind};
-use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// Exports the whole history of every key that the `chosen` operations touch, since part of a key's history could not
 /// be checked.
@@ -18,7 +18,7 @@ use dynamo_sim_data::narration::names::Names;
 /// # Errors
 /// The run's own history cannot be parsed.
 pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Result<String, InputError> {
-    let names = Names { config };
+    let names = TraceFormatter { config };
     let mut log = HistoryLog::new(config, Vec::new());
     {
         let mut observers: [&mut dyn Observer; 1] = [&mut log];
@@ -29,7 +29,7 @@ pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u
     let mut history =
         parse(&text, Some(Format::Jsonl)).map_err(|problems| InputError::new(problems.text("history")))?;
     let keys: BTreeSet<String> =
-        chosen.iter().map(|index| names.plain_key(recording.operations[*index as usize].key)).collect();
+        chosen.iter().map(|index| names.raw_key(recording.operations[*index as usize].key)).collect();
     history.operations.retain(|recorded| keys.contains(&recorded.key));
     history.void.retain(|recorded| keys.contains(&recorded.key));
     let faults = recording.spans.iter().filter_map(|span| match span.what {

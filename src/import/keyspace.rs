@@ -11,12 +11,12 @@ use super::topology::Topology;
 use super::writer::{Writer, listed, time};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::scenario::errors::nearest_or_all;
+use crate::scenario::errors::spelling_hint;
 use crate::scenario::files::nodetool::Subject;
 use crate::scenario::files::nodetool::from_percent;
 use crate::scenario::files::paste::SourceLine;
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::unambiguous_count;
+use crate::scenario::quantity::parse_unambiguous_count;
 use crate::scenario::scalars::parse_duration;
 
 /// The replication of a keyspace.
@@ -229,7 +229,8 @@ impl<'a> Schema<'a> {
             let is_set = text.parse::<f64>().is_ok_and(|number| number > 0.0);
             match *name {
                 "gc_grace_seconds" => {
-                    let seconds: u32 = unambiguous_count(&text).ok_or_else(|| wrong("a whole number of seconds"))?;
+                    let seconds: u32 =
+                        parse_unambiguous_count(&text).ok_or_else(|| wrong("a whole number of seconds"))?;
                     let grace = time(Span(u64::from(seconds) * 1_000_000_000));
                     writer.take_field("grace of tombstones", "cluster.deletes.tombstone.keep", grace.clone(), place);
                     // The grace period also limits the lifetime of hints.
@@ -340,7 +341,7 @@ fn replication(
             continue;
         }
         let (total, transient) = text.split_once('/').unwrap_or((text, "0"));
-        let count = unambiguous_count::<u8>(total)
+        let count = parse_unambiguous_count::<u8>(total)
             .ok_or_else(|| InputError::new("not a replication factor").field(key).allowed("0 to 255"))?;
         if transient.trim() != "0" {
             writer.leave_out("transient replicas", format!("all {count} replicas of {key} are full ones here"), place);
@@ -375,7 +376,7 @@ fn replication(
                 Some((name, _)) => {
                     Err(InputError::new(format!("nodetool shows no data centre {name:?}")).hint(format!(
                         "{}. Are the files of one cluster, and is the output whole?",
-                        nearest_or_all(name, &mut known.into_iter())
+                        spelling_hint(name, &mut known.into_iter())
                     )))
                 }
                 None if named.is_empty() => Err(InputError::new("no data centre has a copy")),

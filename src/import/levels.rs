@@ -1,7 +1,7 @@
 //! Warns about consistency levels that the imported cluster cannot meet even when it is healthy.
 
 use super::Finding;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::scenario::levels::Demands;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
@@ -27,7 +27,7 @@ pub(super) fn warnings(spec: &Spec) -> Vec<Finding> {
                     let text = format!(
                         "needs {} in {}, but replication ignores data centres and may place {fewest_local} of {} there, \
                          so requests can fail in a healthy cluster",
-                        counted(quota.count, "replica"),
+                        pluralize(quota.count, "replica"),
                         names.regions[region as usize],
                         demand.n,
                     );

@@ -8,7 +8,7 @@ use super::keyspace::TABLETS;
 use super::read::Contents;
 use super::read::settings::{Setting, SettingValue};
 use super::writer::{Writer, encoded, listed, time};
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::scenario::scalars::Throughput;
 use crate::scenario::stores::Store;
 
@@ -167,7 +167,7 @@ fn report_unused(contents: &Contents, writer: &mut Writer) {
     let unsimulated = || contents.settings.iter().flat_map(|settings| &settings.unsimulated);
     if let Some((_, place)) = unsimulated().next() {
         let keys: BTreeSet<&str> = unsimulated().map(|(key, _)| key.as_str()).collect();
-        writer.leave_out("other settings", list(keys, 40), place);
+        writer.leave_out("other settings", truncated_list(keys, 40), place);
     }
     if contents.settings.iter().all(|settings| settings.values.is_empty()) {
         writer.assume("timeouts and hints", "the store's defaults", "cassandra.yaml");

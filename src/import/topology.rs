@@ -15,7 +15,7 @@ use super::read::settings::{Setting, SettingValue};
 use super::shares::ROUNDING;
 use super::writer::{Writer, encoded, listed, shown};
 use crate::kernel::sort;
-use crate::measure::wording::{counted, significant};
+use crate::measure::wording::{pluralize, round_significant};
 use crate::scenario::files::paste::SourceLine;
 use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::Size;
@@ -247,7 +247,7 @@ impl<'a> Topology<'a> {
             let members: Vec<usize> =
                 (0..self.nodes.len()).filter(|number| self.nodes[*number].row.data_centre == *data_centre).collect();
             let racks = listed(names.iter().filter(|((centre, _), _)| centre == data_centre).map(|(_, name)| name));
-            let nodes = counted(members.len(), "node");
+            let nodes = pluralize(members.len(), "node");
             let text = format!("{nodes} from {} on, in the order of {order}; racks {racks}", node_name(members[0]));
             writer.take(&format!("region {region}"), text, &self.nodes[members[0]].table.place);
         }
@@ -414,7 +414,7 @@ impl<'a> Topology<'a> {
             }
         }
         if held > 0 && bytes >= held as f64 {
-            let size = encoded(&Size(significant(bytes / held as f64, 3) as u64));
+            let size = encoded(&Size(round_significant(bytes / held as f64, 3) as u64));
             let text = format!("{} in each copy, from the Load of all keyspaces", shown(&size));
             writer.take("data", text, &self.nodes[0].table.place);
             writer.set("cluster.data", size);

@@ -8,9 +8,9 @@ use serde_json::{Value as Json, json};
 use super::clients::KEYS;
 use super::read::ycsb::Property;
 use super::writer::{Writer, encoded, shown};
-use crate::measure::wording::{self, counted, share};
+use crate::measure::wording::{self, pluralize, precise_percent};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::unambiguous_count;
+use crate::scenario::quantity::parse_unambiguous_count;
 use crate::scenario::rules::SESSIONS;
 use crate::scenario::scalars::Size;
 use crate::scenario::text::excerpt;
@@ -75,7 +75,7 @@ impl<'a> Workload<'a> {
     fn count(&mut self, name: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, InputError> {
         let Some(property) = self.get(name) else { return Ok(None) };
         let error = || property.error("not a count in range").allowed(format!("{} to {}", range.start(), range.end()));
-        unambiguous_count(&property.value).filter(|count| range.contains(count)).map(Some).ok_or_else(error)
+        parse_unambiguous_count(&property.value).filter(|count| range.contains(count)).map(Some).ok_or_else(error)
     }
 
     fn number(&mut self, name: &str, default: f64, most: f64) -> Result<f64, InputError> {
@@ -124,7 +124,11 @@ impl<'a> Workload<'a> {
         let mix = mix.iter().filter(|(_, weight)| *weight > 0.0);
         let mix = mix.map(|(op, weight)| (*op, (weight / total * 1e9).round() / 1e9));
         self.writer.set("clients.0.mix", mix.clone().map(|(op, part)| (op, encoded(&part))).collect());
-        self.take("mix", Vec::from_iter(mix.map(|(op, part)| format!("{} {op}s", share(part)))).join(", "), &NAMES);
+        self.take(
+            "mix",
+            Vec::from_iter(mix.map(|(op, part)| format!("{} {op}s", precise_percent(part)))).join(", "),
+            &NAMES,
+        );
         let is_latest = self.has("requestdistribution", "latest") == Some(true);
         if insert > 0.0 {
             let text = if is_latest {
@@ -158,7 +162,7 @@ impl<'a> Workload<'a> {
         } else if records != Some(count) {
             self.leave_out(
                 "further records",
-                &format!("only {} are simulated", counted(count, "key")),
+                &format!("only {} are simulated", pluralize(count, "key")),
                 &["recordcount", "insertcount"],
             );
         }
@@ -207,7 +211,7 @@ impl<'a> Workload<'a> {
         let fields = self.count("fieldcount", 1..=i32::MAX as u64)?.unwrap_or(10);
         let length = self.count("fieldlength", 1..=i32::MAX as u64)?.unwrap_or(100);
         let size = encoded(&Size(fields * length));
-        let text = format!("{}: {} of {}", shown(&size), counted(fields, "field"), counted(length, "byte"));
+        let text = format!("{}: {} of {}", shown(&size), pluralize(fields, "field"), pluralize(length, "byte"));
         self.take("value size", text, &["fieldlength", "fieldcount"]);
         self.writer.change("clients.0.value_size", size);
         if self.has("fieldlengthdistribution", "constant") == Some(false) {
@@ -279,7 +283,7 @@ impl<'a> Workload<'a> {
             unused.retain(|property| !self.used.contains(property.name.as_str()));
             for (subject, list) in [("set again later", replaced), ("unused properties", unused)] {
                 if let Some(first) = list.first() {
-                    let names = wording::list(list.iter().map(|property| property.name.as_str()), LISTED_MAX);
+                    let names = wording::truncated_list(list.iter().map(|property| property.name.as_str()), LISTED_MAX);
                     self.writer.leave_out(subject, names, &first.place);
                 }
             }

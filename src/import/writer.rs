@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Finding, Findings};
 use crate::kernel::time::Span;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::scenario::decode::Decode;
 use crate::scenario::errors::Errors;
 use crate::scenario::json::{Node, Origin};
@@ -162,5 +162,5 @@ pub(super) fn time(span: Span) -> Json {
 pub(super) fn listed(names: impl IntoIterator<Item: Display>) -> String {
     const SHOWN: usize = 8;
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
-    list(names.iter().map(String::as_str), SHOWN)
+    truncated_list(names.iter().map(String::as_str), SHOWN)
 }

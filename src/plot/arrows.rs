@@ -1,7 +1,7 @@
 //! Arrows at the edge of a panel, for values beyond any scale, such as a time that had not ended with its run.
 
 use crate::canvas::{At, Canvas, Color, WHOLE};
-use crate::clip::Plane;
+use crate::clip::PlotArea;
 use crate::figure::Point;
 use crate::labels::Rect;
 
@@ -18,11 +18,11 @@ pub struct Arrow {
 
 impl Arrow {
     /// Returns the arrow of a point that has one infinite coordinate. `position` gives the other one in pixels.
-    pub fn for_point(point: &Point, position: At, plane: &Plane) -> Option<Arrow> {
-        if point.x == f64::INFINITY && plane.y.has(point.y) {
-            Some(Arrow { tip: (plane.x.place(point.x), position.1), direction: (1.0, 0.0) })
-        } else if point.y == f64::INFINITY && plane.x.has(point.x) {
-            Some(Arrow { tip: (position.0, plane.y.place(point.y)), direction: (0.0, -1.0) })
+    pub fn for_point(point: &Point, position: At, plane: &PlotArea) -> Option<Arrow> {
+        if point.x == f64::INFINITY && plane.y.contains(point.y) {
+            Some(Arrow { tip: (plane.x.to_pixel(point.x), position.1), direction: (1.0, 0.0) })
+        } else if point.y == f64::INFINITY && plane.x.contains(point.x) {
+            Some(Arrow { tip: (position.0, plane.y.to_pixel(point.y)), direction: (0.0, -1.0) })
         } else {
             None
         }
@@ -35,7 +35,7 @@ impl Arrow {
     /// The area that labels must avoid.
     pub fn bounds(self) -> Rect {
         let (width, height) = if self.direction.1 == 0.0 { (LENGTH, HEAD_WIDTH) } else { (HEAD_WIDTH, LENGTH) };
-        Rect::around(self.offset(LENGTH / 2.0, 0.0), width, height)
+        Rect::centered_at(self.offset(LENGTH / 2.0, 0.0), width, height)
     }
 
     pub fn draw(self, color: Color, canvas: &mut dyn Canvas) {

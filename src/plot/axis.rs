@@ -6,18 +6,18 @@ use libm::{log10, pow};
 
 /// The free space on an axis, in pixels.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-pub struct Room {
+pub struct AxisPadding {
     /// The space before the smallest value.
     pub before: f64,
     /// The space after the greatest value.
     pub after: f64,
     /// The width of the area for zeros on a logarithmic axis. Zeros are drawn at its centre.
-    pub zeros: f64,
+    pub zero_band: f64,
 }
 
 /// Maps the values of an axis to positions in pixels.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Ruler {
+pub struct AxisMapping {
     kind: Kind,
     /// The position of the smallest value.
     begin: f64,
@@ -41,14 +41,14 @@ enum Kind {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Tick {
     /// The position in pixels.
-    pub at: f64,
+    pub position: f64,
     /// The label; empty for a minor grid line.
     pub text: String,
 }
 
-impl Ruler {
+impl AxisMapping {
     /// Makes a ruler for `values` that runs from pixel `from` to pixel `to`.
-    pub fn new(axis: &Axis, values: &[f64], from: f64, to: f64, room: Room) -> Ruler {
+    pub fn new(axis: &Axis, values: &[f64], from: f64, to: f64, room: AxisPadding) -> AxisMapping {
         let finite = || values.iter().copied().filter(|value| value.is_finite());
         let toward = if to > from { 1.0 } else { -1.0 };
         let mut begin = from + toward * room.before;
@@ -62,36 +62,36 @@ impl Ruler {
             }
             Scale::Log => {
                 if finite().any(|value| value <= 0.0) {
-                    zero = Some(from + toward * room.zeros / 2.0);
-                    begin = from + toward * (room.zeros + room.before);
+                    zero = Some(from + toward * room.zero_band / 2.0);
+                    begin = from + toward * (room.zero_band + room.before);
                 }
                 let (least, most) = log_ends(axis, finite().filter(|value| *value > 0.0));
                 Kind::Log { least, most }
             }
         };
         let whole = axis.form == Form::Plain && finite().all(|value| value.fract() == 0.0);
-        Ruler { kind, begin, end, zero, form: axis.form, whole }
+        AxisMapping { kind, begin, end, zero, form: axis.form, whole }
     }
 
     /// The position of a value, clamped to the ends of the axis.
-    pub fn place(&self, value: f64) -> f64 {
+    pub fn to_pixel(&self, value: f64) -> f64 {
         self.within(value, 0.0)
     }
 
     /// The position of a value, extrapolated beyond the ends of the axis.
-    pub fn extended(&self, value: f64) -> f64 {
+    pub fn to_pixel_unclamped(&self, value: f64) -> f64 {
         self.within(value, 1e6)
     }
 
     /// The smallest and the greatest position on the axis, with a small tolerance for rounding.
-    pub fn span(&self) -> (f64, f64) {
+    pub fn pixel_range(&self) -> (f64, f64) {
         let begin = self.zero.unwrap_or(self.begin);
         (begin.min(self.end) - 0.01, begin.max(self.end) + 0.01)
     }
 
     /// Whether a value lies on the axis.
-    pub fn has(&self, value: f64) -> bool {
-        value.is_finite() && (self.extended(value) - self.place(value)).abs() < 0.01
+    pub fn contains(&self, value: f64) -> bool {
+        value.is_finite() && (self.to_pixel_unclamped(value) - self.to_pixel(value)).abs() < 0.01
     }
 
     /// The position of a value, clamped to `beyond` axis lengths past either end.
@@ -109,12 +109,12 @@ impl Ruler {
     }
 
     /// The position of the break between the zeros and the smallest positive value.
-    pub fn gap(&self) -> Option<f64> {
+    pub fn break_position(&self) -> Option<f64> {
         self.zero.map(|zero| zero + (self.begin - zero) * 0.8)
     }
 
     /// The width of each name's slot in pixels; `None` on a numeric axis.
-    pub fn name_width(&self) -> Option<f64> {
+    pub fn category_width(&self) -> Option<f64> {
         match &self.kind {
             Kind::Names(names) => Some((self.end - self.begin).abs() / names.len().max(1) as f64),
             _ => None,
@@ -128,13 +128,13 @@ impl Ruler {
             Kind::Names(names) => {
                 let every = (apart * names.len() as f64 / length.max(1.0)).ceil().max(1.0) as usize;
                 let named = names.iter().enumerate().step_by(every);
-                named.map(|(at, name)| Tick { at: self.place(at as f64), text: name.clone() }).collect()
+                named.map(|(at, name)| Tick { position: self.to_pixel(at as f64), text: name.clone() }).collect()
             }
             Kind::Linear { least, most } => self.linear_ticks(*least, *most, (length / apart).max(1.0)),
             Kind::Log { least, most } => self.log_ticks(*least, *most, length, apart),
         };
         if let Some(at) = self.zero {
-            ticks.insert(0, Tick { at, text: written(0.0, self.form, 0.0) });
+            ticks.insert(0, Tick { position: at, text: format_tick(0.0, self.form, 0.0) });
         }
         ticks
     }
@@ -144,7 +144,7 @@ impl Ruler {
         let mut ticks = self.spaced_ticks(apart, length);
         // Unlike a linear scale, a logarithmic one cannot be continued by eye beyond its last tick.
         for end in [self.begin, self.end] {
-            let is_near = |tick: &Tick| (tick.at - end).abs() <= (self.end - self.begin).abs() / 4.0;
+            let is_near = |tick: &Tick| (tick.position - end).abs() <= (self.end - self.begin).abs() / 4.0;
             if !ticks.iter().any(is_near) {
                 let mut candidates = self.round_values().into_iter().filter(is_near);
                 if let Some(new) = candidates.find(|new| !ticks.iter().any(|tick| labels_touch(tick, new, length))) {
@@ -152,7 +152,7 @@ impl Ruler {
                 }
             }
         }
-        ticks.sort_by(|tick, other| (other.at - self.end).abs().total_cmp(&(tick.at - self.end).abs()));
+        ticks.sort_by(|tick, other| (other.position - self.end).abs().total_cmp(&(tick.position - self.end).abs()));
         ticks
     }
 
@@ -188,8 +188,8 @@ impl Ruler {
                 let unit = pow(10.0, f64::from(power));
                 let value = f64::from(tenths) * unit / 10.0;
                 let step = if tenths % 10 == 0 { unit } else { unit / 10.0 };
-                if self.has(value) && (step >= 1.0 || !self.whole) {
-                    ticks.push(Tick { at: self.place(value), text: written(value, self.form, step) });
+                if self.contains(value) && (step >= 1.0 || !self.whole) {
+                    ticks.push(Tick { position: self.to_pixel(value), text: format_tick(value, self.form, step) });
                 }
             }
         }
@@ -203,7 +203,7 @@ impl Ruler {
         let last = (most / step + 1e-9).floor();
         let count = (last - first).clamp(-1.0, 1000.0) as i64;
         let values = (0..=count).map(|number| (first + number as f64) * step);
-        values.map(|value| Tick { at: self.place(value), text: written(value, self.form, step) }).collect()
+        values.map(|value| Tick { position: self.to_pixel(value), text: format_tick(value, self.form, step) }).collect()
     }
 
     fn log_ticks(&self, least: f64, most: f64, length: f64, apart: f64) -> Vec<Tick> {
@@ -236,10 +236,10 @@ impl Ruler {
                 }
                 let is_named = factors.contains(&factor) && power.rem_euclid(every) == 0;
                 if is_named {
-                    let text = if has_powers { scientific(value, value) } else { written(value, self.form, value) };
-                    ticks.push(Tick { at: self.place(value), text });
+                    let text = if has_powers { scientific(value, value) } else { format_tick(value, self.form, value) };
+                    ticks.push(Tick { position: self.to_pixel(value), text });
                 } else if per_decade > 60.0 {
-                    ticks.push(Tick { at: self.place(value), text: String::new() });
+                    ticks.push(Tick { position: self.to_pixel(value), text: String::new() });
                 }
             }
         }
@@ -254,7 +254,7 @@ impl Ruler {
             return if ticks.len() > 1 {
                 ticks
             } else {
-                Ruler { whole: false, ..self.clone() }.linear_ticks(least, most, 3.0)
+                AxisMapping { whole: false, ..self.clone() }.linear_ticks(least, most, 3.0)
             };
         }
         ticks
@@ -319,7 +319,7 @@ pub fn nice_step(least: f64) -> f64 {
 }
 
 /// Formats a value with enough digits to distinguish ticks that are `step` apart.
-pub fn written(value: f64, form: Form, step: f64) -> String {
+pub fn format_tick(value: f64, form: Form, step: f64) -> String {
     if value != 0.0 && step != 0.0 && step.abs() < 1e-9 && value.abs() < 1e-6 {
         return scientific(value, step);
     }
@@ -339,7 +339,7 @@ pub fn written(value: f64, form: Form, step: f64) -> String {
 fn scientific(value: f64, step: f64) -> String {
     const RAISED: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
     let power = (log10(value.abs()) + 1e-9).floor();
-    let factor = written(value / pow(10.0, power), Form::Plain, step / pow(10.0, power));
+    let factor = format_tick(value / pow(10.0, power), Form::Plain, step / pow(10.0, power));
     let raised: String =
         power.to_string().chars().map(|c| c.to_digit(10).map_or('⁻', |digit| RAISED[digit as usize])).collect();
     match factor.as_str() {
@@ -350,82 +350,85 @@ fn scientific(value: f64, step: f64) -> String {
 }
 
 /// Formats a value and its interval with three significant digits.
-pub fn estimate(value: f64, interval: Option<(f64, f64)>, form: Form) -> String {
-    let text = |value: f64| written(value, form, value / 100.0);
+pub fn format_estimate(value: f64, interval: Option<(f64, f64)>, form: Form) -> String {
+    let text = |value: f64| format_tick(value, form, value / 100.0);
     interval.map_or_else(|| text(value), |(low, high)| format!("{} [{}, {}]", text(value), text(low), text(high)))
 }
 
 fn labels_touch(tick: &Tick, next: &Tick, length: &dyn Fn(&str) -> f64) -> bool {
-    2.0 * (next.at - tick.at).abs() < length(&tick.text) + length(&next.text)
+    2.0 * (next.position - tick.position).abs() < length(&tick.text) + length(&next.text)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const NO_ROOM: Room = Room { before: 0.0, after: 0.0, zeros: 0.0 };
-    const ROOM: Room = Room { before: 0.0, after: 0.0, zeros: 40.0 };
+    const NO_ROOM: AxisPadding = AxisPadding { before: 0.0, after: 0.0, zero_band: 0.0 };
+    const ROOM: AxisPadding = AxisPadding { before: 0.0, after: 0.0, zero_band: 40.0 };
 
     fn axis(scale: Scale, form: Form) -> Axis {
         Axis { label: String::new(), scale, form, least: None, most: None }
     }
 
-    fn texts(ruler: &Ruler, apart: f64) -> Vec<String> {
+    fn texts(ruler: &AxisMapping, apart: f64) -> Vec<String> {
         ruler.ticks(apart).into_iter().map(|tick| tick.text).filter(|text| !text.is_empty()).collect()
     }
 
     #[test]
     fn linear_ticks_are_ones_twos_and_fives() {
         assert_eq!([0.3, 1.0, 1.1, 2.1, 5.1, 0.02].map(nice_step), [0.5, 1.0, 2.0, 5.0, 10.0, 0.02]);
-        let ruler = Ruler::new(&axis(Scale::Linear, Form::Plain), &[0.0, 10.0], 0.0, 500.0, NO_ROOM);
+        let ruler = AxisMapping::new(&axis(Scale::Linear, Form::Plain), &[0.0, 10.0], 0.0, 500.0, NO_ROOM);
         assert_eq!(texts(&ruler, 100.0), ["0", "5", "10"], "five steps of 2.16 would be too near");
         assert_eq!(texts(&ruler, 90.0), ["0", "2", "4", "6", "8", "10"]);
     }
 
     #[test]
     fn logarithmic_ticks_are_decades_and_more_where_there_is_room() {
-        let ruler = Ruler::new(&axis(Scale::Log, Form::Plain), &[1.0, 1000.0], 0.0, 300.0, NO_ROOM);
+        let ruler = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[1.0, 1000.0], 0.0, 300.0, NO_ROOM);
         assert_eq!(texts(&ruler, 50.0), ["1", "10", "100", "1,000"]);
-        assert_eq!(ruler.place(10.0).round(), 100.0);
-        let ruler = Ruler::new(&axis(Scale::Log, Form::Plain), &[1.0, 100.0], 0.0, 500.0, NO_ROOM);
+        assert_eq!(ruler.to_pixel(10.0).round(), 100.0);
+        let ruler = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[1.0, 100.0], 0.0, 500.0, NO_ROOM);
         assert_eq!(texts(&ruler, 50.0), ["1", "2", "5", "10", "20", "50", "100"]);
-        let ruler = Ruler::new(&axis(Scale::Log, Form::Plain), &[1.2, 28.0], 0.0, 280.0, NO_ROOM);
+        let ruler = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[1.2, 28.0], 0.0, 280.0, NO_ROOM);
         assert_eq!(texts(&ruler, 78.0), ["3", "10"], "as evenly as there is room");
-        let ruler = Ruler::new(&axis(Scale::Log, Form::Percent), &[0.0001, 1.0], 400.0, 0.0, ROOM);
+        let ruler = AxisMapping::new(&axis(Scale::Log, Form::Percent), &[0.0001, 1.0], 400.0, 0.0, ROOM);
         assert_eq!(texts(&ruler, 40.0), ["0.01%", "0.1%", "1%", "10%", "100%"]);
-        let ruler = Ruler::new(&axis(Scale::Log, Form::Plain), &[11.0, 14.0], 0.0, 400.0, NO_ROOM);
+        let ruler = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[11.0, 14.0], 0.0, 400.0, NO_ROOM);
         assert_eq!(texts(&ruler, 100.0), ["11", "12", "13", "14"]);
     }
 
     #[test]
     fn the_ticks_of_a_short_logarithmic_axis_reach_its_outer_quarters() {
         for (least, factor) in (10..100).flat_map(|least| [2.0, 3.0, 4.5, 9.0].map(|by| (f64::from(least) + 0.3, by))) {
-            let ruler = Ruler::new(&axis(Scale::Log, Form::Plain), &[least, least * factor], 0.0, 100.0, NO_ROOM);
+            let ruler = AxisMapping::new(&axis(Scale::Log, Form::Plain), &[least, least * factor], 0.0, 100.0, NO_ROOM);
             let ticks = ruler.legible_ticks(16.0, &|_| 20.0);
             // The outer ticks lie in the outer quarters, or so close to them that no further two-digit label fits.
-            assert!(ticks[0].at < 34.0 && ticks[ticks.len() - 1].at > 66.0, "{least} × {factor}: {ticks:?}");
-            assert!(ticks.windows(2).all(|two| two[1].at - two[0].at >= 20.0), "{ticks:?}");
+            assert!(
+                ticks[0].position < 34.0 && ticks[ticks.len() - 1].position > 66.0,
+                "{least} × {factor}: {ticks:?}"
+            );
+            assert!(ticks.windows(2).all(|two| two[1].position - two[0].position >= 20.0), "{ticks:?}");
         }
     }
 
     #[test]
     fn whole_numbers_have_no_ticks_between() {
-        let ruler = Ruler::new(&axis(Scale::Linear, Form::Plain), &[1.0, 3.0], 0.0, 800.0, NO_ROOM);
+        let ruler = AxisMapping::new(&axis(Scale::Linear, Form::Plain), &[1.0, 3.0], 0.0, 800.0, NO_ROOM);
         assert_eq!(texts(&ruler, 80.0), ["1", "2", "3"]);
-        let ruler = Ruler::new(&axis(Scale::Linear, Form::Plain), &[1.0, 2.5], 0.0, 500.0, NO_ROOM);
+        let ruler = AxisMapping::new(&axis(Scale::Linear, Form::Plain), &[1.0, 2.5], 0.0, 500.0, NO_ROOM);
         assert_eq!(texts(&ruler, 80.0), ["1.0", "1.5", "2.0", "2.5"]);
     }
 
     #[test]
     fn zeros_of_a_logarithmic_axis_have_a_place_of_their_own() {
-        let ruler = Ruler::new(&axis(Scale::Log, Form::Percent), &[0.0, 0.01, 1.0], 400.0, 0.0, ROOM);
-        assert_eq!(ruler.place(0.0), 380.0);
-        assert_eq!(ruler.place(0.01), 360.0);
-        assert_eq!(ruler.place(1.0), 0.0);
+        let ruler = AxisMapping::new(&axis(Scale::Log, Form::Percent), &[0.0, 0.01, 1.0], 400.0, 0.0, ROOM);
+        assert_eq!(ruler.to_pixel(0.0), 380.0);
+        assert_eq!(ruler.to_pixel(0.01), 360.0);
+        assert_eq!(ruler.to_pixel(1.0), 0.0);
         assert_eq!(texts(&ruler, 40.0)[0], "0%");
-        assert_eq!(ruler.gap(), Some(364.0));
-        let without = Ruler::new(&axis(Scale::Log, Form::Percent), &[0.01, 1.0], 400.0, 0.0, ROOM);
-        assert_eq!((without.gap(), without.place(0.01)), (None, 400.0));
+        assert_eq!(ruler.break_position(), Some(364.0));
+        let without = AxisMapping::new(&axis(Scale::Log, Form::Percent), &[0.01, 1.0], 400.0, 0.0, ROOM);
+        assert_eq!((without.break_position(), without.to_pixel(0.01)), (None, 400.0));
     }
 
     #[test]
@@ -441,8 +444,8 @@ mod tests {
                 &[-3.0, 2.0],
                 &[1e300, 1e-300],
             ] {
-                let ruler = Ruler::new(&axis(scale.clone(), Form::Plain), values, 0.0, 400.0, ROOM);
-                let place = ruler.place(values.first().copied().filter(|v| v.is_finite()).unwrap_or(1.0));
+                let ruler = AxisMapping::new(&axis(scale.clone(), Form::Plain), values, 0.0, 400.0, ROOM);
+                let place = ruler.to_pixel(values.first().copied().filter(|v| v.is_finite()).unwrap_or(1.0));
                 assert!((0.0..=400.0).contains(&place), "{scale:?} {values:?}: {place}");
                 assert!(ruler.ticks(60.0).len() < 1100, "{scale:?} {values:?}");
             }
@@ -451,11 +454,11 @@ mod tests {
 
     #[test]
     fn numbers_have_the_digits_they_need() {
-        assert_eq!(written(1234567.0, Form::Plain, 1.0), "1,234,567");
-        assert_eq!(written(0.25, Form::Plain, 0.05), "0.25");
-        assert_eq!(written(0.962, Form::Percent, 0.002), "96.2%");
-        assert_eq!(written(-2.5, Form::Plain, 0.5), "−2.5");
-        assert_eq!(written(-1e-12, Form::Plain, 0.5), "0.0");
-        assert_eq!(written(0.0001, Form::Percent, 0.0001), "0.01%");
+        assert_eq!(format_tick(1234567.0, Form::Plain, 1.0), "1,234,567");
+        assert_eq!(format_tick(0.25, Form::Plain, 0.05), "0.25");
+        assert_eq!(format_tick(0.962, Form::Percent, 0.002), "96.2%");
+        assert_eq!(format_tick(-2.5, Form::Plain, 0.5), "−2.5");
+        assert_eq!(format_tick(-1e-12, Form::Plain, 0.5), "0.0");
+        assert_eq!(format_tick(0.0001, Form::Percent, 0.0001), "0.01%");
     }
 }

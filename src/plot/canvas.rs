@@ -82,9 +82,9 @@ pub trait Canvas {
 }
 
 /// A canvas that draws nothing, for measuring the height of a drawing.
-pub(crate) struct Blank;
+pub(crate) struct NullCanvas;
 
-impl Canvas for Blank {
+impl Canvas for NullCanvas {
     fn area(&mut self, _: &[At], _: Color) {}
     fn line(&mut self, _: &[At], _: Color, _: f64, _: Dashes) {}
     fn mark(&mut self, _: At, _: usize, _: bool, _: Color, _: Color) {}

@@ -1,34 +1,34 @@
 //! Clips lines and bands to the limits of their axes. Clamping their points to the edge would show wrong values.
 
-use crate::axis::Ruler;
+use crate::axis::AxisMapping;
 use crate::canvas::At;
 use crate::figure::Point;
 
 /// The two axes of a panel.
 #[derive(Clone, Copy)]
-pub struct Plane<'a> {
-    pub x: &'a Ruler,
-    pub y: &'a Ruler,
+pub struct PlotArea<'a> {
+    pub x: &'a AxisMapping,
+    pub y: &'a AxisMapping,
 }
 
 /// A function that gives the signed distance of a position from an edge, positive on the inner side.
 type Edge = Box<dyn Fn(At) -> f64>;
 
-impl Plane<'_> {
+impl PlotArea<'_> {
     /// Whether a point lies within both axes.
-    pub fn has(&self, point: &Point) -> bool {
-        self.x.has(point.x) && self.y.has(point.y)
+    pub fn contains(&self, point: &Point) -> bool {
+        self.x.contains(point.x) && self.y.contains(point.y)
     }
 
     /// The position of a point, even if it lies beyond the axes.
-    pub fn at(&self, point: &Point) -> At {
-        (self.x.extended(point.x), self.y.extended(point.y))
+    pub fn to_pixel(&self, point: &Point) -> At {
+        (self.x.to_pixel_unclamped(point.x), self.y.to_pixel_unclamped(point.y))
     }
 
     /// The four edges of the panel. `floor` replaces the lower edge of the vertical axis.
     fn edges(&self, floor: Option<f64>) -> [Edge; 4] {
-        let (left, right) = self.x.span();
-        let (top, bottom) = self.y.span();
+        let (left, right) = self.x.pixel_range();
+        let (top, bottom) = self.y.pixel_range();
         let bottom = floor.unwrap_or(bottom);
         [
             Box::new(move |at| at.0 - left),
@@ -39,14 +39,14 @@ impl Plane<'_> {
     }
 
     /// The parts of a line that lie within the axes, or above `floor` if it is given.
-    pub fn line(&self, line: &[At], floor: Option<f64>) -> Vec<Vec<At>> {
+    pub fn clip_line(&self, line: &[At], floor: Option<f64>) -> Vec<Vec<At>> {
         let cut = |parts: Vec<Vec<At>>, edge: &Edge| parts.iter().flat_map(|part| inside(part, edge)).collect();
         self.edges(floor).iter().fold(vec![line.to_vec()], cut).into_iter().filter(|part| part.len() > 1).collect()
     }
 
     /// The polygons of the intervals along a line. There is a gap where a point has none, since a band of no width would
     /// claim certainty.
-    pub fn bands<'a>(&self, points: impl Iterator<Item = &'a Point>) -> Vec<Vec<At>> {
+    pub fn interval_bands<'a>(&self, points: impl Iterator<Item = &'a Point>) -> Vec<Vec<At>> {
         let intervals = Vec::from_iter(points.map(|point| self.interval_ends(point)));
         let mut bands = Vec::new();
         for stretch in intervals.split(Option::is_none) {
@@ -62,7 +62,7 @@ impl Plane<'_> {
 
     fn interval_ends(&self, point: &Point) -> Option<[At; 2]> {
         let (low, high) = point.y_interval.filter(|(_, high)| high.is_finite())?;
-        Some([low, high].map(|end| (self.x.extended(point.x), self.y.extended(end))))
+        Some([low, high].map(|end| (self.x.to_pixel_unclamped(point.x), self.y.to_pixel_unclamped(end))))
     }
 
     fn clipped_polygon(&self, mut corners: Vec<At>) -> Vec<At> {
@@ -99,19 +99,20 @@ fn inside(line: &[At], edge: &Edge) -> Vec<Vec<At>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::axis::Room;
+    use crate::axis::AxisPadding;
     use crate::figure::{Axis, Form, Scale};
 
     #[test]
     fn a_line_keeps_its_slope_where_it_leaves_the_axes() {
         let axis =
             Axis { label: String::new(), scale: Scale::Linear, form: Form::Plain, least: Some(0.0), most: Some(100.0) };
-        let ruler = Ruler::new(&axis, &[], 0.0, 100.0, Room::default());
-        let plane = Plane { x: &ruler, y: &ruler };
+        let ruler = AxisMapping::new(&axis, &[], 0.0, 100.0, AxisPadding::default());
+        let plane = PlotArea { x: &ruler, y: &ruler };
         let peak = [(0.0, 0.0), (40.0, 200.0), (80.0, 0.0)].map(|(x, y)| Point { x, y, ..Point::default() });
-        assert_eq!(peak.each_ref().map(|point| plane.has(point)), [true, false, true]);
+        assert_eq!(peak.each_ref().map(|point| plane.contains(point)), [true, false, true]);
         let whole = |part: Vec<At>| part.iter().map(|(x, y)| (x.round(), y.round())).collect::<Vec<_>>();
-        let parts: Vec<_> = plane.line(&peak.map(|point| plane.at(&point)), None).into_iter().map(whole).collect();
+        let parts: Vec<_> =
+            plane.clip_line(&peak.map(|point| plane.to_pixel(&point)), None).into_iter().map(whole).collect();
         assert_eq!(parts, [[(0.0, 0.0), (20.0, 100.0)], [(60.0, 100.0), (80.0, 0.0)]]);
     }
 }

@@ -8,7 +8,7 @@ use crate::figure::{Axis, Point, Scale, Series, SeriesStyle};
 /// A point, a bar or a cell.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
-pub struct Datum {
+pub struct DataRecord {
     pub panel: String,
     pub series: String,
     pub setting: Option<u64>,
@@ -27,7 +27,7 @@ pub struct Coordinate {
     pub name: Option<String>,
     pub interval: Option<(f64, f64)>,
     /// Whether it lies beyond the limits of the axis.
-    pub is_outside: bool,
+    pub is_out_of_range: bool,
 }
 
 impl Coordinate {
@@ -45,7 +45,7 @@ impl Coordinate {
         }
         let is_below = axis.least.is_some_and(|least| value < least) && (value > 0.0 || axis.scale != Scale::Log);
         let is_outside = is_below || axis.most.is_some_and(|most| value > most && value.is_finite());
-        Coordinate { is_outside, ..Coordinate::number(&axis.label, Some(value), interval) }
+        Coordinate { is_out_of_range: is_outside, ..Coordinate::number(&axis.label, Some(value), interval) }
     }
 }
 
@@ -60,10 +60,10 @@ fn joined(first: &str, other: &str) -> String {
 
 impl Drawing {
     /// The drawing's points, bars and cells, panel by panel.
-    pub fn data(&self) -> Vec<Datum> {
+    pub fn data(&self) -> Vec<DataRecord> {
         let mut records = Vec::new();
         let mut add = |panel: &str, series: &str, setting, (x, y)| {
-            records.push(Datum { panel: panel.into(), series: series.into(), setting, x, y });
+            records.push(DataRecord { panel: panel.into(), series: series.into(), setting, x, y });
         };
         match self {
             Drawing::Chart(figure) => {
@@ -76,8 +76,8 @@ impl Drawing {
             Drawing::Facets(figure) => {
                 for (row, panel) in pairs(&figure.rows, |row| &row.panels) {
                     for (line, dot) in pairs(&panel.lines, |line| &line.dots) {
-                        let (x, mut y) = coordinates(&dot.point, &figure.x[panel.x], &figure.y);
-                        y.is_outside &= dot.shelf.is_none();
+                        let (x, mut y) = coordinates(&dot.point, &figure.x[panel.x_axis_index], &figure.y);
+                        y.is_out_of_range &= dot.zero_band.is_none();
                         add(&joined(&row.title, &panel.title), &line.name, dot.point.setting, (x, y));
                     }
                 }
@@ -100,7 +100,7 @@ impl Drawing {
                 for (number, column) in card.columns.iter().enumerate() {
                     let label = joined(&column.title, &column.details.join(", "));
                     for (row, cell) in card.rows.iter().map(|row| (row, &row.cells[number])) {
-                        let y = Coordinate::named(&card.keys.join("/"), Some(&row.labels.join("/")));
+                        let y = Coordinate::named(&card.label_headings.join("/"), Some(&row.labels.join("/")));
                         add(&column.title, "", row.setting, (Coordinate::number(&label, cell.value, cell.interval), y));
                     }
                 }
@@ -108,7 +108,7 @@ impl Drawing {
             Drawing::Table(table) => {
                 for row in &table.rows {
                     for (column, cell) in table.columns.iter().zip(&row.cells) {
-                        let x = Coordinate::named(&table.keys.join(", "), Some(&row.labels.join(", ")));
+                        let x = Coordinate::named(&table.label_headings.join(", "), Some(&row.labels.join(", ")));
                         let y = Coordinate::number(&column.heading, cell.value, cell.interval);
                         add("", &column.heading, Some(cell.setting), (x, y));
                     }
@@ -127,7 +127,7 @@ impl Drawing {
             Drawing::Strips(figure) => {
                 for (group, strip) in pairs(&figure.groups, |group| &group.strips) {
                     for slice in &strip.slices {
-                        let values = [Some(slice.shares[0]), Some(slice.shares[1]), slice.latency];
+                        let values = [Some(slice.fractions[0]), Some(slice.fractions[1]), slice.latency];
                         for (name, value) in figure.legend[2..].iter().zip(values) {
                             let x = Coordinate::number(&group.x_label, Some(slice.from), Some((slice.from, slice.to)));
                             add(&strip.label, name, Some(strip.setting), (x, Coordinate::number(name, value, None)));

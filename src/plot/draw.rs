@@ -3,19 +3,19 @@
 use serde_json::{Value as Json, json};
 
 use super::arrows::Arrow;
-use super::axis::Ruler;
+use super::axis::AxisMapping;
 use super::bars;
 pub use super::canvas::WHOLE;
 use super::canvas::{Align, At, Canvas, Color, Dashes};
-use super::clip::Plane;
+use super::clip::PlotArea;
 use super::escaped;
-use super::font::{SMALL, TEXT, TITLE, width};
-use super::labels::{LabelRequest, Rect, Segment, Side, placed};
-use super::layout::{Frame, LINE, Layout, PanelLayout, TIGHT_LINE, legend_entry, shortened_setting_name};
-use super::line_names::{is_line, shortened_line_name};
+use super::font::{BODY_SIZE, SMALL, TITLE, width};
+use super::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels};
+use super::layout::{Frame, LINE_HEIGHT, Layout, PanelLayout, TIGHT_LINE_HEIGHT, legend_entry, truncate_setting_name};
+use super::line_names::{is_line, truncate_line_name};
 use crate::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, stairs};
 use crate::style::Style;
-use crate::thinning::thinned;
+use crate::thinning::downsample_panel;
 
 /// The background colour.
 pub const PAPER: Color = Color::solid("paper", (255, 255, 255));
@@ -57,7 +57,7 @@ pub(crate) const DASHES: [Dashes; 7] = [WHOLE, (9, 4), (3, 3), (18, 4), (6, 2), 
 /// Half the width of a dot.
 const DOT: f64 = 4.6;
 /// Width of the line around a dot.
-pub const EDGE: f64 = 1.4;
+pub const MARKER_STROKE_WIDTH: f64 = 1.4;
 /// A line with at most this many points gets a marker at each point.
 const MOST_DOTS_ON_LINE: usize = 26;
 
@@ -116,8 +116,8 @@ pub fn heading(frame: &Frame, canvas: &mut dyn Canvas) {
         y += 26.0;
     }
     y -= 4.0;
-    for line in &frame.about {
-        canvas.text(line, (frame.margin, y), Align::Left, TEXT, GRAY);
+    for line in &frame.subtitle {
+        canvas.text(line, (frame.margin, y), Align::Left, BODY_SIZE, GRAY);
         y += 19.0;
     }
 }
@@ -125,13 +125,13 @@ pub fn heading(frame: &Frame, canvas: &mut dyn Canvas) {
 /// Draws the notes, with the first baseline at `first`.
 pub fn notes(frame: &Frame, first: f64, canvas: &mut dyn Canvas) {
     for (number, note) in frame.notes.iter().enumerate() {
-        canvas.text(note, (frame.margin, first + number as f64 * LINE), Align::Left, SMALL, GRAY);
+        canvas.text(note, (frame.margin, first + number as f64 * LINE_HEIGHT), Align::Left, SMALL, GRAY);
     }
 }
 
 /// The width and the dashes of a line.
 fn stroke(series: &Series) -> (f64, Dashes) {
-    if series.mark == SeriesStyle::Dashed { (1.3, (6, 4)) } else { (2.0, Style::numbered(series.color).dashes()) }
+    if series.mark == SeriesStyle::Dashed { (1.3, (6, 4)) } else { (2.0, Style::from_index(series.color).dashes()) }
 }
 
 /// Draws the whole figure, with its title and notes.
@@ -141,10 +141,10 @@ pub fn figure(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
     for (x, y, panel, number) in &layout.legend {
         let series = &figure.panels[*panel].series[*number];
         match series.mark {
-            SeriesStyle::Bars => bars::bar((*x - 2.0, y - 6.0), (x + 12.0, y + 7.0), series, canvas),
+            SeriesStyle::Bars => bars::draw_bar((*x - 2.0, y - 6.0), (x + 12.0, y + 7.0), series, canvas),
             _ if is_line(series) => {
                 let (width, dashes) = stroke(series);
-                canvas.line(&[(*x, *y), (x + 22.0, *y)], color(series), width, dashes);
+                canvas.line(&[(*x, *y), (x + 22.0, *y)], series_color(series), width, dashes);
             }
             _ => dot((x + 5.0, *y), series, false, canvas),
         }
@@ -152,7 +152,7 @@ pub fn figure(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
         canvas.text(&name, (x + indent, y + 4.5), Align::Left, SMALL, BLACK);
     }
     panels(figure, layout, canvas);
-    notes(&layout.frame, layout.notes, canvas);
+    notes(&layout.frame, layout.notes_baseline, canvas);
 }
 
 /// Draws the panels with their axes.
@@ -163,19 +163,19 @@ pub fn panels(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
         canvas.open(&|| format!("class=\"panel\" data-area=\"{x} {y} {} {}\"", x + width, y + height));
         canvas.open(&|| "class=\"plane\"".to_string());
         for shade in &figure.shades {
-            let (from, to) = (place.x.place(shade.from), place.x.place(shade.to));
+            let (from, to) = (place.x.to_pixel(shade.from), place.x.to_pixel(shade.to));
             // A shade has a minimum width, so that an instantaneous fault is still visible.
-            rectangle((from, y), (to.max(from + 1.5), y + height), SHADE, canvas);
+            fill_rect((from, y), (to.max(from + 1.5), y + height), SHADE, canvas);
         }
-        grid(place, layout.x_apart, canvas);
-        let panel = &*thinned(panel, &|x| place.x.extended(x));
+        grid(place, layout.x_tick_spacing, canvas);
+        let panel = &*downsample_panel(panel, &|x| place.x.to_pixel_unclamped(x));
         let sight = series(panel, &figure.x, place, canvas);
         canvas.close();
         if number == 0 {
-            for (number, x, row) in &layout.shades {
+            for (number, x, row) in &layout.shade_labels {
                 canvas.open(&|| format!("class=\"label\" data-x=\"{x}\""));
-                let text = shortened_line_name(&figure.shades[*number].label, full);
-                canvas.text(&text, (*x, place.label + 9.0 + row), Align::Left, SMALL, GRAY);
+                let text = truncate_line_name(&figure.shades[*number].label, full);
+                canvas.text(&text, (*x, place.label_baseline + 9.0 + row), Align::Left, SMALL, GRAY);
                 canvas.close();
             }
         }
@@ -185,37 +185,39 @@ pub fn panels(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
             (false, true) => panel.title.clone(),
             (false, false) => format!("{}: {}", panel.title, panel.y.label),
         };
-        canvas.open(&|| axis(&panel.y, &label, &place.y, place.y_apart, full));
-        for tick in place.y.ticks(place.y_apart).iter().filter(|tick| !tick.text.is_empty()) {
-            let at = (x - 7.0, tick.at + SMALL * 0.36);
-            canvas.text(&shortened_setting_name(&tick.text, full), at, Align::Right, SMALL, GRAY);
+        canvas.open(&|| axis(&panel.y, &label, &place.y, place.y_tick_spacing, full));
+        for tick in place.y.ticks(place.y_tick_spacing).iter().filter(|tick| !tick.text.is_empty()) {
+            let at = (x - 7.0, tick.position + SMALL * 0.36);
+            canvas.text(&truncate_setting_name(&tick.text, full), at, Align::Right, SMALL, GRAY);
         }
         canvas.close();
-        canvas.text(&label, (layout.frame.margin, place.label), Align::Left, TEXT, BLACK);
+        canvas.text(&label, (layout.frame.margin, place.label_baseline), Align::Left, BODY_SIZE, BLACK);
         canvas.close();
     }
     let Some(PanelLayout { area, x, .. }) = layout.panels.last() else { return };
-    canvas.open(&|| axis(&figure.x, &figure.x.label, x, layout.x_apart, full));
-    for (number, lines) in layout.x_names.iter().flat_map(|names| names.lines.iter().enumerate()) {
-        let middle = x.place(number as f64);
+    canvas.open(&|| axis(&figure.x, &figure.x.label, x, layout.x_tick_spacing, full));
+    for (number, lines) in layout.x_categories.iter().flat_map(|names| names.lines.iter().enumerate()) {
+        let middle = x.to_pixel(number as f64);
         let top = area.y + area.height;
         for (row, line) in lines.iter().enumerate() {
-            if layout.x_names.as_ref().is_some_and(|names| names.are_upright) {
+            if layout.x_categories.as_ref().is_some_and(|names| names.is_rotated) {
                 canvas.vertical_text(line, (middle + 4.0, top + 7.0 + width(line, SMALL) / 2.0), SMALL, GRAY)
             } else {
-                canvas.text(line, (middle, top + 18.0 + row as f64 * TIGHT_LINE), Align::Middle, SMALL, GRAY)
+                canvas.text(line, (middle, top + 18.0 + row as f64 * TIGHT_LINE_HEIGHT), Align::Middle, SMALL, GRAY)
             }
         }
     }
-    for tick in x.ticks(layout.x_apart).iter().filter(|tick| !tick.text.is_empty() && layout.x_names.is_none()) {
-        let text = shortened_setting_name(&tick.text, full);
+    for tick in
+        x.ticks(layout.x_tick_spacing).iter().filter(|tick| !tick.text.is_empty() && layout.x_categories.is_none())
+    {
+        let text = truncate_setting_name(&tick.text, full);
         let half = width(&text, SMALL) / 2.0;
-        let middle = tick.at.min(full - 4.0 - half).max(4.0 + half);
+        let middle = tick.position.min(full - 4.0 - half).max(4.0 + half);
         canvas.text(&text, (middle, area.y + area.height + 18.0), Align::Middle, SMALL, GRAY);
     }
     canvas.close();
     let middle = area.x + area.width / 2.0;
-    canvas.text(&figure.x.label, (middle, layout.x_label), Align::Middle, TEXT, BLACK);
+    canvas.text(&figure.x.label, (middle, layout.x_label_baseline), Align::Middle, BODY_SIZE, BLACK);
 }
 
 /// An attribute that holds JSON.
@@ -226,10 +228,12 @@ fn data(name: &str, json: &Json) -> String {
 
 /// The SVG attributes of an axis for the page's script: the format of its values, and lists of ticks for other widths
 /// and zoom levels. Each list has about twice as many ticks as the one before, and the third is the one drawn.
-fn axis(axis: &Axis, label: &str, ruler: &Ruler, apart: f64, full: f64) -> String {
+fn axis(axis: &Axis, label: &str, ruler: &AxisMapping, apart: f64, full: f64) -> String {
     let ticks = [4.0, 2.0, 1.0, 0.5, 0.25].map(|part| {
         let ticks = ruler.ticks(apart * part).into_iter();
-        ticks.map(|tick| json!([tenths(tick.at), shortened_setting_name(&tick.text, full)])).collect::<Vec<_>>()
+        ticks
+            .map(|tick| json!([round_to_tenth(tick.position), truncate_setting_name(&tick.text, full)]))
+            .collect::<Vec<_>>()
     });
     let names = if let Scale::Names(names) = &axis.scale { json!(names) } else { Json::Null };
     let form = if axis.form == Form::Percent { "percent" } else { "plain" };
@@ -238,14 +242,14 @@ fn axis(axis: &Axis, label: &str, ruler: &Ruler, apart: f64, full: f64) -> Strin
 }
 
 /// The SVG attributes of an area that shows a tooltip on a page. A click on the area selects its setting.
-pub fn target(area: Rect, setting: Option<u64>, tip: &str) -> String {
-    let [left, top, right, bottom] = [area.x, area.y, area.x + area.width, area.y + area.height].map(tenths);
+pub fn tooltip_attributes(area: Rect, setting: Option<u64>, tip: &str) -> String {
+    let [left, top, right, bottom] = [area.x, area.y, area.x + area.width, area.y + area.height].map(round_to_tenth);
     let setting = setting.map_or(String::new(), |setting| format!(" class=\"row\" data-setting=\"{setting}\""));
     format!("data-area=\"{left} {top} {right} {bottom}\" data-tip=\"{}\"{setting}", escaped(tip))
 }
 
 /// Rounds to a tenth of a pixel, which is precise enough.
-pub fn tenths(value: f64) -> f64 {
+pub fn round_to_tenth(value: f64) -> f64 {
     (value * 10.0).round() / 10.0
 }
 
@@ -260,7 +264,8 @@ fn attributes(series: &Series, points: &[At]) -> String {
 
 /// The values of a point and its place on the sheet, without trailing nulls.
 fn point_data(point: &Point, at: At) -> Json {
-    let [left, top] = if is_finite(point) { [Some(tenths(at.0)), Some(tenths(at.1))] } else { [None; 2] };
+    let [left, top] =
+        if is_finite(point) { [Some(round_to_tenth(at.0)), Some(round_to_tenth(at.1))] } else { [None; 2] };
     let mut data = json!([point.x, point.y, left, top, point.x_interval, point.y_interval, point.label, point.setting]);
     let values = data.as_array_mut().expect("it is a list");
     while values.last().is_some_and(Json::is_null) {
@@ -270,11 +275,11 @@ fn point_data(point: &Point, at: At) -> Json {
 }
 
 /// The colour of a series as it is drawn.
-pub fn color(series: &Series) -> Color {
-    Style::numbered(series.color).color().clear(if series.pale { 0.5 } else { 1.0 })
+pub fn series_color(series: &Series) -> Color {
+    Style::from_index(series.color).color().clear(if series.pale { 0.5 } else { 1.0 })
 }
 
-pub fn rectangle(from: At, to: At, color: Color, canvas: &mut dyn Canvas) {
+pub fn fill_rect(from: At, to: At, color: Color, canvas: &mut dyn Canvas) {
     canvas.area(&[from, (to.0, from.1), to, (from.0, to.1)], color);
 }
 
@@ -283,20 +288,20 @@ fn grid(place: &PanelLayout, x_apart: f64, canvas: &mut dyn Canvas) {
     let Rect { x: left, y: top, width, height } = place.area;
     let right = left + width;
     let bottom = top + height;
-    if place.x.name_width().is_none() {
+    if place.x.category_width().is_none() {
         grid_lines("x", &place.x, x_apart, &|x| [(x, top), (x, bottom)], canvas);
     }
-    grid_lines("y", &place.y, place.y_apart, &|y| [(left, y), (right, y)], canvas);
+    grid_lines("y", &place.y, place.y_tick_spacing, &|y| [(left, y), (right, y)], canvas);
     canvas.line(&[(left, bottom), (right, bottom)], GRAY, 1.0, WHOLE);
 }
 
-fn grid_lines(axis: &str, ruler: &Ruler, apart: f64, line_at: &dyn Fn(f64) -> [At; 2], canvas: &mut dyn Canvas) {
+fn grid_lines(axis: &str, ruler: &AxisMapping, apart: f64, line_at: &dyn Fn(f64) -> [At; 2], canvas: &mut dyn Canvas) {
     canvas.open(&|| format!("class=\"grid\" data-of=\"{axis}\""));
     for tick in ruler.ticks(apart) {
-        canvas.line(&line_at(tick.at), if tick.text.is_empty() { FINE_GRID } else { GRID }, 1.0, WHOLE);
+        canvas.line(&line_at(tick.position), if tick.text.is_empty() { FINE_GRID } else { GRID }, 1.0, WHOLE);
     }
     canvas.close();
-    if let Some(gap) = ruler.gap() {
+    if let Some(gap) = ruler.break_position() {
         canvas.line(&line_at(gap), GRAY, 1.0, (2, 3));
     }
 }
@@ -313,11 +318,12 @@ struct DrawnGeometry {
 fn series(panel: &Panel, x: &Axis, place: &PanelLayout, canvas: &mut dyn Canvas) -> DrawnGeometry {
     let mut sight = DrawnGeometry::default();
     let dodges = dodge_offsets(panel, place);
-    let (thickness, asides) = bars::arranged(panel, x, place);
+    let (thickness, asides) = bars::thickness_and_offsets(panel, x, place);
     for ((series, (x, y)), aside) in panel.series.iter().zip(&dodges).zip(asides) {
-        let (x, y) = if place.y.name_width().is_some() { (*x, y + aside) } else { (x + aside, *y) };
+        let (x, y) = if place.y.category_width().is_some() { (*x, y + aside) } else { (x + aside, *y) };
         // A bar ends at the edge. Lines are cut there, and dots beyond it are left out.
-        let along = if series.mark == SeriesStyle::Bars { Ruler::place } else { Ruler::extended };
+        let along =
+            if series.mark == SeriesStyle::Bars { AxisMapping::to_pixel } else { AxisMapping::to_pixel_unclamped };
         let at = |point: &Point| (along(&place.x, point.x) + x, along(&place.y, point.y) + y);
         sight.points.push(series.points.iter().map(at).collect());
     }
@@ -336,7 +342,7 @@ fn series(panel: &Panel, x: &Axis, place: &PanelLayout, canvas: &mut dyn Canvas)
                 SeriesStyle::Dots => dots(series, &points, place, &mut sight, canvas),
             }
             for (_, arrow) in arrows(series, &points, place) {
-                arrow.draw(color(series), canvas);
+                arrow.draw(series_color(series), canvas);
                 sight.marks.push(arrow.bounds());
             }
             canvas.close();
@@ -363,7 +369,7 @@ fn dodge_offsets(panel: &Panel, place: &PanelLayout) -> Vec<(f64, f64)> {
     for (rank, index) in dodged.into_iter().enumerate() {
         let steps_from_middle = rank as f64 - (count - 1.0) / 2.0;
         let offset = |room: f64| (room * 0.8 / count).min(9.0) * steps_from_middle;
-        offsets[index] = match (place.x.name_width(), place.y.name_width()) {
+        offsets[index] = match (place.x.category_width(), place.y.category_width()) {
             (_, Some(row)) => (0.0, offset(row)),
             (Some(column), None) => (offset(column), 0.0),
             (None, None) => (0.0, 0.0),
@@ -372,35 +378,36 @@ fn dodge_offsets(panel: &Panel, place: &PanelLayout) -> Vec<(f64, f64)> {
     offsets
 }
 
-fn plane(place: &PanelLayout) -> Plane<'_> {
-    Plane { x: &place.x, y: &place.y }
+fn plane(place: &PanelLayout) -> PlotArea<'_> {
+    PlotArea { x: &place.x, y: &place.y }
 }
 
 fn line(series: &Series, points: &[At], place: &PanelLayout, sight: &mut DrawnGeometry, canvas: &mut dyn Canvas) {
     for stretch in finite_ranges(&series.points) {
         let run = &points[stretch.clone()];
-        let corners = crate::figure::corners(series.points[stretch.clone()].iter());
+        let corners = crate::figure::line_vertices(series.points[stretch.clone()].iter());
         let mut line = match series.mark {
             SeriesStyle::Step => stairs(run),
-            _ if corners.len() > run.len() => {
-                corners.iter().map(|corner| (place.x.extended(corner.x), place.y.extended(corner.y))).collect()
-            }
+            _ if corners.len() > run.len() => corners
+                .iter()
+                .map(|corner| (place.x.to_pixel_unclamped(corner.x), place.y.to_pixel_unclamped(corner.y)))
+                .collect(),
             _ => run.to_vec(),
         };
         if let (SeriesStyle::Step, Some(next), Some(last)) = (series.mark, points.get(stretch.end), run.last()) {
             line.push((next.0, last.1));
         }
-        for band in plane(place).bands(corners.iter()) {
-            canvas.area(&band, color(series).clear(0.16));
+        for band in plane(place).interval_bands(corners.iter()) {
+            canvas.area(&band, series_color(series).clear(0.16));
         }
         sight.lines.extend(line.windows(2).map(|pair| (pair[0], pair[1])));
         let (width, dashes) = stroke(series);
-        for part in plane(place).line(&line, None) {
-            canvas.line(&part, color(series), width, dashes);
+        for part in plane(place).clip_line(&line, None) {
+            canvas.line(&part, series_color(series), width, dashes);
         }
         let is_sparse = run.len() <= MOST_DOTS_ON_LINE && line.len() == run.len() && series.mark == SeriesStyle::Line;
         if is_sparse || line.len() == 1 {
-            for (_, at) in series.points[stretch].iter().zip(run).filter(|(point, _)| plane(place).has(point)) {
+            for (_, at) in series.points[stretch].iter().zip(run).filter(|(point, _)| plane(place).contains(point)) {
                 dot(*at, series, true, canvas);
             }
         }
@@ -409,31 +416,31 @@ fn line(series: &Series, points: &[At], place: &PanelLayout, sight: &mut DrawnGe
 
 /// Dots with a line for each interval.
 fn dots(series: &Series, points: &[At], place: &PanelLayout, sight: &mut DrawnGeometry, canvas: &mut dyn Canvas) {
-    let drawn = || series.points.iter().zip(points).filter(|(point, _)| plane(place).has(point));
+    let drawn = || series.points.iter().zip(points).filter(|(point, _)| plane(place).contains(point));
     for (point, (x, y)) in drawn() {
         // The interval of a dot is shifted by the same offset as the dot.
-        let aside = x - place.x.place(point.x);
-        let height = |end: f64| if end == point.y { *y } else { place.y.place(end) };
-        let across = point.x_interval.map(|(low, high)| [low, high].map(|end| (place.x.place(end) + aside, *y)));
+        let aside = x - place.x.to_pixel(point.x);
+        let height = |end: f64| if end == point.y { *y } else { place.y.to_pixel(end) };
+        let across = point.x_interval.map(|(low, high)| [low, high].map(|end| (place.x.to_pixel(end) + aside, *y)));
         let down = point.y_interval.map(|(low, high)| [low, high].map(|end| (*x, height(end))));
         for [from, to] in [across, down].into_iter().flatten() {
             // An interval that the dot would cover is not drawn, since it would only blur the dot.
             if (from.0 - to.0).abs() + (from.1 - to.1).abs() > 2.0 * DOT {
-                canvas.line(&[from, to], color(series), 1.4, WHOLE);
+                canvas.line(&[from, to], series_color(series), 1.4, WHOLE);
                 sight.lines.push((from, to));
             }
         }
     }
     for (_, at) in drawn() {
         dot(*at, series, false, canvas);
-        sight.marks.push(Rect::around(*at, 2.0 * DOT + 2.0, 2.0 * DOT + 2.0));
+        sight.marks.push(Rect::centered_at(*at, 2.0 * DOT + 2.0, 2.0 * DOT + 2.0));
     }
 }
 
 /// A dot; a pale one is hollow.
 fn dot(at: At, series: &Series, is_small: bool, canvas: &mut dyn Canvas) {
-    let (fill, edge) = if series.pale { (PAPER, color(series)) } else { (color(series), PAPER) };
-    canvas.mark(at, Style::numbered(series.color).mark(), is_small, fill, edge);
+    let (fill, edge) = if series.pale { (PAPER, series_color(series)) } else { (series_color(series), PAPER) };
+    canvas.mark(at, Style::from_index(series.color).marker(), is_small, fill, edge);
 }
 
 /// Whether a point has finite coordinates and can be drawn.
@@ -459,7 +466,7 @@ struct Label<'a> {
     color: Color,
     series: &'a str,
     at: At,
-    side: Side,
+    side: LabelSide,
 }
 
 /// The labels of a panel: the name of each line, at its rightmost end, and the labels of points from the top down.
@@ -469,21 +476,23 @@ fn named<'a>(panel: &'a Panel, sight: &DrawnGeometry, place: &PanelLayout) -> Ve
         // Arrows come first, so that a line is named at an arrow only if it has no other point.
         let mut drawn =
             Vec::from_iter(arrows(series, positions, place).into_iter().map(|(point, arrow)| (point, arrow.tail())));
-        drawn.extend(series.points.iter().zip(positions.iter().copied()).filter(|(point, _)| plane(place).has(point)));
-        if place.names_ends
+        drawn.extend(
+            series.points.iter().zip(positions.iter().copied()).filter(|(point, _)| plane(place).contains(point)),
+        );
+        if place.has_end_labels
             && is_line(series)
             && !series.name.is_empty()
             && let Some(&(_, end)) = drawn.last()
         {
-            let text = shortened_line_name(&series.name, place.width);
-            let color = Style::numbered(series.color).text_color();
-            add_line_label(&mut labels, Label { text, color, series: &series.name, at: end, side: Side::Right });
+            let text = truncate_line_name(&series.name, place.figure_width);
+            let color = Style::from_index(series.color).text_color();
+            add_line_label(&mut labels, Label { text, color, series: &series.name, at: end, side: LabelSide::Right });
         }
         for (point, at) in drawn {
             let Some(label) = &point.label else { continue };
-            let text = shortened_line_name(label, place.width);
+            let text = truncate_line_name(label, place.figure_width);
             let color = if series.pale { GRAY } else { BLACK };
-            add_point_label(&mut labels, Label { text, color, series: &series.name, at, side: Side::Around });
+            add_point_label(&mut labels, Label { text, color, series: &series.name, at, side: LabelSide::Around });
         }
     }
     // Sorting makes labels keep their vertical order when they are moved apart.
@@ -517,23 +526,23 @@ fn labels(panel: &Panel, place: &PanelLayout, sight: &DrawnGeometry, canvas: &mu
     let labels = named(panel, sight, place);
     // Labels may lie beside the plot area, but not on the axes or on the texts above it.
     let Rect { x, y, width: wide, height } = place.area;
-    let wide = (wide + 210.0).min(place.width - 2.0 - x);
+    let wide = (wide + 210.0).min(place.figure_width - 2.0 - x);
     let bounds = Rect { x: x + 2.0, y: y - 4.0, width: wide, height: height + 2.0 };
     let wanted: Vec<LabelRequest> = labels
         .iter()
         .map(|label| LabelRequest {
-            at: label.at,
+            anchor: label.at,
             size: (width(&label.text, SMALL) + 2.0, SMALL + 2.0),
             side: label.side,
         })
         .collect();
-    let places = placed(&wanted, &sight.marks, &sight.lines, bounds);
+    let places = place_labels(&wanted, &sight.marks, &sight.lines, bounds);
     let placed: Vec<(Rect, &Label)> =
         places.into_iter().zip(&labels).filter_map(|(rect, label)| Some((rect?, label))).collect();
 
     // All leader lines are drawn before the labels, so that no label is struck through.
     for (rect, label) in &placed {
-        let near = rect.nearest(label.at);
+        let near = rect.nearest_point(label.at);
         let (dx, dy) = (near.0 - label.at.0, near.1 - label.at.1);
         if dx * dx + dy * dy > 11.0 * 11.0 {
             open_label(label, " leader", canvas);
@@ -542,16 +551,16 @@ fn labels(panel: &Panel, place: &PanelLayout, sight: &DrawnGeometry, canvas: &mu
         }
     }
     for (rect, label) in placed {
-        open_label(label, if label.side == Side::Right { " end" } else { "" }, canvas);
+        open_label(label, if label.side == LabelSide::Right { " end" } else { "" }, canvas);
         let corner = (rect.x + rect.width, rect.y + rect.height - 1.0);
-        rectangle((rect.x, rect.y + 1.0), corner, PAPER, canvas);
+        fill_rect((rect.x, rect.y + 1.0), corner, PAPER, canvas);
         canvas.text(&label.text, (rect.x + 1.0, rect.y + SMALL * 0.95), Align::Left, SMALL, label.color);
         canvas.close();
     }
 }
 
 fn open_label(label: &Label, class: &str, canvas: &mut dyn Canvas) {
-    let (x, y) = (tenths(label.at.0), tenths(label.at.1));
+    let (x, y) = (round_to_tenth(label.at.0), round_to_tenth(label.at.1));
     let series = escaped(label.series);
     canvas.open(&|| format!("class=\"label{class}\" data-x=\"{x}\" data-y=\"{y}\" data-series=\"{series}\""));
 }

@@ -2,14 +2,14 @@
 
 use std::borrow::Cow;
 
-use crate::canvas::{At, Blank, Canvas};
-use crate::facets::{self, Facets, Naming};
+use crate::canvas::{At, Canvas, NullCanvas};
+use crate::facets::{self, Facets, LabelPlacement};
 use crate::figure::Figure;
 use crate::grids::{self, Grids};
-use crate::layout::{Frame, Layout, Presentation, Sheet};
+use crate::layout::{Frame, Layout, RenderOptions, Sheet};
 use crate::scorecard::{self, Scorecard};
-use crate::stacks::{self, Stacks};
-use crate::strips::{self, Strips};
+use crate::stacks::{self, StackedBarChart};
+use crate::strips::{self, StripChart};
 use crate::svg::Svg;
 use crate::table::{self, Table};
 use crate::{draw, element, line_names, svg_of};
@@ -22,7 +22,7 @@ pub enum Drawing {
     /// A table of bars.
     Scorecard(Scorecard),
     /// Timelines below each other.
-    Strips(Strips),
+    Strips(StripChart),
     /// Panels in rows and columns.
     Facets(Facets),
     /// Tables of shaded numbers.
@@ -30,7 +30,7 @@ pub enum Drawing {
     /// Numbers with their intervals.
     Table(Table),
     /// Stacked bars.
-    Stacks(Stacks),
+    Stacks(StackedBarChart),
 }
 
 /// The texts around a drawing.
@@ -41,7 +41,7 @@ pub struct Caption<'a> {
     /// The heading of the drawing.
     pub title: &'a str,
     /// The line below the heading.
-    pub about: &'a str,
+    pub subtitle: &'a str,
     /// The lines below the drawing.
     pub notes: &'a [String],
 }
@@ -67,12 +67,14 @@ impl Drawing {
     pub fn caption(&self) -> Caption<'_> {
         match self {
             Drawing::Chart(Figure { name, title, about, notes, .. })
-            | Drawing::Facets(Facets { name, title, about, notes, .. })
-            | Drawing::Grids(Grids { name, title, about, notes, .. })
-            | Drawing::Table(Table { name, title, about, notes, .. })
-            | Drawing::Stacks(Stacks { name, title, about, notes, .. })
-            | Drawing::Strips(Strips { name, title, about, notes, .. })
-            | Drawing::Scorecard(Scorecard { name, title, about, notes, .. }) => Caption { name, title, about, notes },
+            | Drawing::Facets(Facets { name, title, subtitle: about, notes, .. })
+            | Drawing::Grids(Grids { name, title, subtitle: about, notes, .. })
+            | Drawing::Table(Table { name, title, subtitle: about, notes, .. })
+            | Drawing::Stacks(StackedBarChart { name, title, subtitle: about, notes, .. })
+            | Drawing::Strips(StripChart { name, title, subtitle: about, notes, .. })
+            | Drawing::Scorecard(Scorecard { name, title, subtitle: about, notes, .. }) => {
+                Caption { name, title, subtitle: about, notes }
+            }
         }
     }
 
@@ -83,8 +85,8 @@ impl Drawing {
             | Drawing::Facets(Facets { title, .. })
             | Drawing::Grids(Grids { title, .. })
             | Drawing::Table(Table { title, .. })
-            | Drawing::Stacks(Stacks { title, .. })
-            | Drawing::Strips(Strips { title, .. })
+            | Drawing::Stacks(StackedBarChart { title, .. })
+            | Drawing::Strips(StripChart { title, .. })
             | Drawing::Scorecard(Scorecard { title, .. }) => title,
         }
     }
@@ -96,8 +98,8 @@ impl Drawing {
             | Drawing::Facets(Facets { notes, .. })
             | Drawing::Grids(Grids { notes, .. })
             | Drawing::Table(Table { notes, .. })
-            | Drawing::Stacks(Stacks { notes, .. })
-            | Drawing::Strips(Strips { notes, .. })
+            | Drawing::Stacks(StackedBarChart { notes, .. })
+            | Drawing::Strips(StripChart { notes, .. })
             | Drawing::Scorecard(Scorecard { notes, .. }) => notes,
         }
     }
@@ -106,11 +108,11 @@ impl Drawing {
     /// draws with a factor for its height, and returns its bottom edge.
     fn framed<'a>(&self, sheet: &Sheet, body: impl Fn(&Frame, f64, &mut dyn Canvas) -> f64 + 'a) -> (At, Painter<'a>) {
         const TO_NOTES: f64 = 24.0;
-        let Caption { title, about, notes, .. } = self.caption();
+        let Caption { title, subtitle: about, notes, .. } = self.caption();
         let frame = Frame::new(title, about, notes, sheet);
         let height = |stretch: f64| {
-            let end = body(&frame, stretch, &mut Blank);
-            frame.bottom(end, end + TO_NOTES)
+            let end = body(&frame, stretch, &mut NullCanvas);
+            frame.total_height(end, end + TO_NOTES)
         };
         let wanted = sheet.height.map(|height| height / sheet.scale());
         // A binary search for the greatest stretch that fits the wanted height.
@@ -138,20 +140,20 @@ impl Drawing {
     /// Whether names at the ends of its lines would not tell these apart.
     pub fn needs_legend(&self, sheet: &Sheet) -> bool {
         match self {
-            Drawing::Chart(figure) => line_names::need_legend(figure, sheet.width / sheet.scale()),
+            Drawing::Chart(figure) => line_names::needs_legend(figure, sheet.width / sheet.scale()),
             Drawing::Facets(figure) => figure.needs_legend(),
             _ => false,
         }
     }
 
-    fn laid_out(&self, Presentation { sheet, has_legend }: Presentation) -> (At, Painter<'_>) {
+    fn laid_out(&self, RenderOptions { sheet, force_legend: has_legend }: RenderOptions) -> (At, Painter<'_>) {
         let sheet = &sheet;
         match self {
             Drawing::Facets(figure) => {
                 let original = *sheet;
                 let mut figure = if has_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
                 if sheet.is_slide()
-                    && figure.naming == Naming::Start
+                    && figure.label_placement == LabelPlacement::Start
                     && let Some(transposed) = figure.transposed()
                 {
                     figure = Cow::Owned(transposed);
@@ -171,7 +173,7 @@ impl Drawing {
             }
             Drawing::Table(table) => self.framed(sheet, move |frame, _, canvas| table::paint(table, frame, canvas)),
             Drawing::Chart(figure) => {
-                let layout = Layout::presented(figure, Presentation { sheet: *sheet, has_legend });
+                let layout = Layout::with_options(figure, RenderOptions { sheet: *sheet, force_legend: has_legend });
                 (layout.size, Box::new(move |canvas| draw::figure(figure, &layout, canvas)))
             }
             Drawing::Scorecard(card) => {
@@ -195,7 +197,7 @@ impl Drawing {
     }
 
     /// The drawing's height in pixels, which exceeds the sheet's height if the content does not fit.
-    pub fn height(&self, presentation: impl Into<Presentation>) -> f64 {
+    pub fn height(&self, presentation: impl Into<RenderOptions>) -> f64 {
         let presentation = presentation.into();
         self.laid_out(presentation).0.1 * presentation.sheet.scale()
     }
@@ -209,14 +211,14 @@ impl Drawing {
 
     /// The drawing as a PDF file.
     #[cfg(not(target_family = "wasm"))]
-    pub fn pdf(&self, presentation: impl Into<Presentation>) -> Vec<u8> {
+    pub fn pdf(&self, presentation: impl Into<RenderOptions>) -> Vec<u8> {
         let presentation = presentation.into();
         let (size, paint) = self.laid_out(presentation);
-        crate::pdf::file(self.caption().title, size, presentation.sheet.scale(), paint)
+        crate::pdf::render(self.caption().title, size, presentation.sheet.scale(), paint)
     }
 
     /// The drawing as an SVG file.
-    pub fn svg(&self, presentation: impl Into<Presentation>) -> Vec<u8> {
+    pub fn svg(&self, presentation: impl Into<RenderOptions>) -> Vec<u8> {
         let presentation = presentation.into();
         let (size, paint) = self.laid_out(presentation);
         svg_of(self.caption().title, size, &presentation.sheet, paint)
@@ -224,24 +226,24 @@ impl Drawing {
 
     /// The drawing as a PNG file, at twice the resolution of the SVG.
     #[cfg(not(target_family = "wasm"))]
-    pub fn png(&self, presentation: impl Into<Presentation>) -> Vec<u8> {
+    pub fn png(&self, presentation: impl Into<RenderOptions>) -> Vec<u8> {
         let presentation = presentation.into();
         let (size, mut paint) = self.laid_out(presentation);
         crate::png_on_sheet(size, &presentation.sheet, &mut paint)
     }
 
     /// The drawing as an SVG element for a page, without its caption.
-    pub fn element(&self) -> String {
+    pub fn svg_element(&self) -> String {
         if let Drawing::Chart(figure) = self {
             return element(figure);
         }
-        self.element_of_width(Sheet::default().width)
+        self.svg_element_with_width(Sheet::default().width)
     }
 
     /// As [`Drawing::element`], laid out for a width in pixels.
-    pub fn element_of_width(&self, width: f64) -> String {
-        let mut svg = Svg::in_page();
+    pub fn svg_element_with_width(&self, width: f64) -> String {
+        let mut svg = Svg::embedded();
         let size = self.paint(&Sheet { width, has_title: false, ..Sheet::default() }, &mut svg);
-        svg.element((0.0, 0.0), size)
+        svg.into_element((0.0, 0.0), size)
     }
 }

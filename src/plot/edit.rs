@@ -1,13 +1,13 @@
 //! What a user changes in a drawing: its labels, its styles and its axes.
 
 use crate::drawing::Drawing;
-use crate::facets::{Facets, Line, Stroke};
+use crate::facets::{Facets, Line, LineKind};
 use crate::figure::{Axis, Figure, Scale, Series, SeriesStyle};
 use crate::grids::Grids;
-use crate::legend::{Key, Sign};
+use crate::legend::{LegendEntry, LegendSymbol};
 use crate::scorecard::Scorecard;
-use crate::stacks::{Layer, Stacks};
-use crate::strips::Strips;
+use crate::stacks::{Layer, StackedBarChart};
+use crate::strips::StripChart;
 use crate::table::Table;
 
 fn of_axis(axis: &mut Axis) -> impl Iterator<Item = &mut String> {
@@ -34,7 +34,9 @@ impl Drawing {
                     }
                 }
             }
-            Drawing::Facets(Facets { title, about, x, y, rows, shelves, legend, notes, .. }) => {
+            Drawing::Facets(Facets {
+                title, subtitle: about, x, y, rows, zero_bands: shelves, legend, notes, ..
+            }) => {
                 labels.extend([title, about].into_iter().chain(notes).chain(shelves));
                 labels.extend(
                     x.iter_mut().chain([y]).flat_map(of_axis).chain(legend.iter_mut().map(|key| &mut key.text)),
@@ -43,18 +45,18 @@ impl Drawing {
                     labels.push(&mut row.title);
                     for panel in &mut row.panels {
                         labels.extend(panel.guides.iter_mut().map(|guide| &mut guide.label).chain([&mut panel.title]));
-                        labels.extend(panel.remarks.iter_mut().map(|(_, text)| text));
+                        labels.extend(panel.annotations.iter_mut().map(|(_, text)| text));
                         for Line { name, dots, .. } in &mut panel.lines {
                             labels.extend(dots.iter_mut().flat_map(|dot| &mut dot.point.label).chain([name]));
                         }
                     }
                 }
             }
-            Drawing::Grids(Grids { title, about, sections, legend, notes, .. }) => {
+            Drawing::Grids(Grids { title, subtitle: about, sections, legend, notes, .. }) => {
                 labels
                     .extend([title, about].into_iter().chain(notes).chain(legend.iter_mut().map(|key| &mut key.text)));
                 for section in sections {
-                    labels.extend([&mut section.title, &mut section.aside]);
+                    labels.extend([&mut section.title, &mut section.margin_note]);
                     for grid in &mut section.grids {
                         labels.push(&mut grid.title);
                         for side in [&mut grid.rows, &mut grid.columns] {
@@ -63,7 +65,15 @@ impl Drawing {
                     }
                 }
             }
-            Drawing::Scorecard(Scorecard { name: _, title, about, keys, columns, rows, notes }) => {
+            Drawing::Scorecard(Scorecard {
+                name: _,
+                title,
+                subtitle: about,
+                label_headings: keys,
+                columns,
+                rows,
+                notes,
+            }) => {
                 labels.extend([title, about].into_iter().chain(notes).chain(keys));
                 labels
                     .extend(columns.iter_mut().flat_map(|column| column.details.iter_mut().chain([&mut column.title])));
@@ -73,18 +83,27 @@ impl Drawing {
                     labels.extend(row.labels.iter_mut().chain([&mut row.remark]));
                 }
             }
-            Drawing::Table(Table { name: _, title, about, keys, columns, rows, notes }) => {
+            Drawing::Table(Table { name: _, title, subtitle: about, label_headings: keys, columns, rows, notes }) => {
                 labels.extend([title, about].into_iter().chain(notes).chain(keys));
                 labels.extend(columns.iter_mut().map(|column| &mut column.heading));
                 labels.extend(rows.iter_mut().flat_map(|row| &mut row.labels));
             }
-            Drawing::Stacks(Stacks { name: _, title, about, x_label, layers, rows, panels, notes }) => {
+            Drawing::Stacks(StackedBarChart {
+                name: _,
+                title,
+                subtitle: about,
+                x_label,
+                layers,
+                rows,
+                panels,
+                notes,
+            }) => {
                 labels.extend([title, about, x_label].into_iter().chain(notes));
                 labels.extend(layers.iter_mut().map(|layer| &mut layer.name));
                 labels.extend(rows.iter_mut().map(|row| &mut row.label));
                 labels.extend(panels.iter_mut().map(|panel| &mut panel.title));
             }
-            Drawing::Strips(Strips { name: _, title, about, legend, groups, notes }) => {
+            Drawing::Strips(StripChart { name: _, title, subtitle: about, legend, groups, notes }) => {
                 labels.extend([title, about].into_iter().chain(notes).chain(legend));
                 for group in groups {
                     labels.extend(group.strips.iter_mut().map(|strip| &mut strip.label).chain([&mut group.x_label]));
@@ -108,17 +127,17 @@ impl Drawing {
             Drawing::Facets(Facets { rows, legend, .. }) => {
                 let lines = rows.iter_mut().flat_map(|row| &mut row.panels).flat_map(|panel| &mut panel.lines);
                 for Line { name, style, .. } in
-                    lines.filter(|line| !matches!(line.stroke, Stroke::Reference | Stroke::Crosses))
+                    lines.filter(|line| !matches!(line.kind, LineKind::Reference | LineKind::Crosses))
                 {
                     styles.push((name, style));
                 }
-                for Key { sign, text } in legend {
-                    if let Sign::Series(style) = sign {
+                for LegendEntry { symbol: sign, text } in legend {
+                    if let LegendSymbol::Series(style) = sign {
                         styles.push((text, style));
                     }
                 }
             }
-            Drawing::Stacks(Stacks { layers, .. }) => {
+            Drawing::Stacks(StackedBarChart { layers, .. }) => {
                 for Layer { name, style } in layers {
                     styles.push((name, style));
                 }

@@ -12,8 +12,8 @@ pub(crate) use layout::paint;
 use std::borrow::Cow;
 
 use crate::figure::{Axis, Point};
-use crate::legend::{Key, Sign};
-use crate::line_names::have_ends_that_meet;
+use crate::legend::{LegendEntry, LegendSymbol};
+use crate::line_names::has_overlapping_ends;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Facets {
@@ -21,7 +21,7 @@ pub struct Facets {
     pub name: String,
     pub title: String,
     /// One line below the title.
-    pub about: String,
+    pub subtitle: String,
     /// The horizontal axes. Panels of one axis are drawn to one scale.
     pub x: Vec<Axis>,
     pub y: Axis,
@@ -29,22 +29,22 @@ pub struct Facets {
     /// wide sheet.
     pub rows: Vec<PanelRow>,
     /// The names of the shelves (strips for zeros) below the vertical axis, from the top. An empty shelf is not drawn.
-    pub shelves: Vec<String>,
-    pub naming: Naming,
-    pub legend: Vec<Key>,
+    pub zero_bands: Vec<String>,
+    pub label_placement: LabelPlacement,
+    pub legend: Vec<LegendEntry>,
     pub notes: Vec<String>,
 }
 
 /// Where the name of a line stands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Naming {
+pub enum LabelPlacement {
     /// Before its first point.
     Start,
     /// After its last point.
     End,
     /// Wherever there is room along it.
-    Along,
+    AlongLine,
     /// In the legend, for lines that may lie on each other.
     Legend,
 }
@@ -59,11 +59,11 @@ pub struct PanelRow {
 pub struct Facet {
     pub title: String,
     /// The index of the panel's horizontal axis.
-    pub x: usize,
+    pub x_axis_index: usize,
     pub guides: Vec<Guide>,
     pub lines: Vec<Line>,
     /// Texts that are shown on a shelf instead of markers, each with the index of its shelf.
-    pub remarks: Vec<(usize, String)>,
+    pub annotations: Vec<(usize, String)>,
     pub shades: Vec<crate::figure::Shade>,
 }
 
@@ -74,7 +74,7 @@ pub struct Guide {
     pub x: f64,
     pub label: String,
     /// What stands below a guide beyond the axis, in place of a tick, with a line for each word.
-    pub foot: String,
+    pub tick_label: String,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -82,17 +82,17 @@ pub struct Line {
     pub name: String,
     /// The number of its [`Style`](crate::Style), or of the dashes of a reference.
     pub style: usize,
-    pub stroke: Stroke,
+    pub kind: LineKind,
     pub dots: Vec<Dot>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Stroke {
+pub enum LineKind {
     /// Marks with bars for their intervals, and a line through them.
-    Joined,
+    ConnectedMarkers,
     /// Markers with bars for their intervals, and no connecting line.
-    Marks,
+    Markers,
     /// A line with a band for its intervals.
     Band,
     /// Crosses, which the legend explains.
@@ -109,7 +109,7 @@ pub struct Dot {
     pub point: Point,
     pub is_hollow: bool,
     /// The index of the shelf that the dot lies on, if its value is zero.
-    pub shelf: Option<usize>,
+    pub zero_band: Option<usize>,
     /// The index of the guide that the dot belongs to.
     pub guide: Option<usize>,
 }
@@ -126,9 +126,13 @@ impl Facets {
     }
 
     /// A key for each name of a line.
-    fn line_keys(&self) -> Vec<Key> {
+    fn line_keys(&self) -> Vec<LegendEntry> {
         let mut keys = Vec::new();
-        for key in self.panels().flat_map(Facet::named_lines).map(|line| Sign::Series(line.style).means(&line.name)) {
+        for key in self
+            .panels()
+            .flat_map(Facet::named_lines)
+            .map(|line| LegendSymbol::Series(line.style).with_label(&line.name))
+        {
             if !keys.contains(&key) {
                 keys.push(key);
             }
@@ -138,25 +142,27 @@ impl Facets {
 
     /// Whether it has a legend for its lines, or a line ends on another. On a shelf, the names have room beside their line.
     pub(crate) fn needs_legend(&self) -> bool {
-        match self.naming {
-            Naming::Legend => self.line_keys().len() > 1,
-            Naming::End => self.shelves.is_empty() && self.panels().any(|panel| self.has_ambiguous_line_ends(panel)),
-            Naming::Start | Naming::Along => false,
+        match self.label_placement {
+            LabelPlacement::Legend => self.line_keys().len() > 1,
+            LabelPlacement::End => {
+                self.zero_bands.is_empty() && self.panels().any(|panel| self.has_ambiguous_line_ends(panel))
+            }
+            LabelPlacement::Start | LabelPlacement::AlongLine => false,
         }
     }
 
     fn has_ambiguous_line_ends(&self, panel: &Facet) -> bool {
         let lines = panel.named_lines().map(|line| (&line.name[..], line.dots.iter().map(|dot| &dot.point).collect()));
-        have_ends_that_meet([&self.x[panel.x], &self.y], &Vec::from_iter(lines))
+        has_overlapping_ends([&self.x[panel.x_axis_index], &self.y], &Vec::from_iter(lines))
     }
 
     /// The figure with a legend in place of the names at the ends of its lines.
     pub(crate) fn with_legend(&self) -> Cow<'_, Facets> {
-        if self.naming != Naming::End || self.line_keys().len() < 2 {
+        if self.label_placement != LabelPlacement::End || self.line_keys().len() < 2 {
             return Cow::Borrowed(self);
         }
         Cow::Owned(Facets {
-            naming: Naming::Legend,
+            label_placement: LabelPlacement::Legend,
             legend: [self.line_keys(), self.legend.clone()].concat(),
             ..self.clone()
         })
@@ -192,7 +198,7 @@ impl Facet {
     }
 
     fn named_lines(&self) -> impl Iterator<Item = &Line> {
-        let is_named = |line: &&Line| !matches!(line.stroke, Stroke::Crosses | Stroke::Reference);
+        let is_named = |line: &&Line| !matches!(line.kind, LineKind::Crosses | LineKind::Reference);
         self.lines.iter().filter(is_named).filter(|line| !line.name.is_empty())
     }
 }

@@ -128,7 +128,7 @@ pub fn stairs(points: &[(f64, f64)]) -> Vec<(f64, f64)> {
     steps.chain(points.last().copied()).collect()
 }
 /// The corners of a line. A point with a horizontal interval is a level step across it.
-pub(crate) fn corners<'a>(points: impl Iterator<Item = &'a Point>) -> Vec<Point> {
+pub(crate) fn line_vertices<'a>(points: impl Iterator<Item = &'a Point>) -> Vec<Point> {
     let of = |point: &'a Point| {
         point
             .x_interval

@@ -8,15 +8,15 @@ use ab_glyph::{Font, FontRef, GlyphId};
 /// Size of the title.
 pub const TITLE: f64 = 20.0;
 /// The font size of the subtitle and of the names of axes.
-pub const TEXT: f64 = 13.0;
+pub const BODY_SIZE: f64 = 13.0;
 /// Size of ticks, labels and notes.
 pub const SMALL: f64 = 12.0;
 
 /// The font as a file.
-pub const BYTES: &[u8] = include_bytes!("DejaVuSans-subset.ttf");
+pub const FONT_BYTES: &[u8] = include_bytes!("DejaVuSans-subset.ttf");
 
 pub fn font() -> FontRef<'static> {
-    FontRef::try_from_slice(BYTES).expect("the font in the program is one")
+    FontRef::try_from_slice(FONT_BYTES).expect("the font in the program is one")
 }
 
 /// Units of the font in one em.
@@ -26,7 +26,7 @@ pub fn units_per_em(font: &FontRef<'_>) -> f64 {
 
 #[cfg(not(target_family = "wasm"))]
 /// Height of a line in ems, from the lowest to the highest letter.
-pub fn line_per_em() -> f64 {
+pub fn line_height_em() -> f64 {
     f64::from(font().height_unscaled()) / units_per_em(&font())
 }
 
@@ -37,13 +37,13 @@ pub fn width(text: &str, size: f64) -> f64 {
 }
 
 /// The width of the widest text; 0 if there are no texts.
-pub fn widest(texts: impl IntoIterator<Item = impl AsRef<str>>, size: f64) -> f64 {
+pub fn max_text_width(texts: impl IntoIterator<Item = impl AsRef<str>>, size: f64) -> f64 {
     texts.into_iter().map(|text| width(text.as_ref(), size)).fold(0.0, f64::max)
 }
 
 /// The least width in which [`wrapped`] shortens nothing of a text.
-pub fn least_width(text: &str, size: f64) -> f64 {
-    widest(text.split_ascii_whitespace().flat_map(|word| word.split_inclusive('_')), size)
+pub fn min_wrap_width(text: &str, size: f64) -> f64 {
+    max_text_width(text.split_ascii_whitespace().flat_map(|word| word.split_inclusive('_')), size)
 }
 
 /// Whether the font has a character. One that it lacks is drawn as a box.

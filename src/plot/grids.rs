@@ -6,23 +6,23 @@ mod draw;
 
 pub(crate) use draw::paint;
 
-use crate::legend::Key;
+use crate::legend::LegendEntry;
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Grids {
     /// The value that gets the darkest shade. Figures that are compared with each other use the same value.
-    pub darkest: f64,
+    pub scale_max: f64,
     /// The value that gets the lightest shade.
-    pub lightest: f64,
+    pub scale_min: f64,
     /// Whether the values are shares.
-    pub has_shares: bool,
+    pub is_percent: bool,
     /// The stem of the figure's file names.
     pub name: String,
     pub title: String,
     /// One line below the title.
-    pub about: String,
+    pub subtitle: String,
     pub sections: Vec<Section>,
-    pub legend: Vec<Key>,
+    pub legend: Vec<LegendEntry>,
     pub notes: Vec<String>,
 }
 
@@ -31,22 +31,22 @@ pub struct Grids {
 pub struct Section {
     pub title: String,
     /// A text that explains the margins. The text is drawn beside the title if it fits there, and otherwise below.
-    pub aside: String,
+    pub margin_note: String,
     pub grids: Vec<Grid>,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Grid {
     pub title: String,
-    pub rows: Side,
-    pub columns: Side,
+    pub rows: GridAxis,
+    pub columns: GridAxis,
     /// By row, then by column; `None` is left blank.
     pub cells: Vec<Vec<Option<Cell>>>,
 }
 
 /// The rows or the columns of a grid.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Side {
+pub struct GridAxis {
     /// The name of the parameter whose values the labels are.
     pub key: String,
     pub labels: Vec<String>,
@@ -64,7 +64,7 @@ pub struct Cell {
     /// The interval in words, for a second line; may be empty.
     pub detail: String,
     /// Whether the cell lies beyond the heavy line that divides the grid, as where quorums overlap.
-    pub is_beyond: bool,
+    pub is_past_boundary: bool,
     /// The setting of a sweep that the cell shows. On a page, a click selects that setting.
     pub setting: u64,
 }

@@ -9,7 +9,7 @@ pub struct Rect {
 }
 
 impl Rect {
-    pub fn around((x, y): (f64, f64), width: f64, height: f64) -> Rect {
+    pub fn centered_at((x, y): (f64, f64), width: f64, height: f64) -> Rect {
         Rect { x: x - width / 2.0, y: y - height / 2.0, width, height }
     }
 
@@ -30,18 +30,18 @@ impl Rect {
     }
 
     /// The point of this rectangle that is nearest to the given point.
-    pub fn nearest(&self, (x, y): (f64, f64)) -> (f64, f64) {
+    pub fn nearest_point(&self, (x, y): (f64, f64)) -> (f64, f64) {
         (x.clamp(self.x, self.x + self.width), y.clamp(self.y, self.y + self.height))
     }
 
     /// The distance from this rectangle to a point.
     pub fn distance(&self, (x, y): (f64, f64)) -> f64 {
-        let near = self.nearest((x, y));
+        let near = self.nearest_point((x, y));
         ((near.0 - x) * (near.0 - x) + (near.1 - y) * (near.1 - y)).sqrt()
     }
 
     /// Whether a line segment passes through this rectangle.
-    pub fn is_crossed(&self, (from, to): Segment) -> bool {
+    pub fn intersects_segment(&self, (from, to): Segment) -> bool {
         // Clips the segment's parameter range, from 0 to 1, against all four sides (Liang and Barsky 1984).
         let (dx, dy) = (to.0 - from.0, to.1 - from.1);
         let mut enter = 0.0_f64;
@@ -72,15 +72,15 @@ pub type Segment = ((f64, f64), (f64, f64));
 /// A label to be placed.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct LabelRequest {
-    pub at: (f64, f64),
+    pub anchor: (f64, f64),
     pub size: (f64, f64),
     /// The side of the target that is tried first.
-    pub side: Side,
+    pub side: LabelSide,
 }
 
 /// The preferred position of a label relative to its target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Side {
+pub enum LabelSide {
     /// Anywhere around a point.
     Around,
     /// To the right of the end of a line, higher or lower if need be.
@@ -92,13 +92,13 @@ const RINGS: u32 = 14;
 
 /// Finds a box for each label, in order. Boxes lie inside `bounds`, do not overlap, are as near as possible to their
 /// targets, and cover as few markers and lines as possible. A label without room gets `None`.
-pub fn placed(labels: &[LabelRequest], marks: &[Rect], lines: &[Segment], bounds: Rect) -> Vec<Option<Rect>> {
+pub fn place_labels(labels: &[LabelRequest], marks: &[Rect], lines: &[Segment], bounds: Rect) -> Vec<Option<Rect>> {
     let mut obstacles = Obstacles { marks, lines, bounds, taken: Vec::new() };
     let mut places = Vec::new();
     for label in labels {
         let mut place = obstacles.cheapest_place(label);
         // If other lines cross the right side of a line's end, the label goes to the other side if that is free.
-        if label.side == Side::Right && place.is_some_and(|rect| obstacles.lines_through(&rect) > 0) {
+        if label.side == LabelSide::Right && place.is_some_and(|rect| obstacles.lines_through(&rect) > 0) {
             place = (0..4).flat_map(|ring| around(label, ring)).find(|rect| obstacles.is_free(rect)).or(place);
         }
         if let Some(rect) = place {
@@ -123,8 +123,8 @@ impl Obstacles<'_> {
         let mut best: Option<(f64, Rect)> = None;
         for ring in 0..RINGS {
             let candidates = match label.side {
-                Side::Around => around(label, ring).to_vec(),
-                Side::Right => beside(label, ring),
+                LabelSide::Around => around(label, ring).to_vec(),
+                LabelSide::Right => beside(label, ring),
             };
             for (order, rect) in candidates.into_iter().enumerate().filter(|(_, rect)| self.allows(rect)) {
                 let cost = f64::from(ring) * 10.0 + order as f64 * 1.5 + self.cost_of_clutter(label, &rect);
@@ -142,10 +142,11 @@ impl Obstacles<'_> {
 
     fn cost_of_clutter(&self, label: &LabelRequest, rect: &Rect) -> f64 {
         let mut cost = 40 * self.marks_under(rect) + 30 * self.lines_through(rect).min(4);
-        if label.side == Side::Around {
-            let leader = (label.at, rect.nearest(label.at));
-            let other_marks = self.marks.iter().filter(|mark| !mark.overlaps(&Rect::around(label.at, 1.0, 1.0)));
-            cost += 30 * self.taken.iter().chain(other_marks).filter(|other| other.is_crossed(leader)).count();
+        if label.side == LabelSide::Around {
+            let leader = (label.anchor, rect.nearest_point(label.anchor));
+            let other_marks =
+                self.marks.iter().filter(|mark| !mark.overlaps(&Rect::centered_at(label.anchor, 1.0, 1.0)));
+            cost += 30 * self.taken.iter().chain(other_marks).filter(|other| other.intersects_segment(leader)).count();
         }
         cost as f64
     }
@@ -163,13 +164,13 @@ impl Obstacles<'_> {
     }
 
     fn lines_through(&self, rect: &Rect) -> usize {
-        self.lines.iter().filter(|line| rect.is_crossed(**line)).count()
+        self.lines.iter().filter(|line| rect.intersects_segment(**line)).count()
     }
 }
 
 /// The centres of labels in a row or a column, given each label's preferred centre and its length. The labels keep
 /// their order, and overlapping ones move apart around their common centre, between `from` and `to`.
-pub fn spread(wanted: &[(f64, f64)], from: f64, to: f64) -> Vec<f64> {
+pub fn spread_labels(wanted: &[(f64, f64)], from: f64, to: f64) -> Vec<f64> {
     /// Labels that touch each other.
     struct Run {
         labels: Vec<usize>,
@@ -205,7 +206,7 @@ pub fn spread(wanted: &[(f64, f64)], from: f64, to: f64) -> Vec<f64> {
 /// Candidate boxes to the right of a point, above and below it, followed by the boxes around it.
 fn beside(label: &LabelRequest, ring: u32) -> Vec<Rect> {
     let (width, height) = label.size;
-    let (x, y) = (label.at.0 + 9.0, label.at.1 - height / 2.0);
+    let (x, y) = (label.anchor.0 + 9.0, label.anchor.1 - height / 2.0);
     let shift = f64::from(ring) * height * 0.5;
     let mut places: Vec<Rect> = [y - shift, y + shift].into_iter().map(|y| Rect { x, y, width, height }).collect();
     // The ends of lines that end early are better labelled close by than far off to the right.
@@ -219,7 +220,7 @@ fn beside(label: &LabelRequest, ring: u32) -> Vec<Rect> {
 fn around(label: &LabelRequest, ring: u32) -> [Rect; 8] {
     let (width, height) = label.size;
     let gap = 7.0 + f64::from(ring) * height * 0.55;
-    let (x, y) = label.at;
+    let (x, y) = label.anchor;
     let place = |x: f64, y: f64| Rect { x, y, width, height };
     let right = x + gap;
     let left = x - gap - width;
@@ -246,16 +247,17 @@ mod tests {
 
     #[test]
     fn a_label_alone_is_to_the_right() {
-        let label = LabelRequest { at: (100.0, 100.0), size: (40.0, 12.0), side: Side::Around };
-        let places = placed(&[label], &[], &[], BOUNDS);
+        let label = LabelRequest { anchor: (100.0, 100.0), size: (40.0, 12.0), side: LabelSide::Around };
+        let places = place_labels(&[label], &[], &[], BOUNDS);
         assert_eq!(places, [Some(Rect { x: 107.0, y: 94.0, width: 40.0, height: 12.0 })]);
     }
 
     #[test]
     fn labels_of_one_point_do_not_overlap() {
-        let labels: Vec<LabelRequest> =
-            (0..12).map(|_| LabelRequest { at: (200.0, 150.0), size: (40.0, 12.0), side: Side::Around }).collect();
-        let places: Vec<Rect> = placed(&labels, &[], &[], BOUNDS).into_iter().flatten().collect();
+        let labels: Vec<LabelRequest> = (0..12)
+            .map(|_| LabelRequest { anchor: (200.0, 150.0), size: (40.0, 12.0), side: LabelSide::Around })
+            .collect();
+        let places: Vec<Rect> = place_labels(&labels, &[], &[], BOUNDS).into_iter().flatten().collect();
         assert_eq!(places.len(), 12, "all have a place");
         for (at, place) in places.iter().enumerate() {
             assert!(BOUNDS.contains(place));
@@ -265,19 +267,19 @@ mod tests {
 
     #[test]
     fn a_label_keeps_off_lines_and_marks() {
-        let label = LabelRequest { at: (100.0, 100.0), size: (40.0, 12.0), side: Side::Around };
+        let label = LabelRequest { anchor: (100.0, 100.0), size: (40.0, 12.0), side: LabelSide::Around };
         let line = ((100.0, 100.0), (300.0, 100.0));
-        let place = placed(&[label], &[], &[line], BOUNDS)[0].expect("there is room");
-        assert!(!place.is_crossed(line), "{place:?}");
-        let mark = Rect::around((120.0, 100.0), 10.0, 10.0);
-        let place = placed(&[label], &[mark], &[], BOUNDS)[0].expect("there is room");
+        let place = place_labels(&[label], &[], &[line], BOUNDS)[0].expect("there is room");
+        assert!(!place.intersects_segment(line), "{place:?}");
+        let mark = Rect::centered_at((120.0, 100.0), 10.0, 10.0);
+        let place = place_labels(&[label], &[mark], &[], BOUNDS)[0].expect("there is room");
         assert!(!place.overlaps(&mark), "{place:?}");
     }
 
     #[test]
     fn names_of_lines_that_end_together_stand_below_each_other() {
-        let labels = [LabelRequest { at: (300.0, 100.0), size: (40.0, 12.0), side: Side::Right }; 4];
-        let places: Vec<Rect> = placed(&labels, &[], &[], BOUNDS).into_iter().flatten().collect();
+        let labels = [LabelRequest { anchor: (300.0, 100.0), size: (40.0, 12.0), side: LabelSide::Right }; 4];
+        let places: Vec<Rect> = place_labels(&labels, &[], &[], BOUNDS).into_iter().flatten().collect();
         let mut heights: Vec<f64> = places.iter().map(|rect| rect.y).collect();
         heights.sort_by(f64::total_cmp);
         assert_eq!(heights, [70.0, 82.0, 94.0, 106.0], "by turns above and below");
@@ -286,30 +288,30 @@ mod tests {
 
     #[test]
     fn the_name_of_a_line_is_not_struck_through_by_the_next() {
-        let label = LabelRequest { at: (100.0, 100.0), size: (40.0, 12.0), side: Side::Right };
+        let label = LabelRequest { anchor: (100.0, 100.0), size: (40.0, 12.0), side: LabelSide::Right };
         let next = ((120.0, 0.0), (120.0, 300.0));
-        let place = placed(&[label], &[], &[next], BOUNDS)[0].expect("there is room");
+        let place = place_labels(&[label], &[], &[next], BOUNDS)[0].expect("there is room");
         assert_eq!((place.x, place.y), (53.0, 94.0), "to the left");
     }
 
     #[test]
     fn labels_in_a_row_move_apart_only_as_far_as_they_must() {
         let wanted = [(51.0, 10.0), (49.0, 10.0), (20.0, 10.0), (99.0, 10.0)];
-        assert_eq!(spread(&wanted, 0.0, 100.0), [55.0, 45.0, 20.0, 95.0]);
+        assert_eq!(spread_labels(&wanted, 0.0, 100.0), [55.0, 45.0, 20.0, 95.0]);
     }
 
     #[test]
     fn a_label_without_room_is_left_out() {
-        let label = LabelRequest { at: (100.0, 100.0), size: (500.0, 12.0), side: Side::Around };
-        assert_eq!(placed(&[label], &[], &[], BOUNDS), [None]);
+        let label = LabelRequest { anchor: (100.0, 100.0), size: (500.0, 12.0), side: LabelSide::Around };
+        assert_eq!(place_labels(&[label], &[], &[], BOUNDS), [None]);
     }
 
     #[test]
     fn lines_cross_rectangles_or_do_not() {
         let rect = Rect { x: 10.0, y: 10.0, width: 10.0, height: 10.0 };
-        assert!(rect.is_crossed(((0.0, 15.0), (30.0, 15.0))));
-        assert!(rect.is_crossed(((12.0, 12.0), (13.0, 13.0))));
-        assert!(!rect.is_crossed(((0.0, 0.0), (30.0, 5.0))));
-        assert!(!rect.is_crossed(((0.0, 30.0), (5.0, 0.0))));
+        assert!(rect.intersects_segment(((0.0, 15.0), (30.0, 15.0))));
+        assert!(rect.intersects_segment(((12.0, 12.0), (13.0, 13.0))));
+        assert!(!rect.intersects_segment(((0.0, 0.0), (30.0, 5.0))));
+        assert!(!rect.intersects_segment(((0.0, 30.0), (5.0, 0.0))));
     }
 }

@@ -1,18 +1,18 @@
 //! The layout of a chart, in pixels from the upper left corner.
 
-use super::axis::{Room, Ruler};
-use super::font::{SMALL, TEXT, TITLE, fitting, width, wrapped};
+use super::axis::{AxisMapping, AxisPadding};
+use super::font::{BODY_SIZE, SMALL, TITLE, fitting, width, wrapped};
 use super::labels::Rect;
-use super::line_names::{is_line, need_legend, shortened_line_name, suit_legend};
+use super::line_names::{can_use_legend, is_line, needs_legend, truncate_line_name};
 use crate::figure::{Axis, Figure, Panel, Point, Scale, Series, SeriesStyle};
 
 /// The width of a figure for a screen. Panels grow with the figure up to this width.
 const WIDTH: f64 = 960.0;
 const GROWN: f64 = 680.0;
 /// The line height of small text.
-pub const LINE: f64 = 17.0;
+pub const LINE_HEIGHT: f64 = 17.0;
 /// The distance between two lines of small text within one label.
-pub const TIGHT_LINE: f64 = 14.0;
+pub const TIGHT_LINE_HEIGHT: f64 = 14.0;
 /// Names of settings are shortened to this part of the width.
 const NAME_WIDTH: f64 = 0.45;
 /// The greatest length of a name that is turned upright.
@@ -66,16 +66,16 @@ impl Sheet {
 
 /// How a drawing is put on a sheet.
 #[derive(Clone, Copy, Debug)]
-pub struct Presentation {
+pub struct RenderOptions {
     /// The sheet.
     pub sheet: Sheet,
     /// Whether lines are named in a legend even if names at their ends would do, as in the other figures of a set.
-    pub has_legend: bool,
+    pub force_legend: bool,
 }
 
-impl From<&Sheet> for Presentation {
-    fn from(sheet: &Sheet) -> Presentation {
-        Presentation { sheet: *sheet, has_legend: false }
+impl From<&Sheet> for RenderOptions {
+    fn from(sheet: &Sheet) -> RenderOptions {
+        RenderOptions { sheet: *sheet, force_legend: false }
     }
 }
 
@@ -86,7 +86,7 @@ pub struct Frame {
     /// The free margin on all sides.
     pub margin: f64,
     pub title: Vec<String>,
-    pub about: Vec<String>,
+    pub subtitle: Vec<String>,
     pub notes: Vec<String>,
     /// The top edge of the drawing.
     pub top: f64,
@@ -96,24 +96,25 @@ impl Frame {
     pub fn new(title: &str, about: &str, notes: &[String], sheet: &Sheet) -> Frame {
         let width = sheet.width / sheet.scale();
         if !sheet.has_title {
-            return Frame { width, margin: 6.0, title: Vec::new(), about: Vec::new(), notes: Vec::new(), top: 6.0 };
+            return Frame { width, margin: 6.0, title: Vec::new(), subtitle: Vec::new(), notes: Vec::new(), top: 6.0 };
         }
         let margin = if width >= GROWN { 24.0 } else { 12.0 };
         let room = width - 2.0 * margin;
         let title = wrapped(title, TITLE, room);
-        let about = wrapped(about, TEXT, room);
+        let about = wrapped(about, BODY_SIZE, room);
         let notes = if sheet.is_slide() {
             wrapped(&notes.join(" "), SMALL, room)
         } else {
             notes.iter().flat_map(|note| wrapped(note, SMALL, room)).collect()
         };
         let top = margin + TITLE + (title.len().max(1) - 1) as f64 * 26.0 + about.len() as f64 * 19.0 + 16.0;
-        Frame { width, margin, title, about, notes, top }
+        Frame { width, margin, title, subtitle: about, notes, top }
     }
 
     /// The height of the picture, from the end of the drawing and the base line of the first note.
-    pub fn bottom(&self, drawing: f64, first_note: f64) -> f64 {
-        let end = if self.notes.is_empty() { drawing } else { first_note + (self.notes.len() - 1) as f64 * LINE };
+    pub fn total_height(&self, drawing: f64, first_note: f64) -> f64 {
+        let end =
+            if self.notes.is_empty() { drawing } else { first_note + (self.notes.len() - 1) as f64 * LINE_HEIGHT };
         (end + self.margin * 0.75).ceil()
     }
 }
@@ -128,28 +129,28 @@ pub struct Layout {
     /// The panels, from the top.
     pub panels: Vec<PanelLayout>,
     /// The labels of shades: the index of the shade, and the position at which its text begins.
-    pub shades: Vec<(usize, f64, f64)>,
+    pub shade_labels: Vec<(usize, f64, f64)>,
     /// The approximate distance between ticks of the horizontal axis.
-    pub x_apart: f64,
+    pub x_tick_spacing: f64,
     /// The names on the horizontal axis, if they do not fit side by side in one line.
-    pub x_names: Option<Names>,
+    pub x_categories: Option<CategoryLabels>,
     /// Base line of the horizontal axis' name.
-    pub x_label: f64,
+    pub x_label_baseline: f64,
     /// Base line of the first note.
-    pub notes: f64,
+    pub notes_baseline: f64,
 }
 
 /// The names of a categorical axis, each in short lines or else turned upright. A bar without its name means nothing.
-pub struct Names {
+pub struct CategoryLabels {
     pub lines: Vec<Vec<String>>,
-    pub are_upright: bool,
+    pub is_rotated: bool,
 }
 
-impl Names {
+impl CategoryLabels {
     /// `None` if the names need no such help, or are too many for it.
-    fn new(axis: &Axis, ruler: &Ruler, full: f64) -> Option<Names> {
-        let (Scale::Names(names), Some(room)) = (&axis.scale, ruler.name_width()) else { return None };
-        if !(TIGHT_LINE..x_apart(axis, full)).contains(&room) {
+    fn new(axis: &Axis, ruler: &AxisMapping, full: f64) -> Option<CategoryLabels> {
+        let (Scale::Names(names), Some(room)) = (&axis.scale, ruler.category_width()) else { return None };
+        if !(TIGHT_LINE_HEIGHT..x_apart(axis, full)).contains(&room) {
             return None;
         }
         let mut lines = Vec::from_iter(names.iter().map(|name| wrapped(name, SMALL, room - 4.0)));
@@ -158,32 +159,32 @@ impl Names {
         if are_upright {
             lines = names.iter().map(|name| vec![fitting(name, SMALL, UPRIGHT_NAME)]).collect();
         }
-        Some(Names { lines, are_upright })
+        Some(CategoryLabels { lines, is_rotated: are_upright })
     }
 
     /// How much higher they are than one line.
     fn extra_height(&self) -> f64 {
         let height = |lines: &Vec<String>| {
-            if self.are_upright { width(&lines[0], SMALL) } else { lines.len() as f64 * TIGHT_LINE }
+            if self.is_rotated { width(&lines[0], SMALL) } else { lines.len() as f64 * TIGHT_LINE_HEIGHT }
         };
-        self.lines.iter().map(height).fold(TIGHT_LINE, f64::max) - TIGHT_LINE
+        self.lines.iter().map(height).fold(TIGHT_LINE_HEIGHT, f64::max) - TIGHT_LINE_HEIGHT
     }
 }
 
 /// The position and the axes of a panel.
 pub struct PanelLayout {
     /// Width of the whole figure.
-    pub width: f64,
+    pub figure_width: f64,
     /// The area of the data.
     pub area: Rect,
     /// Base line of the name of the vertical axis.
-    pub label: f64,
-    pub x: Ruler,
-    pub y: Ruler,
+    pub label_baseline: f64,
+    pub x: AxisMapping,
+    pub y: AxisMapping,
     /// The approximate distance between ticks of the vertical axis.
-    pub y_apart: f64,
+    pub y_tick_spacing: f64,
     /// Whether lines are named at their ends.
-    pub names_ends: bool,
+    pub has_end_labels: bool,
 }
 
 /// The width of the symbol of a series in the legend, and its name there.
@@ -193,7 +194,7 @@ pub fn legend_entry(series: &Series, full: f64) -> (f64, String) {
     } else if series.mark == SeriesStyle::Bars {
         (16.0, fitting(&series.name, SMALL, LEGEND_WIDTH * full))
     } else {
-        (16.0, shortened_line_name(&series.name, full))
+        (16.0, truncate_line_name(&series.name, full))
     }
 }
 
@@ -232,12 +233,12 @@ fn y_axis_with_default_limit(panel: &Panel) -> Axis {
 impl Layout {
     /// Lays out a figure, scaling its panels to the sheet's height as far as they stay legible.
     pub fn new(figure: &Figure, sheet: &Sheet) -> Layout {
-        Layout::presented(figure, sheet.into())
+        Layout::with_options(figure, sheet.into())
     }
 
     /// As [`Layout::new`], perhaps with a legend that only another figure needs.
-    pub fn presented(figure: &Figure, Presentation { sheet, has_legend }: Presentation) -> Layout {
-        let has_legend = has_legend && suit_legend(figure) || need_legend(figure, sheet.width / sheet.scale());
+    pub fn with_options(figure: &Figure, RenderOptions { sheet, force_legend: has_legend }: RenderOptions) -> Layout {
+        let has_legend = has_legend && can_use_legend(figure) || needs_legend(figure, sheet.width / sheet.scale());
         let sheet = &sheet;
         let names_ends = !has_legend;
         let free = Layout::stretched(figure, sheet, names_ends, 1.0);
@@ -258,37 +259,61 @@ impl Layout {
         let right = full - margin - if names_ends { right_width(figure, full) } else { 12.0 };
         let (legend, y) = legend(figure, names_ends, (left, y), &frame);
         let x_values = values(figure.panels.iter().flat_map(points), |point| (point.x, point.x_interval));
-        let x = Ruler::new(&figure.x, &x_values, left, right, x_room(&figure.x));
+        let x = AxisMapping::new(&figure.x, &x_values, left, right, x_room(&figure.x));
         let (shades, rows) = shades(figure, &x, right, full);
         let mut panels = Vec::new();
         let mut top = y;
         for (number, panel) in figure.panels.iter().enumerate() {
-            let label = top + TEXT;
-            let above = if number == 0 { rows as f64 * LINE } else { 0.0 };
+            let label = top + BODY_SIZE;
+            let above = if number == 0 { rows as f64 * LINE_HEIGHT } else { 0.0 };
             let area = Rect { x: left, y: label + 9.0 + above, width: right - left, height: height(panel) };
             let axis = y_axis_with_default_limit(panel);
             let before = if axis.least == Some(0.0) { 0.0 } else { 7.0 };
-            let room = Room { before, after: 7.0, zeros: (area.height * 0.3).clamp(28.0, 100.0) };
+            let room = AxisPadding { before, after: 7.0, zero_band: (area.height * 0.3).clamp(28.0, 100.0) };
             let y_values = y_values(figure, panel);
             let (from, to) = (area.y + area.height, area.y);
             let y = match axis.scale {
                 // A categorical axis runs from top to bottom.
-                Scale::Names(_) => Ruler::new(&axis, &y_values, to, from, Room { before: 4.0, after: 4.0, zeros: 0.0 }),
-                _ => Ruler::new(&axis, &y_values, from, to, room),
+                Scale::Names(_) => AxisMapping::new(
+                    &axis,
+                    &y_values,
+                    to,
+                    from,
+                    AxisPadding { before: 4.0, after: 4.0, zero_band: 0.0 },
+                ),
+                _ => AxisMapping::new(&axis, &y_values, from, to, room),
             };
             let y_apart = y_apart(&axis, area.height);
             top = area.y + area.height + 16.0;
-            panels.push(PanelLayout { width: full, area, label, x: x.clone(), y, y_apart, names_ends });
+            panels.push(PanelLayout {
+                figure_width: full,
+                area,
+                label_baseline: label,
+                x: x.clone(),
+                y,
+                y_tick_spacing: y_apart,
+                has_end_labels: names_ends,
+            });
         }
-        let x_names = Names::new(&figure.x, &x, full);
+        let x_names = CategoryLabels::new(&figure.x, &x, full);
         let x_label = top - 16.0
             + 20.0
             + if figure.x.label.is_empty() { 0.0 } else { 22.0 }
-            + x_names.as_ref().map_or(0.0, Names::extra_height);
+            + x_names.as_ref().map_or(0.0, CategoryLabels::extra_height);
         let notes = x_label + 26.0;
-        let size = (full, frame.bottom(x_label, notes));
+        let size = (full, frame.total_height(x_label, notes));
         let x_apart = x_apart(&figure.x, full);
-        Layout { size, frame, legend, panels, shades, x_apart, x_names, x_label, notes }
+        Layout {
+            size,
+            frame,
+            legend,
+            panels,
+            shade_labels: shades,
+            x_tick_spacing: x_apart,
+            x_categories: x_names,
+            x_label_baseline: x_label,
+            notes_baseline: notes,
+        }
     }
 }
 
@@ -320,7 +345,7 @@ fn y_apart(axis: &Axis, height: f64) -> f64 {
 fn x_apart(axis: &Axis, full: f64) -> f64 {
     match &axis.scale {
         Scale::Names(names) => {
-            names.iter().map(|name| width(&shortened_setting_name(name, full), SMALL)).fold(0.0, f64::max) + 14.0
+            names.iter().map(|name| width(&truncate_setting_name(name, full), SMALL)).fold(0.0, f64::max) + 14.0
         }
         // Ticks are closer on a narrow sheet, but the longest numbers still fit.
         _ => (78.0 * full / GROWN).clamp(52.0, 78.0),
@@ -328,19 +353,19 @@ fn x_apart(axis: &Axis, full: f64) -> f64 {
 }
 
 /// The free space at both ends of the horizontal axis.
-fn x_room(axis: &Axis) -> Room {
+fn x_room(axis: &Axis) -> AxisPadding {
     match axis.scale {
-        Scale::Names(_) => Room::default(),
-        _ => Room {
+        Scale::Names(_) => AxisPadding::default(),
+        _ => AxisPadding {
             before: if axis.least == Some(0.0) { 0.0 } else { 10.0 },
             after: if axis.most.is_some() { 2.0 } else { 10.0 },
-            zeros: 34.0,
+            zero_band: 34.0,
         },
     }
 }
 
 /// Shortens the name of a setting for a figure of width `full`.
-pub fn shortened_setting_name(name: &str, full: f64) -> String {
+pub fn truncate_setting_name(name: &str, full: f64) -> String {
     fitting(name, SMALL, NAME_WIDTH * full)
 }
 
@@ -350,9 +375,9 @@ fn left_width(figure: &Figure, full: f64, height: &dyn Fn(&Panel) -> f64) -> f64
         let y_values = y_values(figure, panel);
         let axis = y_axis_with_default_limit(panel);
         let high = height(panel);
-        let ticks = Ruler::new(&axis, &y_values, high, 0.0, Room::default()).ticks(y_apart(&axis, high));
+        let ticks = AxisMapping::new(&axis, &y_values, high, 0.0, AxisPadding::default()).ticks(y_apart(&axis, high));
         let texts: Vec<String> = match &panel.y.scale {
-            Scale::Names(names) => names.iter().map(|name| shortened_setting_name(name, full)).collect(),
+            Scale::Names(names) => names.iter().map(|name| truncate_setting_name(name, full)).collect(),
             _ => ticks.into_iter().map(|tick| tick.text).collect(),
         };
         texts.iter().map(|text| width(text, SMALL)).fold(0.0, f64::max)
@@ -364,7 +389,7 @@ fn left_width(figure: &Figure, full: f64, height: &dyn Fn(&Panel) -> f64) -> f64
 fn right_width(figure: &Figure, full: f64) -> f64 {
     let series = figure.panels.iter().flat_map(|panel| &panel.series);
     let named = series.filter(|series| is_line(series) && !series.name.is_empty());
-    let widest = named.map(|series| width(&shortened_line_name(&series.name, full), SMALL)).fold(0.0, f64::max);
+    let widest = named.map(|series| width(&truncate_line_name(&series.name, full), SMALL)).fold(0.0, f64::max);
     if widest > 0.0 { widest + 12.0 } else { 12.0 }
 }
 
@@ -381,7 +406,7 @@ fn legend(
     let mut seen: Vec<(&str, usize)> = Vec::new();
     let (mut x, mut y) = (left, top + 8.0);
     for (panel_number, panel) in figure.panels.iter().enumerate() {
-        if crate::bars::are_named_by_axis(panel, &figure.x) {
+        if crate::bars::are_labeled_by_axis(panel, &figure.x) {
             continue;
         }
         // If a pale and a normal series share a name, the legend shows the normal one.
@@ -399,23 +424,23 @@ fn legend(
             let wide = indent + width(&name, SMALL) + 6.0;
             if x + wide > right && x > left {
                 x = left;
-                y += LINE;
+                y += LINE_HEIGHT;
             }
             items.push((x, y, panel_number, number));
             x += wide + 22.0;
         }
     }
-    if items.len() < 2 { (Vec::new(), top) } else { (items, y + LINE) }
+    if items.len() < 2 { (Vec::new(), top) } else { (items, y + LINE_HEIGHT) }
 }
 
 /// Arranges the labels of shades in rows without overlaps, relative to the top of the first panel. Also returns the
 /// number of rows.
-fn shades(figure: &Figure, x: &Ruler, right: f64, full: f64) -> (Vec<(usize, f64, f64)>, usize) {
+fn shades(figure: &Figure, x: &AxisMapping, right: f64, full: f64) -> (Vec<(usize, f64, f64)>, usize) {
     let mut ends: Vec<f64> = Vec::new();
     let mut places = Vec::new();
     for (number, shade) in figure.shades.iter().enumerate() {
-        let wide = width(&shortened_line_name(&shade.label, full), SMALL);
-        let from = (x.place(shade.from) + 3.0).min(right - wide);
+        let wide = width(&truncate_line_name(&shade.label, full), SMALL);
+        let from = (x.to_pixel(shade.from) + 3.0).min(right - wide);
         let free = (0..SHADE_ROWS).find(|row| ends.get(*row).is_none_or(|end| *end + 6.0 <= from));
         // A label that fits into no row is omitted, but its shade is still drawn.
         let Some(row) = free else { continue };
@@ -427,5 +452,8 @@ fn shades(figure: &Figure, x: &Ruler, right: f64, full: f64) -> (Vec<(usize, f64
     }
     // The first row is the lowest, next to the shades.
     let rows = ends.len();
-    (places.into_iter().map(|(number, x, row)| (number, x, (rows - 1 - row) as f64 * LINE + SMALL)).collect(), rows)
+    (
+        places.into_iter().map(|(number, x, row)| (number, x, (rows - 1 - row) as f64 * LINE_HEIGHT + SMALL)).collect(),
+        rows,
+    )
 }

@@ -1,24 +1,24 @@
 //! The legend below a drawing. It is part of the drawing, so a figure without title and notes can still be read.
 
 use crate::canvas::{Align, At, Canvas, Color, Dashes};
-use crate::draw::{BLACK, GRAY, PAPER, WHOLE, rectangle};
+use crate::draw::{BLACK, GRAY, PAPER, WHOLE, fill_rect};
 use crate::font::{SMALL, width, wrapped};
-use crate::layout::{Frame, LINE};
+use crate::layout::{Frame, LINE_HEIGHT};
 use crate::style::Style;
 
 /// An entry of a legend.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Key {
+pub struct LegendEntry {
     /// The symbol that the entry explains.
-    pub sign: Sign,
+    pub symbol: LegendSymbol,
     /// The meaning of the symbol.
     pub text: String,
 }
 
-/// The symbol in front of the text of a [`Key`].
+/// The symbol in front of the text of a [`LegendEntry`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Sign {
+pub enum LegendSymbol {
     /// No symbol.
     None,
     /// A hollow mark.
@@ -39,55 +39,59 @@ pub enum Sign {
     Shade,
 }
 
-impl Sign {
+impl LegendSymbol {
     /// Makes the legend entry that explains this symbol.
-    pub fn means(self, text: impl Into<String>) -> Key {
-        Key { sign: self, text: text.into() }
+    pub fn with_label(self, text: impl Into<String>) -> LegendEntry {
+        LegendEntry { symbol: self, text: text.into() }
     }
 }
 
 pub(crate) const BORDER_WIDTH: f64 = 2.4;
 
-pub(crate) fn reference(line: &[At], number: usize, canvas: &mut dyn Canvas) {
+pub(crate) fn draw_reference_line(line: &[At], number: usize, canvas: &mut dyn Canvas) {
     const DASHES: [Dashes; 4] = [(5, 3), (2, 2), (11, 3), WHOLE];
     canvas.line(line, BLACK, 1.1, DASHES[number % DASHES.len()]);
 }
 
 /// The colour and the width of a simulated line. It is wide and pale if there are references, so that a reference on
 /// top of it stays visible.
-pub(crate) fn line_style(color: Color, keys: &[Key]) -> (Color, f64) {
-    let has_reference = keys.iter().any(|key| matches!(key.sign, Sign::Reference(_)));
+pub(crate) fn line_style(color: Color, keys: &[LegendEntry]) -> (Color, f64) {
+    let has_reference = keys.iter().any(|key| matches!(key.symbol, LegendSymbol::Reference(_)));
     if has_reference { (color.clear(0.25), 4.5) } else { (color, 1.5) }
 }
 
-pub(crate) fn series(line: &[At], number: usize, canvas: &mut dyn Canvas) {
-    let style = Style::numbered(number);
+pub(crate) fn draw_series_line(line: &[At], number: usize, canvas: &mut dyn Canvas) {
+    let style = Style::from_index(number);
     canvas.line(line, style.color(), 1.8, style.dashes());
 }
 
-pub(crate) fn cross((x, y): At, color: Color, canvas: &mut dyn Canvas) {
+pub(crate) fn draw_cross((x, y): At, color: Color, canvas: &mut dyn Canvas) {
     canvas.line(&[(x - 3.5, y), (x + 3.5, y)], color, 1.2, WHOLE);
     canvas.line(&[(x, y - 3.5), (x, y + 3.5)], color, 1.2, WHOLE);
 }
 
 /// Draws the keys in rows below `top`, and returns the last base line.
-pub(crate) fn draw(keys: &[Key], frame: &Frame, top: f64, canvas: &mut dyn Canvas) -> f64 {
+pub(crate) fn draw(keys: &[LegendEntry], frame: &Frame, top: f64, canvas: &mut dyn Canvas) -> f64 {
     let (left, right) = (frame.margin, frame.width - frame.margin);
     let (mut x, mut y) = (f64::INFINITY, top + 5.0);
-    for Key { sign, text } in keys.iter().filter(|key| !key.text.is_empty()) {
+    for LegendEntry { symbol: sign, text } in keys.iter().filter(|key| !key.text.is_empty()) {
         let indent = match sign {
-            Sign::None => 0.0,
-            Sign::Hollow | Sign::Filled | Sign::Cross => 14.0,
-            Sign::Band | Sign::Reference(_) | Sign::Series(_) | Sign::Shade | Sign::Border => 28.0,
+            LegendSymbol::None => 0.0,
+            LegendSymbol::Hollow | LegendSymbol::Filled | LegendSymbol::Cross => 14.0,
+            LegendSymbol::Band
+            | LegendSymbol::Reference(_)
+            | LegendSymbol::Series(_)
+            | LegendSymbol::Shade
+            | LegendSymbol::Border => 28.0,
         };
         if x + indent + width(text, SMALL) > right {
             x = left;
-            y += LINE;
+            y += LINE_HEIGHT;
         }
         draw_sign(sign, keys, (x, y), canvas);
         for (number, part) in wrapped(text, SMALL, right - left - indent).iter().enumerate() {
             if number > 0 {
-                y += LINE - 2.0;
+                y += LINE_HEIGHT - 2.0;
             }
             canvas.text(part, (x + indent, y), Align::Left, SMALL, GRAY);
         }
@@ -96,20 +100,20 @@ pub(crate) fn draw(keys: &[Key], frame: &Frame, top: f64, canvas: &mut dyn Canva
     y
 }
 
-fn draw_sign(sign: &Sign, keys: &[Key], (x, y): (f64, f64), canvas: &mut dyn Canvas) {
+fn draw_sign(sign: &LegendSymbol, keys: &[LegendEntry], (x, y): (f64, f64), canvas: &mut dyn Canvas) {
     let middle = (x + 5.0, y - 4.0);
     let line = [(x, y - 4.0), (x + 22.0, y - 4.0)];
     match sign {
-        Sign::None => {}
-        Sign::Hollow => canvas.mark(middle, 0, true, PAPER, BLACK),
-        Sign::Filled => canvas.mark(middle, 0, true, BLACK, BLACK),
-        Sign::Cross => cross(middle, BLACK, canvas),
-        Sign::Reference(number) => reference(&line, *number, canvas),
-        Sign::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
-        Sign::Series(number) => series(&line, *number, canvas),
-        Sign::Shade => rectangle((x, y - 10.0), (x + 22.0, y + 2.0), crate::draw::SHADE, canvas),
-        Sign::Band => {
-            rectangle((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
+        LegendSymbol::None => {}
+        LegendSymbol::Hollow => canvas.mark(middle, 0, true, PAPER, BLACK),
+        LegendSymbol::Filled => canvas.mark(middle, 0, true, BLACK, BLACK),
+        LegendSymbol::Cross => draw_cross(middle, BLACK, canvas),
+        LegendSymbol::Reference(number) => draw_reference_line(&line, *number, canvas),
+        LegendSymbol::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
+        LegendSymbol::Series(number) => draw_series_line(&line, *number, canvas),
+        LegendSymbol::Shade => fill_rect((x, y - 10.0), (x + 22.0, y + 2.0), crate::draw::SHADE, canvas),
+        LegendSymbol::Band => {
+            fill_rect((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
             let (color, width) = line_style(BLACK, keys);
             canvas.line(&line, color, width, WHOLE);
         }

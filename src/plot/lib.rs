@@ -47,9 +47,9 @@ pub use canvas::{Align, At, Canvas, Color, Dashes};
 pub use draw::{BLACK, GRAY, GRID, PAPER, WHOLE};
 pub use drawing::{Caption, Drawing};
 pub use font::{SMALL, TITLE, fitting, has_glyph, width, wrapped};
-pub use layout::{Presentation, Sheet};
-pub use reference::ReferenceArea;
-pub use style::{STYLE_WORDS, Style};
+pub use layout::{RenderOptions, Sheet};
+pub use reference::ReferencePanels;
+pub use style::{STYLE_NAMES, Style};
 pub use svg::marks;
 
 /// The figure as an SVG file.
@@ -60,9 +60,9 @@ pub fn svg(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
 
 /// Any drawing of this size as an SVG file; its small text has [`SMALL`] pixels.
 pub fn svg_of(title: &str, size: At, sheet: &Sheet, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
-    let mut svg = Svg::in_file(sheet.has_text);
+    let mut svg = Svg::standalone(sheet.has_text);
     draw(&mut svg);
-    svg.file(title, size, sheet.scale()).into_bytes()
+    svg.into_document(title, size, sheet.scale()).into_bytes()
 }
 
 /// The panels and axes of the figure as an SVG element. The page displays the title and the notes itself.
@@ -70,10 +70,10 @@ pub fn element(figure: &Figure) -> String {
     let layout = Layout::new(figure, &Sheet::default());
     let margin = layout.frame.margin;
     let full = layout.size.0;
-    let mut svg = Svg::in_page();
+    let mut svg = Svg::embedded();
     draw::panels(figure, &layout, &mut svg);
-    let top = layout.panels.first().map_or(0.0, |place| place.label - margin / 2.0);
-    svg.element((margin - 2.0, top), (full, layout.x_label + margin / 4.0))
+    let top = layout.panels.first().map_or(0.0, |place| place.label_baseline - margin / 2.0);
+    svg.into_element((margin - 2.0, top), (full, layout.x_label_baseline + margin / 4.0))
 }
 
 /// The figure's height in pixels, which exceeds the sheet's height if the content does not fit.
@@ -99,7 +99,7 @@ pub fn png_of(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
 pub fn png_on_sheet(size: At, sheet: &Sheet, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     const METRES_PER_SHEET_PIXEL: f64 = 0.0254 / 96.0;
 
-    let bitmap = pixels::picture(size, draw);
+    let bitmap = pixels::rasterize(size, draw);
     let mut file = Vec::new();
     let mut encoder = png::Encoder::new(&mut file, bitmap.width as u32, bitmap.height as u32);
     encoder.set_color(png::ColorType::Rgb);

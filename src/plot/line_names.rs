@@ -1,6 +1,6 @@
 //! Whether the lines of a chart are named at their ends, or in a legend.
 
-use crate::axis::{Room, Ruler};
+use crate::axis::{AxisMapping, AxisPadding};
 use crate::figure::{Axis, Figure, Panel, Point, Series, SeriesStyle};
 use crate::font::{SMALL, fitting};
 
@@ -16,7 +16,7 @@ pub fn is_line(series: &Series) -> bool {
 }
 
 /// Shortens the name of a line for a figure of width `full`.
-pub fn shortened_line_name(name: &str, full: f64) -> String {
+pub fn truncate_line_name(name: &str, full: f64) -> String {
     fitting(name, SMALL, END_WIDTH * full)
 }
 
@@ -25,7 +25,7 @@ fn named_lines(panel: &Panel) -> impl Iterator<Item = &Series> + Clone {
 }
 
 /// Whether a legend can name the lines: there are several names, and each has a style of its own.
-pub(crate) fn suit_legend(figure: &Figure) -> bool {
+pub(crate) fn can_use_legend(figure: &Figure) -> bool {
     let all = || figure.panels.iter().flat_map(named_lines);
     all().any(|line| all().any(|other| line.name != other.name))
         && all().all(|line| all().all(|other| (line.color == other.color) == (line.name == other.name)))
@@ -33,20 +33,19 @@ pub(crate) fn suit_legend(figure: &Figure) -> bool {
 
 /// Whether a legend tells the lines apart better than names at their ends: a name would be cut short there, or a line
 /// ends on another. `full` is the width of the figure.
-pub(crate) fn need_legend(figure: &Figure, full: f64) -> bool {
+pub(crate) fn needs_legend(figure: &Figure, full: f64) -> bool {
     let is_ambiguous = |panel: &Panel| {
         let is_cut = |line: &Series| {
-            shortened_line_name(&line.name, full) != line.name
-                && named_lines(panel).any(|other| other.name != line.name)
+            truncate_line_name(&line.name, full) != line.name && named_lines(panel).any(|other| other.name != line.name)
         };
         let lines = Vec::from_iter(named_lines(panel).map(|line| (&line.name[..], Vec::from_iter(&line.points))));
-        named_lines(panel).any(is_cut) || have_ends_that_meet([&figure.x, &panel.y], &lines)
+        named_lines(panel).any(is_cut) || has_overlapping_ends([&figure.x, &panel.y], &lines)
     };
-    suit_legend(figure) && figure.panels.iter().any(is_ambiguous)
+    can_use_legend(figure) && figure.panels.iter().any(is_ambiguous)
 }
 
 /// Whether one of these lines, each with its name, ends on another.
-pub(crate) fn have_ends_that_meet(axes: [&Axis; 2], lines: &[(&str, Vec<&Point>)]) -> bool {
+pub(crate) fn has_overlapping_ends(axes: [&Axis; 2], lines: &[(&str, Vec<&Point>)]) -> bool {
     let paths = Vec::from_iter(lines.iter().map(|(name, _)| name).zip(paths(axes, lines)));
     paths.iter().any(|(name, path)| paths.iter().any(|(other, theirs)| name != other && ends_on(path, theirs)))
 }
@@ -59,12 +58,14 @@ fn paths([x, y]: [&Axis; 2], lines: &[(&str, Vec<&Point>)]) -> Vec<Vec<(f64, f64
         paths.push(visible.map(|point| (point.x, point.y)).collect());
     }
     let (x_values, y_values): (Vec<f64>, Vec<f64>) = paths.iter().flatten().copied().unzip();
-    let ruler = |axis, values| Ruler::new(axis, values, 0.0, 1_000.0, Room { zeros: 100.0, ..Room::default() });
+    let ruler = |axis, values| {
+        AxisMapping::new(axis, values, 0.0, 1_000.0, AxisPadding { zero_band: 100.0, ..AxisPadding::default() })
+    };
     let across = ruler(x, &x_values);
     let up = ruler(y, &y_values);
     for (x, y) in paths.iter_mut().flatten() {
-        *x = across.place(*x) / 1e3;
-        *y = up.place(*y) / 1e3;
+        *x = across.to_pixel(*x) / 1e3;
+        *y = up.to_pixel(*y) / 1e3;
     }
     paths
 }

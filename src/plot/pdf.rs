@@ -8,8 +8,8 @@ use pdf_writer::types::{CidFontType, FontFlags, LineJoinStyle, SystemInfo, Unico
 use pdf_writer::{Content, Finish, Name, Pdf, Rect, Ref, Str, TextStr};
 
 use crate::canvas::{Align, At, Canvas, Color, Dashes};
-use crate::draw::{EDGE, MARKERS, WHOLE, marker_size};
-use crate::font::{BYTES, font, units_per_em, width};
+use crate::draw::{MARKER_STROKE_WIDTH, MARKERS, WHOLE, marker_size};
+use crate::font::{FONT_BYTES, font, units_per_em, width};
 
 /// The six capitals say that the font is a subset, so that a document does not take it for the whole DejaVu Sans.
 const FONT_NAME: Name = Name(b"DYNSIM+DejaVuSans");
@@ -25,7 +25,7 @@ struct Page {
 }
 
 /// A drawing of this size as a PDF file, scaled by `scale`.
-pub fn file(title: &str, size: At, scale: f64, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
+pub fn render(title: &str, size: At, scale: f64, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
     let [unit, wide, high] = [1.0, size.0, size.1].map(|length| (length * scale * POINTS_PER_PIXEL) as f32);
     let mut drawn = Page { content: Content::new(), characters: BTreeMap::new(), opacities: BTreeSet::new() };
     // The origin of a page is its lower left corner.
@@ -99,7 +99,7 @@ fn embed_font(pdf: &mut Pdf, next: &mut Ref, characters: &BTreeMap<u16, char>) -
         .cap_height(730.0)
         .stem_v(90.0)
         .font_file2(file);
-    pdf.stream(file, BYTES).pair(Name(b"Length1"), BYTES.len() as i32);
+    pdf.stream(file, FONT_BYTES).pair(Name(b"Length1"), FONT_BYTES.len() as i32);
     pdf.stream(to_unicode, &map.finish());
     composite
 }
@@ -165,7 +165,7 @@ impl Canvas for Page {
         let size = marker_size(is_small);
         let corners: Vec<At> = MARKERS[number].iter().map(|(x, y)| (at.0 + x * size, at.1 + y * size)).collect();
         self.area(&corners, fill);
-        self.stroke_with(edge, EDGE * size / marker_size(false), WHOLE);
+        self.stroke_with(edge, MARKER_STROKE_WIDTH * size / marker_size(false), WHOLE);
         self.path(&corners).close_and_stroke();
     }
 

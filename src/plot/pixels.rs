@@ -12,21 +12,21 @@ use plotters::style::{FontStyle, FontTransform, register_font};
 
 use super::bitmap::Bitmap;
 use super::canvas::{Align, At, Canvas, Color, Dashes};
-use super::draw::{EDGE, MARKERS, marker_size};
-use super::font::{BYTES, line_per_em, width};
+use super::draw::{MARKER_STROKE_WIDTH, MARKERS, marker_size};
+use super::font::{FONT_BYTES, line_height_em, width};
 
 /// The number of output pixels for each pixel of the figure, along each axis.
 const SCALE: usize = 2;
 /// The number of supersampled pixels for each pixel of the figure, along each axis.
 const FINE: f64 = 2.0 * SCALE as f64;
 
-pub struct Pixels<'a>(DrawingArea<&'a mut Bitmap, Shift>);
+pub struct RasterCanvas<'a>(DrawingArea<&'a mut Bitmap, Shift>);
 
 /// Rasterizes a drawing of `size`.
-pub fn picture(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Bitmap {
+pub fn rasterize(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Bitmap {
     let mut bitmap = Bitmap::white(size.0 as usize * SCALE, size.1 as usize * SCALE);
-    assert!(register_font("sans-serif", FontStyle::Normal, BYTES).is_ok(), "the font in the program is one");
-    draw(&mut Pixels((&mut bitmap).into_drawing_area()));
+    assert!(register_font("sans-serif", FontStyle::Normal, FONT_BYTES).is_ok(), "the font in the program is one");
+    draw(&mut RasterCanvas((&mut bitmap).into_drawing_area()));
     bitmap
 }
 
@@ -38,7 +38,7 @@ fn rgba(color: Color) -> RGBAColor {
     RGBAColor(color.rgb.0, color.rgb.1, color.rgb.2, color.alpha)
 }
 
-impl Canvas for Pixels<'_> {
+impl Canvas for RasterCanvas<'_> {
     fn area(&mut self, corners: &[At], color: Color) {
         let corners: Vec<_> = corners.iter().copied().map(fine).collect();
         self.0.draw(&Polygon::new(corners, rgba(color))).expect("memory takes every drawing");
@@ -60,7 +60,7 @@ impl Canvas for Pixels<'_> {
     }
 
     fn mark(&mut self, at: At, number: usize, is_small: bool, fill: Color, edge: Color) {
-        for (color, beyond) in [(edge, EDGE / 2.0), (fill, -EDGE / 2.0)] {
+        for (color, beyond) in [(edge, MARKER_STROKE_WIDTH / 2.0), (fill, -MARKER_STROKE_WIDTH / 2.0)] {
             let size = marker_size(is_small) + beyond;
             let corner = |(x, y): &At| (at.0 + x * size, at.1 + y * size);
             self.area(&MARKERS[number].iter().map(corner).collect::<Vec<_>>(), color);
@@ -69,7 +69,7 @@ impl Canvas for Pixels<'_> {
 
     fn vertical_text(&mut self, text: &str, (x, y): At, size: f64, color: Color) {
         let bottom = y + width(text, size) / 2.0;
-        let size = size * line_per_em();
+        let size = size * line_height_em();
         let color = rgba(color);
         let font = ("sans-serif", size * FINE).into_font().transform(FontTransform::Rotate270);
         let text = Text::new(text, fine((x - size / 2.0, bottom)), TextStyle::from(font).color(&color));
@@ -79,7 +79,7 @@ impl Canvas for Pixels<'_> {
     fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, color: Color) {
         let left = align.left(x, width(text, size));
         // `plotters` measures font sizes in line heights, and puts the baseline half a line below the given position.
-        let size = size * line_per_em();
+        let size = size * line_height_em();
         let color = rgba(color);
         let style = TextStyle::from(("sans-serif", size * FINE).into_font()).color(&color);
         self.0.draw(&Text::new(text, fine((left, y - size / 2.0)), style)).expect("memory takes every drawing");

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::drawing::Drawing;
 use crate::edit::is_numeric;
-use crate::facets::{Dot, Line, Naming, Stroke};
+use crate::facets::{Dot, LabelPlacement, Line, LineKind};
 use crate::figure::{Axis, Figure, Point, Scale, Series, SeriesStyle};
-use crate::legend::Sign;
+use crate::legend::LegendSymbol;
 
 /// The panels of a drawing that can have reference curves, which are those with the same axes as the first panel.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
-pub struct ReferenceArea {
+pub struct ReferencePanels {
     /// Their horizontal axis.
     pub x: Axis,
     /// Their vertical axis.
@@ -22,7 +22,7 @@ pub struct ReferenceArea {
 
 impl Drawing {
     /// The panels that can have reference curves; `None` unless the drawing has two numeric axes.
-    pub fn reference_area(&self) -> Option<ReferenceArea> {
+    pub fn reference_panels(&self) -> Option<ReferencePanels> {
         let (x, y, panels) = match self {
             Drawing::Chart(Figure { x, panels, .. }) => {
                 let y = &panels.first()?.y;
@@ -33,7 +33,7 @@ impl Drawing {
                 (x, y, points.map(|points| points.filter_map(|point| point.setting).collect()).collect())
             }
             Drawing::Facets(figure) => {
-                let panels = figure.panels().filter(|panel| panel.x == 0);
+                let panels = figure.panels().filter(|panel| panel.x_axis_index == 0);
                 let settings = panels.map(|panel| panel.dots().filter_map(|dot| dot.point.setting).collect());
                 (figure.x.first()?, &figure.y, settings.collect())
             }
@@ -41,20 +41,20 @@ impl Drawing {
                 return None;
             }
         };
-        if is_numeric(x) && is_numeric(y) { Some(ReferenceArea { x: x.clone(), y: y.clone(), panels }) } else { None }
+        if is_numeric(x) && is_numeric(y) { Some(ReferencePanels { x: x.clone(), y: y.clone(), panels }) } else { None }
     }
 
-    /// Adds a curve to each panel of the [`ReferenceArea`]. Returns whether the drawing has such an area.
+    /// Adds a curve to each panel of the [`ReferencePanels`]. Returns whether the drawing has such an area.
     pub fn add_reference(&mut self, name: &str, curve: &[(f64, f64)]) -> bool {
-        let Some(area) = self.reference_area() else { return false };
+        let Some(area) = self.reference_panels() else { return false };
         for panel in 0..area.panels.len() {
-            self.add_reference_to(panel, name, curve);
+            self.add_reference_to_panel(panel, name, curve);
         }
         true
     }
 
-    /// Adds a curve to one panel of its [`ReferenceArea`].
-    pub fn add_reference_to(&mut self, panel: usize, name: &str, curve: &[(f64, f64)]) {
+    /// Adds a curve to one panel of its [`ReferencePanels`].
+    pub fn add_reference_to_panel(&mut self, panel: usize, name: &str, curve: &[(f64, f64)]) {
         match self {
             Drawing::Chart(Figure { panels, .. }) => {
                 const BLACK: usize = 6;
@@ -65,22 +65,25 @@ impl Drawing {
                 panel.series.push(Series { name, color: BLACK, pale: true, mark: SeriesStyle::Dashed, points });
             }
             Drawing::Facets(figure) => {
-                let known = figure.legend.iter().filter(|key| matches!(key.sign, Sign::Reference(_)));
+                let known = figure.legend.iter().filter(|key| matches!(key.symbol, LegendSymbol::Reference(_)));
                 let style = known.take_while(|key| key.text != name).count();
-                let key = if curve.len() > 1 { Sign::Reference(style) } else { Sign::Cross }.means(name);
+                let key =
+                    if curve.len() > 1 { LegendSymbol::Reference(style) } else { LegendSymbol::Cross }.with_label(name);
                 if !figure.legend.contains(&key) {
                     figure.legend.push(key);
                 }
                 let dots: Vec<Dot> = drawable_points(curve, &figure.y).into_iter().map(Dot::from).collect();
                 // A line through the marks would hide a reference that agrees with them.
-                let unjoins = figure.naming == Naming::End;
-                let Some(panel) = figure.panels_mut().filter(|panel| panel.x == 0).nth(panel) else { return };
+                let unjoins = figure.label_placement == LabelPlacement::End;
+                let Some(panel) = figure.panels_mut().filter(|panel| panel.x_axis_index == 0).nth(panel) else {
+                    return;
+                };
                 for line in &mut panel.lines {
-                    if unjoins && line.stroke == Stroke::Joined {
-                        line.stroke = Stroke::Marks;
+                    if unjoins && line.kind == LineKind::ConnectedMarkers {
+                        line.kind = LineKind::Markers;
                     }
                 }
-                panel.lines.push(Line { name: name.into(), style, stroke: Stroke::Reference, dots });
+                panel.lines.push(Line { name: name.into(), style, kind: LineKind::Reference, dots });
             }
             Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Stacks(_) | Drawing::Table(_) => {
             }

@@ -16,9 +16,9 @@ pub struct Scorecard {
     /// The heading, which states the conclusion.
     pub title: String,
     /// One line below the title.
-    pub about: String,
+    pub subtitle: String,
     /// Headings of the labels that name a row.
-    pub keys: Vec<String>,
+    pub label_headings: Vec<String>,
     pub columns: Vec<Column>,
     pub rows: Vec<ScorecardRow>,
     /// The notes below the figure, which explain the numbers and what was left out.
@@ -33,12 +33,12 @@ pub struct Column {
     /// Values at which a dashed line runs down the column.
     pub bounds: Vec<f64>,
     /// The value of a full bar; a longer bar ends in a point. If `None`, the column has only text.
-    pub most: Option<f64>,
+    pub bar_max: Option<f64>,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ScorecardRow {
-    /// A label for each of the scorecard's `keys`.
+    /// A label for each of the scorecard's `label_headings`.
     pub labels: Vec<String>,
     /// A cell for each column.
     pub cells: Vec<Cell>,

@@ -2,20 +2,20 @@
 
 #![allow(missing_docs, reason = "the field names are self-explanatory")]
 
-use crate::axis::{nice_step, written};
+use crate::axis::{format_tick, nice_step};
 use crate::bars;
 use crate::canvas::{Align, At, Canvas};
 use crate::draw::{BLACK, GRAY, GRID, TEXT_COLORS, WHOLE};
 use crate::figure::{Form, Series, SeriesStyle};
-use crate::font::{SMALL, TEXT, fitting, widest, width, wrapped};
-use crate::layout::{Frame, LINE, TIGHT_LINE};
+use crate::font::{BODY_SIZE, SMALL, fitting, max_text_width, width, wrapped};
+use crate::layout::{Frame, LINE_HEIGHT, TIGHT_LINE_HEIGHT};
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Stacks {
+pub struct StackedBarChart {
     /// The stem of the figure's file names.
     pub name: String,
     pub title: String,
-    pub about: String,
+    pub subtitle: String,
     pub x_label: String,
     /// The parts of a bar, from left to right.
     pub layers: Vec<Layer>,
@@ -88,10 +88,10 @@ impl StackPanel {
 }
 
 /// Draws the legend and the panels, and returns their bottom edge. `stretch` scales the height of the rows.
-pub(crate) fn paint(figure: &Stacks, frame: &Frame, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
-    let label_width = widest(figure.rows.iter().map(|row| &row.label), SMALL).min(frame.width / 3.0) + 1.0;
+pub(crate) fn paint(figure: &StackedBarChart, frame: &Frame, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
+    let label_width = max_text_width(figure.rows.iter().map(|row| &row.label), SMALL).min(frame.width / 3.0) + 1.0;
     let labels = Vec::from_iter(figure.rows.iter().map(|row| wrapped(&row.label, SMALL, label_width)));
-    let label_height = labels.iter().map(Vec::len).max().unwrap_or(1) as f64 * TIGHT_LINE;
+    let label_height = labels.iter().map(Vec::len).max().unwrap_or(1) as f64 * TIGHT_LINE_HEIGHT;
     let usual_height = if figure.rows.len() > 12 { 19.0 } else { 28.0 };
     let row_height = (usual_height * stretch).max(label_height);
 
@@ -107,7 +107,7 @@ pub(crate) fn paint(figure: &Stacks, frame: &Frame, stretch: f64, canvas: &mut d
         for (row, lines) in labels.iter().enumerate() {
             let middle = top + (row as f64 + 0.5) * row_height;
             for (index, line) in lines.iter().enumerate() {
-                let offset = (index as f64 - (lines.len() - 1) as f64 / 2.0) * TIGHT_LINE;
+                let offset = (index as f64 - (lines.len() - 1) as f64 / 2.0) * TIGHT_LINE_HEIGHT;
                 canvas.text(line, (left - 8.0, middle + offset + 4.0), Align::Right, SMALL, BLACK);
             }
         }
@@ -130,7 +130,7 @@ fn paint_legend(layers: &[Layer], frame: &Frame, canvas: &mut dyn Canvas) -> f64
         let entry_width = 21.0 + width(&layer.name, SMALL);
         if x > frame.margin && x + entry_width > frame.width - frame.margin {
             x = frame.margin;
-            y += LINE;
+            y += LINE_HEIGHT;
         }
         paint_layer(layer, (x, y - 10.0), (x + 16.0, y + 2.0), canvas);
         canvas.text(&layer.name, (x + 21.0, y), Align::Left, SMALL, BLACK);
@@ -140,7 +140,7 @@ fn paint_legend(layers: &[Layer], frame: &Frame, canvas: &mut dyn Canvas) -> f64
 }
 
 /// Returns the baseline of the axis label.
-fn paint_axis(figure: &Stacks, area: &PanelArea, scale: f64, canvas: &mut dyn Canvas) -> f64 {
+fn paint_axis(figure: &StackedBarChart, area: &PanelArea, scale: f64, canvas: &mut dyn Canvas) -> f64 {
     let bottom = area.top + figure.rows.len() as f64 * area.row_height + 2.0;
     canvas.line(&[(area.left, area.top), (area.left, bottom)], GRID, 1.0, WHOLE);
     canvas.line(&[(area.left, bottom), (area.left + area.width, bottom)], GRAY, 1.0, WHOLE);
@@ -150,16 +150,22 @@ fn paint_axis(figure: &Stacks, area: &PanelArea, scale: f64, canvas: &mut dyn Ca
             let value = f64::from(tick) * step;
             let x = area.left + value * scale;
             canvas.line(&[(x, bottom), (x, bottom + 4.0)], GRAY, 1.0, WHOLE);
-            canvas.text(&written(value, Form::Plain, step), (x, bottom + LINE), Align::Middle, SMALL, GRAY);
+            canvas.text(&format_tick(value, Form::Plain, step), (x, bottom + LINE_HEIGHT), Align::Middle, SMALL, GRAY);
         }
     }
-    let baseline = bottom + 2.0 * LINE;
+    let baseline = bottom + 2.0 * LINE_HEIGHT;
     canvas.text(&figure.x_label, (area.left + area.width / 2.0, baseline), Align::Middle, SMALL, BLACK);
     baseline
 }
 
 fn paint_panel(panel: &StackPanel, layers: &[Layer], area: &PanelArea, scale: f64, canvas: &mut dyn Canvas) {
-    canvas.text(&fitting(&panel.title, TEXT, area.width), (area.left, area.top - 7.0), Align::Left, TEXT, BLACK);
+    canvas.text(
+        &fitting(&panel.title, BODY_SIZE, area.width),
+        (area.left, area.top - 7.0),
+        Align::Left,
+        BODY_SIZE,
+        BLACK,
+    );
     let half_height = (area.row_height * 0.37).min(18.0);
     for (row, bar) in panel.bars.iter().enumerate() {
         let middle = area.top + (row as f64 + 0.5) * area.row_height;
@@ -181,5 +187,5 @@ fn paint_panel(panel: &StackPanel, layers: &[Layer], area: &PanelArea, scale: f6
 fn paint_layer(layer: &Layer, from: At, to: At, canvas: &mut dyn Canvas) {
     let series =
         Series { name: String::new(), color: layer.style, pale: false, mark: SeriesStyle::Bars, points: Vec::new() };
-    bars::bar(from, to, &series, canvas);
+    bars::draw_bar(from, to, &series, canvas);
 }

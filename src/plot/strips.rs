@@ -2,29 +2,29 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use crate::axis::{Room, Ruler};
+use crate::axis::{AxisMapping, AxisPadding};
 use crate::canvas::{Align, At, Canvas, Color};
-use crate::draw::{self, BLACK, COLORS, GRAY, GRID, WHOLE, rectangle};
+use crate::draw::{self, BLACK, COLORS, GRAY, GRID, WHOLE, fill_rect};
 use crate::figure::{Axis, Form, Scale};
-use crate::font::{SMALL, TEXT, fitting, width};
-use crate::layout::{Frame, LINE, Sheet};
+use crate::font::{BODY_SIZE, SMALL, fitting, width};
+use crate::layout::{Frame, LINE_HEIGHT, Sheet};
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Strips {
+pub struct StripChart {
     /// The stem of the figure's file names.
     pub name: String,
     pub title: String,
     /// One line below the title.
-    pub about: String,
+    pub subtitle: String,
     /// The names of the two shades, the two areas and the line.
     pub legend: [String; 5],
     /// The groups of strips, each with its own time axis.
-    pub groups: Vec<Group>,
+    pub groups: Vec<StripGroup>,
     pub notes: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Group {
+pub struct StripGroup {
     /// The name of its axis, with the unit.
     pub x_label: String,
     pub strips: Vec<Strip>,
@@ -36,17 +36,17 @@ pub struct Strip {
     /// The setting of a sweep that the strip shows. On a page, a click selects that setting.
     pub setting: u64,
     /// In the order of time.
-    pub slices: Vec<Slice>,
+    pub slices: Vec<TimeSlice>,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-pub struct Slice {
+pub struct TimeSlice {
     pub from: f64,
     pub to: f64,
     /// The dark shade (0) or the pale one (1).
     pub shade: Option<usize>,
     /// The two shares, each from 0 to 1. The first is drawn on top.
-    pub shares: [f64; 2],
+    pub fractions: [f64; 2],
     /// In milliseconds.
     pub latency: Option<f64>,
 }
@@ -76,16 +76,17 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    pub fn new(figure: &Strips, sheet: &Sheet) -> Layout {
-        let frame = Frame::new(&figure.title, &figure.about, &figure.notes, sheet);
+    pub fn new(figure: &StripChart, sheet: &Sheet) -> Layout {
+        let frame = Frame::new(&figure.title, &figure.subtitle, &figure.notes, sheet);
         let strips = Vec::from_iter(figure.groups.iter().flat_map(|group| &group.strips));
-        let names = strips.iter().map(|strip| width(&strip.label, TEXT)).fold(0.0, f64::max).min(frame.width / 4.0);
+        let names =
+            strips.iter().map(|strip| width(&strip.label, BODY_SIZE)).fold(0.0, f64::max).min(frame.width / 4.0);
         let left = frame.margin + names + 44.0;
         let right = frame.width - frame.margin - 48.0;
         let mut at = (frame.margin, frame.top + 8.0);
         let legend = figure.legend.each_ref().map(|name| {
             let wide = 42.0 + width(name, SMALL);
-            let place = if at.0 + wide > frame.width { (frame.margin, at.1 + LINE) } else { at };
+            let place = if at.0 + wide > frame.width { (frame.margin, at.1 + LINE_HEIGHT) } else { at };
             at = (place.0 + wide, place.1);
             place
         });
@@ -93,7 +94,7 @@ impl Layout {
         let top = at.1 + 18.0;
         let count = strips.len().max(1) as f64;
         let fixed = top + count * GAP + figure.groups.len() as f64 * AXIS;
-        let bottom = |height: f64| frame.bottom(fixed + count * height - GAP, fixed + count * height + 6.0);
+        let bottom = |height: f64| frame.total_height(fixed + count * height - GAP, fixed + count * height + 6.0);
         let spare = sheet.height.map_or(0.0, |height| height / sheet.scale() - bottom(HEIGHT));
         let height = (HEIGHT + spare / count).floor().max(24.0);
         let latencies = latency_decades(&strips);
@@ -103,17 +104,17 @@ impl Layout {
 }
 
 /// Draws the whole figure, with its title and notes.
-pub(crate) fn figure(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
+pub(crate) fn figure(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
     draw::heading(&layout.frame, canvas);
     groups(figure, layout, canvas);
     draw::notes(&layout.frame, layout.notes, canvas);
 }
 
 /// Draws the legend, the strips and their axes.
-fn groups(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
+fn groups(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
     for (at, (name, (x, y))) in figure.legend.iter().zip(layout.legend).enumerate() {
         match SHADES.iter().chain(&AREAS).nth(at) {
-            Some(color) => rectangle((x, y - 10.0), (x + 18.0, y + 2.0), *color, canvas),
+            Some(color) => fill_rect((x, y - 10.0), (x + 18.0, y + 2.0), *color, canvas),
             None => canvas.line(&[(x, y - 4.0), (x + 18.0, y - 4.0)], BLACK, 1.3, WHOLE),
         }
         canvas.text(name, (x + 24.0, y), Align::Left, SMALL, BLACK);
@@ -123,7 +124,7 @@ fn groups(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
         let ends: Vec<f64> = group.strips.iter().filter_map(|strip| Some(strip.slices.last()?.to)).collect();
         let most = ends.iter().copied().reduce(f64::max);
         let axis = Axis { label: String::new(), scale: Scale::Linear, form: Form::Plain, least: Some(0.0), most };
-        let ruler = Ruler::new(&axis, &ends, layout.left, layout.right, Room::default());
+        let ruler = AxisMapping::new(&axis, &ends, layout.left, layout.right, AxisPadding::default());
         for entry in &group.strips {
             let left = layout.frame.margin;
             let right = layout.size.0 - layout.frame.margin;
@@ -137,10 +138,10 @@ fn groups(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
             top = bottom + GAP;
         }
         for tick in ruler.ticks(80.0).into_iter().filter(|tick| !tick.text.is_empty()) {
-            canvas.line(&[(tick.at, top - GAP), (tick.at, top - GAP + 4.0)], GRAY, 1.0, WHOLE);
-            canvas.text(&tick.text, (tick.at, top + 6.0), Align::Middle, SMALL, GRAY);
+            canvas.line(&[(tick.position, top - GAP), (tick.position, top - GAP + 4.0)], GRAY, 1.0, WHOLE);
+            canvas.text(&tick.text, (tick.position, top + 6.0), Align::Middle, SMALL, GRAY);
         }
-        canvas.text(&group.x_label, (layout.left.midpoint(layout.right), top + 24.0), Align::Middle, TEXT, BLACK);
+        canvas.text(&group.x_label, (layout.left.midpoint(layout.right), top + 24.0), Align::Middle, BODY_SIZE, BLACK);
         top += AXIS;
     }
 }
@@ -153,8 +154,8 @@ fn height_of(share: f64) -> f64 {
 /// The name of a strip, its rules, and the ends of its scales.
 fn scales(strip: &Strip, layout: &Layout, top: f64, canvas: &mut dyn Canvas) {
     let Layout { left, right, height, .. } = *layout;
-    let name = fitting(&strip.label, TEXT, left - layout.frame.margin - 43.0);
-    canvas.text(&name, (layout.frame.margin, top + height / 2.0 + 5.0), Align::Left, TEXT, BLACK);
+    let name = fitting(&strip.label, BODY_SIZE, left - layout.frame.margin - 43.0);
+    canvas.text(&name, (layout.frame.margin, top + height / 2.0 + 5.0), Align::Left, BODY_SIZE, BLACK);
     for (share, text) in [(1.0, "100%"), (0.1, "10%")] {
         let y = top + height * (1.0 - height_of(share));
         canvas.line(&[(left, y), (right, y)], GRID.clear(0.7), 1.0, WHOLE);
@@ -169,36 +170,36 @@ fn scales(strip: &Strip, layout: &Layout, top: f64, canvas: &mut dyn Canvas) {
     }
 }
 
-fn strip(strip: &Strip, layout: &Layout, ruler: &Ruler, bottom: f64, canvas: &mut dyn Canvas) {
+fn strip(strip: &Strip, layout: &Layout, ruler: &AxisMapping, bottom: f64, canvas: &mut dyn Canvas) {
     let y = |part: f64| bottom - layout.height * part;
     for run in strip.slices.chunk_by(|slice, next| slice.shade == next.shade) {
         let Some(shade) = run[0].shade else { continue };
         let (left, right) = ends(run, ruler);
-        rectangle((left, y(1.0)), (right, bottom), SHADES[shade], canvas);
+        fill_rect((left, y(1.0)), (right, bottom), SHADES[shade], canvas);
     }
 
     for harm in [1, 0] {
-        let runs = strip.slices.chunk_by(|slice, next| (slice.shares[harm] > 0.0) == (next.shares[harm] > 0.0));
-        for run in runs.filter(|run| run[0].shares[harm] > 0.0) {
+        let runs = strip.slices.chunk_by(|slice, next| (slice.fractions[harm] > 0.0) == (next.fractions[harm] > 0.0));
+        for run in runs.filter(|run| run[0].fractions[harm] > 0.0) {
             let (left, right) = ends(run, ruler);
-            let mut corners = stairs(run, ruler, &|slice| y(height_of(slice.shares[harm])));
+            let mut corners = stairs(run, ruler, &|slice| y(height_of(slice.fractions[harm])));
             corners.extend([(right, bottom), (left, bottom)]);
             canvas.area(&corners, AREAS[harm]);
         }
     }
 
     let (low, high) = layout.latencies;
-    let part = |slice: &Slice| ((libm::log10(slice.latency.unwrap_or(0.0)) - low) / (high - low)).clamp(0.0, 1.0);
+    let part = |slice: &TimeSlice| ((libm::log10(slice.latency.unwrap_or(0.0)) - low) / (high - low)).clamp(0.0, 1.0);
     for run in strip.slices.split(|slice| slice.latency.is_none()).filter(|run| !run.is_empty()) {
         canvas.line(&stairs(run, ruler, &|slice| y(part(slice))), BLACK, 1.3, WHOLE);
     }
 }
 
-fn ends(slices: &[Slice], ruler: &Ruler) -> (f64, f64) {
-    (ruler.place(slices[0].from), ruler.place(slices[slices.len() - 1].to))
+fn ends(slices: &[TimeSlice], ruler: &AxisMapping) -> (f64, f64) {
+    (ruler.to_pixel(slices[0].from), ruler.to_pixel(slices[slices.len() - 1].to))
 }
 
-fn stairs(slices: &[Slice], ruler: &Ruler, y: &dyn Fn(&Slice) -> f64) -> Vec<At> {
+fn stairs(slices: &[TimeSlice], ruler: &AxisMapping, y: &dyn Fn(&TimeSlice) -> f64) -> Vec<At> {
     let mut corners = Vec::new();
     for step in slices.chunk_by(|slice, next| y(slice) == y(next)) {
         let (left, right) = ends(step, ruler);

@@ -7,27 +7,27 @@ use crate::draw::{COLORS, DASHES, TEXT_COLORS};
 const EACH: usize = COLORS.len();
 
 /// The names of the colours, of the marks and of the dashes.
-pub const STYLE_WORDS: [[&str; EACH]; 3] = [
+pub const STYLE_NAMES: [[&str; EACH]; 3] = [
     ["blue", "red", "green", "pink", "orange", "sky", "black"],
     ["circle", "square", "triangle", "diamond", "wedge", "cross", "hexagon"],
     ["solid", "dashed", "dotted", "long-dashed", "short-dashed", "spaced", "sparse"],
 ];
 
-/// A colour, a mark and dashes, each as its index in [`STYLE_WORDS`].
+/// A colour, a mark and dashes, each as its index in [`STYLE_NAMES`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Style(pub [usize; 3]);
 
 impl Style {
     /// The first seven styles differ in all three ways. Later ones repeat the colours with other marks and dashes.
-    pub fn numbered(number: usize) -> Style {
+    pub fn from_index(number: usize) -> Style {
         let color = number % EACH;
         let mark = (color + number / EACH) % EACH;
         Style([color, mark, (mark + number / EACH / EACH) % EACH])
     }
 
     /// The lowest number of this style.
-    pub fn number(self) -> usize {
+    pub fn index(self) -> usize {
         let [color, mark, dashes] = self.0;
         color + EACH * ((mark + EACH - color) % EACH) + EACH * EACH * ((dashes + EACH - mark) % EACH)
     }
@@ -40,7 +40,7 @@ impl Style {
         TEXT_COLORS[self.0[0]]
     }
 
-    pub(crate) fn mark(self) -> usize {
+    pub(crate) fn marker(self) -> usize {
         self.0[1]
     }
 
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn each_combination_has_one_number() {
-        assert!((0..343).all(|number| Style::numbered(number).number() == number));
-        assert_eq!([2, 7, 9].map(|number| Style::numbered(number).0), [[2, 2, 2], [0, 1, 1], [2, 3, 3]]);
+        assert!((0..343).all(|number| Style::from_index(number).index() == number));
+        assert_eq!([2, 7, 9].map(|number| Style::from_index(number).0), [[2, 2, 2], [0, 1, 1], [2, 3, 3]]);
     }
 }

@@ -10,7 +10,7 @@ use std::fmt::Write;
 use ab_glyph::{Font, OutlineCurve};
 
 use super::canvas::{Align, At, Canvas, Color, Dashes};
-use super::draw::{EDGE, MARKERS, marker_size, tenths};
+use super::draw::{MARKER_STROKE_WIDTH, MARKERS, marker_size, round_to_tenth};
 use super::escaped;
 use super::font::{font, glyphs, units_per_em, width};
 
@@ -29,16 +29,16 @@ pub struct Svg {
 }
 
 impl Svg {
-    pub fn in_page() -> Svg {
+    pub fn embedded() -> Svg {
         Svg { is_in_page: true, has_text: true, ..Svg::default() }
     }
 
-    pub fn in_file(has_text: bool) -> Svg {
+    pub fn standalone(has_text: bool) -> Svg {
         Svg { has_text, ..Svg::default() }
     }
 
     /// The drawing as a standalone file, scaled by `scale`.
-    pub fn file(self, title: &str, (width, height): At, scale: f64) -> String {
+    pub fn into_document(self, title: &str, (width, height): At, scale: f64) -> String {
         let [wide, high] = [width, height].map(|length| (length * scale * 1e3).round() / 1e3);
         let font = if self.has_text { "font-family=\"DejaVu Sans, Verdana, sans-serif\" " } else { "" };
         let glyphs: String =
@@ -54,9 +54,14 @@ impl Svg {
     }
 
     /// A rectangle of the drawing as an element for a page, which must also contain the definitions from [`marks`].
-    pub fn element(self, (left, top): At, (right, bottom): At) -> String {
-        let (width, height) = (tenths(right - left), tenths(bottom - top));
-        format!("<svg viewBox=\"{} {} {width} {height}\" {LINES}>\n{}</svg>", tenths(left), tenths(top), self.body)
+    pub fn into_element(self, (left, top): At, (right, bottom): At) -> String {
+        let (width, height) = (round_to_tenth(right - left), round_to_tenth(bottom - top));
+        format!(
+            "<svg viewBox=\"{} {} {width} {height}\" {LINES}>\n{}</svg>",
+            round_to_tenth(left),
+            round_to_tenth(top),
+            self.body
+        )
     }
 
     /// A colour as attributes, `fill` or `stroke`.
@@ -78,7 +83,7 @@ pub fn marks() -> String {
         let corners: Vec<At> = corners.iter().map(|(x, y)| (x * size, y * size)).collect();
         let small = marker_size(true) / size;
         format!(
-            "<polygon id=\"m{number}\" points=\"{}\" stroke-width=\"{EDGE}\"/>\
+            "<polygon id=\"m{number}\" points=\"{}\" stroke-width=\"{MARKER_STROKE_WIDTH}\"/>\
              <use id=\"s{number}\" xlink:href=\"#m{number}\" transform=\"scale({small:.2})\"/>\n",
             format_points(&corners)
         )
@@ -87,7 +92,7 @@ pub fn marks() -> String {
 }
 
 fn format_points(points: &[At]) -> String {
-    points.iter().map(|(x, y)| format!("{},{}", tenths(*x), tenths(*y))).collect::<Vec<_>>().join(" ")
+    points.iter().map(|(x, y)| format!("{},{}", round_to_tenth(*x), round_to_tenth(*y))).collect::<Vec<_>>().join(" ")
 }
 
 /// An outline as the data of a path, in units of the font.
@@ -141,14 +146,14 @@ impl Canvas for Svg {
 
     fn mark(&mut self, (x, y): At, number: usize, is_small: bool, fill: Color, edge: Color) {
         let size = if is_small { 's' } else { 'm' };
-        let x = tenths(x);
-        let y = tenths(y);
+        let x = round_to_tenth(x);
+        let y = round_to_tenth(y);
         let paint = [self.paint("fill", fill), self.paint("stroke", edge)].join(" ");
         let _ = writeln!(self.body, "<use xlink:href=\"#{size}{number}\" x=\"{x}\" y=\"{y}\" {paint}/>");
     }
 
     fn vertical_text(&mut self, text: &str, at: At, size: f64, color: Color) {
-        let _ = writeln!(self.body, "<g transform=\"rotate(-90 {} {})\">", tenths(at.0), tenths(at.1));
+        let _ = writeln!(self.body, "<g transform=\"rotate(-90 {} {})\">", round_to_tenth(at.0), round_to_tenth(at.1));
         self.text(text, at, Align::Middle, size, color);
         self.body.push_str("</g>\n");
     }
@@ -162,14 +167,14 @@ impl Canvas for Svg {
             Align::Right => (1.0, "end"),
         };
         if self.has_text {
-            let (x, y) = (tenths(x), tenths(y));
+            let (x, y) = (round_to_tenth(x), round_to_tenth(y));
             let text = format!(
                 "<text x=\"{x}\" y=\"{y}\" font-size=\"{size}\" text-anchor=\"{anchor}\" {paint}>{said}</text>\n"
             );
             return self.body.push_str(&text);
         }
         let font = font();
-        let (x, y) = (tenths(x - share * width(text, size)), tenths(y));
+        let (x, y) = (round_to_tenth(x - share * width(text, size)), round_to_tenth(y));
         let scale = size / units_per_em(&font);
         let place = format!("translate({x} {y}) scale({scale:.5} -{scale:.5})");
         let _ = write!(self.body, "<g aria-label=\"{said}\" transform=\"{place}\" {paint}>");

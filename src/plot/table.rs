@@ -4,9 +4,9 @@
 
 use crate::canvas::{Align, Canvas};
 use crate::draw::{BLACK, GRAY, WHOLE};
-use crate::font::{SMALL, fitting, widest, wrapped};
+use crate::font::{SMALL, fitting, max_text_width, wrapped};
 use crate::grids::Cell;
-use crate::layout::{Frame, TIGHT_LINE};
+use crate::layout::{Frame, TIGHT_LINE_HEIGHT};
 
 /// The gap between two columns.
 const GAP: f64 = 14.0;
@@ -19,9 +19,9 @@ pub struct Table {
     pub name: String,
     pub title: String,
     /// One line below the title.
-    pub about: String,
+    pub subtitle: String,
     /// The headings of the labels of a row.
-    pub keys: Vec<String>,
+    pub label_headings: Vec<String>,
     pub columns: Vec<Column>,
     pub rows: Vec<TableRow>,
     pub notes: Vec<String>,
@@ -52,9 +52,9 @@ struct Placed<'a> {
 
 impl<'a> Placed<'a> {
     fn new(heading: &str, cells: Vec<[&'a str; 2]>, align: Align, most: f64) -> Placed<'a> {
-        let of_cells = widest(cells.iter().flatten(), SMALL).min(most);
+        let of_cells = max_text_width(cells.iter().flatten(), SMALL).min(most);
         let heading = wrapped(heading, SMALL, of_cells.max(HEADING.min(most)));
-        Placed { width: of_cells.max(widest(&heading, SMALL)), align, heading, cells }
+        Placed { width: of_cells.max(max_text_width(&heading, SMALL)), align, heading, cells }
     }
 }
 
@@ -62,9 +62,9 @@ impl<'a> Placed<'a> {
 pub(crate) fn paint(table: &Table, frame: &Frame, canvas: &mut dyn Canvas) -> f64 {
     let room = frame.width - 2.0 * frame.margin;
     let mut keys = Vec::new();
-    for (index, key) in table.keys.iter().enumerate() {
+    for (index, key) in table.label_headings.iter().enumerate() {
         let labels = table.rows.iter().map(|row| [&row.labels[index][..], ""]).collect();
-        keys.push(Placed::new(key, labels, Align::Left, 0.6 * room / table.keys.len() as f64));
+        keys.push(Placed::new(key, labels, Align::Left, 0.6 * room / table.label_headings.len() as f64));
     }
     let mut columns = Vec::new();
     for (index, column) in table.columns.iter().enumerate() {
@@ -91,9 +91,9 @@ fn width(block: &[&Placed]) -> f64 {
 }
 
 fn draw(block: &[&Placed], left: f64, top: f64, canvas: &mut dyn Canvas) -> f64 {
-    let heading = block.iter().map(|column| column.heading.len()).fold(1, usize::max) as f64 * TIGHT_LINE;
+    let heading = block.iter().map(|column| column.heading.len()).fold(1, usize::max) as f64 * TIGHT_LINE_HEIGHT;
     let has_details = block.iter().flat_map(|column| &column.cells).any(|[_, detail]| !detail.is_empty());
-    let row = if has_details { 2.0 } else { 1.0 } * TIGHT_LINE + 4.0;
+    let row = if has_details { 2.0 } else { 1.0 } * TIGHT_LINE_HEIGHT + 4.0;
     let rule = top + heading + 7.0;
     let bottom = rule + block[0].cells.len() as f64 * row + 3.0;
     let mut x = left;
@@ -105,12 +105,12 @@ fn draw(block: &[&Placed], left: f64, top: f64, canvas: &mut dyn Canvas) -> f64 
             }
         };
         for (number, line) in column.heading.iter().rev().enumerate() {
-            write(line, rule - 6.0 - number as f64 * TIGHT_LINE, BLACK);
+            write(line, rule - 6.0 - number as f64 * TIGHT_LINE_HEIGHT, BLACK);
         }
         for (number, [text, detail]) in column.cells.iter().enumerate() {
-            let y = rule + number as f64 * row + TIGHT_LINE + 1.0;
+            let y = rule + number as f64 * row + TIGHT_LINE_HEIGHT + 1.0;
             write(text, y, BLACK);
-            write(detail, y + TIGHT_LINE, GRAY);
+            write(detail, y + TIGHT_LINE_HEIGHT, GRAY);
         }
         x += column.width + GAP;
     }

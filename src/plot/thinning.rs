@@ -15,7 +15,7 @@ fn is_long(series: &Series) -> bool {
 }
 
 /// `left` gives the pixel of a value on the horizontal axis.
-pub(crate) fn thinned<'a>(panel: &'a Panel, left: &dyn Fn(f64) -> f64) -> Cow<'a, Panel> {
+pub(crate) fn downsample_panel<'a>(panel: &'a Panel, left: &dyn Fn(f64) -> f64) -> Cow<'a, Panel> {
     if !panel.series.iter().any(is_long) {
         return Cow::Borrowed(panel);
     }

@@ -19,7 +19,7 @@ use crate::cluster::notice::HasNotices;
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::HintCount;
-use crate::measure::wording::{counted, list};
+use crate::measure::wording::{pluralize, truncated_list};
 use crate::protocol::config::Deletes;
 use crate::scenario::effects::Timeline;
 use crate::scenario::name_table::NameTable;
@@ -364,8 +364,8 @@ fn target(action: &Action) -> Option<String> {
     };
     Some(match &parts[..] {
         few @ ([_] | [_, _]) => few.iter().map(target_name).collect::<Vec<_>>().join(" and "),
-        many if many.iter().all(|part| matches!(part, Select::Node(_))) => counted(many.len(), "node"),
-        many => list(many.iter().map(target_name).collect::<Vec<_>>().iter().map(String::as_str), 2),
+        many if many.iter().all(|part| matches!(part, Select::Node(_))) => pluralize(many.len(), "node"),
+        many => truncated_list(many.iter().map(target_name).collect::<Vec<_>>().iter().map(String::as_str), 2),
     })
 }
 

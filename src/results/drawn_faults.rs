@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::config::{Action as Built, Step};
-use crate::measure::wording::count;
+use crate::measure::wording::with_commas;
 use crate::protocol::admin::Admin;
 use crate::scenario::build::{run_config, suppresses_faults};
 use crate::scenario::files::Files;
@@ -118,9 +118,9 @@ fn count_words(by_seed: &[u64], singular: &str, plural: &str) -> Option<String> 
     Some(match (least, most) {
         (0, 0) => format!("no {plural}"),
         (1, 1) => format!("1 {singular}"),
-        (0, _) => format!("0–{} {plural} (in {seeds_with} of {} seeds)", count(most), by_seed.len()),
-        _ if least == most => format!("{} {plural}", count(most)),
-        _ => format!("{}–{} {plural}", count(least), count(most)),
+        (0, _) => format!("0–{} {plural} (in {seeds_with} of {} seeds)", with_commas(most), by_seed.len()),
+        _ if least == most => format!("{} {plural}", with_commas(most)),
+        _ => format!("{}–{} {plural}", with_commas(least), with_commas(most)),
     })
 }
 

@@ -67,8 +67,7 @@ impl Store {
     }
 
     pub fn json(&self, name: &str) -> Result<Json, StoredError> {
-        dynamo_sim_data::json_text::parsed(&self.bytes(name)?)
-            .map_err(|error| Cause::Json(error).at(self.path_of(name)))
+        dynamo_sim_data::json_text::parse(&self.bytes(name)?).map_err(|error| Cause::Json(error).at(self.path_of(name)))
     }
 
     /// The value that the JSON of this file encodes.

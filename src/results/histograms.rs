@@ -10,7 +10,7 @@ use crate::measure::histogram::Histogram;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::number::decimal;
 use crate::scenario::Loaded;
-use crate::scenario::files::histogram_log::tagged_cells;
+use crate::scenario::files::histogram_log::buckets_by_tag;
 
 pub(super) const OF_SWEEP: &str = "histograms.csv";
 pub(super) const OF_RUN: &str = "latency.hlog";
@@ -43,7 +43,7 @@ pub(super) fn file(loaded: &Loaded, aggregate: &Aggregate) -> (&'static str, Vec
         for (&(kind, outcome), histogram) in aggregate.distributions(setting).into_iter().flat_map(|all| &all.latency) {
             if outcome == 0 && OpClass::ALL[kind] != MetricOp::Ops.into() {
                 let cells = histogram.cells.iter().map(|(cell, count)| (Histogram::<11>::least(*cell), *count));
-                all.extend(rows(setting, OpClass::ALL[kind].word(), &cells.collect::<Vec<_>>()));
+                all.extend(rows(setting, OpClass::ALL[kind].as_str(), &cells.collect::<Vec<_>>()));
             }
         }
     }
@@ -54,7 +54,7 @@ pub(super) fn file(loaded: &Loaded, aggregate: &Aggregate) -> (&'static str, Vec
 pub(super) fn of_run(store: &Store) -> Result<Table, StoredError> {
     let path = store.path_of(OF_RUN);
     let mut all = vec![texts(&COLUMNS)];
-    for (tag, cells) in tagged_cells(&store.text(OF_RUN)?).ok_or_else(|| Cause::Edited.at(&path))? {
+    for (tag, cells) in buckets_by_tag(&store.text(OF_RUN)?).ok_or_else(|| Cause::Edited.at(&path))? {
         all.extend(tag.strip_suffix(".ok").into_iter().flat_map(|op| rows(0, op, &cells)));
     }
     Table::parse(&path, &csv(all), |_| true)

@@ -31,7 +31,7 @@ pub(crate) fn kinds_from_legacy_text<'a>(notices: impl IntoIterator<Item = &'a S
         } else {
             NoticeKind::Other
         };
-        kinds.tag(kind, text.clone());
+        kinds.record_kind(kind, text.clone());
     }
     kinds
 }
@@ -129,7 +129,7 @@ mod tests {
             ("n1 was in use 93% of the time in window a: latencies are those of its queue", NoticeKind::Other),
             ("faults that had no effect: crash-1", NoticeKind::IneffectiveFaults),
         ] {
-            assert_eq!(kinds_from_legacy_text([&text.to_string()]).of(text), kind, "{text}");
+            assert_eq!(kinds_from_legacy_text([&text.to_string()]).kind_of(text), kind, "{text}");
         }
     }
 }

@@ -8,11 +8,11 @@ use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::ineffective_faults;
 use crate::campaign::runs::notices::kind::{
-    HasNotices, Notice, NoticeKind, NoticeSubject, Weight, saturated_windows, topic,
+    HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, saturated_windows, topic,
 };
 use crate::campaign::runs::notices::load::in_windows;
 use crate::kernel::sort;
-use crate::measure::wording::{count, counted, list};
+use crate::measure::wording::{pluralize, truncated_list, with_commas};
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::axis_paths;
 
@@ -169,7 +169,7 @@ impl SettingNotices {
 
         let (common, mut others): (Vec<&Group>, Vec<&Group>) =
             self.groups.iter().partition(|group| self.is_common(group));
-        sort::by_key(&mut others, |group| self.kind_of(group).weight() as u8);
+        sort::by_key(&mut others, |group| self.kind_of(group).severity() as u8);
         let unlisted = others.split_off(others.len().min(LISTED_MAX));
         let mut notices = Vec::new();
         for group in common.into_iter().chain(others) {
@@ -178,7 +178,7 @@ impl SettingNotices {
             notices.push(notice);
         }
         if let Some(heaviest) = unlisted.first() {
-            let more = counted(unlisted.len(), "more notice");
+            let more = pluralize(unlisted.len(), "more notice");
             let text = format!("{more} about single settings: see `settings` in summary.json");
             notices.push(Notice::new(self.kind_of(heaviest), text));
         }
@@ -197,7 +197,7 @@ impl SettingNotices {
             // Without the warning, equal rows would say that the mechanism makes no difference.
             NoticeKind::IdleField if self.is_about_swept_field(&group.notice) => NoticeKind::IdleField,
             NoticeKind::IdleField if !self.is_common(group) => NoticeKind::OfOtherSettings,
-            kind if self.chosen.is_empty() || kind.weight() != Weight::Weakens => kind,
+            kind if self.chosen.is_empty() || kind.severity() != NoticeSeverity::Warning => kind,
             _ => NoticeKind::OfOtherSettings,
         }
     }
@@ -219,13 +219,13 @@ impl Group {
         if self.settings.len() < names.len() {
             let mut named: Vec<&str> = self.settings.iter().map(|setting| names[*setting].as_str()).collect();
             named.dedup();
-            details.push(list(named, named_max));
+            details.push(truncated_list(named, named_max));
         }
         let all_runs: usize = self.settings.iter().map(|setting| runs[*setting]).sum();
         if let Some(affected) = self.runs
             && affected < all_runs
         {
-            details.push(format!("{} of {}", count(affected as u64), counted(all_runs, "run")));
+            details.push(format!("{} of {}", with_commas(affected as u64), pluralize(all_runs, "run")));
         }
         let named = saturated_windows(&self.notice).unwrap_or_default();
         let others = Vec::from_iter(self.saturated_windows.iter().filter(|window| !named.contains(window)).cloned());

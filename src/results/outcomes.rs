@@ -84,7 +84,7 @@ record! {
 
 impl Outcome {
     pub fn of(&self, class: OpClass) -> Option<&OperationOutcome> {
-        self.operations.iter().find(|operations| operations.op == class.word())
+        self.operations.iter().find(|operations| operations.op == class.as_str())
     }
 
     pub fn is_harmed(&self) -> bool {
@@ -125,7 +125,7 @@ impl Outcome {
     pub fn tail(&self, class: OpClass, stat: Stat) -> Cell {
         let Some(operations) = self.of(class) else { return gap(Gap::NoEvent) };
         let failed = operations.failed_share();
-        if operations.failed >= BEYOND_MIN && failures_reach(&class.latency(Stat::P99), failed) {
+        if operations.failed >= BEYOND_MIN && failures_reach(&class.latency_metric(Stat::P99), failed) {
             return Cell::failing(failed);
         }
         operations.with_failures(class, stat)
@@ -156,7 +156,7 @@ impl OperationOutcome {
     pub(super) fn with_failures(&self, class: OpClass, stat: Stat) -> Cell {
         let percentiles = if self.failed > 0 { &self.with_failures_ms } else { &self.latencies_ms };
         let cell = Cell { interval: ends(&self.intervals_ms, stat), ..percentile(percentiles, stat) };
-        cell.with_failures(&class.latency(stat), self.failed_share())
+        cell.with_failures(&class.latency_metric(stat), self.failed_share())
     }
 }
 

@@ -1,6 +1,6 @@
 //! Describes the overrides of a scenario for headers and subtitles.
 
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 use crate::scenario::{Loaded, examples};
 
 /// Longer values are truncated. The manifest has them in full.
@@ -20,7 +20,7 @@ pub(super) fn labels(overrides: &[(String, String)]) -> Vec<String> {
         // Objects merge, so a later one does not replace an earlier one.
         let is_replaced = overrides[index + 1..].iter().any(|later| later.0 == *path && !later.1.starts_with('{'));
         if is_listed(path) && !is_replaced {
-            labels.push(printable(&format!("{path}={}", abbreviate(value))).into_owned());
+            labels.push(escape_control_chars(&format!("{path}={}", abbreviate(value))).into_owned());
         }
     }
     labels

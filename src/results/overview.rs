@@ -222,7 +222,7 @@ fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass)
     let begun = operations.count;
     let ok = begun - operations.failed;
     // Only these rows count a failure with the time that it took.
-    let all = STATS.map(|stat| measured.value(&op.latency(stat), &scope));
+    let all = STATS.map(|stat| measured.value(&op.latency_metric(stat), &scope));
     let of_successes =
         STATS.map(|stat| operations.of_successes(stat).value.map_or(MetricValue::TooFewSamples, MetricValue::Number));
 
@@ -236,7 +236,7 @@ fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass)
     let mut rows = Vec::new();
     for (count, ok_only, latencies) in variants {
         rows.push(OperationRow {
-            op: op.word().into(),
+            op: op.as_str().into(),
             phase: narrow.window.clone().unwrap_or_default(),
             ok_only,
             count,

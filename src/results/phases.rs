@@ -99,7 +99,7 @@ fn phase(kind: PhaseKind, outcome: &Outcome, has_updates: bool) -> Phase {
 }
 
 fn latency(operations: &OperationOutcome, class: OpClass, stat: Stat) -> PhaseLatency {
-    let metric = class.latency(stat);
+    let metric = class.latency_metric(stat);
     let cell = operations.with_failures(class, stat);
     let (low, high) = cell.interval.unzip();
     let is_certain = operations.count >= metric.samples_needed() || operations.failed >= BEYOND_MIN;

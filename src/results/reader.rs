@@ -18,7 +18,7 @@ use super::run_dir::{MANIFEST, Manifest, StoredResults};
 use super::summary::{SUMMARY, Summary, SummaryOfRun, SummaryOfSweep};
 use super::upgrade;
 use crate::encoding::Encoded;
-use crate::scenario::files::cells::unguarded;
+use crate::scenario::files::cells::unescape_formula;
 use crate::scenario::files::columns::ColumnIndex;
 
 /// A CSV file whose cells can be read by column name.
@@ -49,7 +49,7 @@ impl Table {
                 }
             }
         }
-        Ok(Table { columns: ColumnIndex::of(&header), header, rows })
+        Ok(Table { columns: ColumnIndex::from_header(&header), header, rows })
     }
 
     /// Names of the columns, in order.
@@ -94,12 +94,12 @@ pub struct Row<'a> {
 impl<'a> Row<'a> {
     /// The text of a cell; empty if there is no such column.
     pub fn text(&self, column: &str) -> &'a str {
-        self.table.columns.position(column).and_then(|at| self.cells.get(at)).map(unguarded).unwrap_or_default()
+        self.table.columns.position(column).and_then(|at| self.cells.get(at)).map(unescape_formula).unwrap_or_default()
     }
 
     /// The texts of all cells, in order.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &'a str> {
-        self.cells.iter().map(unguarded)
+        self.cells.iter().map(unescape_formula)
     }
 
     /// The number of a cell, if it holds one.

@@ -4,7 +4,7 @@ use super::drawn_faults::{drawn, is_random};
 use super::overrides;
 use crate::campaign::ClientLevels;
 use crate::encoding::record;
-use crate::measure::wording::{brief, counted, length};
+use crate::measure::wording::{compact_number, pluralize, span};
 use crate::protocol::config::Quorum;
 use crate::scenario::decode::defaults;
 use crate::scenario::effects::Timeline;
@@ -115,7 +115,7 @@ fn phrases(spec: &Spec) -> [String; 10] {
     let preposition = if spec.clients.iter().all(|group| group.operations.0.is_some()) { "in" } else { "for" };
     [
         spec.expanded_store.map(|store| store.name()).unwrap_or_default(),
-        counted(members, "node") + &regions,
+        pluralize(members, "node") + &regions,
         format!("N={n}"),
         format!("R={r}"),
         format!("W={w}"),
@@ -123,7 +123,7 @@ fn phrases(spec: &Spec) -> [String; 10] {
         if spec.clients.is_empty() { "" } else { delays(spec) }.into(),
         if clients_inherit_delay(spec) { "client delay as within_region" } else { "" }.into(),
         load(spec),
-        duration.map_or(String::new(), |duration| format!("{preposition} {}", length(duration))),
+        duration.map_or(String::new(), |duration| format!("{preposition} {}", span(duration))),
     ]
 }
 
@@ -183,13 +183,13 @@ fn load(spec: &Spec) -> String {
 
     let mut parts = Vec::new();
     if limited_operations > 0 {
-        parts.push(format!("up to {}", counted(limited_operations, "operation")));
+        parts.push(format!("up to {}", pluralize(limited_operations, "operation")));
     }
     if rate > 0.0 {
-        parts.push(if rate_varies { "a varying load".into() } else { format!("{} ops/s", brief(rate)) });
+        parts.push(if rate_varies { "a varying load".into() } else { format!("{} ops/s", compact_number(rate)) });
     }
     if closed_clients > 0 {
-        parts.push(counted(closed_clients, "closed-loop client"));
+        parts.push(pluralize(closed_clients, "closed-loop client"));
     }
     if has_trace {
         parts.push("a trace".into());
@@ -202,7 +202,7 @@ fn fan_out(spec: &Spec) -> String {
     let widths = || spec.clients.iter().map(|group| group.fan_out.unwrap_or(1));
     match widths().max() {
         None | Some(1) => String::new(),
-        Some(most) if widths().all(|keys| keys == most) => format!(" ({} per read)", counted(most, "key")),
-        Some(most) => format!(" (up to {} per read)", counted(most, "key")),
+        Some(most) if widths().all(|keys| keys == most) => format!(" ({} per read)", pluralize(most, "key")),
+        Some(most) => format!(" (up to {} per read)", pluralize(most, "key")),
     }
 }

@@ -39,7 +39,7 @@ use crate::results::summary::{
     AxisOfSweep, ExpectationOfSweep, FailedRun, Levels, SettingOfSweep, SkippedSetting, SummaryOfSweep, Value,
     ViolatedStep, with_six_decimals,
 };
-use crate::results::tables::{self, Lines, axes, csv, header, of_setting, texts};
+use crate::results::tables::{self, CsvWriter, axes, csv, header, of_setting, texts};
 use crate::scenario::quantity::AxisUnit;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{AxisValue, points_of};
@@ -294,7 +294,7 @@ impl Sweep<'_> {
             let latency = self.results.folded.distributions(setting.number).map(|all| &all.latency);
             for ((kind, outcome), spread) in latency.into_iter().flatten() {
                 let shares = tables::quantiles(&QUANTILES, spread.count, spread.max, |q| spread.quantile(q));
-                let of = texts(&[OpClass::ALL[*kind].word(), tables::OUTCOMES[*outcome]]);
+                let of = texts(&[OpClass::ALL[*kind].as_str(), tables::OUTCOMES[*outcome]]);
                 rows.extend(shares.map(|cells| [of_setting(setting), of.clone(), cells.to_vec()].concat()));
             }
         }
@@ -353,7 +353,7 @@ impl Sweep<'_> {
     /// main ones.
     fn long(&self, out: &mut dyn Write) -> io::Result<()> {
         let loaded = &self.campaign.loaded;
-        let mut lines = Lines::new(out, header(loaded, &["seed", "window", "metric", "unit", "value"]));
+        let mut lines = CsvWriter::new(out, header(loaded, &["seed", "window", "metric", "unit", "value"]));
         self.results.folded.visit(|run, row| {
             let all = std::iter::once(("all", &row.columns));
             let windows = all.chain(row.windows.iter().map(|(window, values)| (window.as_str(), values)));
@@ -363,7 +363,7 @@ impl Sweep<'_> {
                 let Some(number) = value.number() else { continue };
                 let cells = [&run.seed.to_string(), window, &metric.to_string(), metric.unit().name()];
                 let setting = of_setting(&loaded.settings[run.setting as usize]);
-                lines.write([setting, texts(&cells), vec![decimal(number)]].concat());
+                lines.write_row([setting, texts(&cells), vec![decimal(number)]].concat());
             }
         })?;
         lines.finish()

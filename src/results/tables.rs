@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::io::{self, Write};
 
-pub(super) use dynamo_sim_data::csv_lines::Lines;
-use dynamo_sim_data::run_numbers::{numbers, present};
+pub(super) use dynamo_sim_data::csv_writer::CsvWriter;
+use dynamo_sim_data::run_columns::{metric_values, present_values};
 
 use crate::campaign::advice::evidence::pooled_in;
 use crate::campaign::advice::latency::{Latency, OPS, STATS};
@@ -57,9 +57,9 @@ fn times(freshness: &Freshness) -> Vec<Span> {
 pub(crate) fn csv(rows: Vec<Vec<String>>) -> Vec<u8> {
     let mut text = Vec::new();
     let mut rows = rows.into_iter();
-    let mut lines = Lines::new(&mut text, rows.next().unwrap_or_default());
+    let mut lines = CsvWriter::new(&mut text, rows.next().unwrap_or_default());
     for row in rows {
-        lines.write(row);
+        lines.write_row(row);
     }
     lines.finish().expect("rows of one length are written to memory");
     text
@@ -112,7 +112,7 @@ fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Co
     let tally = measured.tally(0, None);
     // Kinds have the same order in the vocabulary and in the tally.
     let kinds = OpClass::ALL.iter().enumerate();
-    let all = kinds.flat_map(|(kind, op)| (0..OUTCOMES.len()).map(move |outcome| (kind, op.word(), outcome)));
+    let all = kinds.flat_map(|(kind, op)| (0..OUTCOMES.len()).map(move |outcome| (kind, op.as_str(), outcome)));
     let spreads =
         all.map(move |(kind, op, outcome)| ([op, OUTCOMES[outcome]], tally.latency(kind, Some(outcome), false)));
     spreads.filter(|(_, spread)| spread.count() > 0 && measured.has_full_load())
@@ -204,7 +204,7 @@ pub fn runs(
     let mut header = header(loaded, &["seed", "digest", "status"]);
     header.extend(columns.iter().map(Metric::column));
     header.extend(aggregate.unknown_columns().map(String::from));
-    let mut lines = Lines::new(out, header);
+    let mut lines = CsvWriter::new(out, header);
 
     let mut read_error = None;
     let visited = aggregate.visit(|run, row| {
@@ -216,7 +216,7 @@ pub fn runs(
             kept.verdict(run, &judgements[run.setting as usize]).key().to_string(),
         ]);
         match aggregate.unknown_numbers(run) {
-            Ok(unknown) => lines.write_numbers(cells, &columns, &numbers(&row.columns, &columns), &unknown),
+            Ok(unknown) => lines.write_numbers(cells, &columns, &metric_values(&row.columns, &columns), &unknown),
             Err(error) => read_error = Some(error.to_string()),
         }
     });
@@ -291,8 +291,8 @@ pub(super) fn append_harms(rows: &mut [Vec<String>], harms: &[Harm]) {
 /// after the header.
 pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)]) {
     let Some((header, rows)) = rows.split_first_mut() else { return };
-    let with_failures = OPS.map(|op| (Some(op), STATS.map(|stat| op.latency(stat))));
-    let singles = OPS.into_iter().filter_map(|op| op.single());
+    let with_failures = OPS.map(|op| (Some(op), STATS.map(|stat| op.latency_metric(stat))));
+    let singles = OPS.into_iter().filter_map(|op| op.single_op());
     let of_successes = singles.map(|op| (None, STATS.map(|stat| Metric::LatencyOk(op, stat))));
     for (failing, metrics) in with_failures.into_iter().chain(of_successes) {
         let mut failed = vec![String::new(); rows.len()];
@@ -313,7 +313,7 @@ pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)])
         if let Some(op) = failing
             && failed.iter().any(|share| !share.is_empty())
         {
-            header.push(format!("{POOLED}{}.failed.fraction", op.word()));
+            header.push(format!("{POOLED}{}.failed.fraction", op.as_str()));
             for (row, share) in rows.iter_mut().zip(failed) {
                 row.push(share);
             }
@@ -365,7 +365,7 @@ pub(super) fn median_cells(numbers: &[Option<f64>]) -> [String; 4] {
     let cells = |median_interval: MedianInterval| {
         [median_interval.median, median_interval.low, median_interval.high, median_interval.level].map(decimal)
     };
-    median_interval(&present(numbers)).map_or_else(Default::default, cells)
+    median_interval(&present_values(numbers)).map_or_else(Default::default, cells)
 }
 
 #[cfg(test)]

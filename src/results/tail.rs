@@ -1,6 +1,6 @@
 //! The latency breakdown as `tail.csv`.
 
-use dynamo_sim_data::tidy::Tidy;
+use dynamo_sim_data::tidy_csv::TidyCsvWriter;
 
 use super::summary::tail::TailSummary;
 use super::tables::{axes, csv, of_setting};
@@ -13,8 +13,8 @@ const COLUMNS: [&str; 10] =
 /// Builds `tail.csv`, which has a row for each component of each band.
 pub(super) fn file(loaded: &Loaded, summary: &TailSummary) -> (&'static str, Vec<u8>) {
     let mut bytes = Vec::new();
-    // `Tidy` writes the header, and renames an axis that has the name of a column.
-    Tidy::new(&mut bytes, &axes(loaded), &COLUMNS).expect("memory can be written");
+    // `TidyCsvWriter` writes the header, and renames an axis that has the name of a column.
+    TidyCsvWriter::new(&mut bytes, &axes(loaded), &COLUMNS).expect("memory can be written");
 
     let mut rows = Vec::new();
     for breakdown in &summary.breakdowns {

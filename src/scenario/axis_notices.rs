@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::errors::{Bases, Errors};
 use super::json::{Node, Origin, Value};
 use super::paths;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 
 /// The most paths that a notice names.
 const NAMED_MAX: usize = 8;
@@ -135,7 +135,7 @@ impl<'a> Replaced<'a> {
             let base = self.bases.files[file].0.rsplit(['/', '\\']).next().unwrap_or_default();
             cx.notice(format!(
                 r#"{} {have} no effect: the axis `{axis}` of {base} sets {them} in every run; "sweep": null removes the axes of a base"#,
-                list(paths, NAMED_MAX)
+                truncated_list(paths, NAMED_MAX)
             ));
         }
     }

@@ -18,7 +18,7 @@ use crate::network::Leg;
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Tables<T> {
     pub quantiles: BTreeMap<String, Vec<QuantilePoint<T>>>,
-    pub samples: BTreeMap<String, samples::Samples>,
+    pub samples: BTreeMap<String, samples::SampleFile>,
 }
 
 // Implemented by hand, because deriving it would require `T: Default`.
@@ -79,7 +79,7 @@ pub(super) fn dist<T: Quantity>(
             let file = &samples.file;
             let read = of_values.samples.get(file).ok_or_else(|| unread(file))?;
             let values = read.by_tag(samples.tag.as_deref()).map_err(|error| error.in_file(file))?;
-            values.shared().map_or_else(|| Dist::Samples(values.expanded()), |shared| shared.reference())
+            values.shared().map_or_else(|| Dist::Samples(values.expanded()), |shared| shared.to_dist())
         }
         DistSpec::Shifted(shifted) => {
             Dist::Shifted { by: shifted.by.amount(), of: Box::new(dist(&shifted.of, leg, files)?) }

@@ -8,11 +8,11 @@ use std::fmt;
 use std::sync::Arc;
 
 pub use dynamo_sim_data::files::SHOWN_AT_MOST;
-pub(crate) use dynamo_sim_data::suggestions::nearest_or_all;
+pub(crate) use dynamo_sim_data::suggestions::spelling_hint;
 pub use dynamo_sim_data::suggestions::{nearest, suggestion};
 
 use super::json::{Node, Origin, nearest_place};
-use super::text::{printable, with_line_feeds};
+use super::text::{escape_control_chars, lone_cr_to_lf};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeKinds};
 
 /// Longest path and longest message, in characters. A name or value in a file may have megabytes.
@@ -113,7 +113,7 @@ struct Remarks {
 impl Errors {
     /// Creates an empty collection. `file` is the scenario's name in messages, and `text` its source.
     pub fn new(file: &str, text: &str) -> Errors {
-        Errors { file: file.into(), text: with_line_feeds(text).into(), ..Errors::default() }
+        Errors { file: file.into(), text: lone_cr_to_lf(text).into(), ..Errors::default() }
     }
 
     /// Traces the places of a merged text back to its files.
@@ -206,8 +206,8 @@ impl Errors {
         }
         let problem = Problem {
             origin: origin.clone(),
-            path: printable(&brief(path, LONGEST_PATH)).into_owned(),
-            message: printable(&brief(message.into(), LONGEST)).into_owned(),
+            path: escape_control_chars(&brief(path, LONGEST_PATH)).into_owned(),
+            message: escape_control_chars(&brief(message.into(), LONGEST)).into_owned(),
         };
         if !self.problems.contains(&problem) {
             self.problems.push(problem);
@@ -244,7 +244,7 @@ impl Errors {
     }
 
     pub(super) fn add_notice(&mut self, mut notice: Notice) {
-        notice.text = printable(&notice.text).into_owned();
+        notice.text = escape_control_chars(&notice.text).into_owned();
         if self.remarks.known.insert(notice.text.clone()) {
             self.remarks.notices.push(self.remarks.kinds.record(notice));
         }

@@ -17,7 +17,7 @@ use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Comparison, Over, Within};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::measure::metrics::{Metric, Narrowing, Unit};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 
 /// Bounds with their values: one, or one for each point along the axis (`None` skips).
 #[derive(Clone, Debug, PartialEq)]
@@ -115,7 +115,7 @@ fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, InputError> {
     if let Scalar::Text(text) = within {
         for (suffix, factor) in [("%", 0.01), ("se", 1.0)] {
             if let Some(Ok(number)) =
-                super::quantity::ascii(text).strip_suffix(suffix).map(super::numbers::parse_number)
+                super::quantity::normalize_ascii(text).strip_suffix(suffix).map(super::numbers::parse_number)
             {
                 let number = number * factor;
                 return Ok(if suffix == "%" { Within::Relative(number) } else { Within::StandardErrors(number) });
@@ -428,8 +428,8 @@ fn check_along(checker: &mut Checker<'_>, base: &Spec, expectation: &Expectation
                     field,
                     format!(
                         "{} for {} of axis \"{}\"",
-                        counted(values.len(), "bound"),
-                        counted(points, "point"),
+                        pluralize(values.len(), "bound"),
+                        pluralize(points, "point"),
                         axis.name
                     ),
                 );
@@ -492,5 +492,5 @@ pub(crate) const CAN_FAIL: &str = "can fail in this configuration";
 /// The notice for a property that is asserted without a guarantee.
 fn can_fail_notice(property: &str, reasons: &str) -> Notice {
     Notice::new(NoticeKind::Unguaranteed, format!("property {property} {CAN_FAIL}: {reasons}"))
-        .about(NoticeSubject::Property { name: property.into(), reasons: reasons.into() })
+        .with_subject(NoticeSubject::Property { name: property.into(), reasons: reasons.into() })
 }

@@ -11,7 +11,7 @@ use super::errors::{Bases, Errors, Problem};
 use super::json::{self, Entry, MAX_BYTES, Node, Origin, Value};
 use super::policies::Policies;
 use super::shapes::Shapes;
-use super::source::{ParsedFiles, Source};
+use super::source::{ParseCache, Source};
 use super::spec::{forget_origins, percentiles};
 use super::switches::{SwitchRule, kept_settings};
 use super::{layout, paths, regression, shared_schema, short_forms, text};
@@ -281,7 +281,7 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
     let text = layout::text(&base.to_json());
     json::parse(&text, false, &mut Errors::default()).inspect(|parsed| bases.trace(parsed, &written));
     for (_, text) in &mut bases.files {
-        *text = text::with_line_feeds(text).into();
+        *text = text::lone_cr_to_lf(text).into();
     }
     Ok((text, bases))
 }
@@ -488,7 +488,7 @@ impl Source for Merged {
     fn policies(&self) -> Policies {
         self.own.policies()
     }
-    fn parsed_files(&self) -> Option<&ParsedFiles> {
+    fn parsed_files(&self) -> Option<&ParseCache> {
         self.own.parsed_files()
     }
     fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {

@@ -9,11 +9,11 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::json::{self, Entry, Node};
-use super::text::with_lf;
+use super::text::crlf_to_lf;
 
 /// The hash of a data file's text.
 pub(crate) fn of_data(text: &str) -> u128 {
-    xxh3_128(with_lf(text).as_bytes())
+    xxh3_128(crlf_to_lf(text).as_bytes())
 }
 
 /// The overrides of a scenario in the form in which they are hashed.
@@ -52,7 +52,7 @@ impl Overrides {
     /// The hashes that versions before 0.14 may have stored for this text. They hashed whitespace and comments, and
     /// version 0.1.0 also hashed line endings.
     pub fn earlier_hashes(&self, text: &str) -> [u128; 3] {
-        let unix = with_lf(text);
+        let unix = crlf_to_lf(text);
         [&without_show(&unix), text, &unix.replace('\n', "\r\n")].map(|text| hash_both(text, &self.verbatim))
     }
 }

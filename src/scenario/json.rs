@@ -13,7 +13,7 @@ use jsonc_parser::errors::ParseErrorKind;
 use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 
 use super::errors::Errors;
-use super::text::{printable, with_line_feeds};
+use super::text::{escape_control_chars, lone_cr_to_lf};
 
 /// The longest text that is read, in bytes.
 pub const MAX_BYTES: usize = 64 << 20;
@@ -54,7 +54,7 @@ impl fmt::Display for Origin {
         match self {
             Origin::File { line, column, .. } => write!(f, ":{line}:{column}"),
             Origin::Point { axis, point } => write!(f, ": axis {axis:?}, point {point}"),
-            Origin::Command(path) => write!(f, ": --set {}", printable(path)),
+            Origin::Command(path) => write!(f, ": --set {}", escape_control_chars(path)),
             Origin::Nowhere => Ok(()),
         }
     }
@@ -294,7 +294,7 @@ pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
     if has_too_many_values(text) {
         return errors.refuse(&Origin::Nowhere, format!("more than the limit of {MAX_VALUES} values"));
     }
-    let text = &*with_line_feeds(text);
+    let text = &*lone_cr_to_lf(text);
     let body = text.strip_prefix('\u{feff}').unwrap_or(text);
     let line_index = LineIndex::new(text, text.len() - body.len());
     let options = ParseOptions {

@@ -9,7 +9,7 @@ use super::effects::key_sharing::KeySharingClients;
 use super::name_table::NameTable;
 use super::spec::*;
 use crate::protocol::config::{Quorum, WriteCoordinator};
-use crate::protocol::level::{Copies, Count, Need, Quota, Scope, answers_for, answers_in};
+use crate::protocol::level::{Count, Need, Quota, ReplicaCounts, Scope, required_in_region, required_responses};
 use crate::workload::config::Failover;
 
 /// The N, R and W that a client group or a step overrides. Unset values are the cluster's.
@@ -92,8 +92,8 @@ impl<'a> Replicas<'a> {
     }
 
     /// The replicas that operations use if they override N with `n`.
-    pub fn copies(&self, n: Option<u32>) -> Copies<'_> {
-        Copies { n: n.unwrap_or(self.replication.n), per_region: &self.per_region }
+    pub fn copies(&self, n: Option<u32>) -> ReplicaCounts<'_> {
+        ReplicaCounts { n: n.unwrap_or(self.replication.n), per_region: &self.per_region }
     }
 
     /// The responses that reads and writes wait for. An R or W inherited from the cluster is capped at an overridden
@@ -105,7 +105,7 @@ impl<'a> Replicas<'a> {
             match (overridden, usual_level) {
                 ((Some(count), None), _) => Answers { count, level: None },
                 ((_, Some(level)), _) | (_, Some(level)) => Answers {
-                    count: level.fewest_answers(copies),
+                    count: level.min_responses(copies),
                     level: Some(level).filter(|level| self.change || !self.is_count(level)),
                 },
                 ((None, None), None) => Answers { count: usual.min(copies.n), level: None },
@@ -115,7 +115,7 @@ impl<'a> Replicas<'a> {
 
     /// Whether a level is just a count, which any replicas can satisfy.
     fn is_count(&self, level: &Level) -> bool {
-        level.needs().all(|need| match need.of {
+        level.requirements().all(|need| match need.of {
             Scope::Any => true,
             Scope::Local => self.regions == 1,
             Scope::EachRegion => self.per_region.is_empty(),
@@ -160,7 +160,7 @@ pub struct Demand {
 impl Demand {
     /// Whether any requirement of the consistency level has this scope.
     pub fn has(&self, scope: Scope) -> bool {
-        self.answers.level.is_some_and(|level| level.has(scope))
+        self.answers.level.is_some_and(|level| level.has_scope(scope))
     }
 
     /// Whether some answers must be those of owners.
@@ -278,10 +278,10 @@ impl<'a> Demands<'a> {
     /// The quotas of replicas that a demand requires, for each coordinator that it may have.
     pub(crate) fn quotas(&self, demand: &Demand) -> Vec<Vec<Quota>> {
         let Some(level) = demand.answers.level else {
-            return vec![vec![Quota { count: demand.answers.count, region: None, of: Scope::Any }]];
+            return vec![vec![Quota { count: demand.answers.count, region: None, scope: Scope::Any }]];
         };
         let of_owners = demand.quorum == Quorum::Sloppy && demand.has(Scope::Owners);
-        let binds = |quota: &Quota| quota.of != Scope::HintsToo && (!of_owners || quota.of == Scope::Owners);
+        let binds = |quota: &Quota| quota.scope != Scope::HintsToo && (!of_owners || quota.scope == Scope::Owners);
         let regions = demand.region.map_or(0..self.replicas.regions, |region| region..region + 1);
         let copies = self.replicas.copies(Some(demand.n));
         regions.map(|region| level.quotas(copies, region).into_iter().filter(binds).collect()).collect()
@@ -299,14 +299,15 @@ pub fn copies_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientG
         }
     };
     let answers = levels.into_iter().map(|level| Replicas::of(spec, name_table).answers(level)[1]);
-    answers.map(|w| if w.level.is_some_and(|level| level.has(Scope::HintsToo)) { 0 } else { w.count }).min()
+    answers.map(|w| if w.level.is_some_and(|level| level.has_scope(Scope::HintsToo)) { 0 } else { w.count }).min()
 }
 
 /// Whether every set of responses that satisfies `left` shares a replica with every set that satisfies `right`.
-pub fn quotas_meet(left: &[Quota], right: &[Quota], copies: Copies<'_>) -> bool {
+pub fn quotas_meet(left: &[Quota], right: &[Quota], copies: ReplicaCounts<'_>) -> bool {
     let mut regions = copies.per_region.iter().zip(0..);
-    u64::from(answers_for(left)) + u64::from(answers_for(right)) > u64::from(copies.n)
-        || regions.any(|(&copies, region)| answers_in(left, region) + answers_in(right, region) > copies)
+    u64::from(required_responses(left)) + u64::from(required_responses(right)) > u64::from(copies.n)
+        || regions
+            .any(|(&copies, region)| required_in_region(left, region) + required_in_region(right, region) > copies)
 }
 
 /// R or W as a scenario writes it: the level if there is one, otherwise the count.
@@ -340,7 +341,7 @@ fn located_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Opti
 }
 
 /// The most responses that can count towards a need.
-pub fn max_answers(need: Need, copies: Copies<'_>) -> u32 {
+pub fn max_answers(need: Need, copies: ReplicaCounts<'_>) -> u32 {
     let regions = || copies.per_region.iter().copied().filter(|&copies| copies > 0);
     match (need.of, need.count) {
         (Scope::HintsToo, Count::Number(_)) => 1,

@@ -16,7 +16,7 @@ use super::files::Files;
 use super::name_table::NameTable;
 use super::spec::{Action, Arrival, Chaos, ClientGroup, KeyChoice, Ring, Selector, Spec, Step};
 use crate::kernel::time::Span;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::protocol::config::Detector;
 use crate::protocol::disk::DiskFate;
 use crate::workload::config::ContextRule;
@@ -232,7 +232,7 @@ fn histograms(spec: &Spec, name_table: &NameTable, by_group: &[f64]) -> Contribu
     let regions = name_table.regions.len();
     let windows = spec.windows.iter().count() + 1;
     let mut of_a_window: f64 = by_group.iter().copied().map(tally).sum();
-    let mut whose = counted(by_group.len(), "group");
+    let mut whose = pluralize(by_group.len(), "group");
     if regions > 1 {
         // A region's sessions lie between those of the others.
         let sessions: f64 = spec.clients.iter().map(|group| f64::from(group.count)).sum();

@@ -12,7 +12,7 @@ use crate::check::expectation::Query;
 use crate::check::query::QueryError;
 use crate::kernel::time::Span;
 use crate::measure::metrics::{Metric, RiskKind, Topic, Unit};
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::protocol::coverage::CoveragePoint;
 
 /// The metrics of result files, and those of `nines`.
@@ -62,7 +62,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
     let topics = Topic::ALL.iter().flat_map(|topic| topic.names()).copied().chain(["tail"]);
     let mut hint = match nearest_by_words(path, known()).or_else(|| nearest(path, known().chain(topics))) {
         Some(near) => format!("did you mean `{near}`?"),
-        None if !related.is_empty() => format!("related: {};", list(related, 6)),
+        None if !related.is_empty() => format!("related: {};", truncated_list(related, 6)),
         None => "the usual ones are get.latency.p99, ops.success, stale.fraction and lost.writes;".into(),
     };
     if let Some(topic) = mentioned_topic(path) {

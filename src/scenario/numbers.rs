@@ -6,26 +6,26 @@ use super::decode::{Decode, Definitions, wrong};
 use super::errors::Errors;
 use super::input_error::InputError;
 use super::json::{Node, Value};
-use super::quantity::{self, Context, Refusal};
+use super::quantity::{self, ParseContext, QuantityError};
 
 const PERCENTAGE: &str = "^[0-9]+(\\.[0-9]+)? ?%$";
 
 /// A number ≥ 0 in any spelling, or a percentage.
 pub(crate) fn parse_number(text: &str) -> Result<f64, InputError> {
-    let number = quantity::number(text, Context::default());
-    number.map(|number| number.to_f64()).map_err(|refusal| refusal.error(text, "number", "a number ≥ 0"))
+    let number = quantity::parse_number(text, ParseContext::default());
+    number.map(|number| number.to_f64()).map_err(|refusal| refusal.to_input_error(text, "number", "a number ≥ 0"))
 }
 
 /// A whole number in any spelling: `1000000`, `1e6`, `1_000_000`, `20.0`.
 pub(crate) fn parse_count(text: &str) -> Result<u64, InputError> {
-    let count = quantity::count(text, quantity::DecimalMark::Unknown);
-    count.map_err(|refusal| refusal.error(text, "count", "a whole number 0 … 2^64−1"))
+    let count = quantity::parse_count(text, quantity::DecimalMark::Unknown);
+    count.map_err(|refusal| refusal.to_input_error(text, "count", "a whole number 0 … 2^64−1"))
 }
 
 /// Records an error for a value that should be a JSON number.
 fn refuse_text<T>(node: &Node, cx: &mut Errors, what: &str, allowed: &str) -> Option<T> {
-    match node.as_text().map(|text| (text, quantity::number(text, Context::default()))) {
-        Some((text, Err(Refusal::Ambiguous([left, right])))) => {
+    match node.as_text().map(|text| (text, quantity::parse_number(text, ParseContext::default()))) {
+        Some((text, Err(QuantityError::Ambiguous([left, right])))) => {
             cx.refuse(&node.origin, format!("{text:?} is ambiguous; write {left} or {right}"))
         }
         Some((text, Ok(_))) if !text.contains('%') => wrong(node, cx, what, &format!("{allowed}, without quotes")),
@@ -94,7 +94,7 @@ fn whole(node: &Node, cx: &mut Errors, max: u64) -> Option<u64> {
         format!("a whole number 0 … {max}")
     };
     let Value::Number(text) = &node.value else { return refuse_text(node, cx, "not a count", &allowed) };
-    match quantity::number(text, Context::default()).map(|number| number.times(1)) {
+    match quantity::parse_number(text, ParseContext::default()).map(|number| number.times(1)) {
         Ok(Ok(value)) if value <= u128::from(max) => Some(value as u64),
         Ok(Ok(_)) => wrong(node, cx, "too large", &allowed),
         _ => wrong(node, cx, "not a count", &allowed),
@@ -149,8 +149,8 @@ pub fn parse_seed(text: &str) -> Result<u64, String> {
     let value = match text.trim().strip_prefix("0x").or_else(|| text.trim().strip_prefix("0X")) {
         Some(digits) if digits.starts_with('+') => None,
         Some(digits) => u64::from_str_radix(digits, 16).ok(),
-        None => match quantity::number(text, Context::default()) {
-            Err(refusal @ Refusal::Ambiguous(_)) => return Err(refusal.error(text, "seed", "").into()),
+        None => match quantity::parse_number(text, ParseContext::default()) {
+            Err(refusal @ QuantityError::Ambiguous(_)) => return Err(refusal.to_input_error(text, "seed", "").into()),
             _ => parse_count(text).ok(),
         },
     };

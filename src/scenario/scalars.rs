@@ -10,7 +10,9 @@ use super::decode::{Decode, Definitions, from_text, wrong};
 use super::errors::Errors;
 use super::input_error::InputError;
 use super::json::{Node, Value};
-use super::quantity::{self, Context, DURATION, Dimension, RATE, SIZE, THROUGHPUT, TIME_UNITS};
+use super::quantity::{
+    self, DURATION_SYNTAX, Dimension, ParseContext, RATE_SYNTAX, SIZE_SYNTAX, THROUGHPUT_SYNTAX, TIME_UNITS,
+};
 use super::text::excerpt;
 use crate::kernel::time::Span;
 
@@ -25,8 +27,8 @@ pub fn parse_duration(text: &str) -> Result<Span, String> {
 }
 
 pub(super) fn duration(text: &str) -> Result<Span, InputError> {
-    let read = Dimension::Time.read(text, Context::default());
-    match read.map_err(|refusal| Dimension::Time.error(&refusal, text))?.times(1) {
+    let read = Dimension::Time.parse(text, ParseContext::default());
+    match read.map_err(|refusal| Dimension::Time.to_input_error(&refusal, text))?.times(1) {
         Ok(ns) if ns <= u128::from(Span::MAX.0) => Ok(Span(ns as u64)),
         Ok(_) | Err(Inexact::TooMany) => {
             Err(InputError::new("too long").got(excerpt(text)).allowed("at most 292 years"))
@@ -74,9 +76,9 @@ impl Decode for Span {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         if let Value::Number(text) = &node.value {
             // Zero needs no unit.
-            return parse_duration(text).ok().or_else(|| wrong(node, cx, "a duration needs a unit", DURATION));
+            return parse_duration(text).ok().or_else(|| wrong(node, cx, "a duration needs a unit", DURATION_SYNTAX));
         }
-        from_text(node, cx, "not a duration", DURATION, parse_duration)
+        from_text(node, cx, "not a duration", DURATION_SYNTAX, parse_duration)
     }
     fn encode(&self) -> Json {
         json!(duration_text(*self))
@@ -138,7 +140,8 @@ pub fn parse_rate(text: &str) -> Result<Rate, String> {
 }
 
 pub(super) fn rate(text: &str) -> Result<Rate, InputError> {
-    let (events, per) = quantity::rate(text).map_err(|refusal| refusal.error(text, "rate", RATE))?;
+    let (events, per) =
+        quantity::parse_rate(text).map_err(|refusal| refusal.to_input_error(text, "rate", RATE_SYNTAX))?;
     if events.digits == u128::MAX {
         return Err(InputError::new("too large").got(excerpt(text)));
     }
@@ -147,7 +150,7 @@ pub(super) fn rate(text: &str) -> Result<Rate, InputError> {
 
 impl Decode for Rate {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a rate", RATE, parse_rate)
+        from_text(node, cx, "not a rate", RATE_SYNTAX, parse_rate)
     }
     fn encode(&self) -> Json {
         let unit = TIME_UNITS.iter().find(|(ns, _)| *ns == u128::from(self.per.0)).expect("a rate is per unit");
@@ -168,13 +171,13 @@ pub fn parse_size(text: &str) -> Result<Size, String> {
 }
 
 pub(super) fn size(text: &str) -> Result<Size, InputError> {
-    let bytes = Dimension::Size.read(text, Context::default());
-    whole_bytes(bytes.map_err(|refusal| Dimension::Size.error(&refusal, text))?, text).map(Size)
+    let bytes = Dimension::Size.parse(text, ParseContext::default());
+    whole_bytes(bytes.map_err(|refusal| Dimension::Size.to_input_error(&refusal, text))?, text).map(Size)
 }
 
 impl Decode for Size {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a size", SIZE, parse_size)
+        from_text(node, cx, "not a size", SIZE_SYNTAX, parse_size)
     }
     fn encode(&self) -> Json {
         json!(size_text(self.0))
@@ -190,7 +193,8 @@ pub struct Throughput(pub u64);
 
 /// Parses a throughput, rounded to whole bytes per second.
 pub(super) fn parse_throughput(text: &str) -> Result<Throughput, InputError> {
-    let (bytes, per) = quantity::throughput(text).map_err(|refusal| refusal.error(text, "throughput", THROUGHPUT))?;
+    let (bytes, per) = quantity::parse_throughput(text)
+        .map_err(|refusal| refusal.to_input_error(text, "throughput", THROUGHPUT_SYNTAX))?;
     match whole_bytes(Decimal::whole(bytes.shifted(9).floor().saturating_add(per / 2) / per), text)? {
         0 => Err(InputError::new("must be at least 1B/s").got(excerpt(text))),
         bytes => Ok(Throughput(bytes)),
@@ -199,7 +203,7 @@ pub(super) fn parse_throughput(text: &str) -> Result<Throughput, InputError> {
 
 impl Decode for Throughput {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        from_text(node, cx, "not a throughput", THROUGHPUT, |text| Ok(parse_throughput(text)?))
+        from_text(node, cx, "not a throughput", THROUGHPUT_SYNTAX, |text| Ok(parse_throughput(text)?))
     }
     fn encode(&self) -> Json {
         json!(format!("{}/s", size_text(self.0)))

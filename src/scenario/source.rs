@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub(crate) use dynamo_sim_data::files::cache::ParsedFiles;
+pub(crate) use dynamo_sim_data::files::cache::ParseCache;
 
 use super::errors::{Bases, Errors};
 use super::json::MAX_BYTES;
 use super::policies::Policies;
-use super::text::{Text, decode, read_file};
+use super::text::{DecodedText, decode, read_file};
 
 /// Supplies the text of a scenario and the data files that the scenario names.
 pub trait Source: Sync {
@@ -37,7 +37,7 @@ pub trait Source: Sync {
     }
     /// Where parsed data files are kept from one load of the scenario to the next.
     #[doc(hidden)]
-    fn parsed_files(&self) -> Option<&ParsedFiles> {
+    fn parsed_files(&self) -> Option<&ParseCache> {
         None
     }
     /// If the text was merged from several files: where its values were written, or what is wrong with those files.
@@ -140,7 +140,7 @@ impl Source for Edited<'_> {
     fn policies(&self) -> Policies {
         self.of.policies()
     }
-    fn parsed_files(&self) -> Option<&ParsedFiles> {
+    fn parsed_files(&self) -> Option<&ParseCache> {
         self.of.parsed_files()
     }
     fn is_before_0_11(&self) -> bool {
@@ -155,11 +155,11 @@ impl Source for Edited<'_> {
 }
 
 /// A source as the public API holds it: with its policies, and a cache of its parsed data files.
-pub(crate) struct CachingSource(Arc<dyn Source + Send>, Policies, Option<ParsedFiles>);
+pub(crate) struct CachingSource(Arc<dyn Source + Send>, Policies, Option<ParseCache>);
 
 impl CachingSource {
     pub fn new(policies: Policies, source: Arc<dyn Source + Send>) -> CachingSource {
-        CachingSource(source, policies, Some(ParsedFiles::default()))
+        CachingSource(source, policies, Some(ParseCache::default()))
     }
 
     /// Wraps a source without a cache of parsed files, so that each distribution built from it owns its samples.
@@ -188,7 +188,7 @@ impl Source for CachingSource {
     fn policies(&self) -> Policies {
         self.1.clone()
     }
-    fn parsed_files(&self) -> Option<&ParsedFiles> {
+    fn parsed_files(&self) -> Option<&ParseCache> {
         self.2.as_ref().map(|cache| self.0.parsed_files().unwrap_or(cache))
     }
     fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {
@@ -212,7 +212,7 @@ impl Source for CachingSource {
 #[derive(Clone, Debug)]
 pub struct Disk {
     name: String,
-    text: Text,
+    text: DecodedText,
     directory: PathBuf,
 }
 

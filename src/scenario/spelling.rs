@@ -6,7 +6,7 @@
 use serde_json::Value as Json;
 
 use super::json::{Entry, Node, Origin, Value};
-use super::quantity::{self, Context};
+use super::quantity::{self, ParseContext};
 use super::shapes::Shapes;
 use super::short_forms;
 
@@ -91,7 +91,7 @@ impl Shapes<'_> {
     }
 
     fn word(&self, text: &str) -> Option<Value> {
-        let text = quantity::ascii(text);
+        let text = quantity::normalize_ascii(text);
         let allowed = |text: &str| self.allowed_words().find(|word| word.eq_ignore_ascii_case(text));
         let word = match allowed(&text) {
             Some(word) => word,
@@ -110,7 +110,7 @@ impl Shapes<'_> {
             return word.or(self.has_type("boolean").then_some(Value::Bool(is_on)));
         }
         let is_numeric = (self.has_type("integer") || self.has_type("number")) && !self.takes_names();
-        let number = quantity::number(text, Context::default()).ok()?;
+        let number = quantity::parse_number(text, ParseContext::default()).ok()?;
         if !is_numeric || text.contains('%') {
             return None;
         }

@@ -2,7 +2,7 @@
 
 use super::spec::{Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::{brief, counted, instant, length, list, share};
+use crate::measure::wording::{compact_number, pluralize, precise_percent, span, timestamp, truncated_list};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 
 /// The most parts of a selector that a sentence names.
@@ -50,14 +50,14 @@ fn who(selector: &Selector) -> String {
             Select::All => "all nodes".into(),
             Select::Rack(name) => format!("rack {name}"),
             Select::Region(name) => format!("region {name}"),
-            Select::Replicas(key) => format!("the replicas of {}", super::text::printable(key)),
+            Select::Replicas(key) => format!("the replicas of {}", super::text::escape_control_chars(key)),
             Select::Client(name) => format!("client {name}"),
             Select::Clients => "all clients".into(),
-            Select::Some(count, of) if **of == Select::All => counted(count, "random node"),
-            Select::Some(count, of) => format!("{} of {}", counted(count, "node"), one(of)),
+            Select::Some(count, of) if **of == Select::All => pluralize(count, "random node"),
+            Select::Some(count, of) => format!("{} of {}", pluralize(count, "node"), one(of)),
         }
     }
-    list(Vec::from_iter(selector.0.iter().map(one)).iter().map(String::as_str), NAMED_MAX)
+    truncated_list(Vec::from_iter(selector.0.iter().map(one)).iter().map(String::as_str), NAMED_MAX)
 }
 
 /// The subject with the singular or the plural of its verb.
@@ -92,8 +92,8 @@ fn crash_words(crash: &Crash, is_an_event: bool, spec: &Spec) -> (String, String
 
 fn wipe_words(wipe: &Wipe) -> String {
     let what = match (&wipe.keys, wipe.fraction) {
-        (Some(keys), _) => counted(keys.len(), "key"),
-        (None, Some(fraction)) => format!("{} of the keys", share(fraction.0)),
+        (Some(keys), _) => pluralize(keys.len(), "key"),
+        (None, Some(fraction)) => format!("{} of the keys", precise_percent(fraction.0)),
         (None, None) => "all data".into(),
     };
     format!("{} {what}", doing(&wipe.nodes, ["loses", "lose"]))
@@ -101,7 +101,7 @@ fn wipe_words(wipe: &Wipe) -> String {
 
 fn slow_words(slow: &Slow) -> String {
     let parts = [("disks", slow.storage), ("links", slow.network)].into_iter().filter(|(_, times)| *times != 1.0);
-    let parts = Vec::from_iter(parts.map(|(what, times)| format!("{} times slower {what}", brief(times))));
+    let parts = Vec::from_iter(parts.map(|(what, times)| format!("{} times slower {what}", compact_number(times))));
     let how = match &parts[..] {
         [] => "the usual speed".into(),
         [disks, _] if slow.storage == slow.network => format!("{disks} and links"),
@@ -119,9 +119,9 @@ fn ends(between: Option<&Vec<Selector>>, from: Option<&Selector>, to: Option<&Se
 
 fn link_words(link: &LinkFault) -> String {
     let how = [
-        link.loss.map(|loss| format!("lose {} of messages", share(loss.0))),
-        link.duplicate.map(|part| format!("duplicate {} of messages", share(part.0))),
-        link.slower.map(|times| format!("are {} times slower", brief(times))),
+        link.loss.map(|loss| format!("lose {} of messages", precise_percent(loss.0))),
+        link.duplicate.map(|part| format!("duplicate {} of messages", precise_percent(part.0))),
+        link.slower.map(|times| format!("are {} times slower", compact_number(times))),
         link.extra.as_ref().map(|_| "have an extra delay".into()),
     ];
     let how = Vec::from_iter(how.into_iter().flatten()).join(" and ");
@@ -139,10 +139,10 @@ fn action_words(action: &Action) -> Option<String> {
                 FailingAccess::Write => "writes",
                 FailingAccess::Both => "reads and writes",
             };
-            format!("{} of disk {on} fail on {}", share(error.chance.0), who(&error.nodes))
+            format!("{} of disk {on} fail on {}", precise_percent(error.chance.0), who(&error.nodes))
         }
         Action::Skew(skew) => {
-            let by = length(Span(skew.by.0.unsigned_abs()));
+            let by = span(Span(skew.by.0.unsigned_abs()));
             let side = if skew.by.0 < 0 { "behind" } else { "ahead" };
             format!("{} {by} {side}", doing(&skew.nodes, ["has a clock", "have clocks"]))
         }
@@ -156,9 +156,11 @@ fn action_words(action: &Action) -> Option<String> {
         Action::Cleanup(step) => doing(&step.nodes, ["is cleaned up", "are cleaned up"]),
         Action::Repair(step) => doing(&step.nodes, ["is repaired", "are repaired"]),
         Action::Replicate(_) => "N changes".into(),
-        Action::Load(load) if load.hot.0 == 0.0 => format!("the load is {} times as high", brief(load.factor)),
-        Action::Load(load) if load.factor == 1.0 => format!("one key gets {} of the load", share(load.hot.0)),
-        Action::Load(load) => format!("one key gets {} of {} times the load", share(load.hot.0), brief(load.factor)),
+        Action::Load(load) if load.hot.0 == 0.0 => format!("the load is {} times as high", compact_number(load.factor)),
+        Action::Load(load) if load.factor == 1.0 => format!("one key gets {} of the load", precise_percent(load.hot.0)),
+        Action::Load(load) => {
+            format!("one key gets {} of {} times the load", precise_percent(load.hot.0), compact_number(load.factor))
+        }
         Action::Get(_)
         | Action::Put(_)
         | Action::Delete(_)
@@ -172,12 +174,12 @@ fn action_words(action: &Action) -> Option<String> {
 
 /// `lasts` says that a step without `for` goes on to the end.
 fn time_words(step: &Step, lasts: bool) -> String {
-    let at = |time: Span| if time == Span::ZERO { "0 s".into() } else { instant(SimTime(time.0)) };
+    let at = |time: Span| if time == Span::ZERO { "0 s".into() } else { timestamp(SimTime(time.0)) };
     let is_instant = !lasts && step.for_.is_none() && step.in_turn.is_none() && step.repeat.is_none();
     let preposition = if is_instant { "" } else { "from " };
     let delay = match &step.plus {
         None | Some(DistSpec::Constant(Span::ZERO)) => String::new(),
-        Some(DistSpec::Constant(delay)) => format!("{preposition}{} ", length(*delay)),
+        Some(DistSpec::Constant(delay)) => format!("{preposition}{} ", span(*delay)),
         Some(_) => format!("{preposition}a random time "),
     };
     let start = match (step.at, &step.after) {
@@ -185,13 +187,13 @@ fn time_words(step: &Step, lasts: bool) -> String {
         (None, Some(other)) if step.awaits_recovery => format!("{delay}after the recovery from `{other}`"),
         (None, other) => format!("{delay}after `{}`", other.as_deref().unwrap_or_default()),
     };
-    let each = step.for_.map_or(String::new(), |span| format!("for {} ", length(span)));
+    let each = step.for_.map_or(String::new(), |span| format!("for {} ", span(span)));
     match (&step.in_turn, &step.repeat, step.at, step.for_) {
         (Some(turns), ..) => {
             format!("{each}one {} at a time, {start}", if turns.by == TurnBy::Rack { "rack" } else { "node" })
         }
         (_, Some(repeat), ..) => {
-            format!("{each}every {}, {}, {start}", length(repeat.every), counted(repeat.times, "time"))
+            format!("{each}every {}, {}, {start}", span(repeat.every), pluralize(repeat.times, "time"))
         }
         (_, _, Some(from), Some(span)) => match at(Span(from.0.saturating_add(span.0))) {
             end if end == at(from) => format!("{each}at {end}"),

@@ -10,7 +10,7 @@ use super::paths;
 use super::short_forms::{MAX_AXES, has_other_fields, long_path, path_for};
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
 use super::switches::{SwitchRule, kept_settings_at};
-use super::text::printable;
+use super::text::escape_control_chars;
 use super::{Setting, Skipped};
 use crate::measure::Metric;
 
@@ -136,7 +136,7 @@ pub struct Combination {
 pub fn describe(values: &[AxisValue]) -> String {
     values
         .iter()
-        .map(|value| format!("{}={}", written_name(&value.axis), printable(&value.value.label())))
+        .map(|value| format!("{}={}", written_name(&value.axis), escape_control_chars(&value.value.label())))
         .collect::<Vec<_>>()
         .join(", ")
 }

@@ -28,5 +28,5 @@ fn names_a_local_level(spec: &Spec) -> bool {
     overrides
         .filter_map(|overrides| overrides.w.1)
         .chain(spec.cluster.replication.write_level)
-        .any(|level| level.has(Scope::Local))
+        .any(|level| level.has_scope(Scope::Local))
 }

@@ -12,7 +12,7 @@ use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::scenario::errors::suggestion;
 use crate::scenario::input_error::InputError;
-use dynamo_sim_data::narration::names::{Names, OpOf, whole};
+use dynamo_sim_data::narration::names::{OpSelector, TraceFormatter, parent_op};
 
 /// The category of an event in a trace.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -91,7 +91,7 @@ pub(super) struct Filter {
     asked: TraceFilter,
     keys: Vec<KeyId>,
     nodes: Vec<NodeId>,
-    ops: BTreeSet<OpOf>,
+    ops: BTreeSet<OpSelector>,
 }
 
 /// The properties of a line by which the filter selects it.
@@ -134,17 +134,17 @@ impl LineTags {
     }
 
     pub fn op(self, op: Option<OpId>) -> LineTags {
-        LineTags { op: op.map(whole), ..self }
+        LineTags { op: op.map(parent_op), ..self }
     }
 }
 
 impl Filter {
     pub fn new(asked: &TraceFilter, config: &RunConfig) -> Result<Filter, InputError> {
-        let names = Names { config };
+        let names = TraceFormatter { config };
         Ok(Filter {
-            keys: asked.keys.iter().map(|name| names.key_named(name)).collect::<Result<_, _>>()?,
-            nodes: asked.nodes.iter().map(|name| names.node_named(name)).collect::<Result<_, _>>()?,
-            ops: asked.ops.iter().map(|name| names.op_named(name)).collect::<Result<_, _>>()?,
+            keys: asked.keys.iter().map(|name| names.parse_key(name)).collect::<Result<_, _>>()?,
+            nodes: asked.nodes.iter().map(|name| names.parse_node(name)).collect::<Result<_, _>>()?,
+            ops: asked.ops.iter().map(|name| names.parse_op(name)).collect::<Result<_, _>>()?,
             asked: asked.clone(),
         })
     }
@@ -193,6 +193,7 @@ impl Filter {
     }
 
     fn wants_op(&self, op: OpId, recent: &Recent) -> bool {
-        self.ops.contains(&OpOf::Op(op)) || recent.step(op).is_some_and(|step| self.ops.contains(&OpOf::Step(step)))
+        self.ops.contains(&OpSelector::Op(op))
+            || recent.step(op).is_some_and(|step| self.ops.contains(&OpSelector::Step(step)))
     }
 }

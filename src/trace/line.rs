@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::filter::Kind;
 use crate::kernel::time::SimTime;
-use dynamo_sim_data::narration::words::in_columns;
+use dynamo_sim_data::narration::words::format_trace_line;
 
 /// A queue of lines to print. The trace appends lines during the run, and the caller that drives the run takes them.
 #[derive(Clone, Debug, Default)]
@@ -66,7 +66,7 @@ pub(super) struct Columns {
 impl Line {
     pub fn write(self, style: Style, columns: Columns) -> String {
         match style {
-            Style::Text => in_columns(
+            Style::Text => format_trace_line(
                 self.at,
                 [(&self.who, columns.who), (self.op.as_deref().unwrap_or(""), columns.op)],
                 &self.text,

@@ -12,7 +12,7 @@ use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
 use crate::version::Version;
-use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The loss of an acknowledged write, or of one of its copies.
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ pub(crate) struct Loss {
 }
 
 /// The losses of the lost writes among `finds`, in the order of time.
-pub(super) fn losses(finds: &[Find], recording: &Recording, names: Names<'_>) -> Vec<Loss> {
+pub(super) fn losses(finds: &[Find], recording: &Recording, names: TraceFormatter<'_>) -> Vec<Loss> {
     let mut by_version = BTreeMap::new();
     for find in finds.iter().filter(|find| find.kind == FindKind::LostWrite) {
         let write = &recording.operations[find.operation as usize];
@@ -80,7 +80,7 @@ impl Trace<'_> {
     fn emit_loss(&mut self, loss: Loss) {
         let key = self.names.key(loss.key);
         let write = format!("{key} = {}", self.names.version(&loss.version));
-        let mut fields = vec![("key", json!(key)), ("version", json!(self.names.version_as_data(&loss.version)))];
+        let mut fields = vec![("key", json!(key)), ("version", json!(self.names.export_version(&loss.version)))];
         let (tags, who, text) = match loss.node {
             Some(node) => {
                 let name = self.names.node(node);

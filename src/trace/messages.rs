@@ -13,7 +13,7 @@ use crate::network::{Leg, MessageFate, TrafficClass};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::message::Message;
 use crate::node::transfer::{LeftoverMessage, TransferMessage};
-use dynamo_sim_data::narration::words::{cause, cause_in_words, instant};
+use dynamo_sim_data::narration::words::{drop_reason_keyword, drop_reason_label, format_instant};
 
 /// The key that identifies a message in flight.
 pub(super) type Waiting = (u32, u32, OpId, u16, Leg, SimTime);
@@ -77,7 +77,7 @@ impl Trace<'_> {
 
     fn message_fields(&self, about: &LineTags, header: Header) -> (String, Vec<(&'static str, Json)>) {
         let names = self.names;
-        let (from, to) = (names.end(header.from), names.end(header.to));
+        let (from, to) = (names.endpoint(header.from), names.endpoint(header.to));
         let who = format!("{from} -> {to}");
         if self.style == Style::Text {
             return (who, Vec::new());
@@ -134,16 +134,16 @@ impl Trace<'_> {
                     (false, true) => " unless packet loss delays it",
                     (false, false) => "",
                 };
-                format!("arrives {}{condition}", instant(at))
+                format!("arrives {}{condition}", format_instant(at))
             }
             MessageFate::Twice(first, second) => {
                 fields.push(("arrives_ms", json!(first.as_ms())));
                 fields.push(("arrives_again_ms", json!(second.as_ms())));
-                format!("arrives {} and again {}", instant(first), instant(second))
+                format!("arrives {} and again {}", format_instant(first), format_instant(second))
             }
             MessageFate::Lost(why) => {
-                fields.push(("lost", json!(cause(why))));
-                format!("LOST: {}", cause_in_words(why))
+                fields.push(("lost", json!(drop_reason_keyword(why))));
+                format!("LOST: {}", drop_reason_label(why))
             }
         };
         let op = self.op_name(&about);
@@ -178,10 +178,12 @@ impl Trace<'_> {
             return;
         }
         let (who, mut fields) = self.message_fields(&about, header);
-        let to = self.names.end(header.to);
+        let to = self.names.endpoint(header.to);
         let (word, what) = match end {
             Reception::Taken if has_waited => ("taken", format!("received, {to} resumes")),
-            Reception::Taken if was_held => ("taken", format!("received by retransmission, sent {}", instant(sent_at))),
+            Reception::Taken if was_held => {
+                ("taken", format!("received by retransmission, sent {}", format_instant(sent_at)))
+            }
             Reception::Stopped if was_held => ("stopped", "LOST, held by its connection for too long".to_string()),
             Reception::Taken => ("taken", "received".to_string()),
             Reception::Stopped => ("stopped", "LOST, cut in flight".to_string()),

@@ -33,12 +33,12 @@ use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::critical_path::CriticalPaths;
 use crate::cluster::known_keys::FirstValue;
-use crate::cluster::observation::{Finished, Interest, Observation, Observer, Resend};
+use crate::cluster::observation::{Finished, Interest, Observation, Observer, ResendKind};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::protocol::admin::Admin;
 use crate::protocol::operation::Outcome;
 use crate::protocol::policy::ConsistencyLevel;
@@ -47,8 +47,8 @@ use crate::staleness::Staleness;
 use crate::version::Version;
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::key_filter::KeyFilter;
-use dynamo_sim_data::narration::names::Names;
-use dynamo_sim_data::narration::words::{length, outcome};
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::words::{format_duration, format_outcome};
 use explain::WriteTracker;
 use filter::{Filter, LineTags};
 use line::{Columns, Line};
@@ -58,7 +58,7 @@ use recent::Recent;
 /// An observer that turns the events of a run into lines.
 #[derive(Debug)]
 pub struct Trace<'a> {
-    names: Names<'a>,
+    names: TraceFormatter<'a>,
     filter: Filter,
     /// The keys of the selected operations, if a search has found them. No other key needs to be watched then.
     pub(crate) found_keys: Option<BTreeSet<KeyId>>,
@@ -150,8 +150,8 @@ impl<'a> Trace<'a> {
     /// # Errors
     /// The filter names a key, node or operation that the run does not have.
     pub fn new(config: &'a RunConfig, asked: &TraceFilter, style: Style, lines: &Lines) -> Result<Trace<'a>, String> {
-        let names = Names { config };
-        let [client, node, op] = names.widths();
+        let names = TraceFormatter { config };
+        let [client, node, op] = names.column_widths();
         let initial = &config.ring.initial_members;
         let first_view = View::below(initial.len() as u32);
         let nodes = config.node_names.len() as u32;
@@ -201,7 +201,7 @@ impl<'a> Trace<'a> {
         }
         let about = LineTags::new(Kind::Faults, "end").frame();
         let digest = format!("{:032x}", end.digest);
-        let text = format!("ends after {}, digest {digest}", counted(end.events, "event"));
+        let text = format!("ends after {}, digest {digest}", pluralize(end.events, "event"));
         let fields = vec![("events", json!(end.events)), ("digest", json!(digest))];
         self.emit_line(end.ended_at, &about, "run".into(), None, (text, fields));
     }
@@ -237,7 +237,7 @@ impl<'a> Trace<'a> {
     }
 
     /// Emits a line about an event at a node. In JSON, the fields from `text` follow the node's name.
-    fn emit_node_line(&mut self, (now, node): At, about: LineTags, text: impl FnOnce(Names<'a>) -> Text) {
+    fn emit_node_line(&mut self, (now, node): At, about: LineTags, text: impl FnOnce(TraceFormatter<'a>) -> Text) {
         let about = about.node(node);
         if !self.wants(now, &about) {
             return;
@@ -264,7 +264,7 @@ impl<'a> Trace<'a> {
         if self.wants(now, &about) {
             let key = self.names.key(key);
             let text = format!("{key} = {} at all its replicas", self.names.version(version));
-            let fields = vec![("key", json!(key)), ("version", json!(self.names.version_as_data(version)))];
+            let fields = vec![("key", json!(key)), ("version", json!(self.names.export_version(version)))];
             self.emit_line(now, &about, "start".into(), None, (text, fields));
         }
     }
@@ -277,14 +277,16 @@ impl<'a> Trace<'a> {
         self.emit_line(now, &about, who, self.op_name(&about), (format!("chooses the level {level}"), fields));
     }
 
-    fn on_resent(&mut self, now: SimTime, (op, key): (OpId, KeyId), resend: Resend) {
+    fn on_resent(&mut self, now: SimTime, (op, key): (OpId, KeyId), resend: ResendKind) {
         let (event, text) = match resend {
             // The line of the retried message already says that it is a further attempt.
-            Resend::Retry { after: Span::ZERO } => return,
-            Resend::Retry { after } => ("backoff", format!("backs off for {} before it retries", length(after))),
-            Resend::Hedge => ("hedge", "hedges: sends the get once more".into()),
-            Resend::HedgeWon => ("hedge_won", "takes the response to its hedge".into()),
-            Resend::Denied => ("denied", "has no budget for another request".into()),
+            ResendKind::Retry { after: Span::ZERO } => return,
+            ResendKind::Retry { after } => {
+                ("backoff", format!("backs off for {} before it retries", format_duration(after)))
+            }
+            ResendKind::Hedge => ("hedge", "hedges: sends the get once more".into()),
+            ResendKind::HedgeWon => ("hedge_won", "takes the response to its hedge".into()),
+            ResendKind::Denied => ("denied", "has no budget for another request".into()),
         };
         let about = LineTags::new(Kind::Operations, event).key(key).op(Some(op));
         let who = self.names.session(op.session());
@@ -299,7 +301,7 @@ impl<'a> Trace<'a> {
         }
         let who = self.names.session(put.session());
         let next = self.names.op(get, None);
-        let text = format!("put refused: the update begins again as {next}, after {}", length(after));
+        let text = format!("put refused: the update begins again as {next}, after {}", format_duration(after));
         let fields = vec![("client", json!(who)), ("key", json!(self.names.key(key)))];
         self.emit_line(now, &about, who, self.op_name(&about), (text, fields));
     }
@@ -370,19 +372,19 @@ impl<'a> Trace<'a> {
             text.push_str(&self.names.versions(finished.read));
             fields.append(&mut self.style.fields(|| {
                 vec![
-                    ("values", finished.read.iter().map(|version| self.names.value_as_data(version.value())).collect()),
-                    ("versions", finished.read.iter().map(|version| self.names.version_as_data(version)).collect()),
+                    ("values", finished.read.iter().map(|version| self.names.export_value(version.value())).collect()),
+                    ("versions", finished.read.iter().map(|version| self.names.export_version(version)).collect()),
                 ]
             }));
         } else {
-            text.push_str(&outcome(finished.outcome));
+            text.push_str(&format_outcome(finished.outcome));
         }
-        text.push_str(&format!(", after {}", length(latency)));
+        text.push_str(&format!(", after {}", format_duration(latency)));
         if let Some(verdict) = verdict {
             fields.push(("missed", json!(verdict.missed)));
             if verdict.is_stale() {
-                let acked = length(verdict.age(finished.sent_at));
-                let writes = counted(verdict.missed, "acknowledged write");
+                let acked = format_duration(verdict.age(finished.sent_at));
+                let writes = pluralize(verdict.missed, "acknowledged write");
                 let oldest = if verdict.missed == 1 { "" } else { "the oldest " };
                 text.push_str(&format!("  STALE: misses {writes}, {oldest}{acked} old"));
                 if let Some(why) = self.tracker.why_stale(finished.op) {

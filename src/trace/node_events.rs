@@ -8,11 +8,11 @@ use super::{At, SuspicionBatch, Trace};
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::Span;
-use crate::measure::wording::counted;
-use crate::protocol::node_event::{AdmissionStep, AppliedBy, NodeEvent};
+use crate::measure::wording::pluralize;
+use crate::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
 use crate::protocol::operation::operation_of;
 use crate::version::Version;
-use dynamo_sim_data::narration::words::{length, listed, outcome};
+use dynamo_sim_data::narration::words::{format_duration, format_outcome, join_truncated};
 
 /// The operation that made a version; `None` for an initial value.
 pub(super) fn op_of(version: &Version) -> Option<OpId> {
@@ -63,7 +63,7 @@ impl Trace<'_> {
             NodeEvent::Answered { op, key, outcome: how, .. } => {
                 let about = LineTags::new(Kind::Operations, "answered").detail(true).key(*key).op(Some(*op));
                 self.emit_node_line(at, about, |_| {
-                    (format!("responds to the client: {}", outcome(*how)), vec![("outcome", json!(how.word()))])
+                    (format!("responds to the client: {}", format_outcome(*how)), vec![("outcome", json!(how.word()))])
                 });
             }
             NodeEvent::Removed { key } => self.on_removed(at, *key, ("removed", "removes")),
@@ -120,7 +120,7 @@ impl Trace<'_> {
         let style = self.style;
         self.emit_node_line(at, about, |names| {
             let hints = node.hints().iter_key(key).next().map_or("", |_| ", and its hints");
-            let versions = || node.versions(key).iter().map(|version| names.version_as_data(version)).collect();
+            let versions = || node.versions(key).iter().map(|version| names.export_version(version)).collect();
             // The answer of a fallback vnode is not what the node has as an owner.
             let may_stand_in = names.config.ring.has_vnodes() && node.suspects().next().is_some();
             let how = if may_stand_in { " from one of its vnodes; as an owner it has" } else { ":" };
@@ -131,8 +131,11 @@ impl Trace<'_> {
 
     fn on_range_arrived(&mut self, at: At, keys: u64, bytes: u64) {
         self.emit_node_line(at, LineTags::new(Kind::Membership, "range_arrived").detail(true), |_| {
-            let text =
-                format!("has received a range: {}, {}", counted(keys as usize, "key"), counted(bytes as usize, "byte"));
+            let text = format!(
+                "has received a range: {}, {}",
+                pluralize(keys as usize, "key"),
+                pluralize(bytes as usize, "byte")
+            );
             (text, vec![("keys_moved", json!(keys)), ("bytes", json!(bytes))])
         });
     }
@@ -151,23 +154,27 @@ impl Trace<'_> {
             let key = names.key(key);
             let text = match expired_after {
                 Some(Span::ZERO) => format!("drops the request of {from} for {key}: its deadline has passed"),
-                Some(waited) => format!("drops the request of {from} for {key} after {} in its queue", length(waited)),
+                Some(waited) => {
+                    format!("drops the request of {from} for {key} after {} in its queue", format_duration(waited))
+                }
                 None => format!("refuses the request of {from} for {key}: its queue is full"),
             };
             (text, vec![("from", json!(from))])
         });
     }
 
-    fn on_admission(&mut self, at: At, (op, key): (OpId, KeyId), step: AdmissionStep) {
+    fn on_admission(&mut self, at: At, (op, key): (OpId, KeyId), step: AdmissionEvent) {
         let (event, what) = match step {
-            AdmissionStep::Queued { ahead } => {
+            AdmissionEvent::Queued { ahead } => {
                 ("awaits_admission", format!("waits for admission, with {ahead} before it"))
             }
-            AdmissionStep::Admitted { waited } => ("admitted", format!("is admitted after {}", length(waited))),
-            AdmissionStep::Expired { waited } => {
-                ("not_admitted", format!("is refused after {} without admission", length(waited)))
+            AdmissionEvent::Admitted { waited } => {
+                ("admitted", format!("is admitted after {}", format_duration(waited)))
             }
-            AdmissionStep::Stopping => ("not_admitted", "is refused: the node is shutting down".into()),
+            AdmissionEvent::Expired { waited } => {
+                ("not_admitted", format!("is refused after {} without admission", format_duration(waited)))
+            }
+            AdmissionEvent::Stopping => ("not_admitted", "is refused: the node is shutting down".into()),
             _ => ("not_admitted", "is refused: the admission queue is full".into()),
         };
         self.emit_node_line(at, LineTags::new(Kind::Operations, event).key(key).op(Some(op)), |names| {
@@ -195,7 +202,7 @@ impl Trace<'_> {
             let replaces = names.context(context, "replaces");
             (
                 format!("coordinates the write: {name} = {is}{replaces}"),
-                style.fields(|| vec![("version", json!(names.version_as_data(version)))]),
+                style.fields(|| vec![("version", json!(names.export_version(version)))]),
             )
         });
     }
@@ -234,12 +241,12 @@ impl Trace<'_> {
             let owner = names.node(owner);
             let older = match replaced {
                 0 => String::new(),
-                replaced => format!(", replacing {}", counted(replaced, "older one")),
+                replaced => format!(", replacing {}", pluralize(replaced, "older one")),
             };
             let (source, how) = by(if by_read_repair { AppliedBy::ReadRepair } else { AppliedBy::Write });
             let fields = vec![
                 ("owner", json!(owner)),
-                ("version", json!(names.version_as_data(version))),
+                ("version", json!(names.export_version(version))),
                 ("replaced", json!(replaced)),
                 ("by", json!(source)),
             ];
@@ -271,7 +278,7 @@ impl Trace<'_> {
             let to = names.node(to);
             (
                 format!("repairs {to}: {name} = {is}"),
-                vec![("to", json!(to)), ("version", json!(names.version_as_data(version)))],
+                vec![("to", json!(to)), ("version", json!(names.export_version(version)))],
             )
         });
     }
@@ -282,7 +289,7 @@ impl Trace<'_> {
         about.nodes.extend(others.iter().copied());
         self.emit_node_line(at, about, |names| {
             let others = others.iter().map(|other| names.node(*other));
-            let list = listed(others.clone(), ", ");
+            let list = join_truncated(others.clone(), ", ");
             let text = match (event, others.len()) {
                 ("waits_for_hints", _) => format!("serves no reads yet: {list} may hold hints for it"),
                 (_, 0) => "serves reads again: it has received its hints".into(),
@@ -333,11 +340,11 @@ impl Trace<'_> {
             let (word, how) = by(applied_by);
             let mut text = format!("stores {name} = {is}{how}");
             let mut fields =
-                style.fields(|| vec![("by", json!(word)), ("version", json!(names.version_as_data(version)))]);
+                style.fields(|| vec![("by", json!(word)), ("version", json!(names.export_version(version)))]);
             if !beside.is_empty() {
                 text.push_str(&format!(", concurrent with {}", names.versions(&beside)));
                 fields.extend(
-                    style.fields(|| vec![("beside", beside.iter().map(|held| names.version_as_data(held)).collect())]),
+                    style.fields(|| vec![("beside", beside.iter().map(|held| names.export_version(held)).collect())]),
                 );
             }
             (text, fields)
@@ -371,7 +378,7 @@ impl Trace<'_> {
             news.push(self.changes[&number].clone());
         }
         if members > 0 {
-            news.insert(0, counted(members, "member"));
+            news.insert(0, pluralize(members, "member"));
         }
         self.emit_node_line(at, LineTags::new(Kind::Membership, "view_changed"), |_| {
             let word = if announces { "announces" } else { "learns" };

@@ -10,12 +10,12 @@ use super::recent::Recent;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::SimTime;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Find, FindKind, Message, Operation, Recording, record_finds};
-use dynamo_sim_data::narration::names::Names;
-use dynamo_sim_data::narration::notable_keys::{Notable, notable_keys};
-use dynamo_sim_data::narration::words::listed;
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::notable_keys::{NotableCriteria, find_notable_keys};
+use dynamo_sim_data::narration::words::join_truncated;
 
 impl TraceFilter {
     /// The indices of the messages that the filter selects. Hints and repairs belong to the operation that wrote their
@@ -70,13 +70,13 @@ impl TraceFilter {
             return Ok(record_finds(config, asked_keys));
         }
 
-        let wanted = Notable {
+        let wanted = NotableCriteria {
             stale: kinds.contains(&FindKind::StaleRead),
             failed: kinds.contains(&FindKind::Failure),
-            slowest: *slowest,
-            times: self.from.unwrap_or_default()..=self.to.unwrap_or(SimTime::MAX),
+            slowest_count: *slowest,
+            time_range: self.from.unwrap_or_default()..=self.to.unwrap_or(SimTime::MAX),
         };
-        let keys = notable_keys(config, wanted);
+        let keys = find_notable_keys(config, wanted);
         Ok(if keys.is_empty() { Recording::default() } else { record_finds(config, Some(keys)) })
     }
 
@@ -99,7 +99,7 @@ impl TraceFilter {
             recording.finds.iter().filter(|find| find_filter.kinds.contains(&find.kind) && is_asked(find.key, find.at));
         let slowest = recording.slowest(find_filter.slowest, |operation| is_asked(operation.key, operation.begins));
         let finds: Vec<Find> = finds.copied().chain(slowest).collect();
-        let names = Names { config };
+        let names = TraceFormatter { config };
         let shown = &finds[..finds.len().min(find_filter.most)];
         let neighbours: BTreeSet<u32> = shown.iter().flat_map(|find| recording.neighbours(find)).collect();
         let neighbours = neighbours.iter().map(|index| &recording.operations[*index as usize]);
@@ -126,7 +126,7 @@ pub(crate) struct SelectedFinds {
 }
 
 /// Describes the finds by kind, with their number and their operations.
-fn describe_finds(finds: &[Find], recording: &Recording, names: Names<'_>) -> String {
+fn describe_finds(finds: &[Find], recording: &Recording, names: TraceFormatter<'_>) -> String {
     let kinds = [
         (FindKind::StaleRead, "stale read"),
         (FindKind::LostWrite, "lost write"),
@@ -141,7 +141,7 @@ fn describe_finds(finds: &[Find], recording: &Recording, names: Names<'_>) -> St
         if of_kind.is_empty() {
             return None;
         }
-        Some(format!("{}: {}", counted(of_kind.len(), what), listed(operations, ", ")))
+        Some(format!("{}: {}", pluralize(of_kind.len(), what), join_truncated(operations, ", ")))
     });
     each.collect::<Vec<_>>().join("; ")
 }

@@ -4,12 +4,12 @@ use serde_json::json;
 
 use super::filter::{Kind, LineTags};
 use super::{At, Trace};
-use crate::protocol::node_event::QuietWork;
+use crate::protocol::node_event::TraceDetail;
 
 impl Trace<'_> {
-    pub(super) fn on_quiet_work(&mut self, at: At, work: QuietWork) {
+    pub(super) fn on_quiet_work(&mut self, at: At, work: TraceDetail) {
         match work {
-            QuietWork::StandInAsked { op, key, stand_in, owner, is_write } => {
+            TraceDetail::StandInAsked { op, key, stand_in, owner, is_write } => {
                 let about = LineTags::new(Kind::Messages, "stand_in_asked").key(key).op(Some(op)).node(stand_in);
                 self.emit_node_line(at, about.detail(true), |names| {
                     let stand_in = names.node(stand_in);
@@ -20,11 +20,11 @@ impl Trace<'_> {
                     (format!("asks {stand_in} in the place of {owner}"), fields)
                 });
             }
-            QuietWork::RoundSkipped => {
+            TraceDetail::RoundSkipped => {
                 let about = LineTags::new(Kind::Background, "round_skipped");
                 self.emit_node_line(at, about.detail(true), |_| ("anti-entropy: skips a round".into(), Vec::new()));
             }
-            QuietWork::HashesCompared { with, hashes } => {
+            TraceDetail::HashesCompared { with, hashes } => {
                 let about = LineTags::new(Kind::Background, "hashes_compared").node(with);
                 self.emit_node_line(at, about.detail(true), |names| {
                     let peer = names.node(with);
@@ -32,7 +32,7 @@ impl Trace<'_> {
                     (format!("anti-entropy: compares {hashes} hashes with those of {peer}"), fields)
                 });
             }
-            QuietWork::KeyWasEqual { key } => {
+            TraceDetail::KeyAlreadyInSync { key } => {
                 let about = LineTags::new(Kind::Background, "key_was_equal").key(key);
                 self.emit_node_line(at, about.detail(true), |names| {
                     (format!("anti-entropy: had these versions of {} already", names.key(key)), Vec::new())

@@ -6,7 +6,7 @@ use smallvec::SmallVec;
 
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
-use dynamo_sim_data::narration::names::whole;
+use dynamo_sim_data::narration::names::parent_op;
 
 /// How many operations are remembered, so that memory does not grow with the run.
 const REMEMBERED: usize = 1 << 16;
@@ -31,7 +31,7 @@ struct Op {
 impl Recent {
     /// Records the start of an operation, with its step if it is scripted.
     pub fn begins(&mut self, op: OpId, key: KeyId, step: Option<u32>) {
-        let op = whole(op);
+        let op = parent_op(op);
         if self.ops.contains_key(&op) {
             return;
         }
@@ -45,28 +45,28 @@ impl Recent {
     }
 
     pub fn key(&self, op: OpId) -> Option<KeyId> {
-        self.ops.get(&whole(op)).map(|op| op.key)
+        self.ops.get(&parent_op(op)).map(|op| op.key)
     }
 
     /// Records that an operation, or this part of it, is a get.
     pub fn reads(&mut self, part: OpId) {
-        if let Some(op) = self.ops.get_mut(&whole(part)) {
+        if let Some(op) = self.ops.get_mut(&parent_op(part)) {
             op.read = Some(part);
         }
     }
 
     /// The key of an operation or of a part, if that is a get.
     pub fn key_of_read(&self, part: OpId) -> Option<KeyId> {
-        self.ops.get(&whole(part)).filter(|op| op.read == Some(part)).map(|op| op.key)
+        self.ops.get(&parent_op(part)).filter(|op| op.read == Some(part)).map(|op| op.key)
     }
 
     pub fn step(&self, op: OpId) -> Option<u32> {
-        self.ops.get(&whole(op)).and_then(|op| op.step)
+        self.ops.get(&parent_op(op)).and_then(|op| op.step)
     }
 
     /// Records that a node has stored the operation's write.
     pub fn stored(&mut self, op: OpId, node: NodeId) {
-        if let Some(op) = self.ops.get_mut(&whole(op))
+        if let Some(op) = self.ops.get_mut(&parent_op(op))
             && !op.stored_at.contains(&node)
         {
             op.stored_at.push(node);
@@ -75,7 +75,7 @@ impl Recent {
 
     /// Whether a node has stored what the operation wrote, as far as that is remembered.
     pub fn may_be_stored(&self, op: OpId, node: NodeId) -> bool {
-        self.ops.get(&whole(op)).is_none_or(|op| op.stored_at.contains(&node))
+        self.ops.get(&parent_op(op)).is_none_or(|op| op.stored_at.contains(&node))
     }
 }
 

@@ -7,7 +7,7 @@ use super::{At, Trace};
 use crate::cluster::config::{Action, Fault};
 use crate::cluster::inspector::Inspector;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 
 impl Trace<'_> {
     pub(super) fn on_step(&mut self, now: SimTime, step: u32) {
@@ -74,7 +74,7 @@ impl Trace<'_> {
         self.emit_node_line(at, LineTags::new(Kind::Faults, "data_lost").frame(), |_| {
             let keys = state.table().len();
             let hints = state.hints().len();
-            let text = format!("has {} and {} left", counted(keys, "key"), counted(hints, "hint"));
+            let text = format!("has {} and {} left", pluralize(keys, "key"), pluralize(hints, "hint"));
             (text, vec![("keys_left", json!(keys)), ("hints_left", json!(hints))])
         });
     }

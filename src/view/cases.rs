@@ -5,10 +5,10 @@ mod worst;
 
 pub(super) use worst::headline;
 
-use crate::measure::wording::{count, counted, significant};
+use crate::measure::wording::{pluralize, round_significant, with_commas};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SummaryOfSweep;
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 use crate::view::numbers::bytes;
 
 /// The share of fewer failures or stale reads than this is mostly noise.
@@ -58,7 +58,7 @@ impl CaseSheet {
             for row in table.rows.iter().filter(|row| row.worst || selection == Selection::All) {
                 let name =
                     if tables.len() > 1 { format!("{} {}", table.candidate, row.name) } else { row.name.clone() };
-                shown.push(NamedRow { name: printable(&name).into(), row });
+                shown.push(NamedRow { name: escape_control_chars(&name).into(), row });
             }
         }
         // Losses are collected from all cases, since a case that is not shown as the worst may still lose writes.
@@ -100,7 +100,7 @@ fn failures_text(row: &CaseRow, is_a_count: bool) -> String {
     match (row.failures(), row.sample) {
         (0, 1) => "0".into(),
         (0, _) => "none seen".into(),
-        (failed, 1) if is_a_count => counted(failed, "op"),
+        (failed, 1) if is_a_count => pluralize(failed, "op"),
         (failed, _) if is_a_count => format!("{failed} seen"),
         _ => format!("{} for {}", rough_percent(row.failed_fraction), time(row.outage_s)),
     }
@@ -111,7 +111,7 @@ fn stale_reads_text(reads: Option<StaleReads>, sample: u64) -> String {
     match (reads.stale, sample) {
         (0, 1) => "0".into(),
         // The rule of three: with no event in n trials, the 95 % upper bound of the rate is 3/n.
-        (0, _) => format!("<{}", rough_percent(significant(3.0 / reads.reads as f64, 1))),
+        (0, _) => format!("<{}", rough_percent(round_significant(3.0 / reads.reads as f64, 1))),
         (1..EVENTS_FEW, _) => format!("≈{}", rough_percent(reads.fraction())),
         _ => rough_percent(reads.fraction()),
     }
@@ -121,8 +121,9 @@ fn stale_reads_text(reads: Option<StaleReads>, sample: u64) -> String {
 fn recovery_text(row: &CaseRow) -> String {
     let seconds = |ms: Option<f64>, is_open: bool| if is_open { Some(f64::INFINITY) } else { ms.map(|ms| ms / 1e3) };
     let never = row.waited_s.map_or("not by the end".into(), |waited| format!("not within {}", time(waited)));
-    let moved =
-        |took| format!("{} in {}", bytes(row.moved_bytes.unwrap_or(0.0), |size| significant(size, 2)), time(took));
+    let moved = |took| {
+        format!("{} in {}", bytes(row.moved_bytes.unwrap_or(0.0), |size| round_significant(size, 2)), time(took))
+    };
     match (seconds(row.movement_ms, row.still_moving), seconds(row.recovered_ms, row.not_recovered)) {
         (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still moving".into(),
         (Some(f64::INFINITY), _) | (None, Some(f64::INFINITY)) => never,
@@ -141,13 +142,13 @@ fn recovery_text(row: &CaseRow) -> String {
 
 /// Formats a value with two significant digits.
 fn two_digits(value: f64) -> String {
-    let (value, scale) = match significant(value, 2) {
+    let (value, scale) = match round_significant(value, 2) {
         value @ 1e9.. => (value / 1e9, " billion"),
         value @ 1e6.. => (value / 1e6, " million"),
         value => (value, ""),
     };
-    match significant(value, 2) {
-        value @ 10.0.. => format!("{}{scale}", count(value as u64)),
+    match round_significant(value, 2) {
+        value @ 10.0.. => format!("{}{scale}", with_commas(value as u64)),
         value @ 1.0.. => format!("{value:.1}{scale}"),
         value => format!("{value}"),
     }
@@ -163,10 +164,12 @@ fn rough_percent(share: f64) -> String {
 
 fn time(seconds: f64) -> String {
     let (value, unit) = match seconds {
-        ..=120.0 => return format!("{} s", if seconds < 1.0 { significant(seconds, 2) } else { seconds.round() }),
+        ..=120.0 => {
+            return format!("{} s", if seconds < 1.0 { round_significant(seconds, 2) } else { seconds.round() });
+        }
         ..5_400.0 => (seconds / 60.0, "min"),
         ..172_800.0 => (seconds / 3_600.0, "h"),
         _ => (seconds / 86_400.0, "d"),
     };
-    format!("{} {unit}", significant(value, 2))
+    format!("{} {unit}", round_significant(value, 2))
 }

@@ -5,7 +5,7 @@ use super::{ONE_WORKER, assumed_delays};
 use crate::campaign::harms::total::few_seeds;
 use crate::campaign::harms::uncounted_losses;
 use crate::campaign::runs::notices::kind::{
-    HasNotices, Notice, NoticeKind, NoticeSubject, Weight, busy_resource, saturated_windows,
+    HasNotices, Notice, NoticeKind, NoticeSeverity, NoticeSubject, busy_resource, saturated_windows,
 };
 use crate::check::Verdict;
 use crate::measure::Metric;
@@ -94,10 +94,10 @@ impl Caveats {
             }
         };
         for notice in others.into_iter().chain(gaps) {
-            match notice.kind.weight() {
+            match notice.kind.severity() {
                 _ if is_repeated(&notice) => caveats.informing.push(notice),
-                Weight::Voids => caveats.voiding.push(notice.text),
-                Weight::Informs => caveats.informing.push(notice),
+                NoticeSeverity::Critical => caveats.voiding.push(notice.text),
+                NoticeSeverity::Info => caveats.informing.push(notice),
                 _ => caveats.weakening.push(notice.text),
             }
         }

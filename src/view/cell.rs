@@ -1,7 +1,7 @@
 //! The words for a cell, which are the same in every view. A view only says how it writes a number.
 
 use crate::campaign::harms::total::unseen;
-use crate::measure::wording::{UNFINISHED, counted, share};
+use crate::measure::wording::{UNFINISHED, pluralize, precise_percent};
 use crate::results::numbers::{Cell, Gap, Zero};
 
 pub(super) const NO_DATA: &str = "–";
@@ -31,7 +31,7 @@ pub(super) fn text(cell: &Cell, number: &dyn Fn(f64) -> String) -> String {
             (None, Some(time)) => time.words(),
             (None, None) => UNFINISHED.into(),
         },
-        (Err(Gap::Failures), _) => format!("{} fail", share(cell.failed)),
+        (Err(Gap::Failures), _) => format!("{} fail", precise_percent(cell.failed)),
         (Err(Gap::NoEvent), _) => "none".into(),
         (Err(Gap::Off), _) => "off".into(),
         (Err(Gap::TooFewSamples), _) => "too few".into(),
@@ -50,11 +50,11 @@ pub(super) fn remarks(cell: &Cell, number: &dyn Fn(f64) -> String) -> Vec<String
             remarks.push(text(&Cell::failing(failed), number));
         }
         if cell.runs_without > 0 {
-            remarks.push(format!("no value in {}", counted(cell.runs_without, "run")));
+            remarks.push(format!("no value in {}", pluralize(cell.runs_without, "run")));
         }
     }
     if cell.runs_unfinished > 0 {
-        remarks.push(format!("not over in {}", counted(cell.runs_unfinished, "run")));
+        remarks.push(format!("not over in {}", pluralize(cell.runs_unfinished, "run")));
     }
     remarks
 }
@@ -81,8 +81,8 @@ pub(super) fn limit_of_zeros<'a>(cells: impl IntoIterator<Item = &'a Cell>) -> O
         1 => "None seen in 1 run is no guarantee".into(),
         runs => format!(
             "None seen in {} is no guarantee: up to {} of runs may have some",
-            counted(runs, "run"),
-            share(unseen(runs))
+            pluralize(runs, "run"),
+            precise_percent(unseen(runs))
         ),
     })
 }

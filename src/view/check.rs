@@ -17,7 +17,7 @@ use crate::campaign::harms::refutation::wrong_rule;
 use crate::campaign::verdicts::ruling::{Decision, Ruling};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
-use crate::measure::wording::{capitalized, count, counted, share};
+use crate::measure::wording::{capitalize, pluralize, precise_percent, with_commas};
 use crate::results::command::assignments;
 use crate::scenario::swarm::{FaultKind, Remedy};
 use crate::trace::explain::Explanation;
@@ -152,7 +152,7 @@ impl Report<'_> {
         let mut lines = vec![self.signed_answer()];
         lines.extend(self.caveats());
         let faulty = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
-        let faulty = faulty.map(|faulty| format!("Faults lasted for {} of the time.", share(faulty)));
+        let faulty = faulty.map(|faulty| format!("Faults lasted for {} of the time.", precise_percent(faulty)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
         let faulty = faulty.or_else(|| all_had_no_effect.then(|| "No fault had any effect.".into()));
         let advice = "To fail on a harm, add its `assert` line to \"expect\".";
@@ -165,7 +165,11 @@ impl Report<'_> {
     fn audit_line(&self) -> Option<String> {
         let Seeds { audited_runs, runs, .. } = *self.seeds;
         if audited_runs < runs && self.outcome.verdict != Status::Failed {
-            Some(format!("The simulator audited itself in {} of {}.", count(audited_runs), counted(runs, "run")))
+            Some(format!(
+                "The simulator audited itself in {} of {}.",
+                with_commas(audited_runs),
+                pluralize(runs, "run")
+            ))
         } else {
             None
         }
@@ -176,7 +180,7 @@ impl Report<'_> {
         let relevant = FURTHER_GUARANTEES.iter().filter(|property| survey.is_relevant(**property));
         let runs = relevant.filter_map(|property| Some((property.name(), self.seeds.rows.get(property)?.measured)));
         let violated =
-            runs.filter(|(_, runs)| *runs > 0).map(|(name, runs)| format!("{name} in {}", counted(runs, "run")));
+            runs.filter(|(_, runs)| *runs > 0).map(|(name, runs)| format!("{name} in {}", pluralize(runs, "run")));
         wrapped_list("Violated, but not asserted:", violated.collect())
     }
 
@@ -194,7 +198,7 @@ impl Report<'_> {
             for kinds in [&mut unseen, &mut untested] {
                 kinds.retain(|kind| *kind != CheckHarmKind::Divergence);
             }
-            let runs = counted(unsettled, "run");
+            let runs = pluralize(unsettled, "run");
             lines.push(format!("Whether replicas converge needs a longer `settle` in {runs}: add --set settle=10min"));
         }
         let words = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
@@ -227,8 +231,8 @@ impl Report<'_> {
         let by_what = self.seeds.violations();
         let mut lines = Vec::new();
         for (what, runs) in &by_what {
-            let among = counted(self.seeds.runs, "run");
-            lines.push(format!("✗ {what}: violated in {} of {among}", count(runs.len() as u64)));
+            let among = pluralize(self.seeds.runs, "run");
+            lines.push(format!("✗ {what}: violated in {} of {among}", with_commas(runs.len() as u64)));
             // The failing seeds of the built-in profile were already printed during the check.
             if self.is_built_in {
                 continue;
@@ -312,9 +316,9 @@ impl Report<'_> {
 
     fn faults(&self) -> Vec<String> {
         let Some(Survey { faults, .. }) = &self.seeds.survey else { return Vec::new() };
-        let tried = faults.runs.iter().map(|(kind, runs)| format!("{} in {}", kind.words(), counted(*runs, "run")));
+        let tried = faults.runs.iter().map(|(kind, runs)| format!("{} in {}", kind.words(), pluralize(*runs, "run")));
         let most = Some(faults.downs.most).filter(|most| *most > 0 && !faults.runs.is_empty());
-        let down = most.map(|most| format!("never more than {} down", counted(most, "node")));
+        let down = most.map(|most| format!("never more than {} down", pluralize(most, "node")));
         let mut lines = wrapped_list("Faults tried:", tried.chain(down).collect());
         if lines.is_empty() && !faults.all_had_no_effect() {
             lines.push("No run had a fault.".into());
@@ -341,15 +345,19 @@ pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
     let amount = match harm.operations {
         Some(all) => {
             let which = if harm.kind == CheckHarmKind::OwnWritesMissed { " after an own write" } else { "" };
-            let among = counted(all, among);
-            format!("{} of {among}{which} ({})", count(harm.total), share(harm.total as f64 / all as f64))
+            let among = pluralize(all, among);
+            format!(
+                "{} of {among}{which} ({})",
+                with_commas(harm.total),
+                precise_percent(harm.total as f64 / all as f64)
+            )
         }
         None => harm.kind.counted(harm.total),
     };
-    let runs = format!("{} of {}", count(harm.runs_with), counted(harm.runs, "run"));
+    let runs = format!("{} of {}", with_commas(harm.runs_with), pluralize(harm.runs, "run"));
     let fix = harm.fix.as_ref().map(|fix| format!("          {}", fix_line(fix)));
     let lines = [
-        Some(format!("{}{setting} in {runs}: {amount}{}", capitalized(harm.kind.words()), without_faults(harm))),
+        Some(format!("{}{setting} in {runs}: {amount}{}", capitalize(harm.kind.words()), without_faults(harm))),
         Some(format!("  cause   {}", harm.cause)),
         fix,
         Some(format!("  repeat  {}", harm.command)),
@@ -370,8 +378,8 @@ fn unit(kind: CheckHarmKind) -> &'static str {
 
 fn fix_line(Fix { set, runs, before, after }: &Fix) -> String {
     let gone = if *after == 0 { "gone" } else { "mostly gone" };
-    let runs = counted(*runs, "run");
-    format!("{gone} with{} ({} → {} in {runs})", assignments(set), count(*before), count(*after))
+    let runs = pluralize(*runs, "run");
+    format!("{gone} with{} ({} → {} in {runs})", assignments(set), with_commas(*before), with_commas(*after))
 }
 
 fn without_faults(harm: &CheckHarm) -> String {
@@ -379,9 +387,9 @@ fn without_faults(harm: &CheckHarm) -> String {
     let amount = harm.without_faults.amount;
     match (runs, amount.events, amount.operations) {
         (0, ..) => String::new(),
-        (_, 0, _) => format!("; none in {} without faults", counted(runs, "run")),
+        (_, 0, _) => format!("; none in {} without faults", pluralize(runs, "run")),
         (.., 0) => "; also without faults".into(),
-        (_, events, all) => format!("; also without faults ({})", share(events as f64 / all as f64)),
+        (_, events, all) => format!("; also without faults ({})", precise_percent(events as f64 / all as f64)),
     }
 }
 

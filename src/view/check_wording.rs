@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::campaign::check::{Failure, Outcome, Row, Seeds, Violation};
 use crate::campaign::verdicts::ruling::Ruling;
 use crate::check::Property;
-use crate::measure::wording::{counted, times};
+use crate::measure::wording::{occurrences, pluralize};
 use crate::results::summary::of_run::held;
 use crate::scenario::json::Node;
 
@@ -40,7 +40,7 @@ pub(crate) fn so_far(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -
     format!(
         "{}{} so far, {} failing{left}",
         String::from_iter(failures),
-        counted(seeds.seeds, "seed"),
+        pluralize(seeds.seeds, "seed"),
         seeds.failing_seeds
     )
 }
@@ -48,7 +48,7 @@ pub(crate) fn so_far(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -
 /// Describes one violation of a run, followed by the text `more`.
 pub(super) fn line_of(failure: &Failure, violation: &Violation, more: &str, replay: &str) -> String {
     let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
-    let times = violation.violations.map_or(String::new(), |count| format!(" violated {}", times(count)));
+    let times = violation.violations.map_or(String::new(), |count| format!(" violated {}", occurrences(count)));
     let seed = failure.seed;
     let what = &violation.what;
     let example = short(&violation.example);
@@ -117,7 +117,7 @@ pub(super) fn coverage(seeds: &Seeds, outcome: &Outcome) -> Option<String> {
 }
 
 pub(super) fn last_line(seeds: &Seeds) -> String {
-    format!("{}, {} failing; digest {}", counted(seeds.seeds, "seed"), seeds.failing_seeds, seeds.digest())
+    format!("{}, {} failing; digest {}", pluralize(seeds.seeds, "seed"), seeds.failing_seeds, seeds.digest())
 }
 
 /// The result of a check as JSON. For a seed, `about` returns the command that repeats its run, and the faults and

@@ -3,7 +3,7 @@
 use super::cell::{NO_DATA, ZERO_LABELS, in_brackets, shelf, text};
 use crate::check::Property;
 use crate::measure::Metric;
-use crate::measure::wording::{brief, count, counted, duration, list, share};
+use crate::measure::wording::{compact_number, duration_ms, pluralize, precise_percent, truncated_list, with_commas};
 use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::results::numbers::{Statistic, Zero};
 use crate::results::settings_table::StoredCell;
@@ -40,7 +40,7 @@ fn lost_guarantee(changes: &Changes) -> Option<String> {
 
 fn row_names<'a>(rows: impl IntoIterator<Item = &'a Change>, most: usize) -> String {
     let names = Vec::from_iter(rows.into_iter().map(name));
-    list(names.iter().map(String::as_str), most)
+    truncated_list(names.iter().map(String::as_str), most)
 }
 
 /// Whether the new runs had more of a harm, as opposed to only allowing it.
@@ -69,10 +69,10 @@ fn metric_label(path: &str) -> String {
 /// Describes what was compared, naming at most `edits` of the changes to the scenario.
 pub(super) fn heading(changes: &Changes, edits: usize) -> String {
     let (fewest, most) = changes.seeds;
-    let from = if fewest < most { format!("{} to ", count(fewest as u64)) } else { String::new() };
-    let edits = list(changes.edits.iter().map(String::as_str), edits);
+    let from = if fewest < most { format!("{} to ", with_commas(fewest as u64)) } else { String::new() };
+    let edits = truncated_list(changes.edits.iter().map(String::as_str), edits);
     let separator = if edits.is_empty() { "" } else { "; " };
-    format!("{} → {}: {from}{}{separator}{edits}", changes.old, changes.new, counted(most, "seed"))
+    format!("{} → {}: {from}{}{separator}{edits}", changes.old, changes.new, pluralize(most, "seed"))
 }
 
 /// The rows that show a difference, the most urgent first, and the others.
@@ -93,10 +93,10 @@ pub(super) fn changed_and_unchanged_rows(changes: &Changes) -> (Vec<&Change>, Ve
 /// The name of a row, its old and new value, and its verdict.
 pub(super) fn cells(row: &Change) -> [String; 4] {
     let number = |value: f64| match &row.unit[..] {
-        "per_s" => format!("{}/s", brief(value)),
-        "number" | "count" => brief(value),
-        "fraction" => share(value),
-        _ => duration(value),
+        "per_s" => format!("{}/s", compact_number(value)),
+        "number" | "count" => compact_number(value),
+        "fraction" => precise_percent(value),
+        _ => duration_ms(value),
     };
     let value = |value: Option<f64>, stored: Option<StoredCell>, runs: Option<usize>, is_guaranteed: bool| {
         let zero = if is_guaranteed { Zero::Guaranteed } else { Zero::Unseen { runs: row.seeds } };
@@ -107,9 +107,9 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
             (_, None, _) => NO_DATA.into(),
             (_, Some(f64::INFINITY), _) => "not over".into(),
             (_, Some(mean), Some(runs)) if row.unit == "count" => {
-                format!("{} in {}", count((mean * row.seeds as f64).round() as u64), counted(runs, "run"))
+                format!("{} in {}", with_commas((mean * row.seeds as f64).round() as u64), pluralize(runs, "run"))
             }
-            (_, Some(value), Some(runs)) if row.seeds > 1 => format!("{} in {}", number(value), counted(runs, "run")),
+            (_, Some(value), Some(runs)) if row.seeds > 1 => format!("{} in {}", number(value), pluralize(runs, "run")),
             (_, Some(value), _) => number(value),
         }
     };

@@ -4,7 +4,7 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::measure::Metric;
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::{brief, count, counted, share, significant};
+use crate::measure::wording::{compact_number, pluralize, precise_percent, round_significant, with_commas};
 use crate::results::summary::SettingOfSweep;
 
 /// The phrase that follows "lost", such as ` with an expired hint`, with the most frequent cause first. `of`
@@ -37,20 +37,20 @@ pub(super) fn lost_to(cause: LossCause) -> &'static str {
 
 /// The harms with the greatest share, in their original order. Shares that are printed alike count as a tie.
 pub(super) fn worst<'a>(all: impl Iterator<Item = &'a Harm> + Clone) -> Vec<&'a Harm> {
-    let most = share(all.clone().map(|harm| harm.fraction).fold(0.0, f64::max));
-    all.filter(|harm| harm.total > 0 && share(harm.fraction) == most).collect()
+    let most = precise_percent(all.clone().map(|harm| harm.fraction).fold(0.0, f64::max));
+    all.filter(|harm| harm.total > 0 && precise_percent(harm.fraction) == most).collect()
 }
 
 /// A count divided by its runs. The sum would grow with the seeds.
 pub(super) fn per_run(total: f64, runs: usize) -> String {
     let mean = total / runs.max(1) as f64;
-    brief(if mean < 100.0 { significant(mean, 3) } else { mean.round() })
+    compact_number(if mean < 100.0 { round_significant(mean, 3) } else { mean.round() })
 }
 
 /// `1.5 removed items per run`, or for a single run `3 removed items`.
 pub(super) fn counted_per_run(total: u64, runs: usize, noun: &str) -> String {
     if runs <= 1 {
-        return counted(total, noun);
+        return pluralize(total, noun);
     }
     let plural = if total == runs as u64 { "" } else { "s" };
     format!("{} {noun}{plural} per run", per_run(total as f64, runs))
@@ -86,7 +86,7 @@ impl SomeRuns {
 
     /// `in 6 of 12 runs`.
     pub fn words(self) -> String {
-        format!("in {} of {}", count(self.harmed as u64), counted(self.all, "run"))
+        format!("in {} of {}", with_commas(self.harmed as u64), pluralize(self.all, "run"))
     }
 
     /// `(6/12)`, which follows the number in a cell.

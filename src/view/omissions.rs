@@ -1,7 +1,7 @@
 //! The words for what was asked and has no verdict, which all reports share.
 
 use crate::campaign::verdicts::checklist::{Excuse, Omission};
-use crate::measure::wording::{count, counted, list};
+use crate::measure::wording::{pluralize, truncated_list, with_commas};
 
 /// The most settings that a sentence names.
 const SETTINGS_MAX: usize = 6;
@@ -18,7 +18,7 @@ impl Omission {
                 let separator = if settings.iter().any(|setting| setting.contains(',')) { "; " } else { ", " };
                 let named = settings[..settings.len().min(SETTINGS_MAX)].join(separator);
                 let more = settings.len().saturating_sub(SETTINGS_MAX);
-                let more = if more > 0 { format!(" and {} more", count(more as u64)) } else { String::new() };
+                let more = if more > 0 { format!(" and {} more", with_commas(more as u64)) } else { String::new() };
                 format!("not judged in {named}{more}, since {}", self.because)
             }
         }
@@ -40,10 +40,13 @@ pub(crate) fn sentences<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -
     }
     let skipped = invalid.split_first().map(|(Omission { what, because, .. }, more)| match more.len() {
         0 => format!("skipped {what}: {because}"),
-        more => format!("skipped {what}: {because}; and {}", counted(more, "more combination")),
+        more => format!("skipped {what}: {because}; and {}", pluralize(more, "more combination")),
     });
     let all = by_predicate.into_iter().map(|((predicate, excuse), names)| {
-        format!("{}: {predicate}", list(names, if excuse == Excuse::User { OWN_CHOICES_MAX } else { usize::MAX }))
+        format!(
+            "{}: {predicate}",
+            truncated_list(names, if excuse == Excuse::User { OWN_CHOICES_MAX } else { usize::MAX })
+        )
     });
     all.chain(skipped).collect()
 }
@@ -55,7 +58,7 @@ pub(in crate::view) fn reservation(omissions: &[Omission]) -> String {
     let partly = std::collections::BTreeSet::from_iter(partly.iter().map(|omission| &omission.what));
     let parts = [(whole.len(), "not judged"), (partly.len(), "not judged in some settings")];
     let parts = parts.into_iter().filter(|(number, _)| *number > 0);
-    parts.map(|(number, words)| format!("; {} {words}", counted(number, "expectation"))).collect()
+    parts.map(|(number, words)| format!("; {} {words}", pluralize(number, "expectation"))).collect()
 }
 
 /// The verdict of a command that is inconclusive only for what it has left out.

@@ -42,7 +42,7 @@ pub(super) fn p999_hint(
     }
     let subject = match lacking[..] {
         [] => return None,
-        [class] => format!("{} P99.9", class.word()),
+        [class] => format!("{} P99.9", class.as_str()),
         _ => "P99.9".into(),
     };
     // Random faults give each seed other phases.

@@ -1,7 +1,7 @@
 //! Phrases that say in which window and for which clients a number was measured.
 
 use crate::check::expectation::Narrow;
-use crate::measure::wording::quantity;
+use crate::measure::wording::with_unit;
 use crate::results::settings_table::{Column, WindowAndClients};
 
 /// The phrase for a window, for use within a sentence.
@@ -42,7 +42,7 @@ pub(super) fn narrow_words(narrow: &Narrow) -> Vec<String> {
 /// A note that a count leaves out many events of the `settle` period.
 pub(super) fn settle_note(column: &Column) -> Option<String> {
     let mut query = column.query()?;
-    let amount = quantity(column.in_settle?, query.metric.unit());
+    let amount = with_unit(column.in_settle?, query.metric.unit());
     let up_to = if column.cells.len() > 1 { "up to " } else { "" };
     query.narrow.window = Some("settle".into());
     Some(format!("{} ends with the load; `{query}` has {up_to}{amount} more", query.metric))

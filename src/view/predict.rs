@@ -109,7 +109,7 @@ pub fn text(title: &Title<'_>, rows: &[Row], options: &PredictionOptions) -> Str
     terminal::head(&mut out, title);
     let about = format!(
         "WARS model, {}, seed {}; ± is one standard error",
-        wording::counted(options.trials, "trial"),
+        wording::pluralize(options.trials, "trial"),
         options.seed
     );
     paragraph(&mut out, "", 0, &about, title.width, DIM);

@@ -1,6 +1,6 @@
 //! Describes the state of the replicas after the faults of a run, for the terminal and the reports.
 
-use crate::measure::wording::{counted, duration};
+use crate::measure::wording::{duration_ms, pluralize};
 use crate::results::summary::replicas::{ReplicaStatus, SyncState};
 use crate::results::summary::{FaultOutcome, SummaryOfRun};
 #[cfg(feature = "cli")]
@@ -18,11 +18,11 @@ pub(super) fn describe(run: &SummaryOfRun) -> Option<(SyncState, String)> {
         return None;
     }
 
-    let when = format!("{} after {}", duration(elapsed_ms), fault_end(run));
-    let behind = format!("acknowledged writes of {} were still not in sync {when}", counted(keys_behind, "key"));
+    let when = format!("{} after {}", duration_ms(elapsed_ms), fault_end(run));
+    let behind = format!("acknowledged writes of {} were still not in sync {when}", pluralize(keys_behind, "key"));
     let text = match (state, ongoing_fault(run)) {
         (SyncState::CaughtUp, None) if keys_behind > 0 => {
-            let keys = counted(keys_behind, "key");
+            let keys = pluralize(keys_behind, "key");
             format!("earlier acknowledged writes were in sync {when}, but later writes left {keys} behind at the end")
         }
         (SyncState::CaughtUp, None) => format!("acknowledged writes were in sync {when}"),
@@ -47,7 +47,7 @@ fn describe_durability(run: &SummaryOfRun) -> Option<(SyncState, String)> {
     if longest == 0.0 {
         None
     } else if longest.is_finite() {
-        let text = format!("the missing copies were on disk {} after {}", duration(longest), fault_end(run));
+        let text = format!("the missing copies were on disk {} after {}", duration_ms(longest), fault_end(run));
         Some((SyncState::CaughtUp, text))
     } else {
         Some((SyncState::CatchingUp, "not all copies were on disk when the run ended".into()))

@@ -14,7 +14,7 @@ use crate::campaign::stories::{Answer, Goal, Kinds, Limits, Scope, Searched};
 use crate::campaign::verdicts::checklist::{Checklist, Command, Excuse, Handling, Omission};
 use crate::check::Expectation;
 use crate::encoding::Encoded;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::scenario::combinations::labels;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Routing, Spec};
@@ -217,7 +217,7 @@ impl Report {
     /// The line that reports a violation while the search is still running.
     pub fn announcement(&self, setting: &Setting, goal: &Goal, faults: u32) -> String {
         let subject = screen::subject(&goal.name(), &describe(&setting.values));
-        format!("{}: found a violation of {subject} ({})", self.name, counted(faults, "fault"))
+        format!("{}: found a violation of {subject} ({})", self.name, pluralize(faults, "fault"))
     }
 
     pub fn omissions(&self) -> &[Omission] {
@@ -294,7 +294,7 @@ fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> 
 
 /// The `about` of a story's file.
 fn about_a_story(property: &str, faults: u32) -> String {
-    format!("A test of {property}: a story with {}.", counted(faults, "fault"))
+    format!("A test of {property}: a story with {}.", pluralize(faults, "fault"))
 }
 
 /// Whether [`about_a_story`] has made this text.

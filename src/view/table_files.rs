@@ -5,7 +5,7 @@ mod latex;
 pub(crate) use latex::latex;
 
 use super::ci::markdown::literal;
-use crate::measure::wording::significant;
+use crate::measure::wording::round_significant;
 use crate::plot::grids::Cell;
 use crate::plot::table::Table;
 
@@ -16,7 +16,7 @@ pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
     if has_settings {
         header.push("setting".into());
     }
-    for key in &table.keys {
+    for key in &table.label_headings {
         header.push(if has_settings && key == "setting" { format!("{key}_axis") } else { key.clone() });
     }
     for column in &table.columns {
@@ -30,7 +30,7 @@ pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
         for cell in &row.cells {
             let (low, high) = cell.interval.unzip();
             for number in [cell.value, low, high] {
-                record.push(number.map_or(String::new(), |number| significant(number, 6).to_string()));
+                record.push(number.map_or(String::new(), |number| round_significant(number, 6).to_string()));
             }
         }
         records.push(record);
@@ -46,11 +46,11 @@ pub(crate) fn markdown_lines(table: &Table) -> (String, Vec<String>) {
     let cell = |cell: &Cell| {
         if cell.detail.is_empty() { cell.text.clone() } else { format!("{} ({})", cell.text, cell.detail) }
     };
-    let headings = table.keys.iter().chain(table.columns.iter().map(|column| &column.heading)).cloned();
+    let headings = table.label_headings.iter().chain(table.columns.iter().map(|column| &column.heading)).cloned();
     let head = format!(
         "{}\n|{}{}\n",
         line(headings.collect()),
-        "---|".repeat(table.keys.len()),
+        "---|".repeat(table.label_headings.len()),
         "--:|".repeat(table.columns.len())
     );
     let rows =
@@ -71,5 +71,5 @@ pub(crate) fn markdown(table: &Table, has_caption: bool) -> String {
 }
 
 fn caption(table: &Table) -> impl Iterator<Item = String> {
-    [format!("{}. {}", table.title, table.about)].into_iter().chain(table.notes.clone())
+    [format!("{}. {}", table.title, table.subtitle)].into_iter().chain(table.notes.clone())
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::place::window_words;
 use crate::kernel::sort;
 use crate::measure::metrics::OpClass;
-use crate::measure::wording::{counted, percent};
+use crate::measure::wording::{percent, pluralize};
 use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 
 /// Returns the breakdowns of the chosen settings in a window, in one non-empty list for each type of operation.
@@ -17,7 +17,7 @@ pub(super) fn by_operation<'a>(
     let mut lists = Vec::new();
     for class in OpClass::ALL {
         let mut list = Vec::from_iter(tail.breakdowns.iter().filter(|breakdown| breakdown.window == window));
-        list.retain(|breakdown| breakdown.operation == class.word() && is_chosen(breakdown.setting));
+        list.retain(|breakdown| breakdown.operation == class.as_str() && is_chosen(breakdown.setting));
         if !list.is_empty() {
             lists.push(list);
         }
@@ -77,7 +77,7 @@ pub(super) fn gap_notes(tail: &TailSummary, window: &str) -> Vec<String> {
         if tail.breakdowns.is_empty() {
             notes.push(format!("No latency breakdown: {reason}."));
         } else {
-            notes.push(format!("No latency breakdown for {}: {reason}.", counted(settings.len(), "setting")));
+            notes.push(format!("No latency breakdown for {}: {reason}.", pluralize(settings.len(), "setting")));
         }
     }
     if notes.is_empty() && tail.breakdowns.iter().all(|breakdown| breakdown.window != window) {

@@ -24,14 +24,14 @@ mod tail;
 mod topic;
 
 use crate::campaign::verdicts::checklist::Omission;
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
 use unicode_width::UnicodeWidthStr;
 
 use crate::check::Verdict;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::summary::script::ScriptLine;
 pub use changes::changes;
 pub use nines::nines;
@@ -145,7 +145,7 @@ pub fn plan(header: &[String], rows: &[Vec<String>]) -> String {
     let mut shown = table(header);
     shown.add_rows(rows.iter().take(SHOWN));
     let more = rows.len().saturating_sub(SHOWN);
-    let more = if more > 0 { format!("  and {} more\n", counted(more, "setting")) } else { String::new() };
+    let more = if more > 0 { format!("  and {} more\n", pluralize(more, "setting")) } else { String::new() };
     align(&mut shown, header.len()) + &more
 }
 
@@ -195,7 +195,7 @@ fn sign(verdict: Verdict) -> (&'static str, &'static str) {
 pub(crate) fn omissions(out: &mut String, omissions: &[Omission], width: usize) {
     let mark = format!("  {YELLOW}!{RESET} ");
     for text in &super::omissions::sentences(omissions) {
-        paragraph(out, &mark, 4, &printable(text), width, "");
+        paragraph(out, &mark, 4, &escape_control_chars(text), width, "");
     }
 }
 #[cfg(test)]

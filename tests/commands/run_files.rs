@@ -154,7 +154,7 @@ fn the_manifest_names_every_file_by_its_hash() {
 
 #[test]
 fn the_histograms_of_a_run_are_read_back_whole() {
-    use dynamo_sim_data::files::histogram_log::from_base64;
+    use dynamo_sim_data::files::histogram_log::decode_base64;
     use hdrhistogram::serialization::Deserializer;
     use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
     let folder = run_under_load(3);
@@ -162,7 +162,7 @@ fn the_histograms_of_a_run_are_read_back_whole() {
     let mut read = 0;
     for entry in IntervalLogIterator::new(log.as_bytes()) {
         let LogEntry::Interval(interval) = entry.expect("each line is one of a log") else { continue };
-        let bytes = from_base64(interval.encoded_histogram()).expect("it is base64");
+        let bytes = decode_base64(interval.encoded_histogram()).expect("it is base64");
         let histogram: hdrhistogram::Histogram<u64> =
             Deserializer::new().deserialize(&mut &bytes[..]).expect("it is a histogram");
         let tag = interval.tag().expect("each has a tag").as_str().replace('.', ",");

@@ -9,7 +9,7 @@ use crate::common::{config_of, load_text};
 /// Asserts that a run keeps every contract, and that its steps find what they expect.
 fn keeps_contracts(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
     let loaded = load_text(scenario, &[]);
-    let properties = Property::ALL.iter().copied().filter(|property| Auditor::checks(*property)).collect();
+    let properties = Property::ALL.iter().copied().filter(|property| Auditor::is_required_for(*property)).collect();
     let checks = Checks { properties, ..Checks::default() };
     for seed in seeds {
         let run = simulate(&config_of(&loaded, 0, seed), 0, &checks, false);

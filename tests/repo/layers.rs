@@ -48,7 +48,7 @@ const AUDITED: &[&str] = &[
     "anti_entropy::ExchangeMessage",
     "members::detector::Rumour",
     "members::gossip::GossipMessage",
-    "storage::admission::POLL_EVERY",
+    "storage::admission::POLL_INTERVAL",
     "transfer::{LeftoverMessage, TransferMessage}",
 ];
 

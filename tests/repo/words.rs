@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::measure::wording::{brief, duration, percent};
+use dynamo_sim::measure::wording::{compact_number, duration_ms, percent};
 use serde_json::Value as Json;
 
 use crate::common::{entries, folder, json_files, json_files_below, one_line, printed, read, read_json, root};
@@ -212,7 +212,7 @@ fn the_glossary_gives_our_terms_the_synonyms_of_the_field() {
 #[test]
 fn numbers_percentages_and_durations_are_formatted_briefly() {
     let numbers = [1.713204, 12.34, 0.00449, 123_456.7, 0.0, -1_234.0, 0.000_004];
-    assert_eq!(numbers.map(brief), ["1.71", "12.3", "0.0045", "123,457", "0", "-1,234", "0.000004"]);
+    assert_eq!(numbers.map(compact_number), ["1.71", "12.3", "0.0045", "123,457", "0", "-1,234", "0.000004"]);
     assert_eq!([1.0, 0.999_999_9, 0.995, 0.000_001, 0.0].map(percent), ["100%", ">99.99%", "99.5%", "<0.01%", "0%"]);
-    assert_eq!([0.0, 1.5, 10_000.0, 90_000.0, 1_800e3].map(duration), ["0 s", "1.5 ms", "10 s", "90 s", "30 min"]);
+    assert_eq!([0.0, 1.5, 10_000.0, 90_000.0, 1_800e3].map(duration_ms), ["0 s", "1.5 ms", "10 s", "90 s", "30 min"]);
 }

@@ -19,7 +19,7 @@ use crate::campaign::runs::status::Status;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::encoding::record;
 use crate::kernel::sort;
-use crate::measure::wording::{count, counted, list};
+use crate::measure::wording::{pluralize, truncated_list, with_commas};
 
 record! {
     /// The settings of a sweep, judged by its bounds.
@@ -219,7 +219,7 @@ pub(in crate::campaign) fn answer(
         ),
     };
     if let Some(query) = withheld {
-        let needed = count(query.metric.samples_needed());
+        let needed = with_commas(query.metric.samples_needed());
         answer.statement += &format!("; no winner: too few samples for {}, which needs {needed}", subject(query));
     }
     answer.warnings.extend(fewest_measured_runs(&answer, trial, evidence).and_then(few_seeds));
@@ -313,7 +313,7 @@ fn statement(
     let has_order = !answer.order.is_empty() && !load_varies;
     // `choose` confirms only one setting per load, so it cannot say how many settings meet the bounds.
     if trial.is_choice() && load_varies && !answer.best.is_empty() {
-        let names = list(answer.with(Fit::Meets).map(|judged| judged.name.as_str()), 4);
+        let names = truncated_list(answer.with(Fit::Meets).map(|judged| judged.name.as_str()), 4);
         return format!("The first setting that meets {bounds}, for each load that has one: {names}");
     }
     if let Some(best) = answer.choice()
@@ -321,20 +321,20 @@ fn statement(
     {
         return choice_statement(answer, best, ranking, &bounds, trial.is_choice());
     }
-    let all = counted(answer.settings.len(), "setting");
+    let all = pluralize(answer.settings.len(), "setting");
     let seeds = answer.settings.iter().map(|judged| judged.seeds).max().unwrap_or(0);
     let so_far = answer.settings.iter().find(|judged| Some(judged.setting) == answer.best_so_far);
     let so_far = so_far.map_or(String::new(), |judged| format!("; best so far: {}", judged.name));
     match (meeting, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),
         (0, _) if seeds < SEEDS_MIN => {
-            format!("No recommendation from {}, {SEEDS_MIN} are needed{so_far}", counted(seeds, "seed"))
+            format!("No recommendation from {}, {SEEDS_MIN} are needed{so_far}", pluralize(seeds, "seed"))
         }
         (0, _) => {
-            format!("Undecided: {} of {all} may meet {bounds}{so_far}", count(undecided as u64))
+            format!("Undecided: {} of {all} may meet {bounds}{so_far}", with_commas(undecided as u64))
         }
         (1, _) => format!("1 of {all} meets {bounds}"),
-        _ => format!("{} of {all} meet {bounds}", count(meeting as u64)),
+        _ => format!("{} of {all} meet {bounds}", with_commas(meeting as u64)),
     }
 }
 
@@ -349,7 +349,7 @@ fn choice_statement(
     let others = |fit: Fit, ordering: Ordering, words: &str| {
         let others = answer.with(fit).filter(|judged| judged.setting != best.setting);
         let others = others.filter(|judged| ranking.compare(judged.setting, best.setting) == ordering);
-        let names = list(others.map(|judged| judged.name.as_str()), 3);
+        let names = truncated_list(others.map(|judged| judged.name.as_str()), 3);
         if names.is_empty() { names } else { format!("; {words}: {names}") }
     };
     let (claim, tied, ahead) = match ranking.by {

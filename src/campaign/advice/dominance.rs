@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use crate::campaign::aggregate::Numbers;
 use crate::campaign::statistics::estimate::{SEEDS_MIN, mean_and_error};
 use crate::kernel::math::ln;
-use crate::measure::share::student;
+use crate::measure::share::student_t_critical;
 
 /// Ratios up to this are no difference.
 pub const MARGIN: f64 = 1.05;
@@ -115,7 +115,7 @@ impl Contest {
             .thresholds
             .borrow_mut()
             .entry(seeds)
-            .or_insert_with(|| [ERROR, self.tail].map(|tail| student(tail, seeds - 1)))
+            .or_insert_with(|| [ERROR, self.tail].map(|tail| student_t_critical(tail, seeds - 1)))
     }
 }
 

@@ -17,7 +17,7 @@ use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
-use crate::measure::wording::{count, counted};
+use crate::measure::wording::{pluralize, with_commas};
 
 /// The name of the window that covers the whole run.
 pub const ALL: &str = "all";
@@ -69,7 +69,7 @@ impl Sample {
         // Skip the window before the first fault if there is no fault. With only a membership change, settings differ
         // in the latency during the change.
         let has_faults = row.number(&Metric::FaultsHits).is_some();
-        let latency = |window, op: OpClass, stat| match row.number_during(Some(window), &op.latency(stat)) {
+        let latency = |window, op: OpClass, stat| match row.number_during(Some(window), &op.latency_metric(stat)) {
             Some(ms) if has_faults || window == ALL => ms,
             _ => f64::NAN,
         };
@@ -100,7 +100,7 @@ impl Sample {
 
     /// One of the [`Latencies`], in milliseconds.
     pub fn latency(&self, window: &str, metric: &Metric) -> Option<f64> {
-        let (op, stat) = &OpClass::of_latency(metric)?;
+        let (op, stat) = &OpClass::from_latency_metric(metric)?;
         let of_window = &self.latencies.0[WINDOWS.iter().position(|known| *known == window)?];
         let of_op = &of_window[OPS.iter().position(|known| known == op)?];
         Some(of_op[STATS.iter().position(|known| known == stat)?]).filter(|time| !time.is_nan())
@@ -270,7 +270,8 @@ impl Latencies {
     /// Chooses the window and the percentiles that all runs of these settings have.
     pub fn common_to(settings: &[impl AsRef<[Sample]>]) -> Latencies {
         let samples = Vec::from_iter(settings.iter().flat_map(AsRef::as_ref).filter(|sample| !sample.failed));
-        let has_any = |op: OpClass| samples.iter().any(|sample| sample.latency(ALL, &op.latency(Stat::P50)).is_some());
+        let has_any =
+            |op: OpClass| samples.iter().any(|sample| sample.latency(ALL, &op.latency_metric(Stat::P50)).is_some());
         let writes = if has_any(MetricOp::Put.into()) { MetricOp::Put } else { MetricOp::Update };
         let ops: Vec<OpClass> =
             [OpClass::MultiGet, MetricOp::Get.into(), writes.into()].into_iter().filter(|op| has_any(*op)).collect();
@@ -280,8 +281,8 @@ impl Latencies {
         let mut found = Latencies { window, metrics: Vec::new(), notes: Vec::new() };
         for op in ops.iter().copied() {
             let stat = highest_common_percentile(&samples, window, op);
-            let word = op.word();
-            found.metrics.extend(stat.map(|stat| op.latency(stat)));
+            let word = op.as_str();
+            found.metrics.extend(stat.map(|stat| op.latency_metric(stat)));
             found.notes.extend(match stat {
                 Some(Stat::P999) => None,
                 Some(stat) => {
@@ -315,7 +316,7 @@ pub(crate) fn warnings(evidence: &Evidence) -> Vec<String> {
     let some = if faults.len() == runs().count() {
         String::new()
     } else {
-        format!("in {} of {} ", count(faults.len() as u64), counted(runs().count(), "run"))
+        format!("in {} of {} ", with_commas(faults.len() as u64), pluralize(runs().count(), "run"))
     };
     faults.first().map(|fault| some + &recovery::notice(fault)).into_iter().collect()
 }
@@ -339,5 +340,5 @@ pub fn harms(evidence: &Evidence) -> Vec<Harm> {
 }
 
 fn highest_common_percentile(samples: &[&Sample], window: &str, op: OpClass) -> Option<Stat> {
-    STATS.into_iter().find(|stat| samples.iter().all(|run| run.latency(window, &op.latency(*stat)).is_some()))
+    STATS.into_iter().find(|stat| samples.iter().all(|run| run.latency(window, &op.latency_metric(*stat)).is_some()))
 }

@@ -18,7 +18,7 @@ use crate::kernel::math::exp;
 use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::metrics::OpClass;
-use crate::measure::wording::{count, counted, list, share, significant};
+use crate::measure::wording::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
 use crate::scenario::Loaded;
 
 /// The maximum number of dominating settings listed per setting. Listing all would be quadratic in a large sweep.
@@ -148,7 +148,7 @@ fn notes(latencies: &Latencies, seeds: usize) -> Vec<String> {
     let rule = format!(
         "a setting dominates another if it promises as much, did no more harm, is not slower, and is more than 5% better \
          in something, at 95 % confidence over {}",
-        counted(seeds, "seed")
+        pluralize(seeds, "seed")
     );
     [vec![format!("latency is compared {}", latencies.window_phrase())], latencies.notes.clone(), vec![rule]].concat()
 }
@@ -330,7 +330,10 @@ impl<'a> Group<'a> {
         frontier.statements.push(match best.len() {
             0 => format!("On the frontier{of}: none, each is dominated by another"),
             all if all == members.len() => format!("On the frontier{of}: all settings, none dominates another"),
-            _ => format!("On the frontier{of}: {}", list(best.iter().map(|member| member.contender.name.as_str()), 30)),
+            _ => format!(
+                "On the frontier{of}: {}",
+                truncated_list(best.iter().map(|member| member.contender.name.as_str()), 30)
+            ),
         });
         cites_unavailability
     }
@@ -356,24 +359,28 @@ impl<'a> Group<'a> {
         let worse = &self.members[loser];
         let reason = |lead: Lead| match &self.measures[lead.criterion] {
             Measure::Latency(_, metric) => {
-                let (op, stat) = &OpClass::of_latency(metric).expect("settings are compared by percentiles");
-                let name = format!("in a typical run its {} {} with failures", op.word(), percentile(*stat));
+                let (op, stat) = &OpClass::from_latency_metric(metric).expect("settings are compared by percentiles");
+                let name = format!("in a typical run its {} {} with failures", op.as_str(), percentile(*stat));
                 let ratio = exp(lead.log_ratio);
                 if ratio < 2.0 {
                     format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0))
                 } else {
-                    format!("{name} is {} times as high", significant(ratio, 2))
+                    format!("{name} is {} times as high", round_significant(ratio, 2))
                 }
             }
             Measure::Harm(kind) => {
-                let [of_worse, others] = [worse, better].map(|member| count(member.harms[*kind as usize].count));
+                let [of_worse, others] = [worse, better].map(|member| with_commas(member.harms[*kind as usize].count));
                 // Lost writes come in rare bursts, so runs without any do not prove that a setting is safe.
                 let is_unsure = *kind == HarmKind::LostWrites && better.runs_with_loss < RUNS_WITH_EVENTS_MIN;
                 let caveat = if is_unsure { " (these seeds may have missed a rare large loss)" } else { "" };
                 format!("{of_worse} {} against {others}{caveat}", kind.words())
             }
             Measure::Unavailability => {
-                format!("{UNAVAILABILITY} {} against {}", share(worse.unavailability), share(better.unavailability))
+                format!(
+                    "{UNAVAILABILITY} {} against {}",
+                    precise_percent(worse.unavailability),
+                    precise_percent(better.unavailability)
+                )
             }
         };
         let reasons: Vec<String> = self.contest.leads(winner, loser).into_iter().map(reason).collect();

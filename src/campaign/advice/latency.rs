@@ -67,7 +67,7 @@ impl<'a> Estimator<'a> {
     pub fn finish(self, tail: f64) -> Vec<Latency> {
         let latency = |(percentile, pooled): (Percentile, PooledQuantile<'_>)| {
             let cell = pooled.cell(TAIL);
-            let failed = Events { count: pooled.times.failed, operations: pooled.times.operations() };
+            let failed = Events { count: pooled.times.failed, operations: pooled.times.total_count() };
             Latency {
                 value: cell.value.unwrap_or(f64::INFINITY),
                 failed,
@@ -95,8 +95,8 @@ pub(super) fn of_setting(
         .filter(|population| OPS.contains(&population.class()) && population.client.is_none() && !population.from_sent)
     {
         let class = population.class();
-        let of_successes = STATS.into_iter().filter_map(|stat| Some(Metric::LatencyOk(class.single()?, stat)));
-        let metrics = STATS.into_iter().map(|stat| class.latency(stat)).chain(of_successes);
+        let of_successes = STATS.into_iter().filter_map(|stat| Some(Metric::LatencyOk(class.single_op()?, stat)));
+        let metrics = STATS.into_iter().map(|stat| class.latency_metric(stat)).chain(of_successes);
         let of = |metric| Percentile::from_query(&Query { metric, narrow: population.narrow() });
         percentiles.extend(metrics.filter_map(of).filter(|percentile| !bounded.contains(percentile)));
     }

@@ -7,7 +7,7 @@ use super::axes::Contender;
 use super::load_axis::LoadPoint;
 use crate::encoding::record;
 use crate::kernel::sort;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 
 record! {
     /// The load at which one bound starts to fail, with all other axes fixed.
@@ -77,7 +77,7 @@ fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
     let (below, above) = steps.split_at(beyond.unwrap_or(steps.len()));
     let within = below.iter().rposition(|step| fit(step) == Fit::Meets);
     let labels = |steps: &[Step<'_>], wanted: Fit| {
-        list(steps.iter().filter(|step| fit(step) == wanted).map(|step| step.point.label.as_str()), 4)
+        truncated_list(steps.iter().filter(|step| fit(step) == wanted).map(|step| step.point.label.as_str()), 4)
     };
     let verdict = match (within, beyond) {
         (None, None) => return None,

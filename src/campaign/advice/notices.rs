@@ -44,13 +44,13 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
             Vec::from_iter(strained.iter().filter_map(|(_, setting)| saturated.get(&(setting.number, what.into()))));
         if *share >= SATURATED || by_setting.is_empty() {
             let text = format!("{text}: {}", saturation(what, *share));
-            return Some(Notice::new(kind, text).about(utilization_subject(what, *share, Vec::new())));
+            return Some(Notice::new(kind, text).with_subject(utilization_subject(what, *share, Vec::new())));
         }
         let windows = Vec::from_iter(BTreeSet::from_iter(by_setting.into_iter().flatten().cloned()));
         // Older journals do not name the windows.
         let when = if windows.is_empty() { "in the worst window".into() } else { in_windows(&windows) };
         let text = format!("{text}: {} {when}", saturation(what, SATURATED));
-        Some(Notice::new(kind, text).about(utilization_subject(what, SATURATED, windows)))
+        Some(Notice::new(kind, text).with_subject(utilization_subject(what, SATURATED, windows)))
     };
     let mut notices = Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice));
     // The table of cases reports this for each case, and so do the notices of the runs, if these are stored.

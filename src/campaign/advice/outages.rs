@@ -10,7 +10,7 @@ use crate::campaign::runs::names::is_unnamed;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 
 /// The lowest failure rate that counts as an outage. A crash alone fails only the few requests in flight.
 const FAILURE_RATE_MIN: f64 = 0.05;
@@ -44,7 +44,7 @@ pub(super) fn warn(advice: &mut Advice, aggregate: &Aggregate) -> io::Result<()>
     };
     let name = &advice.contenders[outage.setting].name;
     let op = outage.op.word();
-    answer.statement += &format!("; but {} of {op}s fail{when} with {name}", share(outage.failure_rate));
+    answer.statement += &format!("; but {} of {op}s fail{when} with {name}", precise_percent(outage.failure_rate));
 
     let window = outage.window;
     let query = Query { metric: Metric::Success(outage.op), narrow: Narrow { window, ..Narrow::default() } };

@@ -122,7 +122,7 @@ impl SettingPrecision {
 /// The highest percentile that has enough operations beyond it at the first analysis, or else the lowest.
 fn headline<'a>(pooled: &'a [Latency], window: &str, op: OpClass, seeds: usize) -> Option<&'a Latency> {
     let mut chosen = None;
-    for latency in STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &op.latency(stat))) {
+    for latency in STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &op.latency_metric(stat))) {
         chosen = Some(latency);
         let operations = (latency.failed.operations * FIRST_ANALYSIS as u64) as f64 / seeds as f64;
         if operations * (1.0 - latency.percentile.q) >= BEYOND_MIN {

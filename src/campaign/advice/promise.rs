@@ -5,7 +5,7 @@
 use crate::cluster::config::RunConfig;
 use crate::encoding::keyed;
 use crate::protocol::config::{Quorum, QuorumSettings, QuorumSettingsId};
-use crate::protocol::level::{Copies, Scope};
+use crate::protocol::level::{ReplicaCounts, Scope};
 use crate::scenario::levels::quotas_meet;
 
 /// Which reads are guaranteed to share a replica with which writes, assuming that only owners answer.
@@ -24,10 +24,10 @@ keyed!(Overlap, [Overlap::None, Overlap::WithinRegion, Overlap::Always], Overlap
 impl Overlap {
     /// The overlap that these quorum settings give. `per_region` is empty unless replication is set per region.
     pub fn from_quorums(profile: &QuorumSettings, per_region: &[u32]) -> Overlap {
-        let copies = Copies { n: profile.n.into(), per_region };
+        let copies = ReplicaCounts { n: profile.n.into(), per_region };
         let quotas = |of_writes: bool, region: u32| {
             let quotas = profile.level(of_writes).quotas(copies, region).into_iter();
-            quotas.filter(|quota| quota.of != Scope::HintsToo).collect::<Vec<_>>()
+            quotas.filter(|quota| quota.scope != Scope::HintsToo).collect::<Vec<_>>()
         };
         let meet = |reader: u32, writer: u32| quotas_meet(&quotas(false, reader), &quotas(true, writer), copies);
         let with_copies = per_region.iter().zip(0..).filter(|(copies, _)| **copies > 0).map(|(_, region)| region);
@@ -167,7 +167,7 @@ mod tests {
     fn local_quorums_overlap_within_a_region_and_with_a_quorum_in_each() {
         let (one, quorum) = (Count::Number(1), Count::Quorum);
         let promise = |read: (Count, Scope), write: (Count, Scope)| {
-            let [read_level, write_level] = [read, write].map(|(count, of)| Some(Level::of(count, of)));
+            let [read_level, write_level] = [read, write].map(|(count, of)| Some(Level::single(count, of)));
             let profile =
                 QuorumSettings { read_level, write_level, ..QuorumSettings::new((6, 2, 2), Quorum::Strict, None) };
             Promise::in_regions(&profile, &[3, 0, 3])

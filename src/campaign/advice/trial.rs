@@ -7,7 +7,7 @@ use super::saturation::{strained, unsettled};
 use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL};
 use crate::campaign::verdicts::bound_rule;
 use crate::measure::metrics::Narrowing;
-use crate::measure::wording::{beside, count, counted, interval, limit};
+use crate::measure::wording::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas};
 
 /// A value of at least this share of its limit is described as close to the limit.
 const CLOSE: f64 = 0.9;
@@ -182,7 +182,7 @@ impl<'a> Trial<'a> {
         let BoundFit { fit, value, low, high, violated_runs, note, failed } = &analysis.verdict;
         let clients = analysis.part.map_or(String::new(), |at| format!(" {}", requirement.parts[at].0.words));
         let name = self.short_name(requirement) + &clients;
-        let violated = format!("violated in {} of {}", count(*violated_runs as u64), counted(seeds, "run"));
+        let violated = format!("violated in {} of {}", with_commas(*violated_runs as u64), pluralize(seeds, "run"));
         if *fit == Fit::Meets {
             return (*violated_runs > 0).then(|| format!("{name}: met when pooled, but {violated}"));
         }
@@ -195,8 +195,8 @@ impl<'a> Trial<'a> {
         };
         let unit = query.metric.unit();
         let cause = query.metric.cause_of_lower_bound();
-        let shown = |value: f64| beside(value, bound, unit);
-        let limit = limit(bound, unit);
+        let shown = |value: f64| distinct_from_limit(value, bound, unit);
+        let limit = exact_with_unit(bound, unit);
         if requirement.judges_each_run() {
             let worst = match if requirement.bound.is_upper { *high } else { *low } {
                 Some(worst) if worst.is_finite() => format!(", at worst {}", shown(worst)),
@@ -245,7 +245,7 @@ impl<'a> Trial<'a> {
                 Some(format!("{name} {} is too close to {limit} to tell", shown(value)))
             }
             _ if is_open => {
-                let ends = interval(value, (low.unwrap_or(0.0), high.unwrap_or(f64::INFINITY)), &shown);
+                let ends = confidence_interval(value, (low.unwrap_or(0.0), high.unwrap_or(f64::INFINITY)), &shown);
                 Some(format!("{name} {} {ends} may be on either side of {limit}", shown(value)))
             }
             _ if requirement.allows(value) => None,

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::campaign::statistics::latencies::{Percentile, Pool, Population, Times};
-use crate::measure::buckets::Buckets;
+use crate::campaign::statistics::latencies::{Percentile, Pool, Population, RankedLatencies};
+use crate::measure::buckets::SparseHistogram;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::tail::TailSums;
@@ -12,7 +12,7 @@ use crate::measure::tail::TailSums;
 #[derive(Clone, Debug, Default)]
 pub struct Distributions {
     /// Latency from the intended start by kind of operation ([`OpClass::index`]) and outcome (0 `ok`, 1 failed).
-    pub latency: BTreeMap<(usize, usize), Buckets>,
+    pub latency: BTreeMap<(usize, usize), SparseHistogram>,
     /// How reads become fresh.
     pub freshness: Freshness,
     /// The operations that never ended, by kind.
@@ -52,17 +52,17 @@ impl Distributions {
     }
 
     /// The operations that a percentile is about; `None` if there are none, or if they were not stored.
-    pub(crate) fn times(&self, percentile: &Percentile) -> Option<Times<'_>> {
-        static NONE: Buckets = Buckets { cells: Vec::new(), count: 0, min: 0, max: 0 };
+    pub(crate) fn times(&self, percentile: &Percentile) -> Option<RankedLatencies<'_>> {
+        static NONE: SparseHistogram = SparseHistogram { cells: Vec::new(), count: 0, min: 0, max: 0 };
         let population = &percentile.population;
         let kind = percentile.population.class().index();
         let unfinished = if population.is_multi_get { self.unfinished_multi_gets } else { self.unfinished[kind] };
         let of = |outcome: usize| self.latency.get(&(kind, outcome)).unwrap_or(&NONE);
         let times = if population.is_whole() {
-            Times { ok: of(0), failed: of(1).count + unfinished }
+            RankedLatencies { ok: of(0), failed: of(1).count + unfinished }
         } else {
-            self.pools.get(population).map(|pool| Times { ok: &pool.ok, failed: pool.failed })?
+            self.pools.get(population).map(|pool| RankedLatencies { ok: &pool.ok, failed: pool.failed })?
         };
-        Some(percentile.among(times)).filter(|times| times.operations() > 0)
+        Some(percentile.among(times)).filter(|times| times.total_count() > 0)
     }
 }

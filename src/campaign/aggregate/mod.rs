@@ -25,8 +25,8 @@ use crate::kernel::sort;
 use crate::measure::Metric;
 pub use distributions::Distributions;
 pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
-pub use dynamo_sim_data::run_numbers::Numbers;
-use dynamo_sim_data::run_numbers::{Columns, add_metrics, numbers};
+pub use dynamo_sim_data::run_columns::Numbers;
+use dynamo_sim_data::run_columns::{RunColumns, add_metrics, metric_values};
 
 pub(crate) use record::Record;
 pub use record::{Row, headline, window_vocabulary};
@@ -108,7 +108,7 @@ pub struct Aggregate {
     unknown: BTreeSet<String>,
     /// A cache of the values of `columns`, filled on first use if they fit into memory.
     #[expect(clippy::disallowed_types, reason = "a cache of this value, and no global state")]
-    whole_runs: std::sync::OnceLock<Columns>,
+    whole_runs: std::sync::OnceLock<RunColumns>,
     /// Whether any row has client groups. This flag and `has_notices` let callers skip reading the rows.
     pub(crate) has_groups: bool,
     pub(crate) has_notices: bool,
@@ -303,10 +303,10 @@ impl Aggregate {
     /// Passes the column of each whole-run metric to `take`. If all columns fit into memory, rows are read only once.
     pub(crate) fn of_metrics(&self, of: &[Metric], mut take: impl FnMut(&Metric, Numbers)) -> io::Result<()> {
         if self.columns.len() * self.count() > MAX_NUMBERS_IN_MEMORY {
-            return self.gather(of, &|row, some| numbers(&row.columns, some), take);
+            return self.gather(of, &|row, some| metric_values(&row.columns, some), take);
         }
         if self.whole_runs.get().is_none() {
-            _ = self.whole_runs.set(self.read(self.columns.len(), &|row| numbers(&row.columns, &self.columns))?);
+            _ = self.whole_runs.set(self.read(self.columns.len(), &|row| metric_values(&row.columns, &self.columns))?);
         }
         let all = self.whole_runs.get().expect("they were just read");
         for metric in of {
@@ -324,8 +324,8 @@ impl Aggregate {
         self.settings.last_key_value().map_or(0, |(last, _)| *last as usize + 1)
     }
 
-    fn read(&self, count: usize, pick: &dyn Fn(&Row) -> Vec<Option<f64>>) -> io::Result<Columns> {
-        let mut columns = Columns::new(count, self.count(), self.seeds().into_iter().collect());
+    fn read(&self, count: usize, pick: &dyn Fn(&Row) -> Vec<Option<f64>>) -> io::Result<RunColumns> {
+        let mut columns = RunColumns::new(count, self.count(), self.seeds().into_iter().collect());
         self.visit(|run, row| columns.push(run.setting, run.seed, pick(row)))?;
         Ok(columns)
     }

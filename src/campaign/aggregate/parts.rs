@@ -1,7 +1,7 @@
 //! The numbers of each window, group and region of a run, by which stored results are sliced.
 
 use super::{Row, Values};
-use crate::campaign::runs::names::{REGION, clients_in};
+use crate::campaign::runs::names::{REGION_PREFIX, clients_in};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::measure::{Measured, Metric, Scope};
@@ -12,7 +12,7 @@ use crate::scenario::show::parts::REGIONS_MAX;
 #[non_exhaustive]
 pub struct OperationSubset {
     pub(crate) window: Option<String>,
-    /// The name of a client group, or a region's name prefixed with [`REGION`].
+    /// The name of a client group, or a region's name prefixed with [`REGION_PREFIX`].
     pub(crate) clients: Option<String>,
 }
 
@@ -26,7 +26,8 @@ pub(crate) fn stored_clients(config: &RunConfig) -> Vec<(String, GroupId)> {
     let groups = if config.groups.len() > 1 { &config.groups[..] } else { &[] };
     let groups = groups.iter().zip(0..);
     let regions = if config.region_totals && has_regions(config) { &config.region_names[..] } else { &[] };
-    let regions = regions.iter().enumerate().map(|(at, name)| (format!("{REGION}{name}"), clients_in(config, at)));
+    let regions =
+        regions.iter().enumerate().map(|(at, name)| (format!("{REGION_PREFIX}{name}"), clients_in(config, at)));
     groups.map(|(group, id)| (group.name.clone(), GroupId(id))).chain(regions).collect()
 }
 

@@ -6,13 +6,13 @@ use crate::campaign::harms::HarmKind;
 use crate::campaign::statistics::cell::{Gap, absence};
 use crate::campaign::statistics::estimate::Events;
 use dynamo_sim_data::packed_run::{OUTCOMES, Values, pack_samples};
-use dynamo_sim_data::run_numbers::{add_missing, number, numbers};
+use dynamo_sim_data::run_columns::{add_missing_values, metric_value, metric_values};
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
 use super::parts::{self, OperationSubset};
 use crate::campaign::runs::facts::Fact;
-use crate::campaign::runs::names::{REGION, scope};
+use crate::campaign::runs::names::{REGION_PREFIX, scope};
 use crate::campaign::runs::notices::recovery;
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::runs::result::{RunResult, RunSummary};
@@ -21,7 +21,7 @@ use crate::campaign::runs::unfinished::{UnfinishedTime, unfinished_times};
 use crate::campaign::statistics::latencies::{Percentile, Pool, Population};
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
-use crate::measure::buckets::Buckets;
+use crate::measure::buckets::SparseHistogram;
 use crate::measure::metrics::{Distribution, Kind, MetricOp, OpClass};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
@@ -149,17 +149,17 @@ impl Row {
         let mut all: BTreeMap<Narrow, Values> = BTreeMap::new();
         for (window, clients, values) in self.lists() {
             let narrow = Narrow { window: window.cloned(), client: clients.cloned(), ..Narrow::default() };
-            add_missing(all.entry(narrow).or_default(), values);
+            add_missing_values(all.entry(narrow).or_default(), values);
         }
         for (query, value) in self.single() {
-            add_missing(all.entry(query.narrow.clone()).or_default(), &[(query.metric.clone(), *value)]);
+            add_missing_values(all.entry(query.narrow.clone()).or_default(), &[(query.metric.clone(), *value)]);
         }
         all
     }
 
     /// The number in a column, if there is one.
     pub fn number(&self, metric: &Metric) -> Option<f64> {
-        number(&self.columns, metric)
+        metric_value(&self.columns, metric)
     }
 
     /// The number of real operations that each simulated operation stands for.
@@ -169,7 +169,7 @@ impl Row {
 
     /// The numbers in these columns, which are in the order of the vocabulary.
     pub fn numbers(&self, metrics: &[Metric]) -> impl Iterator<Item = Option<f64>> {
-        numbers(&self.columns, metrics).into_iter()
+        metric_values(&self.columns, metrics).into_iter()
     }
 
     /// The counts of one harm over the whole run.
@@ -192,12 +192,12 @@ impl Row {
 
     /// A headline number of a window, if it was open.
     pub fn number_in(&self, window: &str, metric: &Metric) -> Option<f64> {
-        self.window(window).and_then(|values| number(values, metric))
+        self.window(window).and_then(|values| metric_value(values, metric))
     }
 
     /// A headline number of a window; of the whole run if it has no such window.
     pub fn number_about(&self, window: &str, metric: &Metric) -> Option<f64> {
-        number(self.window(window).unwrap_or(&self.columns), metric)
+        metric_value(self.window(window).unwrap_or(&self.columns), metric)
     }
 }
 
@@ -258,7 +258,7 @@ impl Record {
             for outcome in 0..OUTCOMES {
                 let spread = tally.latency(kind, Some(outcome), false);
                 if spread.count() > 0 && measured.has_full_load() {
-                    latency.insert((kind, outcome), Buckets::of(&spread));
+                    latency.insert((kind, outcome), SparseHistogram::of(&spread));
                 }
             }
         }
@@ -319,7 +319,7 @@ fn pools(
     let mut slices = vec![("before", None), ("during", None), ("after", None)];
     let has_regions = config.region_names.len() > 1 && (config.by_region || config.region_totals);
     let regions = if has_regions { &config.region_names[..] } else { &[] };
-    let regions = regions.iter().map(|region| format!("{REGION}{region}"));
+    let regions = regions.iter().map(|region| format!("{REGION_PREFIX}{region}"));
     for clients in regions.chain(groups.iter().map(|group| group.name.clone())) {
         slices.extend(["all", "before", "during", "after"].map(|window| (window, Some(clients.clone()))));
     }

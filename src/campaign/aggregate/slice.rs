@@ -152,9 +152,9 @@ impl RunPart {
         let Query { metric, narrow } = query;
         let value = stored_value(query, row, samples.as_ref());
         let number = |metric: Metric| row.value(&metric, narrow)?.number();
-        let failures = metric.distribution().and_then(Distribution::operations).and_then(|class| match &samples {
+        let failures = metric.distribution().and_then(Distribution::op_class).and_then(|class| match &samples {
             Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
-            _ => Some(events(1.0 - number(class.success())?, number(class.count())?)),
+            _ => Some(events(1.0 - number(class.success_metric())?, number(class.count_metric())?)),
         });
         let mut run = RunPart {
             weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
@@ -223,7 +223,7 @@ pub(crate) fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: 
 /// The stored percentile of a run counts a quick failure as fast.
 fn floor(row: &Row, Query { metric, narrow }: &Query, run: &RunPart) -> Option<f64> {
     match (metric, &run.samples) {
-        _ if run.failures?.count == 0 || !metric.distribution()?.has_failures() => None,
+        _ if run.failures?.count == 0 || !metric.distribution()?.includes_failures() => None,
         (_, Some(samples)) => Some(samples.quantile(metric.distribution()?, metric.quantile()?)),
         (&Metric::Latency(op, stat), None) => {
             metric.quantile().and(row.value(&Metric::LatencyOk(op, stat), narrow)?.number())
@@ -240,8 +240,8 @@ fn events(share: f64, operations: f64) -> Events {
 fn weight_from_counts(row: &Row, Query { metric, narrow }: &Query) -> Option<f64> {
     let number = |metric: Metric| row.value(&metric, narrow)?.number();
     let real = match metric.counted_among() {
-        Some((class, false)) => number(class.count())?,
-        Some((class, true)) => number(class.count())? * number(class.success())?,
+        Some((class, false)) => number(class.count_metric())?,
+        Some((class, true)) => number(class.count_metric())? * number(class.success_metric())?,
         // As the harm counts them.
         None if *metric == Metric::LostFraction => row.events(HarmKind::LostWrites)?.operations as f64,
         None => return None,

@@ -19,7 +19,9 @@ pub(super) const fn is_scheduled(position: u64) -> bool {
 
 /// Whether a property is judged only in audited runs.
 pub(super) fn tests_the_simulator(property: Property) -> bool {
-    Auditor::checks(property) || property.group() == PropertyGroup::World || property == Property::AnswersCountOnce
+    Auditor::is_required_for(property)
+        || property.group() == PropertyGroup::World
+        || property == Property::AnswersCountOnce
 }
 
 /// Whether an expectation can be judged only in audited runs.

@@ -10,7 +10,7 @@ use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::Measured;
-use crate::measure::wording::length;
+use crate::measure::wording::span;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 use crate::scenario::swarm::{FaultKind, Remedy, Swarm};
@@ -151,7 +151,7 @@ impl TriedFaults {
             all.push(untried(kind.key(), kind.words(), remedy));
         }
         if self.has(FaultKind::Cut) && !self.has_noticed_cut {
-            let words = format!("cuts that outlast the failure detector ({})", length(self.detection));
+            let words = format!("cuts that outlast the failure detector ({})", span(self.detection));
             all.push(untried("long_cut", &words, swarm.remedy_for_long_cut(self.detection)));
         }
         let spared = self.downs.domains.iter().filter(|(_, was_down)| !**was_down);

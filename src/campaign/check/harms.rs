@@ -11,7 +11,7 @@ use super::causes::{Cause, Causes};
 use super::faults::{TriedFaults, is_fault};
 use crate::campaign::harms::CheckHarmKind;
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::scenario::swarm::FaultKind;
 
 /// One kind of harm that the runs of one setting had.
@@ -203,9 +203,9 @@ impl Tally {
         let words = cause.words()?;
         Some(match events as f64 / all as f64 {
             1.0.. => words.into(),
-            part if cause == Cause::Loss(LossCause::Unexplained) => format!("for {}, {words}", share(part)),
+            part if cause == Cause::Loss(LossCause::Unexplained) => format!("for {}, {words}", precise_percent(part)),
             0.95.. => format!("nearly all because {words}"),
-            part => format!("{} because {words}", share(part)),
+            part => format!("{} because {words}", precise_percent(part)),
         })
     }
 }

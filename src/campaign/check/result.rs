@@ -170,7 +170,7 @@ impl SeedResult {
     /// The result of a run in which the simulator failed. `number` and `setting` identify the setting, and `why` is the
     /// error message.
     pub fn failed(seed: u64, number: u32, setting: String, why: String) -> SeedResult {
-        let what = if plugin::is_failure(&why) { "a failure of a policy" } else { "a bug of the program" };
+        let what = if plugin::is_policy_failure(&why) { "a failure of a policy" } else { "a bug of the program" };
         SeedResult {
             seed,
             setting,

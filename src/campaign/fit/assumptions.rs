@@ -7,7 +7,7 @@ use super::delay::Delay;
 use super::problem::Problem;
 use super::search::SearchResult;
 use super::warnings::{Warning, WarningKind, warning};
-use crate::measure::wording::brief;
+use crate::measure::wording::compact_number;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Spec, ValueOrigin};
 use crate::workload::OpKind;
@@ -72,7 +72,7 @@ fn conditions(problem: &Problem<'_>) -> Option<Warning> {
 fn lacks_level(problem: &Problem<'_>, is_read: bool) -> bool {
     problem.measured.iter().enumerate().any(|(number, series)| {
         let kind = problem.kind(number);
-        (kind == OpKind::Get) == is_read && series.setup.level_of(kind).is_none()
+        (kind == OpKind::Get) == is_read && series.setup.level_for(kind).is_none()
     })
 }
 
@@ -90,9 +90,9 @@ fn regions(problem: &Problem<'_>, found: &SearchResult) -> Option<Warning> {
                 "with the scenario's own delays, {} takes about {} ms in {} and {} ms in {}, but {} is compared with all \
                  regions together. If it was measured in one, give that region a group of clients and pass client:NAME=FILE",
                 problem.name(series),
-                brief(fast_ms),
+                compact_number(fast_ms),
                 names[fast],
-                brief(slow_ms),
+                compact_number(slow_ms),
                 names[slow],
                 problem.measured[series].source
             );

@@ -11,9 +11,9 @@ use super::{Solution, forecast, warnings};
 use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::scenario::build::typical;
-use crate::scenario::files::latencies::{Resolution, Series, Vantage, word};
+use crate::scenario::files::latencies::{LatencySeries, MeasurementPoint, Resolution, op_kind_name};
 use crate::scenario::input_error::InputError;
 use crate::workload::OpKind;
 
@@ -102,9 +102,9 @@ impl Problem<'_> {
         let measurement = &self.measured[series];
         let kind = self.kind(series);
         let setup: Vec<&str> =
-            measurement.setup.level_of(kind).into_iter().chain(measurement.setup.rate.as_deref()).collect();
+            measurement.setup.level_for(kind).into_iter().chain(measurement.setup.rate.as_deref()).collect();
         let client = measurement.client.as_ref().map_or(String::new(), |client| format!(" of {client}"));
-        format!("{}{client}{}{}", word(kind), if setup.is_empty() { "" } else { " at " }, setup.join(" and "))
+        format!("{}{client}{}{}", op_kind_name(kind), if setup.is_empty() { "" } else { " at " }, setup.join(" and "))
     }
 
     fn series(&self, series: usize, latencies: &[Latencies]) -> ComparedSeries {
@@ -113,8 +113,8 @@ impl Problem<'_> {
         let simulated = |fraction: f64| latencies[condition].quantile_ms(selection_index, fraction);
         let compared = |&(fraction, value): &(f64, Span)| ComparedQuantile {
             fraction,
-            measured_ms: measured.middle(value) / 1e6,
-            bucket_ms: measured.bucket_ms(value),
+            measured_ms: measured.midpoint_ns(value) / 1e6,
+            bucket_ms: measured.bucket_bounds_ms(value),
             simulated_ms: simulated(fraction),
         };
         // Evenly spaced on the figure's logarithmic axis, down to one request in a thousand.
@@ -124,11 +124,11 @@ impl Problem<'_> {
         fractions.dedup();
         ComparedSeries {
             name: self.name(series),
-            operation: word(self.kind(series)),
+            operation: op_kind_name(self.kind(series)),
             client: measured.client.clone(),
-            level: measured.setup.level_of(self.kind(series)).map(String::from),
+            level: measured.setup.level_for(self.kind(series)).map(String::from),
             rate: measured.setup.rate.clone(),
-            is_at_coordinator: measured.vantage == Vantage::Coordinator,
+            is_at_coordinator: measured.measured_at == MeasurementPoint::Coordinator,
             quantiles: measured.points.iter().map(compared).collect(),
             mean: measured.mean.map(|mean| ComparedMean {
                 measured_ms: mean.as_ms(),
@@ -150,7 +150,7 @@ impl Problem<'_> {
                 "the fit ends at {}: higher percentiles of this model are assumptions, and its ranges cover only the \
                  free delays. It took {}",
                 percentile(self.last_fraction()),
-                counted(evaluations, "evaluation")
+                pluralize(evaluations, "evaluation")
             ));
         }
         if self.free.iter().any(|(delay, _)| *delay == Delay::Client) {
@@ -158,7 +158,7 @@ impl Problem<'_> {
                         --free and give it the origin \"measured\" in the scenario";
             notes.push(note.into());
         }
-        if self.measured.iter().any(|series| series.vantage == Vantage::Coordinator) {
+        if self.measured.iter().any(|series| series.measured_at == MeasurementPoint::Coordinator) {
             let note = "proxyhistograms times requests at the coordinator, and so do these tables; `run` times them at \
                         the client, which adds network.client twice";
             notes.push(note.into());
@@ -171,7 +171,7 @@ impl Problem<'_> {
 }
 
 /// The sampling error takes the standard deviation of a latency to equal its mean.
-fn tolerance_of_mean(series: &Series, mean: Span, inverse_count: f64) -> f64 {
+fn tolerance_of_mean(series: &LatencySeries, mean: Span, inverse_count: f64) -> f64 {
     const OF_MODEL: f64 = 0.02;
     // Tools that count in buckets of a millisecond still sum the exact latencies.
     let is_rounded = matches!(series.resolution, Resolution::Step(step) if step < Span::from_ms(1));

@@ -7,7 +7,7 @@ use super::sample::{Batch, Selection};
 use super::search::{Ending, SearchResult};
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::ln;
-use crate::scenario::files::latencies::word;
+use crate::scenario::files::latencies::op_kind_name;
 use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
@@ -57,7 +57,7 @@ pub(super) fn forecasts(
                         results.iter().map(|latencies| latencies.quantile_ms(selection_index, fraction)).collect();
                     Forecast {
                         level,
-                        operation: word(selection.kind),
+                        operation: op_kind_name(selection.kind),
                         fraction,
                         best_ms: all[0],
                         range_ms: range(&all),

@@ -9,7 +9,7 @@ use crate::campaign::runs::abort::Abort;
 use crate::kernel::time::Span;
 use crate::scenario::build::typical;
 use crate::scenario::files::Files;
-use crate::scenario::files::latencies::{Series, Vantage, word};
+use crate::scenario::files::latencies::{LatencySeries, MeasurementPoint, op_kind_name};
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{DistSpec, Spec, ValueOrigin};
 use crate::workload::OpKind;
@@ -65,7 +65,7 @@ pub struct Effort {
 pub struct Problem<'a> {
     pub(super) spec: &'a Spec,
     pub(super) files: &'a Files,
-    pub(super) measured: &'a [Series],
+    pub(super) measured: &'a [LatencySeries],
     pub(super) conditions: Vec<Condition>,
     /// For each measured series: the index of its condition, and its index among that condition's selections.
     pub(super) series_indices: Vec<(usize, usize)>,
@@ -82,7 +82,7 @@ impl<'a> Problem<'a> {
     /// The scenario has no such requests or delays, or there are too many.
     pub fn new(
         (spec, files): (&'a Spec, &'a Files),
-        (measured, specs): (&'a [Series], Vec<Spec>),
+        (measured, specs): (&'a [LatencySeries], Vec<Spec>),
         names: &[String],
         Effort { samples, budget }: Effort,
     ) -> Result<Problem<'a>, InputError> {
@@ -180,7 +180,7 @@ impl<'a> Problem<'a> {
 fn free_delays(
     spec: &Spec,
     files: &Files,
-    measured: &[Series],
+    measured: &[LatencySeries],
     names: &[String],
 ) -> Result<Vec<(Delay, Shape)>, InputError> {
     let mut free = Vec::new();
@@ -192,7 +192,7 @@ fn free_delays(
         return Err(InputError::new(format!("{} delays are free", free.len())).allowed(format!("at most {FREE_MAX}")));
     }
     // A load generator's latencies include its own overhead, which the other free delays would otherwise absorb.
-    let is_timed_at_client = measured.iter().any(|series| series.vantage == Vantage::Client);
+    let is_timed_at_client = measured.iter().any(|series| series.measured_at == MeasurementPoint::Client);
     let is_known = spec.origin_of(&Delay::Client.to_string()) == Some(ValueOrigin::Measured);
     if is_timed_at_client && !is_known && !free.is_empty() && !free.contains(&Delay::Client) {
         free.push(Delay::Client);
@@ -200,7 +200,7 @@ fn free_delays(
     let fastest =
         measured.iter().map(|series| series.points[0].1.min(series.mean.unwrap_or(Span::MAX)).0).min().unwrap_or(1)
             as f64;
-    let slowest = |series: &Series| {
+    let slowest = |series: &LatencySeries| {
         series.max.map_or(10.0 * series.points[series.points.len() - 1].1.0 as f64, |max| max.0 as f64)
     };
     let longest = measured.iter().map(slowest).fold(0.0, f64::max);
@@ -219,7 +219,7 @@ fn free_delays(
 }
 
 /// The simulated requests that correspond to a measured series.
-fn selection(series: &Series, spec: &Spec) -> Result<Selection, InputError> {
+fn selection(series: &LatencySeries, spec: &Spec) -> Result<Selection, InputError> {
     let source = &series.source;
     let names = spec.clients.iter().map(|group| group.name.0.as_str());
     let mut group = None;
@@ -258,8 +258,8 @@ fn selection(series: &Series, spec: &Spec) -> Result<Selection, InputError> {
         }
     };
     if !makes(kind) {
-        let error = InputError::new(format!("{source} has {}s, and the scenario makes none", word(kind)));
-        return Err(error.hint(format!("add `{}` to the clients' `mix`", word(kind))));
+        let error = InputError::new(format!("{source} has {}s, and the scenario makes none", op_kind_name(kind)));
+        return Err(error.hint(format!("add `{}` to the clients' `mix`", op_kind_name(kind))));
     }
-    Ok(Selection { kind, group, vantage: series.vantage })
+    Ok(Selection { kind, group, vantage: series.measured_at })
 }

@@ -16,7 +16,7 @@ use crate::network::{Leg, Place, Site};
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::config_or_error;
 use crate::scenario::files::Files;
-use crate::scenario::files::latencies::Vantage;
+use crate::scenario::files::latencies::MeasurementPoint;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Arrival, Spec};
 use crate::workload::OpKind;
@@ -29,7 +29,7 @@ pub struct Selection {
     /// The index of the client group; `None` for all groups.
     pub group: Option<usize>,
     /// Whether the requests are timed at the client or at the coordinator.
-    pub vantage: Vantage,
+    pub vantage: MeasurementPoint,
 }
 
 /// One unit of parallel work: runs a scenario until each series has `size` latencies and there are at least `2 * size`
@@ -118,7 +118,7 @@ struct Timer<'a> {
 
 impl Observer for Timer<'_> {
     fn interest(&self) -> Interest {
-        let messages = self.batch.selections.iter().any(|selection| selection.vantage == Vantage::Coordinator);
+        let messages = self.batch.selections.iter().any(|selection| selection.vantage == MeasurementPoint::Coordinator);
         Interest { operations: true, messages, ..Interest::default() }
     }
 
@@ -166,7 +166,7 @@ impl Timer<'_> {
             {
                 // A client that coordinates sends no request to a node.
                 let latency = match at_node {
-                    Some(at_node) if selection.vantage == Vantage::Coordinator => at_node.0,
+                    Some(at_node) if selection.vantage == MeasurementPoint::Coordinator => at_node.0,
                     _ => at_client.0,
                 };
                 latencies.push(latency);

@@ -94,7 +94,7 @@ fn errors(problem: &Problem<'_>, latencies: &[super::sample::Latencies], toleran
     for (series, &(condition, selection_index)) in problem.measured.iter().zip(&problem.series_indices) {
         let simulated = &latencies[condition];
         for &(fraction, value) in &series.points {
-            logs.push(simulated.log_quantile(selection_index, fraction) - ln(series.middle(value)));
+            logs.push(simulated.log_quantile(selection_index, fraction) - ln(series.midpoint_ns(value)));
         }
         if let Some(mean) = series.mean {
             logs.push(ln(simulated.mean_ns(selection_index) / mean.0 as f64));

@@ -91,7 +91,7 @@ pub(super) fn all(
     }
     warnings.extend(measured_failures(problem));
     for series in problem.measured {
-        for doubt in &series.doubts {
+        for doubt in &series.failure_warnings {
             let warning = warning(WarningKind::MeasuredFailures, format!("{}: {doubt}", series.source));
             if !warnings.contains(&warning) {
                 warnings.push(warning);
@@ -125,7 +125,7 @@ pub(super) fn all(
 
 fn measured_failures(problem: &Problem<'_>) -> Option<Warning> {
     let shares = problem.measured.iter().enumerate().filter_map(|(number, series)| {
-        Some(format!("{:.2}% of {} in {}", 100.0 * series.failed?, problem.name(number), series.source))
+        Some(format!("{:.2}% of {} in {}", 100.0 * series.failure_rate?, problem.name(number), series.source))
     });
     let shares = Vec::from_iter(shares).join(", ");
     let text = format!(

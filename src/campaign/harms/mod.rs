@@ -13,9 +13,9 @@ use crate::check::Property;
 use crate::encoding::keyed;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
-use crate::measure::judged::SETTLE_MIN;
+use crate::measure::judged::MIN_SETTLE;
 use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYourWrites};
-use crate::measure::wording::{count, counted};
+use crate::measure::wording::{pluralize, with_commas};
 pub use headline::HarmKind;
 
 /// The caveat for a count of zero stale reads. A lost write counts only once, as lost.
@@ -201,20 +201,20 @@ impl CheckHarmKind {
 
     /// Formats a count of this harm: `1 lost write`, `25,687 lost writes`.
     pub(crate) fn counted(self, total: u64) -> String {
-        format!("{} {}", count(total), self.declaration().noun[usize::from(total != 1)])
+        format!("{} {}", with_commas(total), self.declaration().noun[usize::from(total != 1)])
     }
 
     /// Reports a count of this harm, without a full stop: `280 removed items came back`.
     pub(crate) fn sentence(self, total: u64) -> String {
         let (subject, predicate) = self.declaration().sentence;
-        format!("{} {predicate}", counted(total, subject))
+        format!("{} {predicate}", pluralize(total, subject))
     }
 
     /// Like [`Self::sentence`], with the number of keys where one lost value counts for the whole history of its key.
     pub(crate) fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
         let (subject, predicate) = self.declaration().sentence;
         match number(&Metric::MaskedKeys).filter(|keys| self == Self::MaskedWrites && *keys < total as f64) {
-            Some(keys) => format!("{} of {} {predicate}", counted(total, subject), counted(keys as u64, "key")),
+            Some(keys) => format!("{} of {} {predicate}", pluralize(total, subject), pluralize(keys as u64, "key")),
             None => self.sentence(total),
         }
     }
@@ -243,7 +243,7 @@ impl CheckHarmKind {
 
     /// Whether a run that settles for this long can tell the harm from replication in progress.
     pub(crate) fn is_judged_after(self, settle: Span) -> bool {
-        !self.declaration().needs_settle || settle >= SETTLE_MIN
+        !self.declaration().needs_settle || settle >= MIN_SETTLE
     }
 
     /// Counts the harm in a run whose metrics `number` gives; `None` if the run did not measure it. A harm to stored
@@ -306,7 +306,7 @@ pub(crate) fn uncounted_losses(metric: &Metric, total: &dyn Fn(CheckHarmKind) ->
         }
         _ => return None,
     };
-    let writes = counted(omitted, "lost write");
+    let writes = pluralize(omitted, "lost write");
     let property = Property::NoLostAcknowledgedWrites.name();
     if omitted > 0 { Some(format!("`{metric}` {why} {writes}; the property `{property}` sees all")) } else { None }
 }

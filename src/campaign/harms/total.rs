@@ -7,7 +7,7 @@ use crate::campaign::statistics::cell::{Cell, Statistic, Zero};
 use crate::campaign::statistics::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
 use crate::encoding::record;
 use crate::measure::share::exact;
-use crate::measure::wording::{count, counted, share};
+use crate::measure::wording::{pluralize, precise_percent, with_commas};
 
 record! {
     /// One kind of harm in all runs of a setting.
@@ -76,14 +76,14 @@ impl Harm {
 
     /// The text with a `qualifier`, such as ` each`, after the number of runs from which a zero is bounded.
     pub(crate) fn qualified_text(&self, qualifier: &str) -> String {
-        let runs = counted(self.runs, "run");
+        let runs = pluralize(self.runs, "run");
         match self.total {
             // A single run gives no useful upper bound.
             0 if self.runs == 1 => format!("0 in {runs}"),
-            0 => format!("0 in {runs}{qualifier}; up to {} of runs may have some", share(self.high)),
+            0 => format!("0 in {runs}{qualifier}; up to {} of runs may have some", precise_percent(self.high)),
             total => {
                 let rough = if self.is_rough() { "; too few runs for a reliable interval" } else { "" };
-                format!("{} in {} of {runs}{rough}", self.kind.counted(total), count(self.runs_with as u64))
+                format!("{} in {} of {runs}{rough}", self.kind.counted(total), with_commas(self.runs_with as u64))
             }
         }
     }
@@ -99,12 +99,12 @@ pub(crate) fn few_seeds(runs: usize) -> Option<String> {
     if runs >= 20 {
         return None;
     }
-    Some(format!("Only {}: rare problems may be missed", counted(runs, "seed")))
+    Some(format!("Only {}: rare problems may be missed", pluralize(runs, "seed")))
 }
 
 /// A sentence that says how rare a problem must be for `runs` runs to have missed it.
 pub fn missed_problem_note(runs: usize) -> String {
-    let basis = counted(runs, "run");
+    let basis = pluralize(runs, "run");
     let one_in = (1.0 / unseen(runs)).round() as u64;
-    format!("based on {basis}, a problem in under 1 run of {} could be missed", count(one_in))
+    format!("based on {basis}, a problem in under 1 run of {} could be missed", with_commas(one_in))
 }

@@ -29,7 +29,7 @@ use super::runs::abort::Abort;
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::measure::metrics::RiskKind;
-use crate::measure::models::cut_sets::{CUTS_MAX, OWNERS_MAX};
+use crate::measure::models::cut_sets::{MAX_CUT_SETS, MAX_OWNERS};
 use crate::protocol::config::Quorum;
 use crate::scenario::Setting;
 use crate::scenario::build::failures::{FailureClass, YEAR};
@@ -273,6 +273,7 @@ impl<'a> Experiment<'a> {
 }
 
 fn too_many_cuts() -> InputError {
-    let reason = format!("too many ways to fail (`nines` allows {OWNERS_MAX} copies and {CUTS_MAX} cuts of the ring)");
+    let reason =
+        format!("too many ways to fail (`nines` allows {MAX_OWNERS} copies and {MAX_CUT_SETS} cuts of the ring)");
     InputError::new(reason).field("cluster.replication.n").hint("use fewer copies or tokens, or a local level")
 }

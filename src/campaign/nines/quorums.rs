@@ -67,7 +67,7 @@ impl Quorums {
             }
             Ok(cases)
         };
-        let levels = vec![vec![Quota { count: 1, region: None, of: Scope::Any }]];
+        let levels = vec![vec![Quota { count: 1, region: None, scope: Scope::Any }]];
         let last_copy = QuorumCase { group: None, levels, quorum: Quorum::Strict, skips_owners: false };
         Ok(Quorums { cases: [cases_of(false)?, cases_of(true)?, vec![last_copy]], regions })
     }
@@ -151,11 +151,11 @@ fn case_of(
     let replicas = Replicas::of(spec, name_table);
     let overrides = group.map_or_else(QuorumOverride::default, QuorumOverride::of_group);
     let answers = replicas.answers(overrides)[usize::from(of_writes)];
-    let level = answers.level.unwrap_or(Level::of(Count::Number(answers.count as u8), Scope::Any));
+    let level = answers.level.unwrap_or(Level::single(Count::Number(answers.count as u8), Scope::Any));
     let of_region = |&region: &u32| {
         let quotas = level.quotas(replicas.copies(overrides.n), region).into_iter();
         let is_narrower = |region: &u32| owning.iter().any(|other| other != region);
-        let of_owners = quotas.filter(|quota| quota.of != Scope::HintsToo);
+        let of_owners = quotas.filter(|quota| quota.scope != Scope::HintsToo);
         of_owners.map(|quota| Quota { region: quota.region.filter(is_narrower), ..quota }).collect()
     };
     let near = group.and_then(|group| coordinators(spec, name_table, group, of_writes));

@@ -8,7 +8,7 @@ use super::quorums::QuorumCase;
 use super::repairs::{Repairs, Until};
 use super::row::Cause;
 use crate::measure::metrics::RiskKind;
-use crate::measure::models::cut_sets::{Burst, Component, Cuts, Site};
+use crate::measure::models::cut_sets::{FailureBurst, FailureModel, MinimalCutSets, NodeLocation};
 use crate::scenario::build::failures::{FailureClass, YEAR, domains};
 use crate::scenario::spec::FailureDomain;
 
@@ -39,7 +39,7 @@ pub struct Exposure {
     /// Each failure class with the nodes of each of its domains.
     classes: Vec<(FailureClass, Vec<Vec<usize>>)>,
     nodes: usize,
-    cuts: Cuts,
+    cuts: MinimalCutSets,
 }
 
 /// The analytic estimate of one risk.
@@ -95,9 +95,10 @@ impl Exposure {
                 }
             }
         }
-        let sites: Vec<Site> = model.quorums.regions.iter().zip(parts).map(|(at, of)| Site::new(*at, of)).collect();
+        let sites: Vec<NodeLocation> =
+            model.quorums.regions.iter().zip(parts).map(|(at, of)| NodeLocation::new(*at, of)).collect();
         let sets: Vec<(&[usize], f64)> = model.ranges.sets.iter().map(|set| (&set.votes[..], set.share)).collect();
-        Some(Exposure { cuts: Cuts::find(&sets, &sites, &case.levels)?, classes, nodes })
+        Some(Exposure { cuts: MinimalCutSets::find(&sets, &sites, &case.levels)?, classes, nodes })
     }
 
     /// Computes a risk, per year or as a share of time. `without` names a failure class to ignore.
@@ -131,7 +132,7 @@ impl Exposure {
     }
 
     fn varied(&self, repairs: &Repairs, kind: RiskKind, variation: Variation<'_>) -> f64 {
-        let mut parts = vec![Component::default(); 3 * self.nodes];
+        let mut parts = vec![FailureModel::default(); 3 * self.nodes];
         let mut bursts = Vec::new();
         for (at, (class, domains)) in self.classes.iter().enumerate() {
             if variation.without.contains(&Some(&class.name)) {
@@ -145,16 +146,16 @@ impl Exposure {
                 let rate = class.rate / slower;
                 let down_for = down_for * slower;
                 match class.failure_domain {
-                    FailureDomain::Burst(chance) => bursts.push(Burst::new(rate, chance, down_for)),
-                    _ => parts[part(class, domain, self.nodes)].add(rate, down_for),
+                    FailureDomain::Burst(chance) => bursts.push(FailureBurst::new(rate, chance, down_for)),
+                    _ => parts[part(class, domain, self.nodes)].add_failure_mode(rate, down_for),
                 }
             }
         }
-        let sum = self.cuts.sum(&parts, &bursts);
+        let sum = self.cuts.outage_rates(&parts, &bursts);
         match kind {
-            RiskKind::Reads | RiskKind::Writes => sum.time,
-            RiskKind::LostShare => sum.data * YEAR.0 as f64,
-            _ => sum.events * YEAR.0 as f64,
+            RiskKind::Reads | RiskKind::Writes => sum.unavailability,
+            RiskKind::LostShare => sum.data_outage_rate * YEAR.0 as f64,
+            _ => sum.outage_rate * YEAR.0 as f64,
         }
     }
 

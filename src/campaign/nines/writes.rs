@@ -10,7 +10,7 @@ use super::short_writes::ShortWrites;
 use super::sum::{CROWDED, Estimate, Exposure, MATTERS, OWN_N, neighbours};
 use crate::measure::metrics::RiskKind::{self, LostWrite};
 use crate::protocol::config::{Flush, HintHolder, Quorum};
-use crate::protocol::level::answers_for;
+use crate::protocol::level::required_responses;
 use crate::scenario::build::failures::{FailureClass, domains};
 use crate::scenario::build::sample::value_size;
 use crate::scenario::files::Files;
@@ -156,7 +156,7 @@ fn written_bytes_per_second(files: &Files, group: &ClientGroup) -> f64 {
 /// The smallest number of owners that have a write when it is acknowledged to any client.
 pub fn fewest_copies(model: &Model<'_>) -> usize {
     let levels = model.quorums.cases(RiskKind::Writes).iter().flat_map(|case| &case.levels);
-    levels.map(|quotas| answers_for(quotas) as usize).fold(model.ranges.copies(), usize::min)
+    levels.map(|quotas| required_responses(quotas) as usize).fold(model.ranges.copies(), usize::min)
 }
 
 /// Whether the failures of a class overlap so often that some events count twice.

@@ -205,7 +205,7 @@ fn stored_or_implied(Query { metric, narrow }: &Query, row: &Row) -> Option<Metr
         Metric::StaleFraction => is_zero(Metric::Count(MetricOp::Get)) || is_zero(Metric::Success(MetricOp::Get)),
         Metric::LatencyOk(op, _) => is_zero(Metric::Count(op)) || is_zero(Metric::Success(op)),
         _ => match counted_op(metric) {
-            Some(class) => is_zero(class.count()),
+            Some(class) => is_zero(class.count_metric()),
             None => metric.events().and_then(|events| row.value(&events, narrow)) == Some(MetricValue::Number(0.0)),
         },
     };

@@ -20,7 +20,7 @@ use crate::campaign::verdicts::untested::Tested;
 use crate::campaign::verdicts::{bound_rule, doubts, untested};
 use crate::check::{Judgement, Verdict};
 use crate::cluster::outcome::RunEnd;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::scenario::spec::{DistSpec, Spec};
 
 impl Campaign {
@@ -90,7 +90,7 @@ impl Campaign {
             let Some(seeds) = open_seeds.get(&(judgement.expectation, judgement.setting)) else { continue };
             if seeds.len() < kept.of_setting(judgement.setting).len() {
                 let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
-                judgement.because += &format!(" ({noun} {})", list(seeds.iter().map(String::as_str), 3));
+                judgement.because += &format!(" ({noun} {})", truncated_list(seeds.iter().map(String::as_str), 3));
             }
         }
     }

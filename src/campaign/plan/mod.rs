@@ -108,7 +108,7 @@ pub struct Results {
 
 /// The notices from building a run, and a prediction of overload.
 fn notices_before_run(config: &RunConfig, built: Vec<String>) -> Vec<Notice> {
-    let overload = overload(config).map(|text| Notice::from(text).about(NoticeSubject::OfferedLoad));
+    let overload = overload(config).map(|text| Notice::from(text).with_subject(NoticeSubject::OfferedLoad));
     built.into_iter().map(build::typed_notice).chain(overload).collect()
 }
 

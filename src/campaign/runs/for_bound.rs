@@ -2,7 +2,7 @@
 
 use super::names::scope;
 use crate::campaign::statistics::cell::failures_reach;
-use crate::campaign::statistics::latencies::{Percentile, Pool, Times};
+use crate::campaign::statistics::latencies::{Percentile, Pool, RankedLatencies};
 use crate::check::expectation::Query;
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::Distribution;
@@ -17,7 +17,7 @@ pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> O
     };
     let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
     // A sample has no latencies, but it shows when failures alone reach the percentile.
-    with_failures_last(&percentile, Times { ok: &pool.ok, failed: pool.failed })
+    with_failures_last(&percentile, RankedLatencies { ok: &pool.ok, failed: pool.failed })
         .filter(|ranked| measured.has_full_load() || *ranked == MetricValue::Never)
         .or(Some(value))
 }
@@ -28,8 +28,8 @@ pub(crate) fn unless_most_failed(
     value: MetricValue,
     lookup: &dyn Fn(&Metric) -> Option<f64>,
 ) -> MetricValue {
-    let class = metric.distribution().filter(|of| of.has_failures()).and_then(Distribution::operations);
-    match class.and_then(|class| lookup(&class.success())) {
+    let class = metric.distribution().filter(|of| of.includes_failures()).and_then(Distribution::op_class);
+    match class.and_then(|class| lookup(&class.success_metric())) {
         Some(success) if failures_reach(metric, 1.0 - success) => MetricValue::Never,
         _ => value,
     }
@@ -37,13 +37,13 @@ pub(crate) fn unless_most_failed(
 
 /// Computes a percentile with failed operations ranked slowest. `None` if no operation failed, in which case the plain
 /// metric applies.
-pub(crate) fn with_failures_last(percentile: &Percentile, times: Times<'_>) -> Option<MetricValue> {
+pub(crate) fn with_failures_last(percentile: &Percentile, times: RankedLatencies<'_>) -> Option<MetricValue> {
     let times = Some(percentile.among(times)).filter(|times| times.failed > 0)?;
     let needed = percentile.metric.samples_needed();
     // Whether the failures would reach the percentile even if all missing samples were fast.
     let are_too_many = times.failed as f64 > (1.0 - percentile.q) * needed as f64 * (1.0 + 1e-9);
     Some(match times.quantile(percentile.q) {
-        _ if times.operations() < needed && !are_too_many => MetricValue::TooFewSamples,
+        _ if times.total_count() < needed && !are_too_many => MetricValue::TooFewSamples,
         Some(ns) => MetricValue::Number(ns as f64 * 1e-6),
         None => MetricValue::Never,
     })

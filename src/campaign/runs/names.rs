@@ -6,10 +6,10 @@ use crate::check::expectation::Narrow;
 use crate::cluster::config::{Action, Fault, RunConfig, When};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::Scope;
-use crate::measure::wording::instant;
-use dynamo_sim_data::narration::names::Names;
+use crate::measure::wording::timestamp;
+use dynamo_sim_data::narration::names::TraceFormatter;
 
-pub(crate) use crate::check::query::REGION;
+pub(crate) use crate::check::query::REGION_PREFIX;
 
 /// The group ID by which a [`Scope`] selects the clients of a region. The index after the last region selects the
 /// clients in no region.
@@ -25,12 +25,12 @@ pub(crate) fn is_unnamed(step: &str) -> bool {
 /// What a sentence calls a step: its name, or words such as `the crash of n2`.
 pub(crate) fn step_words(config: &RunConfig, number: u32) -> String {
     let name = step_name(config, number);
-    let names = Names { config };
+    let names = TraceFormatter { config };
     let Some(step) = config.steps.get(number as usize) else { return name };
     if !is_unnamed(&name) {
         return name;
     }
-    let at = if let When::At(at) = step.when { format!(" at {}", instant(at)) } else { String::new() };
+    let at = if let When::At(at) = step.when { format!(" at {}", timestamp(at)) } else { String::new() };
     match &step.action {
         Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) && step.turn.is_none() => {
             format!("the {} of {}", noun(fault), names.nodes(fault.nodes()))
@@ -69,7 +69,7 @@ pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
     };
     let client = match narrow.client.as_deref() {
         None => None,
-        Some(name) => Some(match name.strip_prefix(REGION) {
+        Some(name) => Some(match name.strip_prefix(REGION_PREFIX) {
             Some("") => clients_in(config, config.region_names.len()),
             Some(region) => clients_in(config, config.region_names.iter().position(|known| known == region)?),
             None => GroupId(group_names(config).position(|group| group == name)? as u16),

@@ -9,10 +9,10 @@ use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
 use crate::kernel::weights::Stratum;
-pub use crate::measure::metrics::Quantity;
+pub use crate::measure::metrics::ErrorGroup;
 use crate::measure::metrics::{HintCount, MetricOp, SamplingError, Stat};
 use crate::measure::{Measured, Metric, Scope};
-use crate::protocol::config::{Deliver, HintHolder, KeptHints};
+use crate::protocol::config::{Deliver, HintHolder, HintRetention};
 use crate::protocol::stats::Stats;
 use crate::scenario::build::sample::has_starved_keys;
 use crate::version::Scheme;
@@ -23,7 +23,7 @@ const TOLERANCE: f64 = 0.15;
 const STREAM_ERROR_KEYS: f64 = 8.0;
 
 /// The numbers of a run that may be off by more than 15 % because it is a sample. A zero is never among them.
-pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<Quantity> {
+pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<ErrorGroup> {
     if measured.has_full_load() {
         return Vec::new();
     }
@@ -33,29 +33,29 @@ pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<Quantity
     let hinted = [stats.hints_created, stats.hints_past_window].map(|count| run.error_of_events(count as f64));
     let held = run.error_of_hints(stats.hints_delivered + stats.hints_held);
     let errors = [
-        (Quantity::Operations, operations),
-        (Quantity::Failures, failures),
-        (Quantity::StaleReads, run.error_of_events(run.number(&Metric::StaleReads))),
-        (Quantity::LostWrites, run.error_of_events(run.number(&Metric::LostWrites))),
-        (Quantity::Hints, hinted.into_iter().fold(held, f64::max)),
-        (Quantity::Recovery, run.error_of_recovery() + run.error_of_idleness()),
-        (Quantity::DifferingKeys, run.error_of_differing_keys()),
-        (Quantity::Repair, run.error_of_repair()),
-        (Quantity::Movement, run.error_of_movement()),
+        (ErrorGroup::Operations, operations),
+        (ErrorGroup::Failures, failures),
+        (ErrorGroup::StaleReads, run.error_of_events(run.number(&Metric::StaleReads))),
+        (ErrorGroup::LostWrites, run.error_of_events(run.number(&Metric::LostWrites))),
+        (ErrorGroup::Hints, hinted.into_iter().fold(held, f64::max)),
+        (ErrorGroup::Recovery, run.error_of_recovery() + run.error_of_idleness()),
+        (ErrorGroup::DifferingKeys, run.error_of_differing_keys()),
+        (ErrorGroup::Repair, run.error_of_repair()),
+        (ErrorGroup::Movement, run.error_of_movement()),
     ];
     errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
 }
 
 pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> {
     let rough = rough_quantities(config, measured);
-    let kind = if rough.contains(&Quantity::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
-    let words = Vec::from_iter(rough.into_iter().map(Quantity::words)).join(", ");
+    let kind = if rough.contains(&ErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
+    let words = Vec::from_iter(rough.into_iter().map(ErrorGroup::label)).join(", ");
     if words.is_empty() {
         return None;
     }
     Some(
         Notice::new(kind, format!("sample: too small for more than a rough measure of {words}"))
-            .about(NoticeSubject::SampleSize),
+            .with_subject(NoticeSubject::SampleSize),
     )
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric,
         let rough = rough_quantities(config, measured);
         // All copies are back only when the hints have arrived.
         return rough.contains(&quantity)
-            || quantity == Quantity::Repair && rough.contains(&Quantity::Recovery)
+            || quantity == ErrorGroup::Repair && rough.contains(&ErrorGroup::Recovery)
             || SampledRun::new(config, measured).error_of_part(quantity, metric, scope) > TOLERANCE;
     }
 
@@ -123,7 +123,7 @@ impl<'a> SampledRun<'a> {
     }
 
     /// The error from the few events in a window, at some nodes or of one step, however many the rest of the run has.
-    fn error_of_part(&self, quantity: Quantity, metric: &Metric, scope: &Scope) -> f64 {
+    fn error_of_part(&self, quantity: ErrorGroup, metric: &Metric, scope: &Scope) -> f64 {
         if *scope == (Scope { client: scope.client, ..Scope::default() }) {
             return 0.0;
         }
@@ -149,10 +149,10 @@ impl<'a> SampledRun<'a> {
             _ if metric.counts_sampled_events() => {
                 self.error_of_events(self.measured.value(metric, scope).number().unwrap_or(0.0))
             }
-            _ if quantity == Quantity::Hints => of_hints(),
+            _ if quantity == ErrorGroup::Hints => of_hints(),
             // Only a throttle makes the time of hints depend on their number.
             _ if self.config.node.hints.is_some_and(|hints| hints.throttle.is_some())
-                && matches!(quantity, Quantity::Recovery | Quantity::Repair) =>
+                && matches!(quantity, ErrorGroup::Recovery | ErrorGroup::Repair) =>
             {
                 of_hints()
             }
@@ -210,7 +210,7 @@ impl<'a> SampledRun<'a> {
 
     /// The error of a real number of stored hints.
     fn error_of_hints(&self, count: u64) -> f64 {
-        let Some(hints) = self.config.node.hints.filter(|hints| hints.keeps == KeptHints::Newest) else {
+        let Some(hints) = self.config.node.hints.filter(|hints| hints.keeps == HintRetention::Newest) else {
             return self.error_of_events(count as f64);
         };
         // A key has a hint at each holder and for each sibling, and each of those gets only a part of its writes.

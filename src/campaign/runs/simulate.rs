@@ -152,7 +152,8 @@ struct Observers<'a> {
 impl<'a> Observers<'a> {
     fn new(config: &'a RunConfig, checks: &Checks, keeps_all: bool) -> Observers<'a> {
         let requests = Requests::new(config, checks);
-        let is_audited = is_judged(config) && checks.properties.iter().any(|property| Auditor::checks(*property));
+        let is_audited =
+            is_judged(config) && checks.properties.iter().any(|property| Auditor::is_required_for(*property));
         let recounts = is_audited && requests.checks(Property::MetricsMatchHistory);
         let counts_marks =
             checks.marks || requests.numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));

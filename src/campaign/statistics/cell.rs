@@ -3,7 +3,7 @@
 
 use crate::measure::Metric;
 use crate::measure::metrics::Distribution;
-use crate::measure::wording::duration;
+use crate::measure::wording::duration_ms;
 
 /// A smaller share of failures is not mentioned beside a latency.
 pub(crate) const FAILED_MIN: f64 = 0.01;
@@ -52,7 +52,7 @@ pub(crate) struct Unfinished {
 
 impl Unfinished {
     pub fn words(self) -> String {
-        if self.needs_repair { "not by background repair".into() } else { format!("> {}", duration(self.lasted_ms)) }
+        if self.needs_repair { "not by background repair".into() } else { format!("> {}", duration_ms(self.lasted_ms)) }
     }
 }
 
@@ -160,7 +160,7 @@ impl Cell {
             return Cell { statistic: self.statistic, ..Cell::failing(failed) };
         }
         let ranks_them_last = metric.quantile().is_some() && self.statistic == Statistic::Pooled;
-        let includes_them = metric.distribution().is_some_and(Distribution::has_failures) && !ranks_them_last;
+        let includes_them = metric.distribution().is_some_and(Distribution::includes_failures) && !ranks_them_last;
         Cell { failed, includes_failed: (includes_them && failed >= FAILED_MIN).then_some(failed), ..self }
     }
 }
@@ -188,6 +188,6 @@ pub(crate) fn absence(
 
 /// Whether so many operations failed that a latency has no value. A mean counts as the median does.
 pub(crate) fn failures_reach(metric: &Metric, failed: f64) -> bool {
-    let has_failures = metric.distribution().is_some_and(Distribution::has_failures);
+    let has_failures = metric.distribution().is_some_and(Distribution::includes_failures);
     failed == 1.0 || has_failures && failed > 1.0 - metric.quantile().unwrap_or(0.5) + 1e-12
 }

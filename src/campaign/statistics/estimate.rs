@@ -4,7 +4,7 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use crate::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
-use crate::measure::share::{design_effect, student};
+use crate::measure::share::{design_effect, student_t_critical};
 
 /// The tail of a 95 % interval.
 pub const TAIL: f64 = 0.025;
@@ -65,7 +65,7 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
         _ if values.contains(&f64::INFINITY) => (f64::INFINITY, 0.0),
         _ => mean_and_error(values),
     };
-    let half_width = if values.len() > 1 { Some(student(tail, values.len() - 1) * error) } else { None };
+    let half_width = if values.len() > 1 { Some(student_t_critical(tail, values.len() - 1) * error) } else { None };
     Estimate { value, interval: half_width.map(|half_width| (value - half_width, value + half_width)) }
 }
 
@@ -93,7 +93,7 @@ pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
         return None;
     }
 
-    let widened = -normal_quantile(tail) / student(tail, parts.len() - 1);
+    let widened = -normal_quantile(tail) / student_t_critical(tail, parts.len() - 1);
     let operations = Events::sum(runs).operations as f64;
     Some((operations / design_effect(&parts).unwrap_or(1.0) * widened * widened).min(operations))
 }

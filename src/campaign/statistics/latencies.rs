@@ -4,8 +4,8 @@
 
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
-use crate::measure::buckets::Buckets;
-pub(crate) use crate::measure::buckets::Times;
+pub(crate) use crate::measure::buckets::RankedLatencies;
+use crate::measure::buckets::SparseHistogram;
 use crate::measure::metrics::{Distribution, MetricOp, OpClass};
 use crate::measure::tally::Tally;
 
@@ -28,7 +28,7 @@ pub struct Population {
 impl Population {
     /// The operations of one class by all clients, timed from their intended start.
     pub(crate) fn for_all_clients(class: impl Into<OpClass>, window: Option<&str>) -> Population {
-        let single = class.into().single();
+        let single = class.into().single_op();
         Population {
             window: window.filter(|name| *name != "all").map(String::from),
             client: None,
@@ -57,7 +57,7 @@ impl Population {
 #[non_exhaustive]
 pub struct Pool {
     /// The latency histogram of the operations that succeeded.
-    pub ok: Buckets,
+    pub ok: SparseHistogram,
     /// The number of operations that failed or never ended.
     pub failed: u64,
 }
@@ -67,7 +67,7 @@ impl Pool {
         let kind = population.class().index();
         let from_sent = population.from_sent;
         let failed = tally.latency(kind, Some(1), from_sent).count() + tally.unfinished(kind);
-        Pool { ok: Buckets::of(&tally.latency(kind, Some(0), from_sent)), failed }
+        Pool { ok: SparseHistogram::of(&tally.latency(kind, Some(0), from_sent)), failed }
     }
 }
 
@@ -85,7 +85,7 @@ impl Percentile {
     pub fn from_query(query: &Query) -> Option<Percentile> {
         let distribution = query.metric.distribution()?;
         let q = query.metric.quantile()?;
-        let op = distribution.operations()?;
+        let op = distribution.op_class()?;
         let from_sent = matches!(distribution, Distribution::LatencySent(_));
         let client = query.narrow.client.clone();
         let population =
@@ -94,9 +94,9 @@ impl Percentile {
     }
 
     /// Restricts `times` to the operations that this percentile covers. `latency_ok` leaves out failures.
-    pub(crate) fn among<'a>(&self, times: Times<'a>) -> Times<'a> {
+    pub(crate) fn among<'a>(&self, times: RankedLatencies<'a>) -> RankedLatencies<'a> {
         if matches!(self.metric.distribution(), Some(Distribution::LatencyOk(_))) {
-            Times { failed: 0, ..times }
+            RankedLatencies { failed: 0, ..times }
         } else {
             times
         }
@@ -114,10 +114,10 @@ mod tests {
         for ns in 1..=95 {
             spread.record(ns);
         }
-        let times = Times { ok: &Buckets::of(&spread), failed: 5 };
+        let times = RankedLatencies { ok: &SparseHistogram::of(&spread), failed: 5 };
         assert_eq!([0.5, 0.95, 0.96, 1.0].map(|q| times.quantile(q)), [Some(50), Some(95), None, None]);
-        assert_eq!([0, 91, 96].map(|ns| times.count_from(ns, true)), [100, 10, 5]);
-        assert_eq!(Times { ok: &Buckets::default(), failed: 3 }.quantile(0.5), None);
+        assert_eq!([0, 91, 96].map(|ns| times.count_at_least(ns, true)), [100, 10, 5]);
+        assert_eq!(RankedLatencies { ok: &SparseHistogram::default(), failed: 3 }.quantile(0.5), None);
     }
 
     #[test]
@@ -126,15 +126,18 @@ mod tests {
         for _ in 0..10 {
             spread.record(4_000_000);
         }
-        let constant = Buckets::of(&spread);
-        assert_eq!([4_000_000, 4_000_001].map(|ns| Times { ok: &constant, failed: 0 }.count_from(ns, true)), [10, 0]);
+        let constant = SparseHistogram::of(&spread);
+        assert_eq!(
+            [4_000_000, 4_000_001].map(|ns| RankedLatencies { ok: &constant, failed: 0 }.count_at_least(ns, true)),
+            [10, 0]
+        );
         for ns in [1_000_000, 9_000_000] {
             spread.record(ns);
         }
-        let mixed = Times { ok: &Buckets::of(&spread), failed: 0 };
-        assert_eq!([true, false].map(|whole| mixed.count_from(4_000_001, whole)), [1, 1]);
-        assert_eq!([true, false].map(|whole| mixed.count_from(4_000_000, whole)), [11, 11]);
+        let mixed = RankedLatencies { ok: &SparseHistogram::of(&spread), failed: 0 };
+        assert_eq!([true, false].map(|whole| mixed.count_at_least(4_000_001, whole)), [1, 1]);
+        assert_eq!([true, false].map(|whole| mixed.count_at_least(4_000_000, whole)), [11, 11]);
         // Few values are known only to the precision of their histogram bucket.
-        assert_eq!([true, false].map(|whole| mixed.count_from(1_000_001, whole)), [12, 11]);
+        assert_eq!([true, false].map(|whole| mixed.count_at_least(1_000_001, whole)), [12, 11]);
     }
 }

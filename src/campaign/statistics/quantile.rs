@@ -4,7 +4,7 @@
 
 use super::cell::{Cell, Gap, Statistic};
 use super::estimate::{Events, independent, lower_limit, upper_limit};
-use super::latencies::Times;
+use super::latencies::RankedLatencies;
 use crate::kernel::math::pow;
 use crate::measure::Metric;
 use crate::measure::metrics::Distribution;
@@ -17,7 +17,7 @@ pub(crate) struct PooledQuantile<'a> {
     of: Distribution,
     q: f64,
     samples_needed: u64,
-    pub times: Times<'a>,
+    pub times: RankedLatencies<'a>,
     /// `None` if it falls among failed operations.
     estimate: Option<u64>,
     /// Per run, the operations slower than the estimate. `near` also counts those that are nearly as slow.
@@ -30,7 +30,7 @@ pub(crate) struct PooledQuantile<'a> {
 
 impl<'a> PooledQuantile<'a> {
     /// `None` if the metric is no quantile.
-    pub fn new(metric: &Metric, times: Times<'a>) -> Option<PooledQuantile<'a>> {
+    pub fn new(metric: &Metric, times: RankedLatencies<'a>) -> Option<PooledQuantile<'a>> {
         let of = metric.distribution()?;
         let q = metric.quantile()?;
         let samples_needed = metric.samples_needed();
@@ -51,11 +51,11 @@ impl<'a> PooledQuantile<'a> {
     }
 
     /// Takes in one of the runs.
-    pub fn add(&mut self, run: Times<'_>) {
-        let operations @ 1.. = run.operations() else { return };
+    pub fn add(&mut self, run: RankedLatencies<'_>) {
+        let operations @ 1.. = run.total_count() else { return };
         let events = |count: Option<u64>| Events { count: count.unwrap_or(run.failed), operations };
-        self.above.push(events(self.estimate.map(|ns| run.count_from(ns + 1, true))));
-        self.near.push(events(self.estimate.map(|ns| run.count_near(ns + 1))));
+        self.above.push(events(self.estimate.map(|ns| run.count_at_least(ns + 1, true))));
+        self.near.push(events(self.estimate.map(|ns| run.count_above_midpoint(ns + 1))));
         let of_run = run.quantile(self.q).unwrap_or(u64::MAX);
         self.range = (self.range.0.min(of_run), self.range.1.max(of_run));
         if let Some(far) = self.estimate.map(|ns| FAR_FACTOR.saturating_mul(ns.max(1))).filter(|far| of_run >= *far) {
@@ -65,7 +65,7 @@ impl<'a> PooledQuantile<'a> {
     }
 
     fn value(&self, q: f64) -> f64 {
-        self.times.quantile(q).map_or(f64::INFINITY, |sample| self.of.in_unit(sample))
+        self.times.quantile(q).map_or(f64::INFINITY, |sample| self.of.to_metric_unit(sample))
     }
 
     /// The upper end allows for bursts that the runs have missed, which would put the estimate too low. It is infinite if
@@ -90,14 +90,14 @@ impl<'a> PooledQuantile<'a> {
 
     /// As [`PooledQuantile::of_latency`], for a caller who may have the plain `cell` already. Intervals take long.
     pub fn latency_cell(&self, metric: &Metric, cell: impl FnOnce() -> Cell) -> Cell {
-        let all = Events { count: self.times.failed, operations: self.times.operations() };
+        let all = Events { count: self.times.failed, operations: self.times.total_count() };
         let has_samples = all.operations >= self.samples_needed;
         let cell = if has_samples { cell() } else { Cell::gap(Gap::TooFewSamples, Statistic::Pooled) };
         cell.with_failures(metric, all.fraction())
     }
 
     pub fn cell(&self, tail: f64) -> Cell {
-        let end = |sample| if sample == u64::MAX { f64::INFINITY } else { self.of.in_unit(sample) };
+        let end = |sample| if sample == u64::MAX { f64::INFINITY } else { self.of.to_metric_unit(sample) };
         Cell {
             range: (self.above.len() > 1).then(|| (end(self.range.0), end(self.range.1))),
             are_seeds_apart: self.are_seeds_apart,

@@ -6,7 +6,7 @@ use super::estimate::{Events, TAIL, exact, independent, mean, pooled};
 use super::medians::median_interval;
 use super::quantile::PooledQuantile;
 use crate::kernel::time::Span;
-use crate::measure::buckets::Times;
+use crate::measure::buckets::RankedLatencies;
 use crate::measure::metrics::{Distribution, Kind, Unit};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
@@ -248,13 +248,13 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     if let Samples::Freshness(freshness) = &all {
         return Some(visibility_cell(freshness.time_until_visible(q, metric.samples_needed()), parts));
     }
-    let times = all.times(of)?;
+    let times = all.latencies(of)?;
     let mut quantile = PooledQuantile::new(metric, times)?;
-    for run in runs.iter().filter_map(|(_, run)| run.times(of)) {
+    for run in runs.iter().filter_map(|(_, run)| run.latencies(of)) {
         quantile.add(run);
     }
     let cell = quantile.cell(rule.tail.unwrap_or(TAIL));
-    let is_unfinished = cell.value == Err(Gap::Never) && of.operations().is_none();
+    let is_unfinished = cell.value == Err(Gap::Never) && of.op_class().is_none();
     let least = if is_unfinished { Some(least_quantile(parts, of, times, q)) } else { None };
     Some(Cell { least: least.filter(|least| least.is_finite()), ..cell })
 }
@@ -283,10 +283,10 @@ fn fresh_share_interval(runs: &[(u64, &Samples)], after: Span, share: f64, tail:
 }
 
 /// What a pooled quantile is at least, if unfinished times reach it. The samples do not say how long those had lasted.
-fn least_quantile(runs: &[&RunPart], of: Distribution, times: Times<'_>, q: f64) -> f64 {
+fn least_quantile(runs: &[&RunPart], of: Distribution, times: RankedLatencies<'_>, q: f64) -> f64 {
     let of_runs = runs.iter().map(|run| run.least().unwrap_or(0.0));
-    let among_ended = (q * times.operations() as f64 - times.failed as f64) / times.ok.count as f64;
-    let of_ended = if among_ended > 0.0 { of.in_unit(times.ok.quantile(among_ended)) } else { 0.0 };
+    let among_ended = (q * times.total_count() as f64 - times.failed as f64) / times.ok.count as f64;
+    let of_ended = if among_ended > 0.0 { of.to_metric_unit(times.ok.quantile(among_ended)) } else { 0.0 };
     of_runs.reduce(if q < 1.0 { f64::min } else { f64::max }).unwrap_or(0.0).max(of_ended)
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::clients::Clients;
 use super::faults::{Faults, Kinds};
 use super::schedules::Session;
-use crate::check::probe::{PLACES_MAX, Places};
+use crate::check::probe::{MAX_PROBED_NODES, NodeMask};
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::sort;
@@ -38,7 +38,7 @@ pub(crate) struct StoryCase {
     /// The place of the node that may join.
     pub(super) joiner: Option<usize>,
     /// By session: the participants that it may contact.
-    pub(super) contacts: [Places; 3],
+    pub(super) contacts: [NodeMask; 3],
 }
 
 /// A key by its preference list.
@@ -142,7 +142,7 @@ impl Finder<'_> {
     /// Wherever the order of the preference list decides who is asked, no two owners are alike.
     fn are_owners_alike(&self, clients: &Clients) -> bool {
         let cluster = &self.spec.cluster;
-        (cluster.reads.ask == Fanout::All || self.config.node.reads.order.is_left_to_chance())
+        (cluster.reads.ask == Fanout::All || self.config.node.reads.order.is_unpredictable())
             && matches!(
                 cluster.coordination.write_coordinator,
                 WriteCoordinator::AnyOfList | WriteCoordinator::Contacted
@@ -170,8 +170,10 @@ impl Finder<'_> {
             }
         }
         nodes.extend(self.joiner);
-        if nodes.len() > PLACES_MAX {
-            return Err(InputError::new(format!("a story has at most {PLACES_MAX} owners and stand-ins; lower `n`")));
+        if nodes.len() > MAX_PROBED_NODES {
+            return Err(InputError::new(format!(
+                "a story has at most {MAX_PROBED_NODES} owners and stand-ins; lower `n`"
+            )));
         }
         // Nodes learn of a join in an order of their own.
         let are_alike = self.are_owners_alike(clients) && self.joiner.is_none();
@@ -192,7 +194,7 @@ impl Finder<'_> {
         let contacts = Session::ALL.map(|session| {
             let places =
                 nodes.iter().enumerate().filter(|(_, node)| clients.role(session).contacts.contains(&node.index()));
-            places.fold(0, |all: Places, (place, _)| all | 1 << place)
+            places.fold(0, |all: NodeMask, (place, _)| all | 1 << place)
         });
 
         let joiner = self.joiner.map(|_| nodes.len() - 1);

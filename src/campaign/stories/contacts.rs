@@ -4,7 +4,7 @@ use super::quorums::{has, members, set_of};
 use super::schedules::Operation;
 use super::story::{Choice, Onset, Outage, Phase};
 use super::successors::Successors;
-use crate::check::probe::Places;
+use crate::check::probe::NodeMask;
 use crate::kernel::time::Span;
 
 impl Successors<'_> {
@@ -47,7 +47,7 @@ impl Successors<'_> {
             last.map(|(_, via)| via).filter(|via| !has(stopped, *via))
         };
         let is_calm =
-            self.outages.is_empty() && case.joiner.is_none() && self.seen.nodes.iter().all(|node| !node.suspects);
+            self.outages.is_empty() && case.joiner.is_none() && self.seen.nodes.iter().all(|node| !node.has_suspects);
         let regions = Vec::from_iter(case.participants.iter().map(|participant| u64::from(participant.region)));
         // Then the coordinator need not be among those that answer, and only its region matters.
         let is_any_good = is_last_read && usual.is_none() && self.scope.traits.order_is_a_choice && is_calm;
@@ -73,7 +73,7 @@ impl Successors<'_> {
     }
 
     /// The phases in which all nodes of the client's region are down, so that it contacts one elsewhere.
-    fn failovers(&self, at: Span, operation: Operation, gone: Places, rows: &[u64]) -> Vec<Phase> {
+    fn failovers(&self, at: Span, operation: Operation, gone: NodeMask, rows: &[u64]) -> Vec<Phase> {
         let case = self.case;
         let near = self.case.contacts[operation.client as usize];
         let far = self.all() & !near & !gone;

@@ -7,17 +7,17 @@ use super::quorums::{Quorums, has, members, set_of};
 use super::schedules::{Next, Operation};
 use super::story::Choice;
 use super::successors::{Choices, Successors};
-use crate::check::probe::Places;
+use crate::check::probe::NodeMask;
 use crate::network::Leg;
-use crate::protocol::config::{Fanout, NotFound};
-use crate::protocol::level::{answers_for, answers_in};
+use crate::protocol::config::{Fanout, NotFoundPolicy};
+use crate::protocol::level::{required_in_region, required_responses};
 use crate::workload::OpKind;
 
 const fn reads(operation: Operation) -> bool {
     matches!(operation.kind, OpKind::Get | OpKind::Update)
 }
 
-fn late(leg: Leg, nodes: Places) -> Choices {
+fn late(leg: Leg, nodes: NodeMask) -> Choices {
     members(nodes).into_iter().map(|node| Choice::Late(leg, node)).collect()
 }
 
@@ -28,9 +28,9 @@ impl Successors<'_> {
         operation: Operation,
         of_read: bool,
         like: &[usize],
-        candidates: Places,
+        candidates: NodeMask,
         rows: &[u64],
-    ) -> Vec<Places> {
+    ) -> Vec<NodeMask> {
         let all_differ = Vec::from_iter(0..rows.len() as u64);
         let is_regional = self.scope.regional_level(self.case, operation, of_read).is_some();
         let rows = if self.prunes { rows } else { &all_differ };
@@ -45,9 +45,9 @@ impl Successors<'_> {
         operation: Operation,
         of_read: bool,
         answered: &[usize],
-        candidates: Places,
+        candidates: NodeMask,
         rows: &[u64],
-    ) -> Vec<Places> {
+    ) -> Vec<NodeMask> {
         let (Some(level), Some((_, via))) =
             (self.scope.regional_level(self.case, operation, of_read), self.story.last().operation)
         else {
@@ -61,8 +61,8 @@ impl Successors<'_> {
         let mut sets = Vec::new();
         for (index, &node) in answered.iter().enumerate().rev() {
             let in_its_region = needed.iter().filter(|other| region_of(**other) == region_of(node)).count();
-            let is_surplus = in_its_region > answers_in(&quotas, region_of(node)) as usize
-                && needed.len() > answers_for(&quotas) as usize;
+            let is_surplus = in_its_region > required_in_region(&quotas, region_of(node)) as usize
+                && needed.len() > required_responses(&quotas) as usize;
             if !is_surplus || !has(candidates, node) {
                 continue;
             }
@@ -91,8 +91,8 @@ impl Successors<'_> {
             && self.may_answers_differ(operation)
             && is_open(|choice| matches!(choice, Choice::Asks(_)))
         {
-            let asked = (self.seen.messages(Leg::ReadRequest) | set_of(&self.seen.answered)) & owners;
-            let asks = |nodes: Places| Vec::from_iter(members(nodes).into_iter().map(Choice::Asks));
+            let asked = (self.seen.messages(Leg::ReadRequest) | set_of(&self.seen.read_responders)) & owners;
+            let asks = |nodes: NodeMask| Vec::from_iter(members(nodes).into_iter().map(Choice::Asks));
             if asked != 0 {
                 return Some((
                     asks(asked),
@@ -146,42 +146,50 @@ impl Successors<'_> {
         all
     }
 
-    fn late_answers(&self, operation: Operation, prompt: Places, late: Places, rows: &[u64]) -> Vec<Places> {
+    fn late_answers(&self, operation: Operation, prompt: NodeMask, late: NodeMask, rows: &[u64]) -> Vec<NodeMask> {
         let reads = &self.scope.spec.cluster.reads;
-        let answered = set_of(&self.seen.answered);
+        let answered = set_of(&self.seen.read_responders);
         let is_chosen = self.scope.traits.order_is_a_choice && self.scope.any_quorum_may_answer(self.case, operation);
         if !self.may_answers_differ(operation) || is_chosen && (self.is_last_read || prompt & !answered == 0) {
             Vec::new()
-        } else if reads.not_found != NotFound::Counts || reads.ask != Fanout::All {
+        } else if reads.not_found != NotFoundPolicy::Counts || reads.ask != Fanout::All {
             // A late answer may make the read ask another replica, or wait for more.
             members(prompt & answered).into_iter().map(|node| 1 << node).collect()
         } else if late != 0 {
             Vec::new()
         } else {
-            self.smallest_quorums(operation, true, &self.seen.answered, prompt, rows)
+            self.smallest_quorums(operation, true, &self.seen.read_responders, prompt, rows)
                 .into_iter()
                 .map(|quorum| prompt & !quorum)
                 .collect()
         }
     }
 
-    fn late_writes(&self, operation: Operation, receivers: Places, acknowledging: Places, rows: &[u64]) -> Vec<Places> {
+    fn late_writes(
+        &self,
+        operation: Operation,
+        receivers: NodeMask,
+        acknowledging: NodeMask,
+        rows: &[u64],
+    ) -> Vec<NodeMask> {
         let holders = match operation.next {
             _ if operation.kind == OpKind::Get => Vec::new(),
             // The coordinator's own copy needs no message.
             Next::WhileUnderWay => {
                 [0].into_iter().chain(self.distinct(receivers, rows).into_iter().map(|node| 1 << node)).collect()
             }
-            _ => self.smallest_quorums(operation, false, &self.seen.acknowledged, receivers & acknowledging, rows),
+            _ => self.smallest_quorums(operation, false, &self.seen.write_responders, receivers & acknowledging, rows),
         };
-        holders.into_iter().map(|holders: Places| receivers & !holders).collect()
+        holders.into_iter().map(|holders: NodeMask| receivers & !holders).collect()
     }
 
     /// Whether the last operation has waited for one of its late messages, whose lateness has then changed nothing.
     pub fn has_waited(&self) -> bool {
         self.story.last().choices.iter().any(|choice| match choice {
-            Choice::Late(Leg::WriteRequest, node) => self.seen.acknowledged.contains(node) && !self.seen.was_under_way,
-            Choice::Late(Leg::ReadResponse, node) => self.seen.answered.contains(node),
+            Choice::Late(Leg::WriteRequest, node) => {
+                self.seen.write_responders.contains(node) && !self.seen.was_in_flight
+            }
+            Choice::Late(Leg::ReadResponse, node) => self.seen.read_responders.contains(node),
             _ => false,
         })
     }

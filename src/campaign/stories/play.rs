@@ -13,7 +13,7 @@ use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::simulate::simulate_observed;
 use crate::check::Finding;
 use crate::check::opportunities::Opportunities;
-use crate::check::probe::{Observed, Probe};
+use crate::check::probe::{Probe, ProbeReport};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
@@ -44,7 +44,7 @@ pub(crate) struct Job {
 
 #[derive(Default)]
 pub(crate) struct StoryRun {
-    pub(super) seen: Observed,
+    pub(super) seen: ProbeReport,
     pub(super) digest: u128,
     pub(super) opportunities: Opportunities,
     pub(super) violations: Vec<(usize, Answer)>,
@@ -71,12 +71,12 @@ impl Job {
             let mut probe = Probe::new(key, &scope.cases[story.case].nodes);
             let run = simulate_observed(&config, 0, checks(false), false, vec![&mut probe]);
             // A short run may end while a coordinator still has a copy that it will turn into a hint.
-            let counts = probe.seen.lost_messages <= story.lost_messages && !probe.seen.has_overtaken_it;
+            let counts = probe.report.lost_messages <= story.lost_messages && !probe.report.has_overtaking_write;
             let is_suspect = counts && !violated(agenda, &run).is_empty();
             played.digest = run.end.digest;
             played.opportunities = run.opportunities();
-            ended_at = if is_suspect { probe.seen.at } else { None };
-            played.seen = probe.seen;
+            ended_at = if is_suspect { probe.report.inspected_at } else { None };
+            played.seen = probe.report;
         }
         let Some(at) = ended_at.map(|at| scope.pace.rounded(at)) else { return Ok(played) };
         let story = story.followed_by(Phase::gap(at));

@@ -1,7 +1,7 @@
 //! The sets of replicas that can answer an operation, of which only one is kept among those that swap equal nodes.
 
 use super::cases::Participant;
-use crate::check::probe::Places;
+use crate::check::probe::NodeMask;
 
 pub(super) struct Quorums<'a> {
     pub participants: &'a [Participant],
@@ -11,11 +11,11 @@ pub(super) struct Quorums<'a> {
     pub is_regional: bool,
 }
 
-pub(super) const fn has(places: Places, place: usize) -> bool {
+pub(super) const fn has(places: NodeMask, place: usize) -> bool {
     places >> place & 1 == 1
 }
 
-pub(super) fn members(mut places: Places) -> Vec<usize> {
+pub(super) fn members(mut places: NodeMask) -> Vec<usize> {
     let mut all = Vec::new();
     while places != 0 {
         all.push(places.trailing_zeros() as usize);
@@ -24,13 +24,13 @@ pub(super) fn members(mut places: Places) -> Vec<usize> {
     all
 }
 
-pub(super) fn set_of(places: &[usize]) -> Places {
+pub(super) fn set_of(places: &[usize]) -> NodeMask {
     places.iter().fold(0, |all, place| all | 1 << place)
 }
 
 impl Quorums<'_> {
     /// The sets among `candidates` that give as many answers as the candidates in `like` have.
-    pub fn like(&self, like: &[usize], candidates: Places) -> Vec<Places> {
+    pub fn like(&self, like: &[usize], candidates: NodeMask) -> Vec<NodeMask> {
         let last_region = self.participants.iter().map(|participant| self.region(participant)).max();
         let mut needs = vec![0; last_region.unwrap_or(0) + 1];
         for place in like.iter().filter(|place| has(candidates, **place)) {
@@ -45,7 +45,13 @@ impl Quorums<'_> {
         if self.is_regional { participant.region as usize } else { 0 }
     }
 
-    fn extend(&self, (taken, skipped): (Places, Places), rest: &[usize], needs: &mut [usize], found: &mut Vec<Places>) {
+    fn extend(
+        &self,
+        (taken, skipped): (NodeMask, NodeMask),
+        rest: &[usize],
+        needs: &mut [usize],
+        found: &mut Vec<NodeMask>,
+    ) {
         if needs.iter().all(|need| *need == 0) {
             return found.push(taken);
         }

@@ -14,7 +14,7 @@ use crate::check::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::time::Span;
-use crate::protocol::config::{Deletes, Fanout, NotFound, Quorum, RemoteWrites, WriteCoordinator};
+use crate::protocol::config::{Deletes, Fanout, NotFoundPolicy, Quorum, RemoteWriteMode, WriteCoordinator};
 use crate::protocol::level;
 use crate::scenario::build::{config_like, config_or_error};
 use crate::scenario::decode::defaults;
@@ -84,8 +84,8 @@ impl Traits {
             hides_writes,
             has_contexts,
             has_rough_clocks: hides_writes && has_contexts,
-            relays: coordination.remote_writes == RemoteWrites::Relayed && names.regions.len() > 1,
-            order_is_a_choice: cluster.reads.ask != Fanout::All && cluster.reads.order.is_left_to_chance(),
+            relays: coordination.remote_writes == RemoteWriteMode::Relayed && names.regions.len() > 1,
+            order_is_a_choice: cluster.reads.ask != Fanout::All && cluster.reads.order.is_unpredictable(),
             repair_is_a_choice: cluster
                 .read_repair
                 .as_on()
@@ -170,7 +170,7 @@ impl Scope {
     pub(super) fn any_quorum_may_answer(&self, case: &StoryCase, operation: Operation) -> bool {
         let reads = &self.spec.cluster.reads;
         !self.is_sloppy(case, operation)
-            && reads.not_found == NotFound::Counts
+            && reads.not_found == NotFoundPolicy::Counts
             && (reads.ask == Fanout::All && !reads.digests || self.traits.order_is_a_choice)
     }
 
@@ -184,13 +184,15 @@ impl Scope {
             (group.w, group.write_level, usual.write_level)
         };
         let level = if count.is_none() { group_level.or(usual) } else { group_level };
-        level.filter(|level| level.has(level::Scope::Local) || level.has(level::Scope::EachRegion))
+        level.filter(|level| level.has_scope(level::Scope::Local) || level.has_scope(level::Scope::EachRegion))
     }
 
     /// The answers that a coordinator in a region must collect.
     pub(super) fn quotas(&self, level: level::Level, region: u32) -> Vec<level::Quota> {
         let per_region = Replicas::of(&self.spec, &self.names).per_region;
-        level.quotas(level::Copies { n: self.spec.cluster.replication.n, per_region: &per_region }, region).to_vec()
+        level
+            .quotas(level::ReplicaCounts { n: self.spec.cluster.replication.n, per_region: &per_region }, region)
+            .to_vec()
     }
 
     /// The kinds of fault that stories may have.

@@ -10,7 +10,7 @@ use super::schedules::{Next, Operation, Session};
 use super::scope::Scope;
 use super::story::{Choice, Onset, Outage, Phase, Story};
 use crate::check::assumptions::Guarantee;
-use crate::check::probe::Places;
+use crate::check::probe::NodeMask;
 use crate::cluster::config::LegFate;
 use crate::kernel::time::Span;
 use crate::network::Leg;
@@ -251,9 +251,9 @@ impl Writer<'_> {
         let case = self.case;
         let reads = matches!(operation.kind, OpKind::Get | OpKind::Update);
         let is_forwarded = traits.forwards_by_chance && (case.participants[via].copies == 0 || case.joiner.is_some());
-        let mut asked: Places = 0;
-        let mut preferred: Places = 0;
-        let mut hit: Places = 0;
+        let mut asked: NodeMask = 0;
+        let mut preferred: NodeMask = 0;
+        let mut hit: NodeMask = 0;
         for choice in choices {
             match *choice {
                 Choice::Asks(node) => asked |= 1 << node,
@@ -262,8 +262,8 @@ impl Writer<'_> {
             }
         }
         let owners =
-            Places::MAX >> (Places::BITS as usize - case.owners().end) | case.joiner.map_or(0, |node| 1 << node);
-        let names = |sets: &[Places]| {
+            NodeMask::MAX >> (NodeMask::BITS as usize - case.owners().end) | case.joiner.map_or(0, |node| 1 << node);
+        let names = |sets: &[NodeMask]| {
             let mut names = Vec::new();
             for set in sets {
                 for node in members(set & owners) {

@@ -16,7 +16,7 @@ use super::state::{Grain, State};
 use super::story::{Choice, OpenOutage, Phase, Story};
 use super::successors::Successors;
 use crate::check::opportunities::Opportunities;
-use crate::check::probe::{Observed, hash};
+use crate::check::probe::{ProbeReport, hash_ordered};
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::scenario::input_error::InputError;
@@ -118,10 +118,12 @@ impl<'a> Search<'a> {
             }
         }
         let answers = self.agenda.answers.into_iter().zip(&self.scope.goals).map(|(answer, goal)| {
-            let untested =
-                if finished.is_some() && !has_failed_fast { self.opportunities.untested(goal.property) } else { None };
-            answer
-                .unwrap_or(untested.map_or(Answer::Survived(finished), |untested| Answer::NotTested(untested.because)))
+            let untested = if finished.is_some() && !has_failed_fast {
+                self.opportunities.untested_reason(goal.property)
+            } else {
+                None
+            };
+            answer.unwrap_or(untested.map_or(Answer::Survived(finished), |untested| Answer::NotTested(untested.reason)))
         });
         Ok(Searched {
             answers: answers.collect(),
@@ -190,7 +192,7 @@ impl<'a> Search<'a> {
             let lost_messages = seen.lost_messages;
             return self.push(Story { faults, lost_messages, ..story.clone() }, before, None);
         }
-        if seen.has_overtaken_it {
+        if seen.has_overtaking_write {
             return;
         }
         self.opportunities = self.opportunities.union(opportunities);
@@ -206,7 +208,7 @@ impl<'a> Search<'a> {
             }
             self.agenda.answer(number, answer);
         }
-        match (seen.at, story.last().operation) {
+        match (seen.inspected_at, story.last().operation) {
             (None, _) => {}
             (Some(ended_at), Some(_)) => self.after_operation(story, before, &seen, ended_at),
             (Some(ended_at), None) => self.after_gap(story, before, &seen, ended_at),
@@ -231,7 +233,7 @@ impl<'a> Search<'a> {
     fn successors<'s>(
         &self,
         story: &'s Story,
-        seen: &'s Observed,
+        seen: &'s ProbeReport,
         outages: &'s [OpenOutage],
         outlook: &Outlook,
     ) -> Successors<'s>
@@ -245,7 +247,7 @@ impl<'a> Search<'a> {
         Successors { scope, case: &scope.cases[story.case], story, seen, outages, prunes, is_last_read, is_last }
     }
 
-    fn after_operation(&mut self, story: &Story, before: &Arc<State>, seen: &Observed, ended_at: Span) {
+    fn after_operation(&mut self, story: &Story, before: &Arc<State>, seen: &ProbeReport, ended_at: Span) {
         let scope = self.scope;
         let outlook = self.agenda.outlook(story, None);
         let outages = story.outages();
@@ -309,7 +311,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn after_gap(&mut self, story: &Story, before: &Arc<State>, seen: &Observed, ended_at: Span) {
+    fn after_gap(&mut self, story: &Story, before: &Arc<State>, seen: &ProbeReport, ended_at: Span) {
         let scope = self.scope;
         let outlook = self.agenda.outlook(story, None);
         let outages = story.outages();
@@ -352,7 +354,7 @@ impl<'a> Search<'a> {
             }
             let is_last_read = self.prunes && self.agenda.outlook(of_run.story, Some(operation)).is_over;
             let state = if is_last_read { Arc::new(self.state(of_run, Grain::Visible)) } else { Arc::clone(state) };
-            if is_last_read && !self.known.insert(hash(&[state.key, operation.code()])) {
+            if is_last_read && !self.known.insert(hash_ordered(&[state.key, operation.code()])) {
                 continue;
             }
             for phase in of_run.operations(at, operation, &state.rows, is_last_read) {
@@ -365,9 +367,9 @@ impl<'a> Search<'a> {
     fn state(&self, of_run: &Successors<'_>, grain: Grain) -> State {
         let mut state = State::after(self.scope, of_run.story, (of_run.seen, of_run.outages), grain);
         if !self.prunes {
-            state.rows = (0..state.rows.len() as u64).map(|place| hash(&[place])).collect();
+            state.rows = (0..state.rows.len() as u64).map(|place| hash_ordered(&[place])).collect();
             let of_phase = |phase: &Arc<Phase>| state.key_within(phase, &state.rows_within(phase), &[]);
-            state.key = hash(&Vec::from_iter(of_run.story.phases.iter().map(of_phase)));
+            state.key = hash_ordered(&Vec::from_iter(of_run.story.phases.iter().map(of_phase)));
         }
         state
     }

@@ -6,7 +6,7 @@
 use super::cases::StoryCase;
 use super::scope::Scope;
 use super::story::{Choice, OpenOutage, Phase, Story};
-use crate::check::probe::{NodeState, Observed, hash, hash_of_bag};
+use crate::check::probe::{NodeState, ProbeReport, hash_ordered, hash_unordered};
 
 /// The state in which a phase begins.
 pub(super) struct State {
@@ -31,7 +31,7 @@ impl State {
     }
 
     /// The state after a story.
-    pub fn after(scope: &Scope, story: &Story, (seen, outages): (&Observed, &[OpenOutage]), grain: Grain) -> State {
+    pub fn after(scope: &Scope, story: &Story, (seen, outages): (&ProbeReport, &[OpenOutage]), grain: Grain) -> State {
         let case = &scope.cases[story.case];
         let mut lasting = vec![story.case as u64, grain as u64];
         let mut has_join = false;
@@ -53,23 +53,23 @@ impl State {
         let mut rows = Vec::with_capacity(seen.nodes.len());
         for place in 0..seen.nodes.len() {
             let node = &seen.nodes[place];
-            let contents = if grain == Grain::All { node.whole } else { node.visible };
-            let view = if has_join { node.view } else { 0 };
+            let contents = if grain == Grain::All { node.full_hash } else { node.visible_hash };
+            let view = if has_join { node.view_hash } else { 0 };
             let past = if minds_the_past { past(story, place) } else { 0 };
-            rows.push(hash(&[case.participants[place].class, contents, view, past]));
+            rows.push(hash_ordered(&[case.participants[place].class, contents, view, past]));
         }
         for outage in outages {
-            rows[outage.node] = hash(&[rows[outage.node], outage.how.code(), outage.phase as u64]);
+            rows[outage.node] = hash_ordered(&[rows[outage.node], outage.how.code(), outage.phase as u64]);
         }
-        lasting.push(seen.hash_of_state(&rows));
-        State { key: hash(&lasting), rows, nodes: seen.nodes.clone() }
+        lasting.push(seen.state_hash(&rows));
+        State { key: hash_ordered(&lasting), rows, nodes: seen.nodes.clone() }
     }
 
     /// The rows of the nodes within a phase that begins in this state: with their choices, and whether the client contacts them.
     pub fn rows_within(&self, phase: &Phase) -> Vec<u64> {
         let mut rows = self.rows.clone();
         if let Some((_, via)) = phase.operation {
-            rows[via] = hash(&[rows[via]]);
+            rows[via] = hash_ordered(&[rows[via]]);
         }
         add_choices(&mut rows, &phase.choices);
         rows
@@ -82,10 +82,10 @@ impl State {
         let mut of_no_node = if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX };
         for choice in [&phase.choices[..], more].concat() {
             if choice.node().is_none() {
-                of_no_node = of_no_node.wrapping_add(hash(&[choice.code()]));
+                of_no_node = of_no_node.wrapping_add(hash_ordered(&[choice.code()]));
             }
         }
-        hash(&[self.key, of_no_node, hash_of_bag(&rows)])
+        hash_ordered(&[self.key, of_no_node, hash_unordered(&rows)])
     }
 }
 
@@ -93,7 +93,7 @@ impl State {
 fn add_choices(rows: &mut [u64], choices: &[Choice]) {
     for choice in choices {
         if let Some(node) = choice.node() {
-            rows[node] = rows[node].wrapping_add(hash(&[choice.code()]));
+            rows[node] = rows[node].wrapping_add(hash_ordered(&[choice.code()]));
         }
     }
 }

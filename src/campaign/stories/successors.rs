@@ -10,7 +10,7 @@ use super::schedules::Operation;
 use super::scope::Scope;
 use super::state::State;
 use super::story::{Choice, Onset, OpenOutage, Outage, Phase, Story};
-use crate::check::probe::{NodeState, Observed, Places};
+use crate::check::probe::{NodeMask, NodeState, ProbeReport};
 use crate::network::Leg;
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
@@ -28,7 +28,7 @@ pub(super) struct Successors<'a> {
     pub scope: &'a Scope,
     pub case: &'a StoryCase,
     pub story: &'a Story,
-    pub seen: &'a Observed,
+    pub seen: &'a ProbeReport,
     pub outages: &'a [OpenOutage],
     /// Whether stories are left out that cannot differ from others. Only tests do without.
     pub prunes: bool,
@@ -40,7 +40,7 @@ pub(super) struct Successors<'a> {
 
 impl Successors<'_> {
     /// Those of some nodes whose row differs from that of each earlier one.
-    pub fn distinct(&self, among: Places, rows: &[u64]) -> Vec<usize> {
+    pub fn distinct(&self, among: NodeMask, rows: &[u64]) -> Vec<usize> {
         let mut places: Vec<usize> = Vec::new();
         for place in members(among) {
             if !self.prunes || !places.iter().any(|earlier| rows[*earlier] == rows[place]) {
@@ -50,17 +50,17 @@ impl Successors<'_> {
         places
     }
 
-    pub fn all(&self) -> Places {
-        Places::MAX >> (Places::BITS as usize - self.case.nodes.len())
+    pub fn all(&self) -> NodeMask {
+        NodeMask::MAX >> (NodeMask::BITS as usize - self.case.nodes.len())
     }
 
     /// The nodes that are out of reach.
-    pub fn out(&self) -> Places {
+    pub fn out(&self) -> NodeMask {
         self.outages.iter().fold(0, |all, outage| all | 1 << outage.node)
     }
 
     /// The nodes of those choices of the last phase that pass a test.
-    pub fn chosen(&self, test: impl Fn(Choice) -> bool) -> Places {
+    pub fn chosen(&self, test: impl Fn(Choice) -> bool) -> NodeMask {
         let mut places = 0;
         for choice in &self.story.last().choices {
             if let Some(node) = choice.node()
@@ -296,7 +296,10 @@ impl Successors<'_> {
         let tombstones = self.scope.pace.tombstone_life.is_some();
         let hints = self.scope.pace.hint_life.is_some();
         let is_pending = |state: &NodeState| {
-            state.awaits_write || state.is_coordinating || state.has_tombstone && tombstones || state.has_hints && hints
+            state.has_incoming_write
+                || state.is_coordinating
+                || state.has_tombstone && tombstones
+                || state.has_hints && hints
         };
         let has_wait = self.story.last().choices.iter().any(|choice| matches!(choice, Choice::Wait(_)));
         if !has_wait && (self.seen.nodes.iter().any(is_pending) || self.has_join()) {

@@ -11,14 +11,14 @@
 use super::uneventful::{self, DecidingRuns};
 use super::{doubts, excused, under_way, unsettled, untested};
 use crate::campaign::runs::facts::{Fact, Facts, JudgedRun, RunsWithFacts};
-use crate::campaign::runs::names::REGION;
+use crate::campaign::runs::names::REGION_PREFIX;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
 use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
-use crate::measure::freshness::READS_AROUND;
+use crate::measure::freshness::TARGET_READS_PER_ESTIMATE;
 use crate::measure::metrics::{MetricOp, Narrowing, OpClass, Unit};
-use crate::measure::wording::{beside, count, counted, share};
+use crate::measure::wording::{distinct_from_limit, pluralize, precise_percent, with_commas};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::name_table::NameTable;
@@ -77,9 +77,9 @@ pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSub
         parts.extend(
             regions
                 .iter()
-                .map(|name| client_subset(query, format!("{REGION}{name}"), format!("in region {name}"), true)),
+                .map(|name| client_subset(query, format!("{REGION_PREFIX}{name}"), format!("in region {name}"), true)),
         );
-        parts.push(client_subset(query, REGION.into(), "of clients in no region".into(), true));
+        parts.push(client_subset(query, REGION_PREFIX.into(), "of clients in no region".into(), true));
     }
     if loaded.base.clients.len() > 1 {
         let groups = loaded.base.clients.iter().map(|group| &group.name);
@@ -123,7 +123,7 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
         let during = under_way::with_those_under_way(loaded, expectation);
         let queries = bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)).chain(&during);
         for Query { metric, narrow } in queries {
-            let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
+            let counts = counted_op(metric).into_iter().flat_map(|op| [op.count_metric(), op.success_metric()]);
             let query = Query { metric: metric.clone(), narrow: narrow.clone() };
             if matches!(metric, Metric::FreshAt(_)) {
                 checks.facts.insert(Fact::Reads(query));
@@ -203,7 +203,11 @@ pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: 
 /// The lowest and the highest value of a seed, as an expectation has judged them for all clients.
 pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, query: whole });
-    check::evaluate::range_of_seeds(expectation, setting, clients.as_ref().map_or(runs as &dyn Runs, |clients| clients))
+    check::evaluate::range_across_seeds(
+        expectation,
+        setting,
+        clients.as_ref().map_or(runs as &dyn Runs, |clients| clients),
+    )
 }
 
 /// The lowest and the highest lower bound of the seeds that have only that. `None` if there are none, or if some seed's
@@ -270,8 +274,8 @@ impl Clients<'_> {
         };
         let place = self.expectation.settings.binary_search(&setting).ok()?;
         let limit = bounds.iter().filter_map(|bound| self.expectation.bound_at(bound, place)).reduce(f64::max)?;
-        let needed =
-            ((1.0 / (1.0 - limit).max(0.0)).round() as u64).clamp(self.query.metric.samples_needed(), READS_AROUND);
+        let needed = ((1.0 / (1.0 - limit).max(0.0)).round() as u64)
+            .clamp(self.query.metric.samples_needed(), TARGET_READS_PER_ESTIMATE);
         let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.query)?;
         let is_within = self.answer(setting, seed, &self.query.metric).number().is_none_or(|fresh| fresh >= limit);
         if (1..needed).contains(&reads) && is_within { Some([reads, needed]) } else { None }
@@ -279,7 +283,7 @@ impl Clients<'_> {
 
     /// Whether these clients begin none of the bounded operations in a setting, as in a region that has no clients.
     fn are_absent(&self, setting: u32) -> bool {
-        let has_none = |op: OpClass, seed| self.answer(setting, seed, &op.count()).number() == Some(0.0);
+        let has_none = |op: OpClass, seed| self.answer(setting, seed, &op.count_metric()).number() == Some(0.0);
         counted_op(&self.query.metric).is_some_and(|op| (0..self.runs.seeds(setting)).all(|seed| has_none(op, seed)))
     }
 }
@@ -302,8 +306,8 @@ impl Runs for Clients<'_> {
     fn explain(&self, setting: u32, seed: u32, because: String) -> String {
         let metric = &self.query.metric;
         if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
-            let needed = counted(needed, "read");
-            let reads = count(reads);
+            let needed = pluralize(needed, "read");
+            let reads = with_commas(reads);
             return format!(
                 "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; {}",
                 self.query.narrow.advice_for_more_samples()
@@ -311,7 +315,7 @@ impl Runs for Clients<'_> {
         }
         let Some(op) = counted_op(metric) else { return because };
         let number = |metric: Metric| self.answer(setting, seed, &metric).number();
-        let failed = number(op.success()).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
+        let failed = number(op.success_metric()).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
         let Some(percentile) = Percentile::from_query(self.query) else {
             return match failed {
                 Some(failed) if self.answer(setting, seed, metric) == MetricValue::Never => no_mean(failed),
@@ -319,15 +323,15 @@ impl Runs for Clients<'_> {
             };
         };
         match (self.answer(setting, seed, metric), failed) {
-            (MetricValue::TooFewSamples, _) => number(op.count()).map_or(because, |had| {
-                let needed = counted(metric.samples_needed(), noun(op));
+            (MetricValue::TooFewSamples, _) => number(op.count_metric()).map_or(because, |had| {
+                let needed = pluralize(metric.samples_needed(), noun(op));
                 let advice = self.query.narrow.advice_for_more_samples();
-                format!("too few samples: each run needs {needed}, and one had {}; {advice}", count(had as u64))
+                format!("too few samples: each run needs {needed}, and one had {}; {advice}", with_commas(had as u64))
             }),
             (MetricValue::Never, Some(failed)) => failures(&percentile, failed, ""),
             (MetricValue::Never, None) => "failed operations reach the percentile".into(),
             (MetricValue::Number(_), Some(failed)) => {
-                format!("{because}, with the {} that failed counted as slowest", share(failed))
+                format!("{because}, with the {} that failed counted as slowest", precise_percent(failed))
             }
             _ => because,
         }
@@ -335,12 +339,12 @@ impl Runs for Clients<'_> {
 }
 
 fn noun(op: OpClass) -> &'static str {
-    if op == OpClass::Single(MetricOp::Ops) { "operation" } else { op.word() }
+    if op == OpClass::Single(MetricOp::Ops) { "operation" } else { op.as_str() }
 }
 
 /// Why a mean latency meets no limit.
 pub(crate) fn no_mean(failed: f64) -> String {
-    format!("{} failed, and a failure counts as slow", share(failed))
+    format!("{} failed, and a failure counts as slow", precise_percent(failed))
 }
 
 /// `6% of gets failed, and it allows 1%`. `when` follows the verb.
@@ -349,7 +353,7 @@ pub(crate) fn failures(percentile: &Percentile, failed: f64, when: &str) -> Stri
     let allowed = 1.0 - percentile.q;
     format!(
         "{} of {operation}s failed{when}, and it allows {}",
-        beside(failed, allowed, Unit::Fraction),
-        share(allowed)
+        distinct_from_limit(failed, allowed, Unit::Fraction),
+        precise_percent(allowed)
     )
 }

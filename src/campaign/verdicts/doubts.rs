@@ -7,7 +7,7 @@ use crate::campaign::runs::facts::{Fact, JudgedRun, RunsWithFacts};
 use crate::campaign::runs::result::RunResult;
 use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
 use crate::check::{Finding, Judgement, Verdict};
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::scenario::drills::BASELINE;
 use crate::scenario::{Loaded, Setting};
 
@@ -111,7 +111,7 @@ pub(crate) fn notices(
         }
 
         let text = &of_expectation[0].text;
-        let cases = list(names.iter().map(String::as_str), NAMED_MAX);
+        let cases = truncated_list(names.iter().map(String::as_str), NAMED_MAX);
         let passed = of_expectation.iter().filter(|judgement| judgement.verdict == Verdict::Held);
         let mut doubts =
             passed.filter_map(|judgement| doubt(loaded, &expectations[number as usize], judgement.setting, runs));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::campaign::runs::facts::Facts;
-use crate::campaign::runs::names::REGION;
+use crate::campaign::runs::names::REGION_PREFIX;
 use crate::campaign::runs::result::RunResult;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{Bound, Expectation, Narrow, Query, Subject, Versus};
@@ -131,7 +131,7 @@ fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting
     let resolved = written::resolve(expectation).map_err(|wrong| InputError::new(format!("{wrong:?}")))?;
     let Resolved { metric, versus: other, bounds, within } =
         resolved.ok_or_else(|| InputError::new("neither a metric nor a property"))?;
-    let region = expectation.region.as_ref().map(|region| format!("{REGION}{region}"));
+    let region = expectation.region.as_ref().map(|region| format!("{REGION_PREFIX}{region}"));
     let narrow = Narrow {
         window: expectation.window.as_ref().map(ToString::to_string),
         client: expectation.client.as_ref().map(ToString::to_string).or(region),
@@ -203,7 +203,7 @@ fn selector_word(part: &Select) -> Option<String> {
     match part {
         Select::Node(name) => Some(name.to_string()),
         Select::Rack(name) => Some(format!("rack:{name}")),
-        Select::Region(name) => Some(format!("{REGION}{name}")),
+        Select::Region(name) => Some(format!("{REGION_PREFIX}{name}")),
         _ => None,
     }
 }

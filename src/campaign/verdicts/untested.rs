@@ -6,7 +6,7 @@
 use super::ruling::Decision;
 use crate::campaign::runs::facts::{Facts, JudgedRun, RunsWithFacts};
 use crate::check::expectation::{Expectation, Subject};
-use crate::check::opportunities::{Opportunities, Untested};
+use crate::check::opportunities::{Opportunities, UntestedReason};
 use crate::check::{Judgement, Property, Verdict};
 use crate::scenario::Loaded;
 use crate::scenario::spec::UntestedVerdict;
@@ -36,13 +36,13 @@ pub(crate) struct Tested<'a> {
 
 impl Tested<'_> {
     /// Why no run could have violated the property of a judgement that has passed, if none could.
-    fn gap(&self, judgement: &Judgement) -> Option<Untested> {
+    fn gap(&self, judgement: &Judgement) -> Option<UntestedReason> {
         let expectation = self.expectations.get(judgement.expectation as usize);
         if judgement.verdict != Verdict::Held {
             return None;
         }
         let property = property_in(expectation?, judgement.setting)?;
-        (self.of_setting)(judgement.setting).untested(property)
+        (self.of_setting)(judgement.setting).untested_reason(property)
     }
 
     /// Gives the judgements of untested properties their verdicts and reasons.
@@ -55,7 +55,7 @@ impl Tested<'_> {
                 UntestedVerdict::Passes => (Verdict::Held, ""),
             };
             judgement.verdict = verdict;
-            judgement.because = format!("not tested: {}{cause}", untested.because);
+            judgement.because = format!("not tested: {}{cause}", untested.reason);
         }
     }
 

@@ -224,7 +224,7 @@ impl Observer for Marker<'_> {
                 }
             }
             Observation::WindowCloses { totals, .. } => {
-                self.cut_on_the_way = totals.network.cut_on_the_way;
+                self.cut_on_the_way = totals.network.cut_in_flight;
                 self.duplicated = totals.network.all().duplicated;
             }
             Observation::FirstValue { .. }

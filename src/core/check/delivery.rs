@@ -6,7 +6,7 @@
 
 use crate::cluster::observation::Ending;
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
-use crate::protocol::config::{Config, Deliver, HintHolder, Hints, Leftovers, RecoveredNode};
+use crate::protocol::config::{Config, Deliver, HintHolder, Hints, LeftoverPolicy, RecoveredNode};
 use crate::ring::Placement;
 use crate::version::Version;
 
@@ -25,20 +25,20 @@ impl<'a> DeliveryForecast<'a> {
     }
 
     /// Whether the copy of `key` in the table of `holder` is on an owner, or will be transferred to one.
-    pub fn delivers_copy(self, holder: NodeId, key: KeyId) -> bool {
+    pub fn will_deliver_copy(self, holder: NodeId, key: KeyId) -> bool {
         let segment = self.ending.nodes.keys.segment(key);
         if self.is_owner(holder, segment) {
             return true;
         }
         // A node searches its table for keys that it does not own when it restarts, and when its ring changes.
-        let node = self.ending.nodes.of(holder);
-        let will_change_ring = !self.placement.pending.is_empty() || self.ending.has_old_ring[holder.index()];
+        let node = self.ending.nodes.node(holder);
+        let will_change_ring = !self.placement.pending.is_empty() || self.ending.has_stale_ring[holder.index()];
         let will_search = self.ending.crashed[holder.index()] || will_change_ring;
         self.may_hand_over(holder, segment) && (will_search || node.has_leftover(segment))
     }
 
     /// Whether a hint for `target` that `holder` stores is readable on an owner of `key`, or will reach one.
-    pub fn delivers_hint(self, holder: NodeId, target: NodeId, key: KeyId) -> bool {
+    pub fn will_deliver_hint(self, holder: NodeId, target: NodeId, key: KeyId) -> bool {
         let Some(hints) = self.config.hints else { return false };
         let segment = self.ending.nodes.keys.segment(key);
         if hints.holder == HintHolder::StandIn && self.is_owner(holder, segment) {
@@ -53,7 +53,7 @@ impl<'a> DeliveryForecast<'a> {
     }
 
     /// The versions of `key` that are in flight to an owner, or queued there.
-    pub fn arriving(self, key: KeyId) -> impl Iterator<Item = &'a Version> {
+    pub fn in_flight_versions(self, key: KeyId) -> impl Iterator<Item = &'a Version> {
         let segment = self.ending.nodes.keys.segment(key);
         let writes = self.ending.writes_in_flight.get(&key).into_iter().flatten();
         writes.filter(move |(receiver, _)| self.is_owner(*receiver, segment)).map(|(_, version)| version)
@@ -67,14 +67,15 @@ impl<'a> DeliveryForecast<'a> {
 
     /// Whether `node` transfers its keys in a segment to their owners once it notices that it does not own them.
     fn may_hand_over(self, node: NodeId, segment: SegmentId) -> bool {
-        self.config.transfer.leftovers == Leftovers::HandedOver && !self.ending.nodes.of(node).has_surplus(segment)
+        self.config.transfer.leftovers == LeftoverPolicy::HandedOver
+            && !self.ending.nodes.node(node).has_surplus(segment)
     }
 
     fn will_send_hints(self, hints: Hints, holder: NodeId, target: NodeId, segment: SegmentId) -> bool {
-        let sender = self.ending.nodes.of(holder);
+        let sender = self.ending.nodes.node(holder);
         let will_restart = self.ending.crashed[target.index()] && self.placement.ring.is_member(target);
         let will_ask = will_restart && hints.recovered_node == RecoveredNode::Waits;
-        if will_ask || self.ending.nodes.of(target).waits_for_hints() || sender.is_sending_hints(target) {
+        if will_ask || self.ending.nodes.node(target).waits_for_hints() || sender.is_sending_hints(target) {
             return true;
         }
         let is_scanned = hints.scan_every.is_some();

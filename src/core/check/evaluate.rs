@@ -9,10 +9,10 @@ use super::properties::{Finding, Property};
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::MetricValue;
-use crate::measure::metrics::FORGOTTEN;
+use crate::measure::metrics::HISTORY_TRUNCATED_REASON;
 use crate::measure::metrics::Unit;
 use crate::measure::share;
-use crate::measure::wording::{count, times};
+use crate::measure::wording::{occurrences, with_commas};
 use crate::staleness::MISSED_SHOWN;
 
 /// The verdict on an expectation.
@@ -75,7 +75,7 @@ pub fn evaluate(expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement>
 }
 
 /// The lowest and the highest value of a seed, if an expectation on a metric has judged several seeds one by one.
-pub fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<[f64; 2]> {
+pub fn range_across_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<[f64; 2]> {
     let Subject::Metric { query, versus, .. } = &expectation.subject else { return None };
     let is_by_seed = !matches!(expectation.over, Some(Over::Mean | Over::Median));
     let place = expectation.settings.binary_search(&setting).ok()?;
@@ -326,7 +326,8 @@ fn of_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerd
         match finding {
             Finding::Violated { .. } if must_break => return HELD,
             Finding::Violated { violations, example } => {
-                let because = format!("{}violated {}: {example}", reason_prefix(property.name()), times(*violations));
+                let because =
+                    format!("{}violated {}: {example}", reason_prefix(property.name()), occurrences(*violations));
                 return (Verdict::Broken, because);
             }
             Finding::NotJudged(because) => {
@@ -387,11 +388,11 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
         MetricValue::Number(number) => Ok(number),
         MetricValue::TooFewSamples if matches!(query.metric.row(), Metric::Visibility(_)) => Err(format!(
             "too few samples: each run needs {} reads near that time after a write",
-            count(query.metric.samples_needed())
+            with_commas(query.metric.samples_needed())
         )),
         MetricValue::TooFewSamples => {
             let advice = query.narrow.advice_for_more_samples();
-            Err(format!("too few samples: each run needs {}; {advice}", count(query.metric.samples_needed())))
+            Err(format!("too few samples: each run needs {}; {advice}", with_commas(query.metric.samples_needed())))
         }
         MetricValue::Never => Ok(f64::INFINITY),
         MetricValue::AtLeast(least) => Err(not_over(least, query)),
@@ -402,7 +403,7 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
             Err(format!("not measured: with a time, K can be at most {}", MISSED_SHOWN - 1))
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::WithinVersions(_) | Metric::WithinVersionsAt(..)) => {
-            Err(format!("not measured: {FORGOTTEN}"))
+            Err(format!("not measured: {HISTORY_TRUNCATED_REASON}"))
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::FreshAt(_)) => {
             Err("not measured: a group with stale reads has none that late".into())
@@ -413,7 +414,7 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
 }
 
 fn not_over(least: f64, query: &Query) -> String {
-    if query.metric.distribution().is_some_and(|of| of.operations().is_some()) {
+    if query.metric.distribution().is_some_and(|of| of.op_class().is_some()) {
         return format!("depends on unfinished operations; the finished ones give {}", shown(least, Unit::Ms));
     }
     let why = query.metric.cause_of_lower_bound().unwrap_or("not over when the run ended");

@@ -4,7 +4,7 @@
 
 use crate::measure::metrics::{Metric, Unit};
 use crate::measure::number::plain;
-use crate::measure::wording::{limit, significant};
+use crate::measure::wording::{exact_with_unit, round_significant};
 
 use super::properties::Property;
 
@@ -212,7 +212,7 @@ pub fn shown(value: f64, unit: Unit) -> String {
         Unit::Bytes => "B",
         Unit::PerSecond => "/s",
         Unit::Count | Unit::Fraction | Unit::PerOp | Unit::Ratio => "",
-        Unit::Risk => return limit(significant(value, 6), unit),
+        Unit::Risk => return exact_with_unit(round_significant(value, 6), unit),
     };
     format!("{}{suffix}", plain(value))
 }

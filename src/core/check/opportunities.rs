@@ -83,20 +83,20 @@ impl Opportunity {
 
 /// Follows the operations of a run.
 #[derive(Default)]
-pub(super) struct OpportunityWatch {
+pub(super) struct OpportunityTracker {
     /// By group: the kinds of operations that it has begun, and those that have succeeded.
     groups: Vec<[u8; 2]>,
     had: u8,
 }
 
-impl OpportunityWatch {
-    pub fn new(groups: usize) -> OpportunityWatch {
-        OpportunityWatch { groups: vec![[0; 2]; groups], had: 0 }
+impl OpportunityTracker {
+    pub fn new(groups: usize) -> OpportunityTracker {
+        OpportunityTracker { groups: vec![[0; 2]; groups], had: 0 }
     }
 
     /// An operation has begun, or has succeeded.
     #[inline(always)]
-    pub fn saw(&mut self, group: GroupId, kind: OpKind, has_succeeded: bool) {
+    pub fn record_operation(&mut self, group: GroupId, kind: OpKind, has_succeeded: bool) {
         let kinds = match kind {
             OpKind::Get => READS,
             OpKind::Put => WRITES,
@@ -109,13 +109,13 @@ impl OpportunityWatch {
     }
 
     #[inline(always)]
-    pub fn lacks(&self, opportunity: Opportunity) -> bool {
+    pub fn is_missing(&self, opportunity: Opportunity) -> bool {
         self.had & opportunity.bit() == 0
     }
 
     /// Notes an opportunity, if the run has had it.
     #[inline(always)]
-    pub fn note(&mut self, opportunity: Opportunity, has_had_it: bool) {
+    pub fn record_if(&mut self, opportunity: Opportunity, has_had_it: bool) {
         self.had |= opportunity.bit() * u8::from(has_had_it);
     }
 
@@ -166,9 +166,9 @@ pub struct Opportunities {
 /// Why a property was not tested.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub struct Untested {
+pub struct UntestedReason {
     /// What did not happen.
-    pub because: &'static str,
+    pub reason: &'static str,
     /// Whether the workload would have tested it, had its operations not failed.
     pub is_due_to_failures: bool,
 }
@@ -193,8 +193,8 @@ impl Opportunities {
     }
 
     /// `None` if the property was tested, or needs no operation for that.
-    pub fn untested(self, property: Property) -> Option<Untested> {
+    pub fn untested_reason(self, property: Property) -> Option<UntestedReason> {
         let opportunity = Opportunity::of(property).filter(|opportunity| self.had & opportunity.bit() == 0)?;
-        Some(Untested { because: opportunity.absence(), is_due_to_failures: self.failed & opportunity.bit() != 0 })
+        Some(UntestedReason { reason: opportunity.absence(), is_due_to_failures: self.failed & opportunity.bit() != 0 })
     }
 }

@@ -17,14 +17,14 @@ use crate::version::Version;
 use crate::workload::OpKind;
 
 /// A set of places, with a bit for each.
-pub type Places = u128;
+pub type NodeMask = u128;
 
 /// The most nodes that can take part.
-pub const PLACES_MAX: usize = Places::BITS as usize;
+pub const MAX_PROBED_NODES: usize = NodeMask::BITS as usize;
 
 /// A hash of numbers in their order.
 #[inline(never)]
-pub fn hash(numbers: &[u64]) -> u64 {
+pub fn hash_ordered(numbers: &[u64]) -> u64 {
     hash_all(numbers.iter().copied())
 }
 
@@ -34,7 +34,7 @@ fn hash_all(numbers: impl IntoIterator<Item = u64>) -> u64 {
 
 /// A hash of numbers in any order.
 #[inline(never)]
-pub fn hash_of_bag(numbers: &[u64]) -> u64 {
+pub fn hash_unordered(numbers: &[u64]) -> u64 {
     numbers.iter().fold(0, |sum: u64, number| sum.wrapping_add(derive(*number, 3)))
 }
 
@@ -53,76 +53,76 @@ pub struct NodeState {
     /// Whether it coordinates a request that some replica has not answered.
     pub is_coordinating: bool,
     /// Whether a write is on its way to it.
-    pub awaits_write: bool,
+    pub has_incoming_write: bool,
     /// Whether it suspects any node.
-    pub suspects: bool,
+    pub has_suspects: bool,
     /// A hash of what a read can meet: its versions and hints, and the suspicions that it has or is under.
-    pub visible: u64,
+    pub visible_hash: u64,
     /// A hash of that and of all the rest, without `view`.
-    pub whole: u64,
+    pub full_hash: u64,
     /// The hash of its view of the members.
-    pub view: u64,
+    pub view_hash: u64,
     /// The nodes that it suspects, and those that it holds hints for.
-    related: [Places; 2],
+    related: [NodeMask; 2],
 }
 
 /// What a story has done until its key was inspected.
 #[derive(Clone, Default, Debug)]
 #[non_exhaustive]
-pub struct Observed {
+pub struct ProbeReport {
     /// When the key was inspected; `None` if it never was.
-    pub at: Option<Span>,
+    pub inspected_at: Option<Span>,
     /// By place.
     pub nodes: Vec<NodeState>,
     /// A hash of how often each write was coordinated, of how each operation has ended, and of what it has read.
-    pub history: u64,
+    pub history_hash: u64,
     /// The replicas whose answers have counted for the read in the last operation. One with several copies may repeat.
-    pub answered: Vec<usize>,
+    pub read_responders: Vec<usize>,
     /// Likewise for its write.
-    pub acknowledged: Vec<usize>,
+    pub write_responders: Vec<usize>,
     /// The node that has coordinated the last request.
     pub coordinator: Option<usize>,
     /// Whether the last operation had not ended when the key was inspected.
-    pub was_under_way: bool,
+    pub was_in_flight: bool,
     /// Whether any write was acknowledged.
     pub has_acknowledged_write: bool,
     /// Whether the last acknowledged write is on no node, but still on its way to one.
     pub has_write_only_in_flight: bool,
     /// Whether a write has begun at such a moment.
-    pub has_overtaken_it: bool,
+    pub has_overtaking_write: bool,
     /// How many messages the script has made the network lose.
     pub lost_messages: u32,
     /// When a node has learnt of a step of a join.
     pub view_changes: Vec<Span>,
     /// By leg: the replicas at one end of a message of the last operation.
-    messages: [Places; Leg::ALL.len()],
+    messages: [NodeMask; Leg::ALL.len()],
 }
 
-impl Observed {
+impl ProbeReport {
     /// The replicas that were sent, or have sent, a message of this leg in the last operation.
     #[inline(never)]
-    pub fn messages(&self, leg: Leg) -> Places {
+    pub fn messages(&self, leg: Leg) -> NodeMask {
         self.messages[leg as usize]
     }
 
     /// The replicas that have had any message in the last operation.
     #[inline(never)]
-    pub fn contacted(&self) -> Places {
+    pub fn contacted(&self) -> NodeMask {
         self.messages.iter().fold(0, |all, places| all | places)
     }
 
     /// A hash of the nodes' `rows` in any order, with who suspects whom, and who holds hints for whom.
     #[inline(never)]
-    pub fn hash_of_state(&self, rows: &[u64]) -> u64 {
+    pub fn state_hash(&self, rows: &[u64]) -> u64 {
         let with_relations = |(row, node): (&u64, &NodeState)| {
-            hash(&[*row, hash_of_places(rows, node.related[0]), hash_of_places(rows, node.related[1])])
+            hash_ordered(&[*row, hash_of_places(rows, node.related[0]), hash_of_places(rows, node.related[1])])
         };
         let all: SmallVec<[u64; 16]> = rows.iter().zip(&self.nodes).map(with_relations).collect();
-        hash(&[self.history, hash_of_bag(&all)])
+        hash_ordered(&[self.history_hash, hash_unordered(&all)])
     }
 }
 
-fn hash_of_places(rows: &[u64], places: Places) -> u64 {
+fn hash_of_places(rows: &[u64], places: NodeMask) -> u64 {
     let members = rows.iter().enumerate().filter(|(place, _)| places >> place & 1 == 1);
     members.fold(0, |sum: u64, (_, row)| sum.wrapping_add(derive(*row, 4)))
 }
@@ -140,14 +140,14 @@ pub struct Probe<'a> {
     held: Vec<Header>,
     latest_write: Option<u64>,
     /// What it has seen so far.
-    pub seen: Observed,
+    pub report: ProbeReport,
 }
 
 impl<'a> Probe<'a> {
     /// `nodes` are those that take part, by place.
     pub fn new(key: KeyId, nodes: &'a [NodeId]) -> Probe<'a> {
         let (current, in_flight, held, latest_write, seen) = Default::default();
-        Probe { key, nodes, current, in_flight, held, latest_write, seen }
+        Probe { key, nodes, current, in_flight, held, latest_write, report: seen }
     }
 
     /// The two requests of an update count as one operation.
@@ -159,7 +159,7 @@ impl<'a> Probe<'a> {
         self.nodes.iter().position(|listed| *listed == node)
     }
 
-    fn places(&self, nodes: impl Iterator<Item = NodeId>) -> Places {
+    fn places(&self, nodes: impl Iterator<Item = NodeId>) -> NodeMask {
         nodes.filter_map(|node| self.place(node)).fold(0, |all, place| all | 1 << place)
     }
 
@@ -172,10 +172,10 @@ impl<'a> Probe<'a> {
         let others = Vec::from_iter(self.nodes.iter().filter_map(|other| all.get(*other)));
         let held_by_others =
             others.iter().flat_map(|other| other.hints().iter_key(self.key)).filter(|(at, _)| at.owner == id);
-        let visible = hash(&[
+        let visible = hash_ordered(&[
             hash_all(versions.iter().map(|version| version.write().0)),
             hash_all(hints.iter().map(|(_, hint)| hint.version.write().0)),
-            hash_of_bag(&Vec::from_iter(held_by_others.map(|(_, hint)| hint.version.write().0))),
+            hash_unordered(&Vec::from_iter(held_by_others.map(|(_, hint)| hint.version.write().0))),
             node.suspects().count() as u64,
             u64::from(others.iter().any(|other| other.suspects().any(|suspect| suspect == id))),
         ]);
@@ -188,11 +188,11 @@ impl<'a> Probe<'a> {
             has_hints: !hints.is_empty(),
             is_unflushed,
             is_coordinating,
-            awaits_write: !awaited.is_empty(),
-            suspects: node.suspects().next().is_some(),
-            visible,
-            whole: hash(&[visible, u64::from(is_unflushed), u64::from(is_coordinating), on_the_way]),
-            view: node.view().hash() as u64,
+            has_incoming_write: !awaited.is_empty(),
+            has_suspects: node.suspects().next().is_some(),
+            visible_hash: visible,
+            full_hash: hash_ordered(&[visible, u64::from(is_unflushed), u64::from(is_coordinating), on_the_way]),
+            view_hash: node.view().hash() as u64,
             related: [self.places(node.suspects()), self.places(hints.iter().map(|(at, _)| at.owner))],
         })
     }
@@ -210,14 +210,14 @@ impl<'a> Probe<'a> {
     }
 
     fn inspect(&mut self, now: SimTime, all: Inspector<'_>) {
-        self.seen.nodes = self.nodes.iter().map(|node| self.state_of(*node, all).unwrap_or_default()).collect();
-        self.seen.has_write_only_in_flight = self.is_only_in_flight(all);
-        self.seen.at = Some(Span(now.0));
-        self.seen.has_acknowledged_write = self.latest_write.is_some();
+        self.report.nodes = self.nodes.iter().map(|node| self.state_of(*node, all).unwrap_or_default()).collect();
+        self.report.has_write_only_in_flight = self.is_only_in_flight(all);
+        self.report.inspected_at = Some(Span(now.0));
+        self.report.has_acknowledged_write = self.latest_write.is_some();
     }
 
     fn on_sent(&mut self, header: Header, fate: MessageFate) {
-        self.seen.lost_messages +=
+        self.report.lost_messages +=
             u32::from(matches!(fate, MessageFate::Lost(DropReason::Script | DropReason::Chance)));
         let is_to_a_replica = matches!(header.leg, Leg::WriteRequest | Leg::ReadRepair | Leg::Forward);
         if is_to_a_replica && !matches!(fate, MessageFate::Lost(_)) {
@@ -225,8 +225,8 @@ impl<'a> Probe<'a> {
         }
         let replica = if matches!(header.leg, Leg::WriteAck | Leg::ReadResponse) { header.from } else { header.to };
         let is_between_nodes = header.from.as_node().is_some() && header.to.as_node().is_some();
-        if is_between_nodes && self.is_current(header.op) && self.seen.at.is_none() {
-            self.seen.messages[header.leg as usize] |= self.places(replica.as_node().into_iter());
+        if is_between_nodes && self.is_current(header.op) && self.report.inspected_at.is_none() {
+            self.report.messages[header.leg as usize] |= self.places(replica.as_node().into_iter());
         }
     }
 }
@@ -247,44 +247,47 @@ impl Observer for Probe<'_> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match observation {
             Observation::Sent { header, fate, .. } if header.op.is_scripted() => self.on_sent(*header, *fate),
-            _ if self.seen.at.is_some() => {}
+            _ if self.report.inspected_at.is_some() => {}
             Observation::Arrived { header, end, .. } if header.op.is_scripted() => {
                 let place = self.in_flight.iter().position(|message| message.number == header.number);
                 let arrived = place.map(|place| self.in_flight.remove(place));
-                self.seen.has_write_only_in_flight &= arrived.is_none_or(|message| message.leg == Leg::Forward);
+                self.report.has_write_only_in_flight &= arrived.is_none_or(|message| message.leg == Leg::Forward);
                 if *end == Reception::ReceiverPaused {
                     self.held.extend(arrived);
                 }
             }
             Observation::Up { node, .. } => self.held.retain(|header| header.to.as_node() != Some(*node)),
-            Observation::DataLost { nodes, .. } => self.seen.has_write_only_in_flight = self.is_only_in_flight(*nodes),
+            Observation::DataLost { nodes, .. } => {
+                self.report.has_write_only_in_flight = self.is_only_in_flight(*nodes)
+            }
             Observation::Node { note: NodeEvent::Coordinated { op, key, .. }, .. } if *key == self.key => {
-                self.seen.has_overtaken_it |= self.seen.has_write_only_in_flight && !self.in_flight.is_empty();
-                self.seen.history = hash(&[self.seen.history, op.0]);
+                self.report.has_overtaking_write |= self.report.has_write_only_in_flight && !self.in_flight.is_empty();
+                self.report.history_hash = hash_ordered(&[self.report.history_hash, op.0]);
             }
             Observation::Started { op, key, kind, .. } if *key == self.key => {
                 if !self.is_current(*op) {
-                    let seen = &mut self.seen;
-                    (seen.messages, seen.answered, seen.acknowledged, seen.coordinator) = Default::default();
+                    let seen = &mut self.report;
+                    (seen.messages, seen.read_responders, seen.write_responders, seen.coordinator) = Default::default();
                 }
-                self.seen.was_under_way = true;
+                self.report.was_in_flight = true;
                 self.current = Some((*op, *kind == OpKind::Get));
             }
             Observation::Finished(finished) if finished.key == self.key => {
                 let written = if finished.outcome == Outcome::Ok { finished.written } else { None };
                 self.latest_write = written.map(|version| version.write().0).or(self.latest_write);
-                self.seen.was_under_way &= !self.is_current(finished.op);
+                self.report.was_in_flight &= !self.is_current(finished.op);
                 let read = hash_all(finished.read.iter().map(|version| version.write().0));
-                self.seen.history = hash(&[self.seen.history, finished.op.0, finished.outcome as u64, read]);
+                self.report.history_hash =
+                    hash_ordered(&[self.report.history_hash, finished.op.0, finished.outcome as u64, read]);
             }
             Observation::Node { node, note: NodeEvent::Counted { op, from, .. }, .. } if self.is_current(*op) => {
                 let places = from.iter().filter_map(|replica| self.place(*replica)).collect();
                 let is_read = matches!(self.current, Some((_, true)));
-                *(if is_read { &mut self.seen.answered } else { &mut self.seen.acknowledged }) = places;
-                self.seen.coordinator = self.place(*node);
+                *(if is_read { &mut self.report.read_responders } else { &mut self.report.write_responders }) = places;
+                self.report.coordinator = self.place(*node);
             }
             Observation::Node { node, note: NodeEvent::ViewChanged, .. } if self.nodes.contains(node) => {
-                self.seen.view_changes.push(Span(now.0));
+                self.report.view_changes.push(Span(now.0));
             }
             Observation::Inspected { nodes } => self.inspect(now, *nodes),
             _ => {}

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 
 use crate::check::judge::Violations;
 use crate::cluster::config::{Action, RunConfig};
-use crate::cluster::observation::Queue;
+use crate::cluster::observation::BacklogKind;
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::protocol::admin::Admin;
 use crate::ring::{Layout, Ring, RingKind, movement};
@@ -227,16 +227,16 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
     }
     match (violations.of(property), violations.backlog) {
         (Some(_), Some(queue)) if may_come_true(property, queue) => Finding::NotJudged(match queue {
-            Queue::Storage => "a node's storage queue was not empty at the end; raise `settle`",
-            Queue::Repair => {
+            BacklogKind::Storage => "a node's storage queue was not empty at the end; raise `settle`",
+            BacklogKind::Repair => {
                 "anti-entropy still waited for a disk, bandwidth or its throttle at the end; raise `settle`"
             }
-            Queue::Clients => "operations of clients were still queued late in `settle`; raise it",
-            Queue::Moves => "a join or leave went on until shortly before the end; raise `settle`",
-            Queue::Gossip => "gossip was still queued in the network at the end; raise `settle`",
-            Queue::Hints => "a late write left a hint shortly before the end; raise `settle`",
-            Queue::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
-            Queue::Network => "requests were still queued or in flight in the network at the end",
+            BacklogKind::Clients => "operations of clients were still queued late in `settle`; raise it",
+            BacklogKind::MembershipChanges => "a join or leave went on until shortly before the end; raise `settle`",
+            BacklogKind::Gossip => "gossip was still queued in the network at the end; raise `settle`",
+            BacklogKind::Hints => "a late write left a hint shortly before the end; raise `settle`",
+            BacklogKind::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
+            BacklogKind::Network => "requests were still queued or in flight in the network at the end",
         }),
         (Some((violations, example)), _) => Finding::Violated { violations, example: example.to_string() },
         (None, _) => Finding::Held,
@@ -244,12 +244,12 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
 }
 
 /// Whether work that still waits at the end of a run could make a property true.
-fn may_come_true(property: Property, queue: Queue) -> bool {
+fn may_come_true(property: Property, queue: BacklogKind) -> bool {
     use Property::*;
     match property {
         HintsFindOwners => true,
-        Convergence | NewestWriteWins | NoResurrectedSiblings | NothingLeaks => queue != Queue::Hints,
-        ViewsConverge => matches!(queue, Queue::Moves | Queue::Gossip),
+        Convergence | NewestWriteWins | NoResurrectedSiblings | NothingLeaks => queue != BacklogKind::Hints,
+        ViewsConverge => matches!(queue, BacklogKind::MembershipChanges | BacklogKind::Gossip),
         _ => false,
     }
 }

@@ -8,7 +8,7 @@ use crate::measure::metrics::{Metric, Narrowing};
 
 /// What stands before a region in the place of a group of clients. No name has a colon. Alone it means the clients in
 /// no region.
-pub const REGION: &str = "region:";
+pub const REGION_PREFIX: &str = "region:";
 
 /// Why a text names no number.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,7 +72,7 @@ impl Narrow {
         let mut narrow = Narrow::default();
         let first = words.next().ok_or(QueryError::Form)?;
         while let Some(keyword) = words.next() {
-            let name = words.next().filter(|name| *name != REGION).ok_or(QueryError::Form)?.to_string();
+            let name = words.next().filter(|name| *name != REGION_PREFIX).ok_or(QueryError::Form)?.to_string();
             let is_repeated = match keyword {
                 "in" => narrow.window.replace(name).is_some(),
                 "of" => narrow.client.replace(name).is_some(),
@@ -91,7 +91,7 @@ impl Narrow {
 
     /// The region whose clients it covers.
     pub fn region(&self) -> Option<&str> {
-        self.client.as_deref()?.strip_prefix(REGION)
+        self.client.as_deref()?.strip_prefix(REGION_PREFIX)
     }
 
     /// The group of clients that it covers.

@@ -25,18 +25,20 @@ fn request_of_client(delivery: &Delivery) -> Option<Attempt> {
 impl Environment<'_> {
     /// The requests that would end if a node's process crashed now: those that it has received and not answered, and
     /// that their client still awaits.
-    pub fn requests_closed_with(&self, node: NodeId) -> Vec<Attempt> {
+    pub fn requests_aborted_by_crash(&self, node: NodeId) -> Vec<Attempt> {
         if !self.config.network.closes_on_crash() {
             return Vec::new();
         }
-        let unread =
-            self.processes.held_messages(node).chain(self.backlogs[node.index()].iter().map(|(_, delivery)| delivery));
+        let unread = self
+            .processes
+            .held_messages(node)
+            .chain(self.cpu_queues[node.index()].iter().map(|(_, delivery)| delivery));
         let held = self.nodes[node.index()].unanswered_requests().chain(unread.filter_map(request_of_client));
-        held.filter(|&(op, attempt)| self.waits.has(op, attempt)).collect()
+        held.filter(|&(op, attempt)| self.outstanding.contains(op, attempt)).collect()
     }
 
     /// The request of a message that finds its node crashed, if it was sent on a connection that the crash has closed.
-    pub fn request_closed_on_the_way(&self, node: NodeId, delivery: &Delivery) -> Option<Attempt> {
+    pub fn request_aborted_in_flight(&self, node: NodeId, delivery: &Delivery) -> Option<Attempt> {
         let is_closed = self.config.network.closes_on_crash() && delivery.sent_at <= self.processes.crashed_at(node);
         if is_closed { request_of_client(delivery) } else { None }
     }

@@ -2,7 +2,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use crate::protocol::picks::Picks;
+use crate::protocol::picks::ScriptedChoices;
 use std::sync::Arc;
 
 use crate::cluster::precomputed::Precomputed;
@@ -19,7 +19,7 @@ use crate::protocol::operation::Outcome;
 use crate::protocol::plugin::Plugin;
 use crate::protocol::policy::Merge;
 use crate::version::MergeRule;
-use crate::workload::arrivals::expected;
+use crate::workload::arrivals::expected_operations;
 use crate::workload::config::{Arrival, ContextRule, Data, GroupConfig, OperationKind};
 use crate::{network, protocol, ring};
 
@@ -122,7 +122,7 @@ pub struct Load {
     /// The factor by which the arrival rates of open-loop client groups are multiplied.
     pub factor: f64,
     /// The share of operations that are redirected to a single hot key.
-    pub hot: f64,
+    pub hot_key_fraction: f64,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -360,37 +360,37 @@ pub struct Step {
     pub repeat: Option<(Span, u32)>,
     /// Set if the step belongs to a rolling fault, which affects its nodes one after another with one step for each
     /// turn.
-    pub turn: Option<Turn>,
+    pub turn: Option<RollingTurn>,
     pub action: Action,
     pub expect: Option<StepExpect>,
     /// For an operation: the outcomes of its coordinator's random choices.
-    pub picks: Option<Box<Picks>>,
+    pub picks: Option<Box<ScriptedChoices>>,
 }
 
 /// The position of a step within a rolling fault, which affects its nodes one after another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Turn {
+pub struct RollingTurn {
     /// The index of the rolling fault's first step. Measurement windows and metrics report the whole fault under that
     /// step.
-    pub first: u32,
+    pub first_step: u32,
     pub is_last: bool,
 }
 
 /// The location of the clients of a group.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ClientPlace(Location);
+pub(crate) struct ClientLocation(Location);
 
-impl ClientPlace {
-    pub fn is_in(self, wanted: u32) -> bool {
+impl ClientLocation {
+    pub fn is_in_region(self, wanted: u32) -> bool {
         match self.0 {
-            Location::At { region, .. } => region == wanted,
+            Location::Fixed { region, .. } => region == wanted,
             Location::Spread { regions } => wanted < regions,
-            Location::Nowhere => false,
+            Location::Unplaced => false,
         }
     }
 
     pub fn region_of(self, session: SessionId) -> Option<u32> {
-        self.0.of(session).map(|(region, _)| region)
+        self.0.region_and_rack(session).map(|(region, _)| region)
     }
 }
 
@@ -445,7 +445,7 @@ pub struct Measure {
 
 /// The volume and speed of the real data that the simulated keys represent when ranges are streamed between nodes.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Bulk {
+pub struct StreamingConfig {
     /// The number of real bytes that each simulated byte represents.
     pub weight: f64,
     /// The maximum rate at which one node streams, in real bytes per second.
@@ -454,14 +454,18 @@ pub struct Bulk {
     pub disk: Option<f64>,
 }
 
-impl Bulk {
+impl StreamingConfig {
     /// The largest share of the throughput of a disk or link that streaming may use.
-    pub const SHARE_MAX: f64 = 0.9;
+    pub const MAX_THROUGHPUT_FRACTION: f64 = 0.9;
 
     /// Returns the most bytes per second that a node can stream in or out, given its disk and its network `bandwidth`;
     /// `None` if neither is limited.
-    pub fn limit(self, bandwidth: Option<f64>) -> Option<f64> {
-        self.disk.into_iter().chain(bandwidth).reduce(f64::min).map(|least| least * Bulk::SHARE_MAX)
+    pub fn max_rate(self, bandwidth: Option<f64>) -> Option<f64> {
+        self.disk
+            .into_iter()
+            .chain(bandwidth)
+            .reduce(f64::min)
+            .map(|least| least * StreamingConfig::MAX_THROUGHPUT_FRACTION)
     }
 }
 
@@ -511,7 +515,7 @@ pub struct RunConfig {
     /// The sampling factor: each simulated operation represents this number of real ones, and rates are already
     /// divided by it. Keys have [their own weights](KnownKeys::weight).
     pub sample: u32,
-    pub bulk: Option<Bulk>,
+    pub bulk: Option<StreamingConfig>,
     /// The name of the real store whose defaults the scenario uses. It affects only notices, not the simulation.
     pub store: Option<String>,
     pub context_hash: ContextHash,
@@ -522,18 +526,18 @@ pub struct RunConfig {
 }
 
 /// The share of values above a percentile, kept away from 0 and 1, where a quantile may be infinite.
-pub(super) fn tail_of(percentile: f64) -> f64 {
+pub(super) fn tail_probability(percentile: f64) -> f64 {
     (1.0 - percentile).clamp(1e-9, 1.0 - 1e-9)
 }
 
 impl RunConfig {
     /// The bit of a built-in window in the mask of an operation; 0 if the run has no such window.
-    pub(crate) fn mask_of(&self, span: WindowSpan) -> u64 {
+    pub(crate) fn window_mask(&self, span: WindowSpan) -> u64 {
         self.windows.iter().position(|window| window.span == span).map_or(0, |number| 1 << number)
     }
 
     /// The shortest time after which a replica may have forgotten a delete; `None` if it never does.
-    pub(crate) fn tombstones_go_after(&self) -> Option<Span> {
+    pub(crate) fn min_tombstone_lifetime(&self) -> Option<Span> {
         let crate::protocol::config::Deletes::Tombstone { keep, .. } = self.node.deletes else {
             return Some(Span::ZERO);
         };
@@ -551,7 +555,7 @@ impl RunConfig {
         let timeouts =
             groups.iter().map(|group| group.timeout).chain(self.node.profiles.iter().map(|profile| profile.timeout));
         let latest = timeouts.flatten().min().map_or(Span::MAX, |timeout| Span(timeout.0 / 2));
-        let tail = tail_of(percentile);
+        let tail = tail_probability(percentile);
         let storage = &self.node.storage;
         let read = f64::from(messages) * self.network.delay_exceeded(tail) + storage.read.upper_quantile(tail);
         let transfer = storage.throughput.map_or(0.0, |_| {
@@ -588,15 +592,15 @@ impl RunConfig {
     /// Returns the step under which windows and metrics report `step`: the first step of its rolling fault, or else
     /// `step` itself.
     pub fn first_turn(&self, step: u32) -> u32 {
-        self.steps[step as usize].turn.map_or(step, |turn| turn.first)
+        self.steps[step as usize].turn.map_or(step, |turn| turn.first_step)
     }
 
-    pub(crate) fn place_of(&self, group: usize) -> ClientPlace {
-        ClientPlace(super::environment::location_of(self, group))
+    pub(crate) fn client_location(&self, group: usize) -> ClientLocation {
+        ClientLocation(super::environment::group_location(self, group))
     }
 
     /// The group of a session. Each scripted client counts as a group after the others.
-    pub(crate) fn group_of(&self, session: SessionId) -> GroupId {
+    pub(crate) fn session_group(&self, session: SessionId) -> GroupId {
         let sessions = |group: &GroupConfig| group.first_session.0..group.first_session.0 + group.sessions;
         let of_group = self.groups.iter().position(|group| sessions(group).contains(&session.0));
         let first = self.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
@@ -612,13 +616,13 @@ impl RunConfig {
     }
 
     /// Whether nodes are in several racks or regions.
-    pub(crate) fn has_racks(&self) -> bool {
+    pub(crate) fn spans_racks(&self) -> bool {
         self.network.regions > 1 || self.network.nodes.windows(2).any(|pair| pair[0].rack != pair[1].rack)
     }
 
     /// Whether every key keeps its replicas for the whole run, because no step changes the membership or the
     /// replication factor.
-    pub(crate) fn keeps_owners(&self) -> bool {
+    pub(crate) fn has_static_placement(&self) -> bool {
         !self.steps.iter().any(|step| matches!(step.action, Action::Admin { .. } | Action::Replicate { .. }))
     }
 
@@ -634,11 +638,11 @@ impl RunConfig {
     /// Returns the expected number of operations that clients begin before `until`, without retries. Returns `None` if
     /// a group is closed-loop, because its rate depends on latency.
     pub fn operations_before(&self, until: SimTime) -> Option<f64> {
-        self.groups.iter().map(|group| Some(expected(group, until)? * group.operations_per_arrival())).sum()
+        self.groups.iter().map(|group| Some(expected_operations(group, until)? * group.operations_per_arrival())).sum()
     }
 
     /// Whether any client merges siblings in a way that depends on their timestamps, and writes the result back.
-    pub(super) fn merges_by_age(&self) -> bool {
+    pub(super) fn merges_by_timestamp(&self) -> bool {
         let of_groups = self.groups.iter().filter(|group| may_update(group)).filter_map(|group| match group.data {
             // A policy receives the siblings sorted by timestamp, so its result may depend on timestamps.
             _ if group.merge.is_some() => Some(MergeRule::SetNewest),

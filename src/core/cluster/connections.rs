@@ -13,7 +13,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::network::Connections;
 use crate::node::message::Message;
 
-use super::environment::{Environment, Listener};
+use super::environment::{Environment, NodeListener};
 use super::event::{Delivery, Event};
 use super::observation::Reception;
 
@@ -34,83 +34,84 @@ struct Stall {
 
 /// All connections that network cuts have blocked, by direction.
 #[derive(Default)]
-pub(super) struct Stalls {
+pub(super) struct StalledConnections {
     blocked: BTreeMap<Direction, Stall>,
     pub reconnections: Reconnections,
 }
 
-impl Stalls {
+impl StalledConnections {
     pub fn is_empty(&self) -> bool {
         self.blocked.is_empty() && self.reconnections.is_empty()
     }
 
-    pub fn held(&self) -> impl Iterator<Item = &Delivery> {
-        self.blocked.values().flat_map(|stall| &stall.held).chain(self.reconnections.held())
+    pub fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
+        self.blocked.values().flat_map(|stall| &stall.held).chain(self.reconnections.held_messages())
     }
 
     /// Returns the blocked directions that still retransmit, and so still hold messages.
-    pub fn waiting(&self) -> impl Iterator<Item = Direction> {
+    pub fn retransmitting_directions(&self) -> impl Iterator<Item = Direction> {
         self.blocked
             .iter()
             .filter(|(_, stall)| stall.retransmits_at.is_some())
             .map(|(direction, _)| *direction)
-            .chain(self.reconnections.waiting())
+            .chain(self.reconnections.pending_directions())
     }
 }
 
 impl Environment<'_> {
     /// Returns whether a message that is due gets past random loss and cuts.
     #[inline(never)]
-    pub(super) fn passes_connection(&mut self, delivery: &mut Delivery) -> bool {
+    pub(super) fn try_pass_connection(&mut self, delivery: &mut Delivery) -> bool {
         // The machine repeats the end of a connection until it arrives, also after the crash of its process.
-        let may_be_lost = self.losses.is_on() && !matches!(delivery.message, Message::Closed);
-        let passes = (!may_be_lost || self.passes_losses(delivery)) && self.passes_cuts(delivery);
-        self.may_hold_messages = self.losses.is_on() || !self.stalls.is_empty();
+        let may_be_lost = self.loss_recovery.is_enabled() && !matches!(delivery.message, Message::Closed);
+        let passes = (!may_be_lost || self.try_pass_packet_loss(delivery)) && self.passes_cuts(delivery);
+        self.may_hold_messages = self.loss_recovery.is_enabled() || !self.stalled_connections.is_empty();
         passes
     }
 
     /// Returns the messages that wait in connections for a retransmission.
     pub(super) fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
-        self.stalls.held().chain(self.losses.held())
+        self.stalled_connections.held_messages().chain(self.loss_recovery.held_messages())
     }
 
     /// Returns whether a message gets past the current network cuts and stalled connections. If not, the message is
     /// held for retransmission or dropped.
     fn passes_cuts(&mut self, delivery: &mut Delivery) -> bool {
-        let mut is_cut = self.transport.meets_cut(self.now, delivery.sent_at, &delivery.header);
+        let mut is_cut = self.transport.is_blocked_by_cut(self.now, delivery.sent_at, &delivery.header);
         let between_nodes = delivery.header.from.as_node().zip(delivery.header.to.as_node());
         if let Some((rules, (from, to))) = self.config.network.connections.zip(between_nodes) {
             // A message that takes longer than a retransmission has got through since the cut has healed.
-            is_cut &= self.now.since(delivery.sent_at) < Connections::WAITS[0] || self.is_cut((from, to));
+            is_cut &= self.now.since(delivery.sent_at) < Connections::RTO_BOUNDS[0] || self.is_cut((from, to));
             self.give_up_if_due(rules, (from, to));
             // Check the reverse direction first too: a suspicion may have closed it, and this message may end that
             // suspicion.
             self.give_up_if_due(rules, (to, from));
-            if is_cut && !self.stalls.blocked.contains_key(&(from, to)) {
+            if is_cut && !self.stalled_connections.blocked.contains_key(&(from, to)) {
                 self.stall(rules, (from, to), self.transport.round_trip(&delivery.header));
             }
-            if let Some(stall) = self.stalls.blocked.get_mut(&(from, to)).filter(|stall| stall.retransmits_at.is_some())
+            if let Some(stall) =
+                self.stalled_connections.blocked.get_mut(&(from, to)).filter(|stall| stall.retransmits_at.is_some())
             {
                 stall.held.push(Delivery { message: delivery.message.take(), ..*delivery });
                 return false;
             }
-            if self.awaits_connection((from, to), delivery, is_cut) {
+            if self.hold_until_reconnected((from, to), delivery, is_cut) {
                 return false;
             }
         }
         if is_cut {
-            self.lose_in_flight(delivery);
+            self.drop_in_flight(delivery);
         }
         !is_cut
     }
 
     /// Retransmits on a stalled connection. If the cut has healed, the held messages arrive in order; otherwise the
     /// sender backs off.
-    pub(super) fn retransmit(&mut self, listener: &mut impl Listener, direction: Direction) {
+    pub(super) fn retransmit(&mut self, listener: &mut impl NodeListener, direction: Direction) {
         let Some(rules) = self.config.network.connections else { return };
         self.connect_if_due(listener, direction);
         self.give_up_if_due(rules, direction);
-        if self.stalls.blocked.get(&direction).is_none_or(|stall| stall.retransmits_at != Some(self.now)) {
+        if self.stalled_connections.blocked.get(&direction).is_none_or(|stall| stall.retransmits_at != Some(self.now)) {
             return;
         }
         if self.is_cut(direction) {
@@ -121,9 +122,9 @@ impl Environment<'_> {
         sort::by(&mut held, |left, right| place(left).cmp(&place(right)));
         for mut delivery in held {
             if self.has_expired(&delivery) {
-                self.lose_in_flight(&delivery);
+                self.drop_in_flight(&delivery);
             } else {
-                self.arrived += 1;
+                self.arrived_count += 1;
                 self.deliver_to_node(listener, direction.1, &mut delivery);
             }
         }
@@ -143,10 +144,10 @@ impl Environment<'_> {
 
     /// Reopens the connections that were given up and whose cut has healed, so that the next cut holds their messages
     /// again.
-    pub(super) fn reconnect(&mut self) {
-        let mut stalls = std::mem::take(&mut self.stalls.blocked);
+    pub(super) fn reopen_healed_connections(&mut self) {
+        let mut stalls = std::mem::take(&mut self.stalled_connections.blocked);
         stalls.retain(|&direction, stall| stall.retransmits_at.is_some() || self.is_cut(direction));
-        self.stalls.blocked = stalls;
+        self.stalled_connections.blocked = stalls;
     }
 
     fn stall(&mut self, rules: Connections, direction: Direction, round_trip: Span) {
@@ -157,7 +158,7 @@ impl Environment<'_> {
             retransmits_at: None,
             held: Vec::new(),
         };
-        self.stalls.blocked.insert(direction, stall);
+        self.stalled_connections.blocked.insert(direction, stall);
         // A stall outlasts its cut and holds pings too, so the pings of both nodes must be simulated until it ends.
         self.shared.quiescent_links.on_fault(self.now, Some(&[direction.0, direction.1]), true);
         self.back_off(rules, direction);
@@ -166,46 +167,48 @@ impl Environment<'_> {
 
     fn end_stall(&mut self, direction: Direction) -> Stall {
         self.shared.quiescent_links.on_fault(self.now, Some(&[direction.0, direction.1]), false);
-        self.stalls.blocked.remove(&direction).expect("the caller found it")
+        self.stalled_connections.blocked.remove(&direction).expect("the caller found it")
     }
 
     fn back_off(&mut self, rules: Connections, direction: Direction) {
-        let stall = self.stalls.blocked.get_mut(&direction).expect("the caller found it");
-        let at = self.now + rules.next_wait(self.now.since(stall.since), stall.round_trip);
+        let stall = self.stalled_connections.blocked.get_mut(&direction).expect("the caller found it");
+        let at = self.now + rules.next_retransmit_delay(self.now.since(stall.since), stall.round_trip);
         stall.retransmits_at = Some(at);
-        self.agenda.schedule(at, Event::Retransmit(direction));
+        self.event_queue.schedule(at, Event::Retransmit(direction));
     }
 
     fn give_up_if_due(&mut self, rules: Connections, direction: Direction) {
-        let Some(stall) = self.stalls.blocked.get(&direction).filter(|stall| stall.retransmits_at.is_some()) else {
+        let Some(stall) =
+            self.stalled_connections.blocked.get(&direction).filter(|stall| stall.retransmits_at.is_some())
+        else {
             return;
         };
         let is_due = self.now.since(stall.since) >= rules.give_up_after
             || stall.incarnations != self.incarnations(direction)
-            || self.is_closed(rules, direction);
+            || self.is_connection_closed(rules, direction);
         if !is_due {
             return;
         }
         let mut stall = self.end_stall(direction);
         for delivery in &std::mem::take(&mut stall.held) {
-            self.lose_in_flight(delivery);
+            self.drop_in_flight(delivery);
         }
         if self.is_cut(direction) {
-            self.stalls.blocked.insert(direction, Stall { retransmits_at: None, ..stall });
+            self.stalled_connections.blocked.insert(direction, Stall { retransmits_at: None, ..stall });
         }
     }
 
     /// Whether either node has closed their connection, by a crash or because it suspects the other.
-    pub(super) fn is_closed(&self, rules: Connections, (from, to): Direction) -> bool {
+    pub(super) fn is_connection_closed(&self, rules: Connections, (from, to): Direction) -> bool {
         let has_closed = |node: NodeId, peer| {
             self.processes.is_down(node) || rules.give_up_suspects && !self.nodes[node.index()].trusts(peer)
         };
         has_closed(from, to) || has_closed(to, from)
     }
 
-    pub(super) fn lose_in_flight(&mut self, delivery: &Delivery) {
-        self.transport.network.lose_in_flight(delivery.header.leg);
-        self.on_lost(delivery.header);
+    pub(super) fn drop_in_flight(&mut self, delivery: &Delivery) {
+        self.transport.network.record_in_flight_loss(delivery.header.leg);
+        self.on_message_lost(delivery.header);
         if self.interest.messages {
             self.notify_arrived(delivery, Reception::Stopped);
         }

@@ -10,12 +10,12 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
 
-use super::environment::{Environment, Listener};
+use super::environment::{Environment, NodeListener};
 use super::event::{Delivery, Event};
-use super::processes::{State, Waiting};
+use super::processes::{DeferredInput, ProcessState};
 
 /// The requests that wait for the CPU of a node, each with its arrival time. A crash drops them.
-pub(super) type Backlog = VecDeque<(SimTime, Delivery)>;
+pub(super) type CpuQueue = VecDeque<(SimTime, Delivery)>;
 
 fn is_request(message: &Message) -> bool {
     use Message::{Get, Put, Read, Relay, Repair, Write};
@@ -26,11 +26,11 @@ impl Environment<'_> {
     /// Queues a request and returns true if the node's CPU is busy. Otherwise charges the request's CPU time and
     /// returns false. Messages other than requests never wait.
     #[inline(always)]
-    pub fn waits_for_cpu(&mut self, node: NodeId, delivery: &mut Delivery) -> bool {
+    pub fn enqueue_if_cpu_busy(&mut self, node: NodeId, delivery: &mut Delivery) -> bool {
         if self.config.node.cpu == Span::ZERO || !is_request(&delivery.message) {
             return false;
         }
-        let is_first = self.backlogs[node.index()].is_empty();
+        let is_first = self.cpu_queues[node.index()].is_empty();
         if is_first && self.nodes[node.index()].hardware.cpu_free_at <= self.now {
             self.nodes[node.index()].charge_cpu(&self.shared, self.now);
             return false;
@@ -41,7 +41,7 @@ impl Environment<'_> {
 
     #[inline(never)]
     fn join_backlog(&mut self, node: NodeId, delivery: &mut Delivery, is_first: bool) {
-        self.backlogs[node.index()].push_back((self.now, Delivery { message: delivery.message.take(), ..*delivery }));
+        self.cpu_queues[node.index()].push_back((self.now, Delivery { message: delivery.message.take(), ..*delivery }));
         if is_first {
             self.await_cpu(node);
         }
@@ -49,27 +49,27 @@ impl Environment<'_> {
 
     fn await_cpu(&mut self, node: NodeId) {
         let at = self.nodes[node.index()].hardware.cpu_free_at.max(self.now);
-        self.agenda.schedule(at, Event::Cpu { node, incarnation: self.processes.incarnation(node) });
+        self.event_queue.schedule(at, Event::CpuFree { node, incarnation: self.processes.incarnation(node) });
     }
 
     /// Serves a node's queued requests while its CPU is free, and drops the requests that have expired in the queue.
-    pub fn on_cpu_free(&mut self, listener: &mut impl Listener, node: NodeId, incarnation: u32) {
+    pub fn on_cpu_free(&mut self, listener: &mut impl NodeListener, node: NodeId, incarnation: u32) {
         match self.processes.state(node) {
             _ if self.processes.incarnation(node) != incarnation => return,
-            State::Paused => return self.processes.hold(node, Waiting::Cpu),
-            State::Up | State::Down => {}
+            ProcessState::Paused => return self.processes.defer(node, DeferredInput::Cpu),
+            ProcessState::Up | ProcessState::Down => {}
         }
         while self.nodes[node.index()].hardware.cpu_free_at <= self.now
-            && let Some((since, mut delivery)) = self.backlogs[node.index()].pop_front()
+            && let Some((since, mut delivery)) = self.cpu_queues[node.index()].pop_front()
         {
             if delivery.message.has_expired(&self.config.node, since, self.now) {
                 self.nodes[node.index()].stats.queue_expired += 1;
                 continue;
             }
             self.nodes[node.index()].charge_cpu(&self.shared, self.now);
-            self.handle(listener, node, &mut delivery);
+            self.handle_message(listener, node, &mut delivery);
         }
-        if !self.backlogs[node.index()].is_empty() {
+        if !self.cpu_queues[node.index()].is_empty() {
             self.await_cpu(node);
         }
     }

@@ -10,12 +10,12 @@ use crate::kernel::time::SimTime;
 use crate::network::{Leg, MessageFate};
 use crate::node::message::Message;
 use crate::node::outputs::Input;
-use crate::protocol::config::CrashedPeers;
+use crate::protocol::config::CrashVisibility;
 
-use super::environment::{Environment, Listener, location_of};
+use super::environment::{Environment, NodeListener, group_location};
 use super::event::{Delivery, Event, content_hash};
-use super::processes::{State, Waiting};
-use super::transport::{envelope_of, is_deduplicated, leg_of};
+use super::processes::{DeferredInput, ProcessState};
+use super::transport::{build_envelope, is_deduplicated, message_leg};
 
 impl Environment<'_> {
     /// Sends a message. A fast path serves the common case in which the network only delays messages and no observer
@@ -23,14 +23,14 @@ impl Environment<'_> {
     // The message is moved out through the reference, so that it is copied only once: into the agenda.
     #[inline(never)]
     pub fn send(&mut self, from: Endpoint, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
-        if !self.can_send_fast || !self.transport.network.only_delays_now() {
+        if !self.can_send_fast || !self.transport.network.is_currently_delay_only() {
             return match from.as_node() {
-                Some(node) if node.index() >= self.members => self.send_as_client(node, to, op, attempt, message),
+                Some(node) if node.index() >= self.node_count => self.send_as_client(node, to, op, attempt, message),
                 _ => self.send_slow_path(from, to, op, attempt, message),
             };
         }
-        let envelope = envelope_of(from, to, op, attempt, message);
-        if self.has_racks {
+        let envelope = build_envelope(from, to, op, attempt, message);
+        if self.spans_racks {
             self.count_crossing(from, to, envelope.bytes);
         }
         let at = self.transport.send_fast(self.now, &envelope);
@@ -42,11 +42,12 @@ impl Environment<'_> {
     #[inline(never)]
     fn send_slow_path(&mut self, from: Endpoint, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
         let to = match to.as_node() {
-            Some(node) if node.index() >= self.members => self.transport.client_of(node, op),
+            Some(node) if node.index() >= self.node_count => self.transport.coordinator_endpoint(node, op),
             _ => to,
         };
-        let header = Header { from, to, op, attempt, leg: leg_of(from, message), number: self.next_message_number() };
-        if self.has_racks {
+        let header =
+            Header { from, to, op, attempt, leg: message_leg(from, message), number: self.next_message_number() };
+        if self.spans_racks {
             self.count_crossing(from, to, message.bytes());
         }
         match self.transport.send(self.now, self.shared.draw_key(op), header, message) {
@@ -93,13 +94,13 @@ impl Environment<'_> {
             return Some((place.region, Some(place.rack)));
         }
         let session = endpoint.as_client()?;
-        location_of(self.config, self.transport.group(session).index()).of(session)
+        group_location(self.config, self.transport.session_group(session).index()).region_and_rack(session)
     }
 
     #[inline(always)]
     fn deliver_at(&mut self, at: SimTime, header: Header, message: &mut Message) {
         let sent_at = self.now;
-        self.agenda.schedule_with(at, || Event::Deliver(Delivery { header, sent_at, message: message.take() }));
+        self.event_queue.schedule_with(at, || Event::Deliver(Delivery { header, sent_at, message: message.take() }));
     }
 
     /// Shows a sent message to the observers, and schedules zero, one or two deliveries according to `fate`.
@@ -109,11 +110,11 @@ impl Environment<'_> {
             && is_deduplicated(message)
         {
             // The duplicate counts as arrived, but the connection discards it before the receiver sees it.
-            self.arrived += 1;
+            self.arrived_count += 1;
             fate = MessageFate::Deliver(first);
         }
         if self.interest.messages {
-            self.observe_message(&Observation::Sent { header, message, fate, cause: self.handled });
+            self.observe_message(&Observation::Sent { header, message, fate, cause: self.current_message });
         }
         match fate {
             MessageFate::Deliver(at) => self.deliver_at(at, header, message),
@@ -123,16 +124,16 @@ impl Environment<'_> {
                 self.deliver_at(second, Header { number, ..header }, message);
             }
             MessageFate::Lost(_) => {
-                self.on_lost(header);
+                self.on_message_lost(header);
                 drop(message.take());
             }
         }
     }
 
     /// Handles a message that will not reach a running receiver.
-    pub(super) fn on_lost(&mut self, header: Header) {
+    pub(super) fn on_message_lost(&mut self, header: Header) {
         if matches!(header.leg, Leg::ClientRequest | Leg::ClientResponse) {
-            self.waits.on_lost((header.op, header.attempt));
+            self.outstanding.on_lost((header.op, header.attempt));
         }
     }
 
@@ -140,7 +141,7 @@ impl Environment<'_> {
     /// A response to the client itself is delivered without delay.
     #[inline(never)]
     fn send_as_client(&mut self, node: NodeId, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
-        let from = self.transport.client_of(node, op);
+        let from = self.transport.coordinator_endpoint(node, op);
         if to.as_client().is_none() {
             return self.send_slow_path(from, to, op, attempt, message);
         }
@@ -151,19 +152,19 @@ impl Environment<'_> {
     /// Allocates the sequence number of a new message. Numbers wrap around, since no observer needs to tell more than
     /// 2^32 messages apart.
     fn next_message_number(&mut self) -> u32 {
-        let number = self.next_message;
-        self.next_message = number.wrapping_add(1);
+        let number = self.next_message_seq;
+        self.next_message_seq = number.wrapping_add(1);
         number
     }
 
     /// Returns whether a message that is due reaches its destination, and counts it if so. A network cut may drop the
     /// message instead, or its connection may hold it.
     #[inline(always)]
-    pub fn arrives(&mut self, delivery: &mut Delivery) -> bool {
+    pub fn try_arrive(&mut self, delivery: &mut Delivery) -> bool {
         let passes =
-            self.transport.network.has_no_cuts() && !self.may_hold_messages || self.passes_connection(delivery);
+            self.transport.network.has_no_cuts() && !self.may_hold_messages || self.try_pass_connection(delivery);
         if passes {
-            self.arrived += u64::from(delivery.header.from != delivery.header.to);
+            self.arrived_count += u64::from(delivery.header.from != delivery.header.to);
         }
         passes
     }
@@ -174,7 +175,7 @@ impl Environment<'_> {
         let Header { from, to, op, attempt, leg, .. } = delivery.header;
         let ends = u64::from(from.0) << 32 | u64::from(to.0);
         let kind = 4 << 56 | (leg.index() as u64) << 48 | u64::from(attempt) << 32;
-        self.record(ends, op.0, kind ^ content_hash(&delivery.message, self.config.context_hash) >> 16);
+        self.record_in_digest(ends, op.0, kind ^ content_hash(&delivery.message, self.config.context_hash) >> 16);
         if self.interest.messages {
             self.notify_arrived(delivery, end);
         }
@@ -183,27 +184,28 @@ impl Environment<'_> {
     /// Delivers a message to a node. A running node handles the message or queues it for the CPU, a paused node keeps
     /// it for later, and a crashed node drops or refuses it.
     #[inline(always)]
-    pub fn deliver_to_node(&mut self, listener: &mut impl Listener, node: NodeId, delivery: &mut Delivery) {
+    pub fn deliver_to_node(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
         let state = self.processes.state(node);
         let end = match state {
-            State::Up => Reception::Taken,
-            State::Down => Reception::ReceiverDown,
-            State::Paused => Reception::ReceiverPaused,
+            ProcessState::Up => Reception::Taken,
+            ProcessState::Down => Reception::ReceiverDown,
+            ProcessState::Paused => Reception::ReceiverPaused,
         };
         self.record_arrival(delivery, end);
-        if state == State::Up {
-            if self.has_slow_arrivals {
-                if self.waits_for_cpu(node, delivery) {
+        if state == ProcessState::Up {
+            if self.needs_arrival_slow_path {
+                if self.enqueue_if_cpu_busy(node, delivery) {
                     return;
                 } else if self.interest.steps {
-                    return self.handle(listener, node, delivery);
+                    return self.handle_message(listener, node, delivery);
                 }
             }
             return self.handle_unobserved(listener, node, delivery);
         }
-        self.processes.count_miss(node);
-        if state == State::Paused && !mutant::is(Mutant::PAUSED_NODE_REFUSES) {
-            self.processes.hold(node, Waiting::Message(Delivery { message: delivery.message.take(), ..*delivery }));
+        self.processes.record_missed_message(node);
+        if state == ProcessState::Paused && !mutant::is(Mutant::PAUSED_NODE_REFUSES) {
+            self.processes
+                .defer(node, DeferredInput::Message(Delivery { message: delivery.message.take(), ..*delivery }));
         } else {
             self.refuse(node, delivery);
         }
@@ -211,27 +213,27 @@ impl Environment<'_> {
 
     /// Makes a running node handle a message now.
     #[inline(never)]
-    pub fn handle(&mut self, listener: &mut impl Listener, node: NodeId, delivery: &mut Delivery) {
+    pub fn handle_message(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
         let Header { from, op, attempt, number, .. } = delivery.header;
         let from = self.transport.logical_sender(from, &delivery.message);
-        self.handled = Some(number);
+        self.current_message = Some(number);
         self.dispatch(listener, node, Input::Message { from, op, attempt, message: delivery.message.take() });
-        self.handled = None;
+        self.current_message = None;
     }
 
     /// Makes a running node handle a message in place, which saves moving it into an [`Input`]. Observers of node steps
     /// are not notified.
     #[inline(always)]
-    fn handle_unobserved(&mut self, listener: &mut impl Listener, node: NodeId, delivery: &mut Delivery) {
+    fn handle_unobserved(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
         let Header { from, op, attempt, number, .. } = delivery.header;
         let sender = if self.can_send_fast { from } else { self.transport.logical_sender(from, &delivery.message) };
         let sent = (sender, op, attempt);
-        self.handled = Some(number);
+        self.current_message = Some(number);
         self.nodes[node.index()].receive(&mut self.shared, self.now, sent, &mut delivery.message, &mut self.outputs);
         if !self.outputs.is_empty() {
             self.apply_outputs(listener, node);
         }
-        self.handled = None;
+        self.current_message = None;
     }
 
     /// Answers a request to a crashed process with "connection closed" or "connection refused". Nothing is sent if the machine has no power,
@@ -241,26 +243,26 @@ impl Environment<'_> {
         let Header { from, op, attempt, number, .. } = delivery.header;
         let is_noticed = match (&delivery.message, from.as_client()) {
             (Message::Get { .. } | Message::Put { .. }, Some(session)) => {
-                let group = self.config.groups.get(self.transport.group(session).index());
+                let group = self.config.groups.get(self.transport.session_group(session).index());
                 group.is_some_and(|group| group.driver.reconnect.is_some())
             }
             (Message::Read { .. } | Message::Write { .. } | Message::Relay(_) | Message::Put { .. }, _) => {
-                self.config.node.coordination.crashed_peers != CrashedPeers::Silent
+                self.config.node.coordination.crashed_peers != CrashVisibility::Silent
             }
             _ => false,
         };
-        self.on_lost(delivery.header);
-        if self.processes.is_without_power(node) {
+        self.on_message_lost(delivery.header);
+        if self.processes.is_powered_off(node) {
             return;
         }
-        self.handled = Some(number);
-        if let Some(request) = self.request_closed_on_the_way(node, delivery) {
+        self.current_message = Some(number);
+        if let Some(request) = self.request_aborted_in_flight(node, delivery) {
             self.close_connection(node, request);
         } else if is_noticed {
             let mut refusal = Message::Refused(Box::new(delivery.message.take()));
             self.send(Endpoint::node(node), from, op, attempt, &mut refusal);
         }
-        self.handled = None;
+        self.current_message = None;
     }
 
     /// Adds to the traffic statistics the pings and replies that were not simulated because their links are free of
@@ -272,10 +274,10 @@ impl Environment<'_> {
         let skipped_pings = &mut self.shared.quiescent_links.skipped_pings;
         let places = &self.config.network.nodes;
         let count = skipped_pings.len() as u64;
-        self.transport.network.count(Leg::Probe, 2 * count, count * (ping + pong));
-        self.arrived += 2 * count;
+        self.transport.network.record_delivered(Leg::Probe, 2 * count, count * (ping + pong));
+        self.arrived_count += 2 * count;
         let here = places[node.index()];
-        if !self.has_racks {
+        if !self.spans_racks {
             skipped_pings.clear();
             return;
         }
@@ -294,9 +296,9 @@ impl Environment<'_> {
 
     /// Returns the messages that are scheduled to arrive. This empties the event queue, so call it only at the end of a
     /// run.
-    pub fn take_deliveries(&mut self) -> Vec<Delivery> {
+    pub fn drain_scheduled_deliveries(&mut self) -> Vec<Delivery> {
         let mut deliveries = Vec::new();
-        while let Some((_, _, due)) = self.agenda.next() {
+        while let Some((_, _, due)) = self.event_queue.next() {
             if let Due::Event(Event::Deliver(delivery)) = due {
                 deliveries.push(delivery);
             }
@@ -306,9 +308,9 @@ impl Environment<'_> {
 
     /// Returns the number of messages that have arrived and the number still in flight, without messages from an
     /// endpoint to itself.
-    pub fn arrived_and_under_way(&self, scheduled: &[Delivery]) -> (u64, u64) {
+    pub fn arrived_and_in_flight_counts(&self, scheduled: &[Delivery]) -> (u64, u64) {
         let remote = scheduled.iter().filter(|delivery| delivery.header.from != delivery.header.to);
-        (self.arrived, (remote.count() + self.held_messages().count()) as u64)
+        (self.arrived_count, (remote.count() + self.held_messages().count()) as u64)
     }
 
     /// Collects the writes in the `scheduled` messages, in stalled connections and in the queues of nodes.
@@ -320,12 +322,12 @@ impl Environment<'_> {
             }
         };
 
-        let nodes = &self.nodes[..self.members];
+        let nodes = &self.nodes[..self.node_count];
         let paused = nodes.iter().flat_map(|node| self.processes.held_messages(node.id()));
-        let awaiting_cpu = self.backlogs.iter().flatten().map(|(_, delivery)| delivery);
+        let awaiting_cpu = self.cpu_queues.iter().flatten().map(|(_, delivery)| delivery);
         for delivery in scheduled.iter().chain(self.held_messages()).chain(paused).chain(awaiting_cpu) {
             if let Some(receiver) = delivery.header.to.as_node()
-                && self.processes.state(receiver) != State::Down
+                && self.processes.state(receiver) != ProcessState::Down
             {
                 add(receiver, &delivery.message);
             }

@@ -8,11 +8,11 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::outputs::{BackgroundTimer, Timer};
 
 use super::environment::Environment;
-use super::event::{Event, RunTimer};
+use super::event::{Event, RequestTimeout};
 use super::faults::Faults;
 
 /// The maximum time for which a run continues after its planned end.
-pub const LIMIT: Span = Span::from_secs(3_600);
+pub const MAX_DRAIN_TIME: Span = Span::from_secs(3_600);
 
 /// The phase after the planned end of a run, in which the operations in progress complete.
 pub(super) struct Drain {
@@ -28,26 +28,26 @@ impl Drain {
 
     /// Advances to the next event, unless nothing is left that could end an operation in progress.
     pub fn advance(&mut self, env: &mut Environment<'_>, faults: &Faults) -> Option<Next> {
-        if let Some(next) = env.agenda.advance(self.until) {
+        if let Some(next) = env.event_queue.advance(self.until) {
             return Some(next);
         }
-        let at = env.agenda.earliest(|due| can_end_an_operation(env, faults, due))?;
+        let at = env.event_queue.earliest(|due| can_end_an_operation(env, faults, due))?;
         // Each check scans the whole agenda, so checks become rarer the longer the drain lasts.
         let ahead = at.0.saturating_add(at.since(self.from).0 / 8);
-        self.until = SimTime(ahead.min(self.from.0.saturating_add(LIMIT.0)));
-        if at <= self.until { env.agenda.advance(self.until) } else { None }
+        self.until = SimTime(ahead.min(self.from.0.saturating_add(MAX_DRAIN_TIME.0)));
+        if at <= self.until { env.event_queue.advance(self.until) } else { None }
     }
 }
 
-fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event, &RunTimer>) -> bool {
+fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event, &RequestTimeout>) -> bool {
     // A request that its client has given up still holds a place that others may wait for.
     let holds_places = env.config.node.coordination.admission.limit.is_some();
-    let is_awaited = |(op, attempt)| holds_places || env.waits.has(op, attempt);
+    let is_awaited = |(op, attempt)| holds_places || env.outstanding.contains(op, attempt);
     match due {
-        Due::Timer(&RunTimer::Client(op, attempt)) | Due::Event(&Event::Hedge(op, attempt)) => {
-            env.waits.has(op, attempt)
+        Due::Timer(&RequestTimeout::Client(op, attempt)) | Due::Event(&Event::Hedge(op, attempt)) => {
+            env.outstanding.contains(op, attempt)
         }
-        Due::Timer(&RunTimer::Node(node, timer)) => env.nodes[node.index()].timer_is_live(timer),
+        Due::Timer(&RequestTimeout::Node(node, timer)) => env.nodes[node.index()].timer_is_live(timer),
         Due::Event(&Event::BackgroundTimer { node, timer: BackgroundTimer::Deadline(request), .. }) => {
             env.nodes[node.index()].timer_is_live(Timer::Deadline(request))
         }
@@ -61,7 +61,7 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
         Due::Event(Event::Retransmit(_) | Event::ResendPacket { .. }) => env
             .held_messages()
             .any(|held| !held.header.op.is_background() && is_awaited((held.header.op, held.header.attempt))),
-        Due::Event(Event::Cpu { node, .. }) => env.backlogs[node.index()]
+        Due::Event(Event::CpuFree { node, .. }) => env.cpu_queues[node.index()]
             .iter()
             .any(|(_, waiting)| is_awaited((waiting.header.op, waiting.header.attempt))),
         Due::Event(Event::ReadBack(_) | Event::NoCoordinator(..) | Event::Retry(_) | Event::DiskFailed(_)) => true,
@@ -69,13 +69,13 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
         Due::Event(
             Event::BackgroundTimer { .. }
             | Event::Arrival(_)
-            | Event::Session(_)
-            | Event::Step { .. }
-            | Event::StepGoesOn { .. }
-            | Event::Repair(_)
+            | Event::SessionReady(_)
+            | Event::StartStep { .. }
+            | Event::ResumeStep { .. }
+            | Event::ContinueRepair(_)
             | Event::RecoveryPoll(_)
             | Event::StreamPoll
-            | Event::CheckSources
+            | Event::CheckJoinSources
             | Event::LoadEnds
             | Event::Measure(_),
         ) => false,

@@ -28,14 +28,14 @@ pub(super) enum Event {
         timer: BackgroundTimer,
     },
     /// The CPU of a node becomes free for a queued request. The event is ignored if the process has crashed meanwhile.
-    Cpu {
+    CpuFree {
         node: NodeId,
         incarnation: u32,
     },
     /// The next operation of an open-loop client group or a trace arrives.
     Arrival(GroupId),
     /// A closed-loop session begins its next operation.
-    Session(SessionId),
+    SessionReady(SessionId),
     /// The `write_then_read` operation in this slot of the pending operations starts its read.
     ReadBack(u32),
     /// A client learns that no node accepts the connection for this attempt.
@@ -45,17 +45,17 @@ pub(super) enum Event {
     /// The operation in this slot of the pending operations has finished its backoff, and retries.
     Retry(u32),
     /// A step of the script begins. `round` counts the step's repetitions from 0.
-    Step {
+    StartStep {
         step: u32,
         round: u32,
     },
     /// A step that waits before it takes effect looks again.
-    StepGoesOn {
+    ResumeStep {
         step: u32,
         round: u32,
     },
     /// The repair round with this number moves on to its next node.
-    Repair(u32),
+    ContinueRepair(u32),
     FaultEnds {
         fault: u32,
     },
@@ -67,28 +67,28 @@ pub(super) enum Event {
     /// Recomputes how much disk and network throughput range streaming takes from each node.
     StreamPoll,
     /// A joining node begins to stream, which fails if one of its sources is down.
-    CheckSources,
+    CheckJoinSources,
     /// Clients stop before `duration`, since the cluster has recovered.
     LoadEnds,
-    Measure(Measure),
+    Measure(MeasurementEvent),
 }
 
 /// An event that only serves measurement. It is not counted, so that a run has the same number of events with and
 /// without observers.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Measure {
+pub(super) enum MeasurementEvent {
     WindowOpens(u32),
     WindowCloses(u32),
     /// The first fault or change of members has begun.
-    BeforeEnds,
+    BeforeWindowEnds,
     /// A bucket of the timeline is over.
-    Bucket,
+    BucketEnds,
     /// An interval over which the nodes' loads are compared has ended.
-    LoadWindow,
+    LoadWindowEnds,
     /// A bucket of the series ends, and the next begins.
     SeriesBoundary,
     /// Checks whether the cluster has no work left, so that the cool-down can end early.
-    Settling,
+    SettlePoll,
 }
 
 /// A message in flight.
@@ -102,7 +102,7 @@ pub(super) struct Delivery {
 const _: () = assert!(size_of::<Event>() <= 72, "an event fits 72 bytes");
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum RunTimer {
+pub(super) enum RequestTimeout {
     /// A timeout of a request that a node coordinates.
     Node(NodeId, Timer),
     /// A client's timeout for an operation and attempt number.
@@ -170,7 +170,7 @@ fn reply_hash(outcome: Outcome, fastest: u32, versions: &[Version], contexts: Co
     for version in versions {
         hash = [version.hash(), version.write().0, version.stamp(), version.wire_bytes()].into_iter().fold(hash, mix);
         hash = version.clock().entries().iter().fold(hash, |hash, entry| mix(hash, of_dot(entry.actor, entry.counter)));
-        if let Some(dots) = version.scattered_set() {
+        if let Some(dots) = version.extra_dot_set() {
             hash = mix_dots(hash, dots, contexts);
         }
     }

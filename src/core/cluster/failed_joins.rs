@@ -6,7 +6,7 @@
 use crate::kernel::ids::NodeId;
 use crate::node::outputs::Input;
 use crate::protocol::admin::Admin;
-use crate::protocol::config::Commands;
+use crate::protocol::config::AdminCommandPolicy;
 
 use super::environment::Environment;
 use super::event::Event;
@@ -19,24 +19,24 @@ impl Script {
             &(Admin::Join(node), _) if env.config.node.transfer.source_crash_fails_join => Some((change, node)),
             _ => None,
         };
-        self.changes.keys().filter_map(join).collect()
+        self.pending_changes.keys().filter_map(join).collect()
     }
 
     /// If `node` is joining, schedules a check of its sources for when it begins to stream, since one may be down by then.
-    pub fn watch_sources(&self, env: &mut Environment<'_>, node: NodeId) {
+    pub fn schedule_source_check(&self, env: &mut Environment<'_>, node: NodeId) {
         if self.fallible_joins(env).iter().any(|&(_, joiner)| joiner == node)
-            && let Some(at) = env.nodes[node.index()].transfers().streams_at()
+            && let Some(at) = env.nodes[node.index()].transfers().streaming_starts_at()
         {
-            env.agenda.schedule(at.max(env.now), Event::CheckSources);
+            env.event_queue.schedule(at.max(env.now), Event::CheckJoinSources);
         }
     }
 
     /// Withdraws each join that still needs a range from a crashed node.
     #[cold]
-    pub fn check_sources(&mut self, env: &mut Environment<'_>) {
+    pub fn fail_joins_with_crashed_source(&mut self, env: &mut Environment<'_>) {
         for (change, joiner) in self.fallible_joins(env) {
             let Some(source) = crashed_source(env, change, joiner) else { continue };
-            let Some(place) = self.changes.remove(&change) else { continue };
+            let Some(place) = self.pending_changes.remove(&change) else { continue };
             let step = self.moves[place].step;
             let names = &env.config.node_names;
             let why = format!(
@@ -45,20 +45,20 @@ impl Script {
                 Admin::Join(joiner).described(names),
                 names[source.index()]
             );
-            self.notice(env.config, step, &why);
+            self.add_notice(env.config, step, &why);
             env.dispatch(self, joiner, Input::Admin(Admin::Leave(joiner)));
             // The move gets no end time, or the failure would be measured as a quick join.
             self.failed_joins.push(step);
-            self.end_command(env, step);
+            self.finish_command(env, step);
         }
     }
 }
 
 fn crashed_source(env: &mut Environment<'_>, change: u32, joiner: NodeId) -> Option<NodeId> {
-    let placement = env.placement_of(joiner);
+    let placement = env.node_placement(joiner);
     let step = placement.step.as_ref().filter(|step| step.changes == [change] && env.processes.is_up(joiner))?;
     // A forced join takes a range from any live replica, like Cassandra's with `consistent.rangemovement=false`.
-    let is_strict = env.config.node.membership.commands != Commands::Forced;
+    let is_strict = env.config.node.membership.commands != AdminCommandPolicy::Forced;
     let sources = env.nodes[joiner.index()].transfers().awaited_sources(env.now, joiner, step, is_strict);
     sources.into_iter().find(|node| env.processes.is_down(*node) && !placement.leaving.contains(node))
 }

@@ -9,14 +9,14 @@ use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::FaultId;
 use crate::node::outputs::{BackgroundTimer, Input};
-use crate::protocol::config::{CrashedPeers, Deletes, Flush};
+use crate::protocol::config::{CrashVisibility, Deletes, Flush};
 use crate::protocol::disk::DiskFate;
 
 use super::config::{Action, Fault, Load, RunConfig, WipeWhat};
 use super::environment::Environment;
 use super::event::Event;
 use super::outcome::FaultResult;
-use super::processes::{State, Waiting};
+use super::processes::{DeferredInput, ProcessState};
 use super::script::Script;
 use super::slow_disks;
 
@@ -65,8 +65,8 @@ impl Faults {
             client_counter: None,
         });
         self.active.insert(number);
-        script.windows.on_disturbance(env);
-        script.windows.on_step_begins(env, step);
+        script.windows.on_disruption_start(env);
+        script.windows.on_step_start(env, step);
         if env.interest.faults {
             env.observe(&Observation::FaultBegins { step });
         }
@@ -76,7 +76,7 @@ impl Faults {
         self.begun[number as usize].counters = nodes.map(|&node| (node, counter(env, fault, node))).collect();
         self.begun[number as usize].client_counter = Some(counter_of_clients(env, fault));
         env.on_connections_changed(script);
-        script.check_sources(env);
+        script.fail_joins_with_crashed_source(env);
         if matches!(fault, Fault::Wipe { .. }) {
             self.end(env, script, number);
         } else if let Some(lasts) = lasts {
@@ -97,7 +97,7 @@ impl Faults {
         fault.counters.clear();
         self.active.remove(&number);
         fault.client_counter = None;
-        env.record(u64::from(number), u64::from(step), 5 << 56);
+        env.record_in_digest(u64::from(number), u64::from(step), 5 << 56);
         // Observers are notified first, so that they see the end of the fault before its consequences.
         if env.interest.faults {
             env.observe(&Observation::FaultEnds { step, had_effect: self.hits(env, number) > 0 });
@@ -105,14 +105,14 @@ impl Faults {
         self.transition(env, script, number, Transition::Ends);
         env.on_connections_changed(script);
         if env.config.steps[step as usize].turn.is_none_or(|turn| turn.is_last) {
-            script.windows.on_step_ends(env, env.config.first_turn(step));
+            script.windows.on_step_end(env, env.config.first_turn(step));
         }
-        script.windows.on_disturbance_over(env);
-        script.step_over(env, step);
+        script.windows.on_disruption_end(env);
+        script.finish_step(env, step);
     }
 
     /// Whether no fault is active.
-    pub fn are_over(&self) -> bool {
+    pub fn all_ended(&self) -> bool {
         self.active.is_empty()
     }
 
@@ -166,7 +166,7 @@ impl Faults {
                         Fault::Slow { storage, .. } => Some(*storage),
                         _ => None,
                     });
-                    let affected = slow_disks::set_factor(env, node, factors.product());
+                    let affected = slow_disks::set_slowdown(env, node, factors.product());
                     self.begun[number as usize].hits += if transition == Transition::Begins { affected } else { 0 };
                 }
                 match transition {
@@ -192,7 +192,7 @@ impl Faults {
             (Fault::Skew { nodes, clients, by }, transition) => {
                 let by = if transition == Transition::Begins { *by } else { -by };
                 for group in clients {
-                    env.client_clocks[group.index()].ahead += by;
+                    env.client_clocks[group.index()].offset_ns += by;
                 }
                 for &node in nodes {
                     move_clock(env, script, node, by);
@@ -215,7 +215,7 @@ impl Faults {
     /// Shuts a node down as Cassandra's `disk_failure_policy: stop` does: it tells its peers, closes the connections of
     /// its clients, and loses nothing. It stays down until the fault of its disk ends.
     #[cold]
-    pub fn stop_for_disk(&mut self, env: &mut Environment<'_>, script: &mut Script, node: NodeId) {
+    pub fn stop_on_disk_error(&mut self, env: &mut Environment<'_>, script: &mut Script, node: NodeId) {
         let is_its_error = |number: &&u32| {
             let fault = fault_of(env.config, self.begun[**number as usize].step);
             matches!(fault, Fault::DiskError { nodes, .. } if nodes.contains(&node))
@@ -229,14 +229,14 @@ impl Faults {
         if self.stopped_disks.insert((step, node)) {
             let at = env.now.since(SimTime::ZERO).as_secs();
             let why = format!("{name} shut down at {at:.3} s for a disk error (`cluster.storage.stops_on_error`)");
-            script.notice(env.config, step, &why);
+            script.add_notice(env.config, step, &why);
         }
         env.end_quiescence();
         notify_peers(env, script, &[node], true);
         crash_and_disconnect(env, node, DiskFate::Kept, number, false);
         script.repairs.on_crash(env, node);
         env.on_connections_changed(script);
-        script.check_sources(env);
+        script.fail_joins_with_crashed_source(env);
     }
 
     pub fn is_load(&self, config: &RunConfig, number: u32) -> bool {
@@ -244,12 +244,15 @@ impl Faults {
     }
 
     /// Combines the active `load` steps: their rate factors multiply, and the largest hot-key share applies.
-    pub fn load(&self, config: &RunConfig) -> Option<Load> {
+    pub fn combined_load(&self, config: &RunConfig) -> Option<Load> {
         let loads = self.active.iter().filter_map(|number| match fault_of(config, self.begun[*number as usize].step) {
             Fault::Load(load) => Some(*load),
             _ => None,
         });
-        loads.reduce(|left, right| Load { factor: left.factor * right.factor, hot: left.hot.max(right.hot) })
+        loads.reduce(|left, right| Load {
+            factor: left.factor * right.factor,
+            hot_key_fraction: left.hot_key_fraction.max(right.hot_key_fraction),
+        })
     }
 
     /// Whether a fault that has begun is a pause, at whose end a process handles what has arrived meanwhile.
@@ -276,12 +279,12 @@ impl Faults {
     pub fn restart(&mut self, env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId]) {
         for &node in nodes {
             while env.processes.is_down(node)
-                && let Some(fault) = env.processes.stopped_by(node)
+                && let Some(fault) = env.processes.stopping_fault(node)
             {
                 resume(env, script, node, fault);
                 // The crash is over when all its nodes have restarted. A restart mends no disk.
                 let is_crash = matches!(fault_of(env.config, self.begun[fault as usize].step), Fault::Crash { .. });
-                if is_crash && !env.processes.has_stopped_by(fault) {
+                if is_crash && !env.processes.any_stopped_by(fault) {
                     self.end(env, script, fault);
                 }
             }
@@ -301,7 +304,7 @@ impl Faults {
     fn hits(&self, env: &Environment<'_>, number: u32) -> u64 {
         // The hits of a disk are its errors, also if it has stopped its node.
         let is_disk = matches!(fault_of(env.config, self.begun[number as usize].step), Fault::DiskError { .. });
-        let missed = if is_disk { 0 } else { env.processes.hits(number, |node| env.passed_over(node)) };
+        let missed = if is_disk { 0 } else { env.processes.fault_hits(number, |node| env.skipped_request_count(node)) };
         let hits = self.begun[number as usize].hits + self.growth(env, number);
         hits + missed + env.transport.network.hits(FaultId(number))
     }
@@ -361,8 +364,10 @@ fn counter(env: &Environment<'_>, fault: &Fault, node: NodeId) -> u64 {
 /// began under a changed load.
 fn counter_of_clients(env: &Environment<'_>, fault: &Fault) -> u64 {
     match fault {
-        Fault::Skew { clients, .. } => clients.iter().map(|group| env.client_clocks[group.index()].skewed_stamps).sum(),
-        Fault::Load(_) => env.loaded_operations,
+        Fault::Skew { clients, .. } => {
+            clients.iter().map(|group| env.client_clocks[group.index()].skewed_timestamps).sum()
+        }
+        Fault::Load(_) => env.load_step_operations,
         Fault::Crash { .. }
         | Fault::Wipe { .. }
         | Fault::Pause { .. }
@@ -382,10 +387,10 @@ fn count_unflushed_hints(env: &mut Environment<'_>, node: NodeId) {
 
 /// Crashes a node, and returns what that has hit. A silent crash is a loss of power, which closes no connection.
 fn crash_and_disconnect(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32, is_silent: bool) -> u64 {
-    let in_flight = env.requests_closed_with(node);
+    let in_flight = env.requests_aborted_by_crash(node);
     let hits = crash(env, node, disk, fault);
     if is_silent {
-        env.processes.lose_power(node);
+        env.processes.power_off(node);
     } else {
         for request in in_flight {
             env.close_connection(node, request);
@@ -408,12 +413,12 @@ fn notify_peers(env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId]
 /// Crashes a node's process, or prolongs its outage if it is down. Returns how many keys, hints and requests it loses.
 fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) -> u64 {
     if env.processes.is_down(node) {
-        env.processes.keep_down(node, fault, env.passed_over(node));
+        env.processes.extend_outage(node, fault, env.skipped_request_count(node));
         if disk != DiskFate::Lost {
             return 0;
         }
         let holder = &mut env.nodes[node.index()];
-        holder.gauge_age_of_hints(env.now);
+        holder.record_hint_age(env.now);
         let lost = u64::from(holder.table().len()) + holder.wipe(&mut env.shared);
         notify_data_lost(env, node, Some(disk));
         return lost;
@@ -425,7 +430,7 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) ->
             env.notify_arrived(&delivery, Reception::ReceiverDown);
         }
     }
-    let queued = env.backlogs[node.index()].drain(..).count();
+    let queued = env.cpu_queues[node.index()].drain(..).count();
     let holder = &mut env.nodes[node.index()];
     let requests = queued + holder.requests_open() + holder.operations_in_storage().count();
     let keys = u64::from(holder.table().len());
@@ -434,8 +439,8 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) ->
     holder.stats = holder.stats_at(env.now);
     let hints = holder.crash(&mut env.shared, disk);
     let keys = if disk == DiskFate::Lost { keys } else { holder.stats.keys_undone - undone_before };
-    env.processes.crash(env.now, node, fault, env.passed_over(node));
-    env.waits.forget_orphans_of(node);
+    env.processes.crash(env.now, node, fault, env.skipped_request_count(node));
+    env.outstanding.remove_node_orphans(node);
     env.on_process_changed(node);
     notify_data_lost(env, node, Some(disk));
     keys + hints + requests as u64
@@ -444,7 +449,7 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) ->
 fn pause(env: &mut Environment<'_>, node: NodeId, fault: u32) {
     // A crashed process cannot be paused.
     if !env.processes.is_down(node) {
-        env.processes.pause(node, fault, env.passed_over(node));
+        env.processes.pause(node, fault, env.skipped_request_count(node));
         env.on_process_changed(node);
     }
 }
@@ -452,9 +457,9 @@ fn pause(env: &mut Environment<'_>, node: NodeId, fault: u32) {
 /// Ends a crash or a pause of a node. A crashed process restarts, and a paused process handles everything that has
 /// queued up. The process stays stopped if another fault still stops it.
 fn resume(env: &mut Environment<'_>, script: &mut Script, node: NodeId, fault: u32) {
-    let Some(was) = env.processes.release(node, fault, env.passed_over(node)) else { return };
+    let Some(was) = env.processes.remove_fault(node, fault, env.skipped_request_count(node)) else { return };
     if was == State::Down {
-        env.forget_peers(node);
+        env.reset_reachability(node);
         env.processes.admit_clients_at(node, env.now, env.now + env.config.node.membership.admits_clients_after);
     }
     env.on_process_changed(node);
@@ -471,7 +476,7 @@ fn resume(env: &mut Environment<'_>, script: &mut Script, node: NodeId, fault: u
             Waiting::Cpu => env.on_cpu_free(script, node, env.processes.incarnation(node)),
             Waiting::Command(input) => env.dispatch(script, node, input),
             Waiting::BackgroundTimer { incarnation, timer } => {
-                env.events += 1;
+                env.event_count += 1;
                 env.fire_timer(script, node, incarnation, timer);
             }
         }
@@ -498,7 +503,7 @@ fn wipe(env: &mut Environment<'_>, node: NodeId, what: &WipeWhat, fault: u32) ->
         keys.retain(|_| stream.chance(*fraction));
     }
     if *what == WipeWhat::All {
-        holder.gauge_age_of_hints(env.now);
+        holder.record_hint_age(env.now);
         holder.wipe(&mut env.shared);
     } else {
         holder.wipe_keys(&mut env.shared, &keys);

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use crate::kernel::ids::NodeId;
 use crate::protocol::admin::Admin;
-use crate::ring::Step;
+use crate::ring::RingTransition;
 
 use super::config::Action;
 use super::environment::Environment;
-use super::processes::State;
+use super::processes::ProcessState;
 use super::script::{Script, step_name};
 
 /// Returns a notice for each incomplete membership change, which says what the change is waiting for.
 pub(super) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String> {
-    let waiting = script.put_off.iter().filter(|begun| begun.stops(env.config).is_empty()).map(|begun| {
+    let waiting = script.deferred.iter().filter(|begun| begun.nodes_to_drain(env.config).is_empty()).map(|begun| {
         let cause = match env.config.steps[begun.step as usize].action {
             Action::Admin { command: Admin::Join(_), .. } => "it is waiting for a seed (`cluster.membership.seeds`)",
             _ => "the new node has not announced itself yet (`cluster.membership.replacement_wait`)",
@@ -21,21 +21,24 @@ pub(super) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
         format!("{} was not complete when the run ended: {cause}", described(env, begun.step))
     });
     let waiting: Vec<String> = waiting.collect();
-    if script.changes.is_empty() {
+    if script.pending_changes.is_empty() {
         return waiting;
     }
     let step = env.newest_placement().and_then(|placement| placement.step.clone());
     let notice = |(change, &place): (&u32, &usize)| {
         let cause = match &step {
             Some(step) if step.changes.contains(change) => obstacle(env, step),
-            Some(step) if script.changes.contains_key(&step.change) => {
-                format!("it is queued behind {}", described(env, script.moves[script.changes[&step.change]].step))
+            Some(step) if script.pending_changes.contains_key(&step.change) => {
+                format!(
+                    "it is queued behind {}",
+                    described(env, script.moves[script.pending_changes[&step.change]].step)
+                )
             }
             _ => "gossip has not spread it".into(),
         };
         format!("{} was not complete when the run ended: {cause}", described(env, script.moves[place].step))
     };
-    script.changes.iter().map(notice).chain(waiting).collect()
+    script.pending_changes.iter().map(notice).chain(waiting).collect()
 }
 
 fn described(env: &Environment<'_>, step: u32) -> String {
@@ -46,15 +49,15 @@ fn described(env: &Environment<'_>, step: u32) -> String {
 }
 
 /// Describes what keeps the pending replicas of a membership change from receiving all their ranges.
-fn obstacle(env: &Environment<'_>, step: &Step) -> String {
+fn obstacle(env: &Environment<'_>, step: &RingTransition) -> String {
     let is_stopped = |node: &NodeId| !env.processes.is_up(*node);
     let mut late: BTreeSet<NodeId> = step.gainers.iter().copied().collect();
-    late.retain(|node| env.shared.changes.ready(step.to, *node).is_none());
+    late.retain(|node| env.shared.changes.ready_entry(step.to, *node).is_none());
     let stopped: BTreeSet<NodeId> = late.iter().copied().filter(is_stopped).collect();
     if !stopped.is_empty() {
         return format!(
             "it is waiting for {} to receive ranges; a `leave` or a `restart` unblocks it",
-            listed(env, &stopped)
+            format_node_list(env, &stopped)
         );
     }
     let awaited = step.moves.iter().filter(|moved| {
@@ -64,7 +67,7 @@ fn obstacle(env: &Environment<'_>, step: &Step) -> String {
         awaited.filter_map(|moved| step.before.as_ref().map(|ring| ring.replicas_of(moved.segment, ring.replicas())));
     let stopped: BTreeSet<NodeId> = sources.filter(|owners| owners.iter().all(is_stopped)).flatten().copied().collect();
     if !stopped.is_empty() {
-        return format!("it is waiting for ranges that only {} can send", listed(env, &stopped));
+        return format!("it is waiting for ranges that only {} can send", format_node_list(env, &stopped));
     }
 
     let mut unaware = late.clone();
@@ -72,15 +75,18 @@ fn obstacle(env: &Environment<'_>, step: &Step) -> String {
     if late.is_empty() {
         "all ranges have arrived, but gossip has not yet told all nodes".into()
     } else if !unaware.is_empty() {
-        format!("gossip has not reached {}", listed(env, &unaware))
+        format!("gossip has not reached {}", format_node_list(env, &unaware))
     } else if env.config.node.membership.handoff_ticks.is_some() {
-        format!("ranges reach {} only a few at a time (`cluster.membership.handoff_ticks`)", listed(env, &late))
+        format!(
+            "ranges reach {} only a few at a time (`cluster.membership.handoff_ticks`)",
+            format_node_list(env, &late)
+        )
     } else {
-        format!("it is waiting for ranges to arrive at {}", listed(env, &late))
+        format!("it is waiting for ranges to arrive at {}", format_node_list(env, &late))
     }
 }
 
-pub(super) fn listed(env: &Environment<'_>, nodes: &BTreeSet<NodeId>) -> String {
+pub(super) fn format_node_list(env: &Environment<'_>, nodes: &BTreeSet<NodeId>) -> String {
     const SHOWN: usize = 5;
     let names: Vec<String> = nodes.iter().take(SHOWN).map(|node| name_with_state(env, node)).collect();
     match nodes.len().saturating_sub(SHOWN) {
@@ -91,9 +97,9 @@ pub(super) fn listed(env: &Environment<'_>, nodes: &BTreeSet<NodeId>) -> String 
 
 fn name_with_state(env: &Environment<'_>, node: &NodeId) -> String {
     let state = match env.processes.state(*node) {
-        State::Up => "",
-        State::Down => " (down)",
-        State::Paused => " (paused)",
+        ProcessState::Up => "",
+        ProcessState::Down => " (down)",
+        ProcessState::Paused => " (paused)",
     };
     format!("{}{state}", env.config.node_names[node.index()])
 }

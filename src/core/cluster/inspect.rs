@@ -15,7 +15,7 @@ use super::known_keys::Literal;
 use super::outcome::StepResult;
 
 /// Formats a value in the notation of scripts.
-pub(super) fn text_of(config: &RunConfig, value: &Value) -> String {
+pub(super) fn format_value(config: &RunConfig, value: &Value) -> String {
     match value {
         Value::Tombstone => "deleted".into(),
         Value::Blob(number) => format!("#{number}"),
@@ -53,7 +53,7 @@ fn texts(config: &RunConfig, versions: &[Version]) -> Vec<String> {
     let mut texts: Vec<String> = versions
         .iter()
         .filter(|version| *version.value() != Value::Tombstone)
-        .map(|version| text_of(config, version.value()))
+        .map(|version| format_value(config, version.value()))
         .collect();
     sort::ascending(&mut texts);
     texts
@@ -61,7 +61,7 @@ fn texts(config: &RunConfig, versions: &[Version]) -> Vec<String> {
 
 /// Merges the clocks of versions into the form that scripts use: the greatest counter of each node, over all of the
 /// node's epochs.
-pub(super) fn clock_of(versions: &[Version], scheme: Scheme) -> BTreeMap<NodeId, u32> {
+pub(super) fn merged_clock(versions: &[Version], scheme: Scheme) -> BTreeMap<NodeId, u32> {
     let mut clock = BTreeMap::new();
     for version in versions {
         let past = version.clock().entries().iter().map(|entry| (entry.actor, entry.counter));
@@ -75,7 +75,7 @@ pub(super) fn clock_of(versions: &[Version], scheme: Scheme) -> BTreeMap<NodeId,
     clock
 }
 
-pub(super) fn names(config: &RunConfig, nodes: &[NodeId]) -> String {
+pub(super) fn format_node_names(config: &RunConfig, nodes: &[NodeId]) -> String {
     let names: Vec<&str> = nodes.iter().map(|node| config.node_names[node.index()].as_str()).collect();
     format!("[{}]", names.join(", "))
 }
@@ -85,7 +85,7 @@ pub(super) fn actor_name(config: &RunConfig, node: NodeId) -> &str {
     config.node_names.get(node.index()).map_or("client", String::as_str)
 }
 
-pub(super) fn clock_text(config: &RunConfig, clock: &BTreeMap<NodeId, u32>) -> String {
+pub(super) fn format_clock(config: &RunConfig, clock: &BTreeMap<NodeId, u32>) -> String {
     let entries: Vec<String> =
         clock.iter().map(|(node, counter)| format!("{}: {counter}", actor_name(config, *node))).collect();
     format!("{{{}}}", entries.join(", "))
@@ -99,7 +99,7 @@ fn differs<T: PartialEq>(broken: &mut Vec<String>, what: &str, expected: &T, see
 
 /// Fills in the result of a scripted operation: the values in the response, and each deviation from what the step
 /// expects.
-pub(super) fn judge(config: &RunConfig, result: &mut StepResult, answer: &Siblings) {
+pub(super) fn check_operation_result(config: &RunConfig, result: &mut StepResult, answer: &Siblings) {
     result.values = texts(config, answer);
     let Some(expect) = &config.steps[result.step as usize].expect else { return };
     let mut broken = Vec::new();
@@ -115,8 +115,8 @@ pub(super) fn judge(config: &RunConfig, result: &mut StepResult, answer: &Siblin
     }
     if let Some(expected) = &expect.context {
         let expected: BTreeMap<NodeId, u32> = expected.iter().copied().collect();
-        let seen = clock_of(answer, config.node.versioning.scheme);
-        differs(&mut broken, "context", &expected, &seen, |clock| clock_text(config, clock));
+        let seen = merged_clock(answer, config.node.versioning.scheme);
+        differs(&mut broken, "context", &expected, &seen, |clock| format_clock(config, clock));
     }
     if let Some((least, most)) = expect.latency
         && let Some(latency) = result.latency
@@ -146,10 +146,10 @@ pub(super) fn judge(config: &RunConfig, result: &mut StepResult, answer: &Siblin
 fn judge_versions(config: &RunConfig, broken: &mut Vec<String>, expected: &[ExpectedVersion], answer: &Siblings) {
     let scheme = config.node.versioning.scheme;
     let fits = |expected: &ExpectedVersion, version: &Version| {
-        literal_text(config, &expected.value) == text_of(config, version.value())
+        literal_text(config, &expected.value) == format_value(config, version.value())
             && expected.clock.as_ref().is_none_or(|clock| {
                 let clock: BTreeMap<NodeId, u32> = clock.iter().copied().collect();
-                clock == clock_of(from_ref(version), scheme)
+                clock == merged_clock(from_ref(version), scheme)
             })
             && expected
                 .dot
@@ -171,17 +171,17 @@ fn judge_versions(config: &RunConfig, broken: &mut Vec<String>, expected: &[Expe
             .map(|version| {
                 let dot = version.dot();
                 let name = actor_name(config, dot.actor.node());
-                let clock = clock_text(config, &clock_of(from_ref(version), scheme));
-                format!("{} {clock} dot {name}:{}", text_of(config, version.value()), dot.counter)
+                let clock = format_clock(config, &merged_clock(from_ref(version), scheme));
+                format!("{} {clock} dot {name}:{}", format_value(config, version.value()), dot.counter)
             })
             .collect();
         broken.push(format!("versions: missing {missing} of {} expected; got: {}", expected.len(), seen.join("; ")));
     }
 }
 
-/// Runs an `inspect` step. The result lists how the nodes' state deviates from the step's expectation, or describes
+/// Runs an `run_inspect_step` step. The result lists how the nodes' state deviates from the step's expectation, or describes
 /// that state if the step expects nothing.
-pub(super) fn inspect(env: &mut Environment<'_>, step: u32, what: Inspect) -> StepResult {
+pub(super) fn run_inspect_step(env: &mut Environment<'_>, step: u32, what: Inspect) -> StepResult {
     let Some(expect) = &env.config.steps[step as usize].expect else {
         return StepResult { step, values: describe_state(env, what), ..StepResult::default() };
     };
@@ -194,17 +194,19 @@ pub(super) fn inspect(env: &mut Environment<'_>, step: u32, what: Inspect) -> St
             }
             if let Some(expected) = &expect.list {
                 let seen = preference_list(env, key, expected.len());
-                differs(&mut broken, "list", expected, &seen, |nodes| names(env.config, nodes));
+                differs(&mut broken, "list", expected, &seen, |nodes| format_node_names(env.config, nodes));
             }
         }
         Inspect::Node(node) => {
             if let Some(expected) = &expect.members {
-                let seen = env.placement_of(node).ring.members().to_vec();
-                differs(&mut broken, "members", &sorted(expected), &seen, |nodes| names(env.config, nodes));
+                let seen = env.node_placement(node).ring.members().to_vec();
+                differs(&mut broken, "members", &sorted(expected), &seen, |nodes| format_node_names(env.config, nodes));
             }
             if let Some(expected) = &expect.suspects {
                 let seen: Vec<NodeId> = env.nodes[node.index()].suspects().collect();
-                differs(&mut broken, "suspects", &sorted(expected), &seen, |nodes| names(env.config, nodes));
+                differs(&mut broken, "suspects", &sorted(expected), &seen, |nodes| {
+                    format_node_names(env.config, nodes)
+                });
             }
         }
     }
@@ -214,7 +216,7 @@ pub(super) fn inspect(env: &mut Environment<'_>, step: u32, what: Inspect) -> St
 /// The first nodes of a key's preference list, as the first node in service sees it.
 pub(super) fn preference_list(env: &mut Environment<'_>, key: KeyId, length: usize) -> Vec<NodeId> {
     let viewer = env.serving.iter().position(|&serves| serves).unwrap_or(0);
-    let placement = env.placement_of(NodeId(viewer as u32));
+    let placement = env.node_placement(NodeId(viewer as u32));
     placement.ring.list(env.shared.keys.segment(key)).iter().take(length).copied().collect()
 }
 
@@ -223,27 +225,30 @@ pub(super) fn describe_state(env: &mut Environment<'_>, what: Inspect) -> Vec<St
     let config = env.config;
     match what {
         Inspect::Key(key) => {
-            let copies = env.nodes[..env.members].iter().filter(|node| !node.versions(key).is_empty()).map(|node| {
+            let copies = env.nodes[..env.node_count].iter().filter(|node| !node.versions(key).is_empty()).map(|node| {
                 let values: Vec<String> =
-                    node.versions(key).iter().map(|version| text_of(config, version.value())).collect();
+                    node.versions(key).iter().map(|version| format_value(config, version.value())).collect();
                 format!("{} has {}", config.node_names[node.id().index()], values.join(", "))
             });
             let hints = hints_of(env, key).into_iter().map(|(node, owners)| {
-                format!("{} has hints for {}", config.node_names[node.index()], names(config, &owners))
+                format!("{} has hints for {}", config.node_names[node.index()], format_node_names(config, &owners))
             });
             copies.chain(hints).collect()
         }
         Inspect::Node(node) => {
-            let members = env.placement_of(node).ring.members().to_vec();
+            let members = env.node_placement(node).ring.members().to_vec();
             let suspects: Vec<NodeId> = env.nodes[node.index()].suspects().collect();
-            vec![format!("members {}", names(config, &members)), format!("suspects {}", names(config, &suspects))]
+            vec![
+                format!("members {}", format_node_names(config, &members)),
+                format!("suspects {}", format_node_names(config, &suspects)),
+            ]
         }
     }
 }
 
 fn inspect_copies(env: &Environment<'_>, broken: &mut Vec<String>, key: KeyId, expect: &StepExpect) {
     let config = env.config;
-    let real = &env.nodes[..env.members];
+    let real = &env.nodes[..env.node_count];
     for (value, copies) in expect.copies.iter().flatten() {
         let wanted = literal_text(config, value);
         let running = real.iter().filter(|node| !env.processes.is_down(node.id()));
@@ -260,7 +265,7 @@ fn inspect_copies(env: &Environment<'_>, broken: &mut Vec<String>, key: KeyId, e
 /// Maps each node that holds hints for a key to the replicas that the hints are meant for.
 fn hints_of(env: &Environment<'_>, key: KeyId) -> BTreeMap<NodeId, Vec<NodeId>> {
     let mut seen: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
-    for node in &env.nodes[..env.members] {
+    for node in &env.nodes[..env.node_count] {
         for (at, _) in node.hints().iter().filter(|(at, _)| at.key == key) {
             seen.entry(node.id()).or_default().push(at.owner);
         }
@@ -276,7 +281,8 @@ fn inspect_hints(env: &Environment<'_>, broken: &mut Vec<String>, key: KeyId, ex
     let expected = expected.iter().map(|(node, owners)| (*node, sorted(owners))).collect();
     differs(broken, "hints", &expected, &seen, |hints| {
         let name = |node: &NodeId| &env.config.node_names[node.index()];
-        let each = hints.iter().map(|(node, owners)| format!("{}: {}", name(node), names(env.config, owners)));
+        let each =
+            hints.iter().map(|(node, owners)| format!("{}: {}", name(node), format_node_names(env.config, owners)));
         format!("{{{}}}", each.collect::<Vec<_>>().join(", "))
     });
 }

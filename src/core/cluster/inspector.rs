@@ -10,7 +10,7 @@ use crate::protocol::config::{Config, Idle, Stage};
 use crate::protocol::operation::RequestId;
 use crate::protocol::stats::Stats;
 use crate::ring::{Directory, View};
-use crate::store::{Hints, InitialValues, Roots, Table};
+use crate::store::{Hints, InitialValues, MerkleRoots, Table};
 use crate::version::Version;
 
 /// A read-only view of the current state of all nodes.
@@ -23,7 +23,7 @@ pub struct Inspector<'a> {
 
 impl<'a> Inspector<'a> {
     #[inline]
-    pub(crate) fn of(self, node: NodeId) -> Inspected<'a> {
+    pub(crate) fn node(self, node: NodeId) -> Inspected<'a> {
         Inspected(&self.nodes[node.index()])
     }
 
@@ -84,7 +84,7 @@ impl<'a> Inspected<'a> {
     }
 
     /// The incrementally updated roots of the node's Merkle trees; `None` if the node has not needed them lately.
-    pub fn roots(self) -> Option<&'a Roots> {
+    pub fn roots(self) -> Option<&'a MerkleRoots> {
         self.0.roots()
     }
 
@@ -147,17 +147,17 @@ impl<'a> Inspected<'a> {
     /// Whether the node has stopped sending writes to a joining node, because `joiner` has been unresponsive for too
     /// long.
     pub(crate) fn has_forgotten(self, config: &Config, now: SimTime, joiner: NodeId) -> bool {
-        self.0.has_forgotten(config, now, joiner)
+        self.0.has_given_up_on_joiner(config, now, joiner)
     }
 
     /// Whether the node is still coordinating a request.
-    pub(crate) fn is_open(self, request: RequestId) -> bool {
+    pub(crate) fn is_request_pending(self, request: RequestId) -> bool {
         self.0.timer_is_live(Timer::Deadline(request))
     }
 
     /// The stage of the storage access that is in progress in a slot.
-    pub(crate) fn stage_in(self, slot: u32) -> Stage {
-        self.0.stage_in(slot)
+    pub(crate) fn storage_stage(self, slot: u32) -> Stage {
+        self.0.slot_stage(slot)
     }
 
     /// The state of the node's machine, such as slowdowns, disk errors and clock skew.
@@ -171,8 +171,8 @@ impl<'a> Inspected<'a> {
     }
 
     /// Whether the node sends the final data of an anti-entropy exchange, after which the peer sends nothing back.
-    pub(crate) fn sends_last(self, peer: NodeId, op: OpId) -> bool {
-        self.0.sends_last(peer, op)
+    pub(crate) fn sends_final_exchange_data(self, peer: NodeId, op: OpId) -> bool {
+        self.0.is_in_final_send(peer, op)
     }
 
     /// The number of requests that the node is coordinating now.

@@ -10,7 +10,7 @@ use crate::node::Node;
 use crate::node::shared::Shared;
 use crate::protocol::config::QuorumSettingsId;
 use crate::ring::{Directory, View};
-use crate::store::initial::{InitialValues, Make, NO_VALUE};
+use crate::store::initial::{InitialValues, NOT_PRELOADED, VersionFactory};
 use crate::version::{Clock, Dot, Entry, MergeRule, Parts, Scheme, SetValue, VALUE_BYTES_MAX, Value, Version, WriteId};
 use crate::workload::config::{Arrival, Data, GroupConfig, KeyChoice};
 
@@ -18,16 +18,21 @@ use super::config::{Action, RunConfig};
 use super::known_keys::{FirstValue, Literal, Place};
 
 /// Places the keys of the scenario and gives their initial values to all their replicas.
-pub(super) fn place(config: &RunConfig, shared: &mut Shared, view: &View, nodes: &mut [Node]) -> Rc<InitialValues> {
+pub(super) fn place_and_preload(
+    config: &RunConfig,
+    shared: &mut Shared,
+    view: &View,
+    nodes: &mut [Node],
+) -> Rc<InitialValues> {
     let placement = shared.placement(view);
-    let mut positions = config.precomputed.hashes(config);
+    let mut positions = config.precomputed.key_hashes(config);
     if config.sample > 1 {
-        super::sampled_keys::spread(config, &shared.layout, &placement.ring, &mut positions);
+        super::sampled_keys::spread_evenly(config, &shared.layout, &placement.ring, &mut positions);
         for node in nodes.iter_mut() {
-            node.weigh_hints(&config.keys.weights);
+            node.set_hint_weights(&config.keys.weights);
         }
     }
-    for (key, place) in config.keys.places() {
+    for (key, place) in config.keys.explicit_positions() {
         positions[key.index()] = match place {
             Place::Hash => continue,
             Place::At(position) => position,
@@ -39,15 +44,15 @@ pub(super) fn place(config: &RunConfig, shared: &mut Shared, view: &View, nodes:
     }
     shared.keys = Directory::new(&shared.layout, positions);
     shared.keys.weights = config.keys.weights.clone();
-    let mut segments = vec![NO_VALUE; config.keys.preloaded()];
-    for key in config.keys.first_values().flat_map(|(keys, _)| keys).map(KeyId) {
+    let mut segments = vec![NOT_PRELOADED; config.keys.preloaded()];
+    for key in config.keys.initial_value_ranges().flat_map(|(keys, _)| keys).map(KeyId) {
         segments[key.index()] = shared.keys.segment(key);
     }
     let copies = copies(config, placement.ring.replicas());
     let values = Rc::new(InitialValues::new(segments, copies, Rc::clone(&placement.ring), maker(config)));
-    let counts = values.counts(nodes.len());
+    let counts = values.key_counts_by_node(nodes.len());
     for (node, count) in nodes.iter_mut().zip(counts) {
-        node.begin_with(&values, count);
+        node.set_initial_values(&values, count);
     }
     values
 }
@@ -90,7 +95,7 @@ fn keys_of(group: &GroupConfig) -> Vec<KeyId> {
 }
 
 /// Creates a key during the run, and places it on the ring at the hash of its generated name.
-pub(super) fn new_key(config: &RunConfig, shared: &mut Shared) -> KeyId {
+pub(super) fn create_key(config: &RunConfig, shared: &mut Shared) -> KeyId {
     let name = config.keys.name(KeyId(shared.keys.len()));
     let position = shared.layout.position(name.as_bytes());
     shared.keys.add(&shared.layout, position)
@@ -104,14 +109,14 @@ enum Source {
 }
 
 /// Returns the function that creates the initial version of a key on demand.
-fn maker(config: &RunConfig) -> Make {
+fn maker(config: &RunConfig) -> VersionFactory {
     let sizes: Vec<Rc<Sampler>> = config.groups.iter().map(|group| Rc::new(group.value_size.compile())).collect();
     let source = |first: &FirstValue| match first {
         FirstValue::Literal(literal) => Source::Literal(literal.clone(), literal_size(config, literal)),
         FirstValue::OfGroup(id) => Source::Group(config.groups[id.index()].data, Rc::clone(&sizes[id.index()])),
     };
     let sources: Vec<(u32, Source)> =
-        config.keys.first_values().map(|(keys, first)| (keys.end, source(first))).collect();
+        config.keys.initial_value_ranges().map(|(keys, first)| (keys.end, source(first))).collect();
     let draws = Keyed::new(config.seed);
     let scheme = config.node.versioning.scheme;
     let recorded = recorded_sizes(config);

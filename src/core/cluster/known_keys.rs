@@ -8,7 +8,7 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use crate::kernel::ids::{GroupId, KeyId, NodeId};
-use crate::kernel::weights::{Stratum, Weights};
+use crate::kernel::weights::{KeyWeights, Stratum};
 
 /// How the position of a key on the ring is determined.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,7 +51,7 @@ pub struct KnownKeys {
     /// The ranges of keys that share an initial value. Maps the first key id of a range to its exclusive end and an
     /// index into `values`.
     firsts: BTreeMap<u32, (u32, usize)>,
-    pub(crate) weights: Weights,
+    pub(crate) weights: KeyWeights,
 }
 
 impl KnownKeys {
@@ -108,7 +108,7 @@ impl KnownKeys {
     }
 
     /// Iterates over the keys whose ring position the scenario sets explicitly.
-    pub(super) fn places(&self) -> impl Iterator<Item = (KeyId, Place)> {
+    pub(super) fn explicit_positions(&self) -> impl Iterator<Item = (KeyId, Place)> {
         self.places.iter().map(|(key, place)| (*key, *place))
     }
 
@@ -119,7 +119,7 @@ impl KnownKeys {
     }
 
     /// Iterates over the ranges of key ids that share an initial value, in ascending order.
-    pub(super) fn first_values(&self) -> impl Iterator<Item = (Range<u32>, &FirstValue)> {
+    pub(super) fn initial_value_ranges(&self) -> impl Iterator<Item = (Range<u32>, &FirstValue)> {
         self.firsts.iter().map(|(&first, &(end, value))| (first..end, &self.values[value]))
     }
 
@@ -159,7 +159,7 @@ impl KnownKeys {
 
     /// Makes these keys a sample. `strata` cover the numbered keys, and any other key stands for `sample` real ones.
     pub fn set_sample(&mut self, strata: Vec<Stratum>, sample: u32) {
-        self.weights = Weights { strata, sample: sample.into() };
+        self.weights = KeyWeights { strata, default_weight: sample.into() };
     }
 
     /// The numbered keys of a sample; empty in a full run.
@@ -170,7 +170,7 @@ impl KnownKeys {
     /// The number of real keys that a key stands for.
     #[inline]
     pub fn weight(&self, key: KeyId) -> u64 {
-        self.weights.of(key)
+        self.weights.weight(key)
     }
 
     /// Sets the position of a key on the ring.

@@ -1,7 +1,7 @@
 //! Reads the levels of the nodes wherever a window or a bucket begins or ends, if an observer asks for them.
 
 use super::environment::Environment;
-use super::observation::{Levels, Observation, Totals};
+use super::observation::{GaugeSnapshot, Observation, Totals};
 use crate::kernel::ids::NodeId;
 use crate::node::Node;
 
@@ -9,8 +9,9 @@ impl Environment<'_> {
     /// Reports the beginning or the end of a window or a bucket, after the levels that led up to it.
     pub fn observe_boundary(&mut self, build: impl for<'t> Fn(&'t Totals<'t>) -> Observation<'t>) {
         if self.interest.levels {
-            let peaks = self.nodes[..self.members].iter_mut().map(Node::take_peaks).collect();
-            let levels = Levels { peaks, stored_keys: self.keys_of_members(), views: self.views.take_levels(self.now) };
+            let peaks = self.nodes[..self.node_count].iter_mut().map(Node::take_peaks).collect();
+            let levels =
+                GaugeSnapshot { peaks, stored_keys: self.keys_of_members(), views: self.views.take_gauges(self.now) };
             self.observe(&Observation::Levels(&levels));
         }
         self.observe_totals(build);

@@ -49,5 +49,5 @@ mod views;
 mod waits;
 mod windows;
 
-pub use drain::LIMIT as DRAIN_LIMIT;
+pub use drain::MAX_DRAIN_TIME as DRAIN_LIMIT;
 pub use simulation::{Simulation, run};

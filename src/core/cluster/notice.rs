@@ -53,7 +53,7 @@ impl Notice {
 
     /// Sets the subject.
     #[must_use]
-    pub fn about(self, subject: NoticeSubject) -> Notice {
+    pub fn with_subject(self, subject: NoticeSubject) -> Notice {
         Notice { subject: Some(subject), ..self }
     }
 }
@@ -121,24 +121,26 @@ pub enum NoticeKind {
 /// What a notice does to the answer, which decides where it stands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Weight {
+pub enum NoticeSeverity {
     /// It is the first of the warnings.
-    Voids,
+    Critical,
     /// It is a warning.
-    Weakens,
+    Warning,
     /// It stands in the details.
-    Informs,
+    Info,
 }
 
 impl NoticeKind {
     /// A notice weakens the answer unless it is known to be harmless.
-    pub fn weight(self) -> Weight {
+    pub fn severity(self) -> NoticeSeverity {
         use NoticeKind::*;
         match self {
-            Untested | IneffectiveFaults => Weight::Voids,
-            Unrecovered | Saturated | RoughRecovery | Gap | IdleField | ForgottenSessions | Other => Weight::Weakens,
+            Untested | IneffectiveFaults => NoticeSeverity::Critical,
+            Unrecovered | Saturated | RoughRecovery | Gap | IdleField | ForgottenSessions | Other => {
+                NoticeSeverity::Warning
+            }
             Skipped | PartialQuorum | OfOtherSettings | Remark | DerivedDefault | FewIneffectiveFaults
-            | Unguaranteed | Assumption | Unnoticed => Weight::Informs,
+            | Unguaranteed | Assumption | Unnoticed => NoticeSeverity::Info,
         }
     }
 }
@@ -154,7 +156,7 @@ pub struct NoticeKinds {
 
 impl NoticeKinds {
     /// Records the kind of a notice, and returns the notice.
-    pub fn tag(&mut self, kind: NoticeKind, notice: String) -> String {
+    pub fn record_kind(&mut self, kind: NoticeKind, notice: String) -> String {
         if kind != NoticeKind::Other {
             self.kinds.insert(notice.clone(), kind);
         }
@@ -166,12 +168,12 @@ impl NoticeKinds {
         if let Some(subject) = notice.subject {
             self.subjects.insert(notice.text.clone(), subject);
         }
-        self.tag(notice.kind, notice.text)
+        self.record_kind(notice.kind, notice.text)
     }
 
     /// Returns the notice with this text, with its recorded kind and subject.
     pub fn notice(&self, text: &str) -> Notice {
-        Notice { kind: self.of(text), text: text.into(), subject: self.subjects.get(text).cloned() }
+        Notice { kind: self.kind_of(text), text: text.into(), subject: self.subjects.get(text).cloned() }
     }
 
     /// The notices that have a subject.
@@ -180,7 +182,7 @@ impl NoticeKinds {
     }
 
     /// The kind of a notice.
-    pub fn of(&self, notice: &str) -> NoticeKind {
+    pub fn kind_of(&self, notice: &str) -> NoticeKind {
         self.kinds.get(notice).copied().unwrap_or(NoticeKind::Other)
     }
 

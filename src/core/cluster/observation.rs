@@ -12,7 +12,7 @@ use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{self, Leg, MessageFate};
-use crate::node::ended_wait::EndedWait;
+use crate::node::ended_wait::CompletedWait;
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, LocalMessage, Output};
@@ -66,7 +66,7 @@ pub struct Finished<'a> {
 /// The end of a read of several keys. Each of its gets is reported as an operation of its own.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-pub struct MultiGetEnd {
+pub struct MultiGetResult {
     pub group: GroupId,
     pub session: SessionId,
     /// A bit mask of the measurement windows that were open when the multi-get was due.
@@ -107,7 +107,7 @@ pub enum Observation<'a> {
         key: KeyId,
         /// A bit mask of the measurement windows that were open when the operation was due.
         windows: u64,
-        resend: Resend,
+        resend: ResendKind,
     },
     /// A policy has chosen the consistency level of a request.
     LevelChosen {
@@ -215,7 +215,7 @@ pub enum Observation<'a> {
     LoadWindow {
         totals: &'a Totals<'a>,
     },
-    MultiGetEnded(&'a MultiGetEnd),
+    MultiGetEnded(&'a MultiGetResult),
     /// The `put` of an update was refused, and is about to be reported as finished. The update begins again with `get`
     /// after a backoff of `after`.
     UpdateRestarts {
@@ -250,7 +250,7 @@ pub enum Observation<'a> {
         bucket: u32,
     },
     /// A window or a bucket of the series is about to begin or end.
-    Levels(&'a Levels),
+    Levels(&'a GaugeSnapshot),
     /// A join, a leave or a replacement is complete.
     MembersChanged(Admin),
 }
@@ -258,23 +258,23 @@ pub enum Observation<'a> {
 /// The levels of the cluster since they were last reported.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Levels {
+pub struct GaugeSnapshot {
     /// By node.
     pub(crate) peaks: Vec<Peaks>,
     /// Of each member, in the order of their numbers.
     pub(crate) stored_keys: Vec<(NodeId, u64)>,
-    pub(crate) views: ViewLevels,
+    pub(crate) views: ViewGauges,
 }
 
 /// How far the views of the running members agree at the end of some time.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
-pub(crate) struct ViewLevels {
+pub(crate) struct ViewGauges {
     pub agreement: f64,
     /// The lowest agreement in that time.
     pub agreement_min: f64,
-    pub rings: u64,
+    pub distinct_views: u64,
     /// The share that know all announced changes.
-    pub informed: f64,
+    pub informed_fraction: f64,
 }
 
 /// One step of a node's state machine: an input, and the outputs that it caused. The node may be a coordinator inside a
@@ -282,13 +282,13 @@ pub(crate) struct ViewLevels {
 #[derive(Clone, Copy, Debug)]
 pub struct NodeStep<'a> {
     /// The node after the step.
-    pub here: Inspected<'a>,
+    pub node: Inspected<'a>,
     pub input: &'a Input,
     /// The [`Header::number`] of the input, if it is a message from the network.
     pub(crate) message_number: Option<u32>,
-    pub(crate) ended_wait: Option<EndedWait>,
+    pub(crate) ended_wait: Option<CompletedWait>,
     pub outputs: &'a [Output],
-    pub local: &'a [LocalMessage],
+    pub local_messages: &'a [LocalMessage],
     /// The replica placement that follows from the node's membership view after the step.
     pub placement: &'a Rc<Placement>,
     pub changes: &'a ChangeLog,
@@ -296,13 +296,13 @@ pub struct NodeStep<'a> {
     /// The protocol configuration, with the replication factor that is currently in force.
     pub(crate) protocol: &'a Config,
     /// Whether disk latency is not modelled.
-    pub is_instant: bool,
+    pub has_instant_storage: bool,
     pub nodes: Inspector<'a>,
 }
 
 /// What happened when a client wanted to retry or hedge a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Resend {
+pub enum ResendKind {
     /// The client retries after a backoff of `after`.
     Retry {
         after: Span,
@@ -322,18 +322,18 @@ pub struct Ending<'a> {
     pub up: &'a [bool],
     /// The replica placement of the most up-to-date membership view; `None` if the ring began without members.
     pub placement: Option<&'a Placement>,
-    pub network: &'a network::Totals,
+    pub network: &'a network::TrafficTotals,
     /// The number of messages that have arrived, not counting messages from a node to itself.
     pub arrived: u64,
     /// The number of messages that are still in flight.
     pub under_way: u64,
     pub unfinished: &'a [UnfinishedOperation],
     /// Where the work of clients still waits, if it does.
-    pub backlog: Option<Queue>,
+    pub backlog: Option<BacklogKind>,
     /// Whether each node is down after a crash, as opposed to running or paused.
     pub(crate) crashed: &'a [bool],
     /// Whether each node has yet to learn of a membership change that is in force in `placement`.
-    pub(crate) has_old_ring: &'a [bool],
+    pub(crate) has_stale_ring: &'a [bool],
     pub(crate) writes_in_flight: &'a WritesInFlight,
 }
 
@@ -343,7 +343,7 @@ pub(crate) type WritesInFlight = Map<KeyId, Vec<(NodeId, Version)>>;
 /// A place where requests wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Queue {
+pub enum BacklogKind {
     Storage,
     Cpu,
     Network,
@@ -352,7 +352,7 @@ pub enum Queue {
     /// Operations that clients have put off until late in the cool-down.
     Clients,
     /// Membership changes whose last step was too late for gossip to spread it.
-    Moves,
+    MembershipChanges,
     /// Gossip that waits in the network while the views of the members differ.
     Gossip,
     /// Hints that were stored too late in the cool-down for a scan to deliver them.
@@ -391,7 +391,7 @@ pub enum Reception {
 pub struct Totals<'a> {
     /// The statistics of each node, indexed by node.
     pub nodes: &'a [Stats],
-    pub network: &'a network::Totals,
+    pub network: &'a network::TrafficTotals,
     /// The total time for which each link with limited bandwidth has been busy.
     pub links: &'a [Span],
     /// The share of pairs of running members that have the same membership view.

@@ -9,17 +9,17 @@ use crate::kernel::time::SimTime;
 use crate::node::outputs::Input;
 use crate::store::InitialValues;
 
-use super::environment::{Environment, Listener};
+use super::environment::{Environment, NodeListener};
 use super::event::Delivery;
 use super::outcome::UnfinishedOperation;
-use super::processes::State;
+use super::processes::ProcessState;
 
 impl Environment<'_> {
     /// Notifies the observers of the initial value of every key. These values are created on demand, so this is skipped
     /// unless an observer asks for them.
-    pub fn notify_first_values(&mut self, values: &InitialValues) {
+    pub fn notify_initial_values(&mut self, values: &InitialValues) {
         if self.observers.iter().any(|observer| observer.interest().operations && observer.wants_first_values()) {
-            for (key, version) in values.keys().filter_map(|key| Some((key, values.of(key)?))) {
+            for (key, version) in values.keys().filter_map(|key| Some((key, values.get(key)?))) {
                 self.observe(&Observation::FirstValue { key, version });
             }
         }
@@ -32,7 +32,7 @@ impl Environment<'_> {
     /// Tells when the operation was due that is reported next: series need it, and so does the window `before`.
     #[inline(always)]
     pub fn observe_due(&mut self, at: SimTime, windows: u64) {
-        if !self.config.series.is_empty() || windows & self.before != 0 {
+        if !self.config.series.is_empty() || windows & self.before_window_mask != 0 {
             self.notify_due(at);
         }
     }
@@ -50,14 +50,14 @@ impl Environment<'_> {
 
     /// Notifies all observers of the observation that `build` makes from the current state of the nodes.
     pub fn observe_nodes<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> Observation<'t>) {
-        let observation = build(Inspector { nodes: &self.nodes[..self.members], keys: &self.shared.keys });
+        let observation = build(Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys });
         notify_all(self.observers, self.now, &observation);
     }
 
     /// Notifies the observers that an operation, or the get or put within an update, has finished.
     #[inline(always)]
     pub fn observe_finished<'t>(&'t mut self, build: impl FnOnce(Inspector<'t>) -> Finished<'t>) {
-        let finished = build(Inspector { nodes: &self.nodes[..self.members], keys: &self.shared.keys });
+        let finished = build(Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys });
         notify_all(self.observers, self.now, &Observation::Finished(&finished));
     }
 
@@ -80,33 +80,34 @@ impl Environment<'_> {
     }
 
     /// Notifies the observers of the replica placement that follows from a node's membership view.
-    pub fn notify_placed(&mut self, node: NodeId) {
-        let placement = self.placement_of(node);
+    pub fn notify_placement(&mut self, node: NodeId) {
+        let placement = self.node_placement(node);
         self.observe_nodes(|nodes| Observation::Placed { placement: &placement, nodes });
     }
 
     /// Notifies the observers of the final state.
-    pub fn notify_over(&mut self, unfinished: &[UnfinishedOperation]) {
+    pub fn notify_run_end(&mut self, unfinished: &[UnfinishedOperation]) {
         if !self.interest.changes {
             return;
         }
-        // This reads the agenda, so it must precede `take_deliveries`.
-        let backlog = super::settling::backlog(self);
-        let deliveries = self.take_deliveries();
-        let (arrived, under_way) = self.arrived_and_under_way(&deliveries);
+        // This reads the agenda, so it must precede `drain_scheduled_deliveries`.
+        let backlog = super::settling::remaining_backlog(self);
+        let deliveries = self.drain_scheduled_deliveries();
+        let (arrived, under_way) = self.arrived_and_in_flight_counts(&deliveries);
         let writes_in_flight = self.writes_in_flight(&deliveries);
-        let crashed =
-            Vec::from_iter((0..self.members as u32).map(|node| self.processes.state(NodeId(node)) == State::Down));
-        let up: Vec<bool> = (0..self.members as u32).map(|node| self.processes.is_up(NodeId(node))).collect();
+        let crashed = Vec::from_iter(
+            (0..self.node_count as u32).map(|node| self.processes.state(NodeId(node)) == ProcessState::Down),
+        );
+        let up: Vec<bool> = (0..self.node_count as u32).map(|node| self.processes.is_up(NodeId(node))).collect();
         let placement = self.newest_placement();
         let mut has_old_ring = Vec::new();
         if let Some(newest) = &placement {
             has_old_ring.extend(
-                (0..self.members as u32).map(|node| self.placement_of(NodeId(node)).in_force != newest.in_force),
+                (0..self.node_count as u32).map(|node| self.node_placement(NodeId(node)).in_force != newest.in_force),
             );
         }
         let ending = Ending {
-            nodes: Inspector { nodes: &self.nodes[..self.members], keys: &self.shared.keys },
+            nodes: Inspector { nodes: &self.nodes[..self.node_count], keys: &self.shared.keys },
             up: &up,
             placement: placement.as_deref(),
             network: self.transport.network.totals(),
@@ -115,7 +116,7 @@ impl Environment<'_> {
             unfinished,
             backlog,
             crashed: &crashed,
-            has_old_ring: &has_old_ring,
+            has_stale_ring: &has_old_ring,
             writes_in_flight: &writes_in_flight,
         };
         notify_all(self.observers, self.now, &Observation::Over(&ending));
@@ -124,24 +125,24 @@ impl Environment<'_> {
     /// Passes an input to a node like `dispatch`, but shows the input and the outputs to the observers before the
     /// outputs take effect.
     #[inline(never)]
-    pub fn dispatch_observed(&mut self, listener: &mut impl Listener, node: NodeId, input: Input) {
-        let ended_wait = self.nodes[node.index()].wait_ended_by(&input);
+    pub fn dispatch_observed(&mut self, listener: &mut impl NodeListener, node: NodeId, input: Input) {
+        let ended_wait = self.nodes[node.index()].wait_completed_by(&input);
         self.nodes[node.index()].handle(&mut self.shared, self.now, input.clone(), &mut self.outputs);
-        let placement = self.placement_of(node);
+        let placement = self.node_placement(node);
         let keys = &self.shared.keys;
         let step = NodeStep {
-            here: Inspector { nodes: &self.nodes, keys }.of(node),
+            node: Inspector { nodes: &self.nodes, keys }.node(node),
             input: &input,
-            message_number: self.handled,
+            message_number: self.current_message,
             ended_wait,
             outputs: self.outputs.items(),
-            local: &self.outputs.local,
+            local_messages: &self.outputs.local,
             placement: &placement,
             changes: &self.shared.changes,
             geography: &self.shared.geography,
             protocol: &self.shared.config,
-            is_instant: self.shared.instant_storage,
-            nodes: Inspector { nodes: &self.nodes[..self.members], keys },
+            has_instant_storage: self.shared.instant_storage,
+            nodes: Inspector { nodes: &self.nodes[..self.node_count], keys },
         };
         for &observer in &self.step_observers {
             self.observers[observer].observe(self.now, &Observation::Handled(&step));
@@ -165,7 +166,7 @@ fn notify_all(observers: &mut [&mut dyn Observer], now: SimTime, observation: &O
 }
 
 /// The union of the observers' interests.
-pub(super) fn interest_of(interests: &[Interest]) -> Interest {
+pub(super) fn combined_interest(interests: &[Interest]) -> Interest {
     let mut interest = Interest::default();
     for wants in interests {
         interest.operations |= wants.operations;

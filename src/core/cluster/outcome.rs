@@ -84,14 +84,14 @@ pub struct UnfinishedOperation {
 /// When a group of clients was active.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub struct Activity {
+pub struct GroupActivity {
     pub from: SimTime,
     /// Until when operations arrived.
-    pub offered_to: SimTime,
+    pub offered_until: SimTime,
     /// Until when operations arrived or were in progress; `SimTime::MAX` if some never ended.
     pub to: SimTime,
     /// How many operations waited for an earlier one of their session or group, and for how long in all.
-    pub waited: (u64, Span),
+    pub lock_waits: (u64, Span),
 }
 
 /// When a property was violated, and what was involved.
@@ -122,7 +122,7 @@ pub struct RunEnd {
     /// When clients stopped; `None` without a duration.
     pub load_ended_at: Option<SimTime>,
     /// By group, without scripted clients.
-    pub activities: Vec<Activity>,
+    pub activities: Vec<GroupActivity>,
     /// The results of the script's operations and inspections, in the order in which they finished.
     pub steps: Vec<StepResult>,
     /// The steps of a short script, in the order in which they began.

@@ -100,16 +100,16 @@ impl LossRecovery {
         LossRecovery { rules, ..LossRecovery::default() }
     }
 
-    pub fn is_on(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.rules.is_some()
     }
 
-    pub fn held(&self) -> impl Iterator<Item = &Delivery> {
+    pub fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
         self.blocked.values().flat_map(|blocked| &blocked.packets).map(|packet| &packet.delivery)
     }
 
     /// Returns the directions between nodes in which nothing is sent until the next retransmission.
-    pub fn stalled(&self) -> impl Iterator<Item = Direction> {
+    pub fn stalled_directions(&self) -> impl Iterator<Item = Direction> {
         self.blocked.values().filter(|blocked| blocked.has_backed_off()).filter_map(Blocked::between_nodes)
     }
 
@@ -120,27 +120,27 @@ impl LossRecovery {
 
 impl Environment<'_> {
     /// Returns whether a message is neither lost nor behind a lost one. Otherwise its connection holds it.
-    pub(super) fn passes_losses(&mut self, delivery: &mut Delivery) -> bool {
-        let Some(rules) = self.losses.rules else { return true };
+    pub(super) fn try_pass_packet_loss(&mut self, delivery: &mut Delivery) -> bool {
+        let Some(rules) = self.loss_recovery.rules else { return true };
         let header = delivery.header;
         if header.from == header.to
-            || self.losses.released.remove(&header.number)
+            || self.loss_recovery.released.remove(&header.number)
             || self.transport.has_scripted_fate(&header, &delivery.message)
         {
             return true;
         }
         let ends = [header.from, header.to].map(|end| self.end_of(end, &header));
-        let open = self.losses.ids.get(&ends).copied().filter(|&id| self.stays_open(rules, id));
+        let open = self.loss_recovery.ids.get(&ends).copied().filter(|&id| self.stays_open(rules, id));
         if self.has_crashed_end(ends) {
             return true;
         }
-        let is_missing = open.is_some_and(|id| self.losses.get(id).has_backed_off())
+        let is_missing = open.is_some_and(|id| self.loss_recovery.get(id).has_backed_off())
             || self.transport.loses_packet(self.shared.draw_key(header.op), delivery, 0);
         if open.is_none() && !is_missing {
             return true;
         }
         let id = open.unwrap_or_else(|| self.block(ends, &header));
-        let blocked = self.losses.get(id);
+        let blocked = self.loss_recovery.get(id);
         let sequence = blocked.first + blocked.packets.len() as u64;
         let delivery = Delivery { message: delivery.message.take(), ..*delivery };
         blocked.packets.push_back(Packet { delivery, transmissions: 1, has_arrived: false });
@@ -152,9 +152,9 @@ impl Environment<'_> {
     /// packet whose loss was not noticed is retransmitted.
     #[cold]
     pub(super) fn resend_packet(&mut self, id: u64, sequence: Option<u64>) {
-        let Some(rules) = self.losses.rules.filter(|&rules| self.stays_open(rules, id)) else { return };
+        let Some(rules) = self.loss_recovery.rules.filter(|&rules| self.stays_open(rules, id)) else { return };
         let Some(sequence) = sequence.or_else(|| self.on_retransmission_timer(rules, id)) else { return };
-        let blocked = self.losses.get(id);
+        let blocked = self.loss_recovery.get(id);
         let packet = &mut blocked.packets[(sequence - blocked.first) as usize];
         let draws = self.shared.draw_key(packet.delivery.header.op);
         let is_lost = self.transport.loses_packet(draws, &packet.delivery, packet.transmissions);
@@ -164,20 +164,20 @@ impl Environment<'_> {
 
     /// Backs off and returns the packet to retransmit, unless the timer has been stopped or restarted.
     fn on_retransmission_timer(&mut self, rules: Connections, id: u64) -> Option<u64> {
-        let timer = self.losses.get(id).timer.filter(|timer| timer.due_at == self.now)?;
+        let timer = self.loss_recovery.get(id).timer.filter(|timer| timer.due_at == self.now)?;
         self.set_retransmission_timer(rules, id, timer.since);
-        self.losses.get(id).unnoticed.pop_first()
+        self.loss_recovery.get(id).unnoticed.pop_first()
     }
 
     fn set_retransmission_timer(&mut self, rules: Connections, id: u64, since: SimTime) {
-        let blocked = self.losses.get(id);
-        let due_at = self.now + rules.next_wait(self.now.since(since), blocked.round_trip);
+        let blocked = self.loss_recovery.get(id);
+        let due_at = self.now + rules.next_retransmit_delay(self.now.since(since), blocked.round_trip);
         blocked.timer = Some(Timer { since, due_at, has_backed_off: since < self.now });
-        self.agenda.schedule(due_at, Event::ResendPacket { connection: id, sequence: None });
+        self.event_queue.schedule(due_at, Event::ResendPacket { connection: id, sequence: None });
     }
 
     fn on_packet_due(&mut self, rules: Connections, id: u64, sequence: u64, is_missing: bool) {
-        let blocked = self.losses.blocked.get_mut(&id).expect("the caller found the connection");
+        let blocked = self.loss_recovery.blocked.get_mut(&id).expect("the caller found the connection");
         if is_missing {
             blocked.unnoticed.insert(sequence);
             if blocked.timer.is_none() {
@@ -190,7 +190,7 @@ impl Environment<'_> {
         // The acknowledgement of this packet shows the sender which earlier ones are missing.
         for lost in std::mem::take(&mut blocked.unnoticed) {
             let resend = Event::ResendPacket { connection: id, sequence: Some(lost) };
-            self.agenda.schedule(self.now + blocked.round_trip, resend);
+            self.event_queue.schedule(self.now + blocked.round_trip, resend);
         }
         let count = blocked.packets.iter().take_while(|packet| packet.has_arrived).count();
         let in_order: Vec<Packet> = blocked.packets.drain(..count).collect();
@@ -200,24 +200,25 @@ impl Environment<'_> {
         }
         for Packet { delivery, .. } in in_order {
             if self.has_expired(&delivery) {
-                self.lose_in_flight(&delivery);
+                self.drop_in_flight(&delivery);
             } else {
-                self.losses.released.insert(delivery.header.number);
-                self.agenda.schedule(self.now, Event::Deliver(delivery));
+                self.loss_recovery.released.insert(delivery.header.number);
+                self.event_queue.schedule(self.now, Event::Deliver(delivery));
             }
         }
     }
 
     /// Returns whether a connection is still blocked and retransmits. If it is due to be given up, its messages are lost.
     fn stays_open(&mut self, rules: Connections, id: u64) -> bool {
-        let Some(blocked) = self.losses.blocked.get(&id) else { return false };
+        let Some(blocked) = self.loss_recovery.blocked.get(&id) else { return false };
         let is_given_up = blocked.incarnations != self.incarnations_of(blocked.ends)
             || self.has_crashed_end(blocked.ends)
             || blocked.timer.is_some_and(|timer| self.now.since(timer.since) >= rules.give_up_after)
-            || blocked.has_backed_off() && blocked.between_nodes().is_some_and(|nodes| self.is_closed(rules, nodes));
+            || blocked.has_backed_off()
+                && blocked.between_nodes().is_some_and(|nodes| self.is_connection_closed(rules, nodes));
         if is_given_up {
             for packet in &self.unblock(id).packets {
-                self.lose_in_flight(&packet.delivery);
+                self.drop_in_flight(&packet.delivery);
             }
         }
         !is_given_up
@@ -237,16 +238,16 @@ impl Environment<'_> {
         if let Some((from, to)) = blocked.between_nodes() {
             self.shared.quiescent_links.on_fault(self.now, Some(&[from, to]), true);
         }
-        self.losses.last_id += 1;
-        let id = self.losses.last_id;
-        self.losses.ids.insert(ends, id);
-        self.losses.blocked.insert(id, blocked);
+        self.loss_recovery.last_id += 1;
+        let id = self.loss_recovery.last_id;
+        self.loss_recovery.ids.insert(ends, id);
+        self.loss_recovery.blocked.insert(id, blocked);
         id
     }
 
     fn unblock(&mut self, id: u64) -> Blocked {
-        let blocked = self.losses.blocked.remove(&id).expect("the caller found the connection");
-        self.losses.ids.remove(&blocked.ends);
+        let blocked = self.loss_recovery.blocked.remove(&id).expect("the caller found the connection");
+        self.loss_recovery.ids.remove(&blocked.ends);
         if let Some((from, to)) = blocked.between_nodes() {
             self.shared.quiescent_links.on_fault(self.now, Some(&[from, to]), false);
         }
@@ -255,7 +256,7 @@ impl Environment<'_> {
 
     fn end_of(&self, end: Endpoint, header: &Header) -> End {
         let Some(session) = end.as_client() else { return End::Node(end.as_node().expect("it is not a client")) };
-        let id = self.transport.group(session);
+        let id = self.transport.session_group(session);
         if self.config.groups.get(id.index()).is_some_and(|group| group.driver.reconnect.is_some()) {
             End::Driver(id, self.transport.network.region_of(end, id))
         } else {

@@ -4,7 +4,7 @@
 //! and computes the others, so its results do not depend on the cache.
 
 use crate::kernel::ids::KeyId;
-use crate::kernel::sampler::Samplers;
+use crate::kernel::sampler::SamplerCache;
 use crate::ring::{HashKind, Layout, Ring};
 
 use super::config::RunConfig;
@@ -18,7 +18,7 @@ const KEYS_MAX: u32 = 1 << 17;
 #[derive(Debug, Default)]
 pub struct Precomputed {
     hashes: Option<(HashKind, KnownKeys, Vec<u128>)>,
-    pub(super) delays: Samplers,
+    pub(super) delays: SamplerCache,
     ring: Option<(Layout, Ring)>,
 }
 
@@ -29,8 +29,10 @@ impl Precomputed {
         let general = [&network.within_rack, &network.between_regions, &network.client].into_iter().flatten();
         Precomputed {
             hashes: (config.keys.count() <= KEYS_MAX)
-                .then(|| (config.ring.hash, config.keys.clone(), config.precomputed.hashes(config))),
-            delays: Samplers::of(general.chain([&network.within_region]).flat_map(|delay| delay.legs.iter())),
+                .then(|| (config.ring.hash, config.keys.clone(), config.precomputed.key_hashes(config))),
+            delays: SamplerCache::from_dists(
+                general.chain([&network.within_region]).flat_map(|delay| delay.legs.iter()),
+            ),
             ring: None,
         }
     }
@@ -44,11 +46,11 @@ impl Precomputed {
 
     /// The layout of `config` and its initial ring, if the cache has them.
     pub(super) fn ring(&self, config: &RunConfig) -> Option<&(Layout, Ring)> {
-        self.ring.as_ref().filter(|(layout, _)| layout.is_of(&config.ring, &config.node.per_region))
+        self.ring.as_ref().filter(|(layout, _)| layout.matches_config(&config.ring, &config.node.per_region))
     }
 
     /// Returns the hash of each key's name, from the cache if it matches `config`.
-    pub(super) fn hashes(&self, config: &RunConfig) -> Vec<u128> {
+    pub(super) fn key_hashes(&self, config: &RunConfig) -> Vec<u128> {
         if let Some((hash, keys, hashes)) = &self.hashes
             && *hash == config.ring.hash
             && *keys == config.keys

@@ -9,7 +9,7 @@ use super::event::Delivery;
 
 /// The state of a process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum State {
+pub(super) enum ProcessState {
     Up,
     Down,
     /// The process is frozen. Its messages and timers wait until it resumes.
@@ -18,7 +18,7 @@ pub(super) enum State {
 
 /// A message or event that waits for a paused process.
 #[derive(Debug)]
-pub(super) enum Waiting {
+pub(super) enum DeferredInput {
     Message(Delivery),
     Timer(Timer),
     Command(Input),
@@ -43,7 +43,7 @@ struct Stop {
 struct Process {
     /// The number of crashes so far. Events that were scheduled by an earlier incarnation are ignored.
     incarnation: u32,
-    inbox: Vec<Waiting>,
+    inbox: Vec<DeferredInput>,
     stops: Vec<Stop>,
     /// Whether the latest crash was a power loss, so that the machine cannot even refuse connections.
     is_without_power: bool,
@@ -55,7 +55,7 @@ struct Process {
 #[derive(Debug)]
 pub(super) struct Processes {
     /// The state of each process. It is stored apart from `all` for speed, because every event reads a state.
-    states: Vec<State>,
+    states: Vec<ProcessState>,
     all: Vec<Process>,
     /// How often each fault took effect: the messages to processes that it stopped, plus the requests that skipped
     /// those nodes.
@@ -74,7 +74,7 @@ impl Processes {
             crashed_at: SimTime::ZERO,
         };
         Processes {
-            states: vec![State::Up; count],
+            states: vec![ProcessState::Up; count],
             all: (0..count).map(process).collect(),
             hits: Map::default(),
             starting: Vec::new(),
@@ -82,16 +82,16 @@ impl Processes {
     }
 
     #[inline]
-    pub fn state(&self, node: NodeId) -> State {
+    pub fn state(&self, node: NodeId) -> ProcessState {
         self.states[node.index()]
     }
 
     pub fn is_up(&self, node: NodeId) -> bool {
-        self.state(node) == State::Up
+        self.state(node) == ProcessState::Up
     }
 
     pub fn is_down(&self, node: NodeId) -> bool {
-        self.state(node) == State::Down
+        self.state(node) == ProcessState::Down
     }
 
     #[inline]
@@ -100,26 +100,26 @@ impl Processes {
     }
 
     /// Keeps a message or event until the process resumes.
-    pub fn hold(&mut self, node: NodeId, waiting: Waiting) {
+    pub fn defer(&mut self, node: NodeId, waiting: DeferredInput) {
         self.all[node.index()].inbox.push(waiting);
     }
 
     /// Counts a message to a crashed or paused process as an effect of the latest fault that stopped the process.
-    pub fn count_miss(&mut self, node: NodeId) {
+    pub fn record_missed_message(&mut self, node: NodeId) {
         if let Some(stop) = self.all[node.index()].stops.last() {
             *self.hits.entry(stop.fault).or_default() += 1;
         }
     }
 
     pub fn pause(&mut self, node: NodeId, fault: u32, passed_over: u64) {
-        self.states[node.index()] = State::Paused;
+        self.states[node.index()] = ProcessState::Paused;
         self.all[node.index()].stops.push(Stop { fault, passed_over });
     }
 
     /// Crashes a process and starts a new incarnation. The crash cancels any pause of the process.
     pub fn crash(&mut self, now: SimTime, node: NodeId, fault: u32, passed_over: u64) {
         let process = &mut self.all[node.index()];
-        self.states[node.index()] = State::Down;
+        self.states[node.index()] = ProcessState::Down;
         process.incarnation += 1;
         process.is_without_power = false;
         process.crashed_at = now;
@@ -133,22 +133,22 @@ impl Processes {
     /// The messages that wait for a paused process.
     pub fn held_messages(&self, node: NodeId) -> impl Iterator<Item = &Delivery> {
         self.all[node.index()].inbox.iter().filter_map(|waiting| match waiting {
-            Waiting::Message(delivery) => Some(delivery),
+            DeferredInput::Message(delivery) => Some(delivery),
             _ => None,
         })
     }
 
     /// Keeps a crashed process down until a further crash has ended too.
-    pub fn keep_down(&mut self, node: NodeId, fault: u32, passed_over: u64) {
+    pub fn extend_outage(&mut self, node: NodeId, fault: u32, passed_over: u64) {
         self.all[node.index()].stops.push(Stop { fault, passed_over });
     }
 
     /// Marks the machine of a crashed process as powered off until the restart.
-    pub fn lose_power(&mut self, node: NodeId) {
+    pub fn power_off(&mut self, node: NodeId) {
         self.all[node.index()].is_without_power = true;
     }
 
-    pub fn is_without_power(&self, node: NodeId) -> bool {
+    pub fn is_powered_off(&self, node: NodeId) -> bool {
         self.is_down(node) && self.all[node.index()].is_without_power
     }
 
@@ -162,38 +162,38 @@ impl Processes {
 
     /// The restarted processes that do not admit clients yet.
     #[inline]
-    pub fn starting(&self, now: SimTime) -> impl Iterator<Item = NodeId> {
+    pub fn starting_nodes(&self, now: SimTime) -> impl Iterator<Item = NodeId> {
         self.starting.iter().filter(move |(_, at)| now < *at).map(|(node, _)| *node)
     }
 
     /// Removes a fault from a process. Returns the former state if the process runs again.
-    pub fn release(&mut self, node: NodeId, fault: u32, passed_over: u64) -> Option<State> {
+    pub fn remove_fault(&mut self, node: NodeId, fault: u32, passed_over: u64) -> Option<ProcessState> {
         let process = &mut self.all[node.index()];
         let place = process.stops.iter().position(|stop| stop.fault == fault)?;
         let stop = process.stops.remove(place);
         // Requests that skipped the node while it was stopped count as effects of the fault.
         *self.hits.entry(fault).or_default() += passed_over - stop.passed_over;
-        process.stops.is_empty().then(|| std::mem::replace(&mut self.states[node.index()], State::Up))
+        process.stops.is_empty().then(|| std::mem::replace(&mut self.states[node.index()], ProcessState::Up))
     }
 
     /// Takes the messages, timers and commands that have queued up during a pause, oldest first.
-    pub fn take_inbox(&mut self, node: NodeId) -> Vec<Waiting> {
+    pub fn take_inbox(&mut self, node: NodeId) -> Vec<DeferredInput> {
         std::mem::take(&mut self.all[node.index()].inbox)
     }
 
     /// The last fault that stopped a process, if it is not running.
-    pub fn stopped_by(&self, node: NodeId) -> Option<u32> {
+    pub fn stopping_fault(&self, node: NodeId) -> Option<u32> {
         self.all[node.index()].stops.last().map(|stop| stop.fault)
     }
 
     /// Whether a fault still stops any process.
-    pub fn has_stopped_by(&self, fault: u32) -> bool {
+    pub fn any_stopped_by(&self, fault: u32) -> bool {
         self.all.iter().any(|process| process.stops.iter().any(|stop| stop.fault == fault))
     }
 
     /// Returns how often a crash or pause has taken effect so far. `passed_over` gives the current number of requests
     /// that have skipped a node.
-    pub fn hits(&self, fault: u32, passed_over: impl Fn(NodeId) -> u64) -> u64 {
+    pub fn fault_hits(&self, fault: u32, passed_over: impl Fn(NodeId) -> u64) -> u64 {
         let stops =
             self.all.iter().enumerate().flat_map(|(node, process)| process.stops.iter().map(move |s| (node, s)));
         let open = stops.filter(|(_, stop)| stop.fault == fault);
@@ -213,12 +213,16 @@ mod tests {
         let mut processes = Processes::new(2);
         processes.pause(NODE, 0, 0);
         processes.pause(NODE, 1, 5);
-        processes.hold(NODE, Waiting::BackgroundTimer { incarnation: 0, timer: BackgroundTimer::Gossip });
-        assert_eq!(processes.release(NODE, 0, 7), None, "the other pause still holds");
-        assert_eq!(processes.state(NODE), State::Paused);
-        assert_eq!(processes.release(NODE, 1, 7), Some(State::Paused));
+        processes.defer(NODE, DeferredInput::BackgroundTimer { incarnation: 0, timer: BackgroundTimer::Gossip });
+        assert_eq!(processes.remove_fault(NODE, 0, 7), None, "the other pause still holds");
+        assert_eq!(processes.state(NODE), ProcessState::Paused);
+        assert_eq!(processes.remove_fault(NODE, 1, 7), Some(ProcessState::Paused));
         assert!(processes.is_up(NODE) && processes.take_inbox(NODE).len() == 1);
-        assert_eq!((processes.hits(0, |_| 9), processes.hits(1, |_| 9)), (7, 2), "each counts from its beginning");
+        assert_eq!(
+            (processes.fault_hits(0, |_| 9), processes.fault_hits(1, |_| 9)),
+            (7, 2),
+            "each counts from its beginning"
+        );
     }
 
     #[test]
@@ -226,12 +230,12 @@ mod tests {
         let mut processes = Processes::new(2);
         processes.pause(NODE, 0, 0);
         processes.crash(SimTime::ZERO, NODE, 1, 0);
-        processes.count_miss(NODE);
+        processes.record_missed_message(NODE);
         assert_eq!(processes.incarnation(NODE), 1);
-        assert_eq!(processes.release(NODE, 0, 0), None, "nothing is left of the pause");
-        assert!(processes.is_down(NODE) && processes.has_stopped_by(1) && !processes.has_stopped_by(0));
-        assert_eq!(processes.hits(1, |_| 3), 4, "one message, and three requests up to now");
-        assert_eq!(processes.release(NODE, 1, 3), Some(State::Down));
-        assert_eq!(processes.stopped_by(NODE), None);
+        assert_eq!(processes.remove_fault(NODE, 0, 0), None, "nothing is left of the pause");
+        assert!(processes.is_down(NODE) && processes.any_stopped_by(1) && !processes.any_stopped_by(0));
+        assert_eq!(processes.fault_hits(1, |_| 3), 4, "one message, and three requests up to now");
+        assert_eq!(processes.remove_fault(NODE, 1, 3), Some(ProcessState::Down));
+        assert_eq!(processes.stopping_fault(NODE), None);
     }
 }

@@ -92,7 +92,7 @@ fn quiet_time(config: &RunConfig) -> Option<Span> {
 impl Environment<'_> {
     /// Postpones a periodic round if the cluster is quiescent. Returns whether the round was postponed.
     #[inline(never)]
-    pub(super) fn skips_round(&mut self, node: NodeId, incarnation: u32, timer: BackgroundTimer) -> bool {
+    pub(super) fn skip_round_if_quiescent(&mut self, node: NodeId, incarnation: u32, timer: BackgroundTimer) -> bool {
         if self.quiescence.since.is_none() && self.now >= self.quiescence.next_check_at {
             self.check_quiescence();
         }
@@ -108,8 +108,8 @@ impl Environment<'_> {
         self.quiescence.next_check_at = self.now + quiet_for;
         let lately = SimTime(self.now.0 - quiet_for.0 / 2);
         if self.quiescence.unsteady_count == 0
-            && self.views.are_equal()
-            && (0..self.members as u32).map(NodeId).all(|node| !self.is_about_to_suspect(node, lately))
+            && self.views.all_agree()
+            && (0..self.node_count as u32).map(NodeId).all(|node| !self.is_about_to_suspect(node, lately))
         {
             self.quiescence.since = Some(self.now);
             self.shared.quiescent_links.skips_rounds = true;
@@ -121,10 +121,10 @@ impl Environment<'_> {
         if !self.processes.is_up(node) || !matches!(self.config.node.detector, Detector::Phi { .. }) {
             return false;
         }
-        let placement = self.placement_of(node);
-        let watched = placement.watched(self.config.node.watches_joiners());
+        let placement = self.node_placement(node);
+        let watched = placement.monitored_nodes(self.config.node.monitors_joiners());
         let here = &self.nodes[node.index()];
-        let is_silent = |&peer: &NodeId| peer != node && here.trusts(peer) && here.heard_at(peer) < Some(since);
+        let is_silent = |&peer: &NodeId| peer != node && here.trusts(peer) && here.last_heard_at(peer) < Some(since);
         watched.contains(&node) && watched.iter().any(is_silent)
     }
 
@@ -156,7 +156,7 @@ impl Environment<'_> {
         let Some(since) = self.quiescence.since.take() else { return };
         self.shared.quiescent_links.skips_rounds = false;
         let lasted = self.now.since(since);
-        for node in (0..self.members).filter(|&node| self.processes.is_up(NodeId(node as u32))) {
+        for node in (0..self.node_count).filter(|&node| self.processes.is_up(NodeId(node as u32))) {
             self.nodes[node].skip_heartbeats(self.now, lasted);
         }
         for SkippedRound { node, incarnation, timer, due_at } in std::mem::take(&mut self.quiescence.skipped) {
@@ -168,7 +168,7 @@ impl Environment<'_> {
             // Heartbeats resume where they stopped. Other rounds keep their phase, which may be the result of an
             // earlier fault.
             let delay = period.map_or(lasted, |period| Span(self.now.since(due_at).0.next_multiple_of(period.0)));
-            self.agenda.schedule(due_at + delay, Event::BackgroundTimer { node, incarnation, timer });
+            self.event_queue.schedule(due_at + delay, Event::BackgroundTimer { node, incarnation, timer });
         }
     }
 }

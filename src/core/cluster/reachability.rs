@@ -39,7 +39,7 @@ impl Reachability {
     }
 
     /// Marks all peers as reachable from `node`, which is what a node assumes after a restart.
-    pub fn forget(&mut self, node: NodeId) {
+    pub fn reset(&mut self, node: NodeId) {
         let row = node.index() * self.nodes;
         self.reachable[row..row + self.nodes].fill(true);
     }

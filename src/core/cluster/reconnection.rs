@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::connections::Direction;
-use super::environment::{Environment, Listener};
+use super::environment::{Environment, NodeListener};
 use super::event::{Delivery, Event};
 use crate::kernel::time::SimTime;
 
@@ -24,30 +24,35 @@ impl Reconnections {
         self.0.is_empty()
     }
 
-    pub fn held(&self) -> impl Iterator<Item = &Delivery> {
+    pub fn held_messages(&self) -> impl Iterator<Item = &Delivery> {
         self.0.values().flat_map(|queue| &queue.requests)
     }
 
-    pub fn waiting(&self) -> impl Iterator<Item = Direction> {
+    pub fn pending_directions(&self) -> impl Iterator<Item = Direction> {
         self.0.keys().copied()
     }
 }
 
 impl Environment<'_> {
     /// Returns whether a message that no stalled connection holds has to wait for a new one.
-    pub(super) fn awaits_connection(&mut self, direction: Direction, delivery: &mut Delivery, is_cut: bool) -> bool {
+    pub(super) fn hold_until_reconnected(
+        &mut self,
+        direction: Direction,
+        delivery: &mut Delivery,
+        is_cut: bool,
+    ) -> bool {
         let Some(every) = self.config.network.reconnect_every else { return false };
-        let is_first = !self.stalls.reconnections.0.contains_key(&direction);
+        let is_first = !self.stalled_connections.reconnections.0.contains_key(&direction);
         let is_dead = [direction.0, direction.1].iter().any(|node| self.processes.is_down(*node));
         if is_first && !is_cut || is_dead || delivery.message.timeout(&self.shared.config).is_none() {
             return false;
         }
         if is_first {
-            self.agenda.schedule(self.now + every, Event::Retransmit(direction));
+            self.event_queue.schedule(self.now + every, Event::Retransmit(direction));
         }
         let incarnations = self.incarnations(direction);
         let new = Queue { connects_at: self.now + every, incarnations, requests: Vec::new() };
-        let queue = self.stalls.reconnections.0.entry(direction).or_insert(new);
+        let queue = self.stalled_connections.reconnections.0.entry(direction).or_insert(new);
         let waits = queue.incarnations == incarnations;
         if waits {
             queue.requests.push(Delivery { message: delivery.message.take(), ..*delivery });
@@ -56,8 +61,8 @@ impl Environment<'_> {
     }
 
     /// Drops the requests that have timed out, and delivers the others if the cut has healed.
-    pub(super) fn connect_if_due(&mut self, listener: &mut impl Listener, direction: Direction) {
-        let queues = &mut self.stalls.reconnections.0;
+    pub(super) fn connect_if_due(&mut self, listener: &mut impl NodeListener, direction: Direction) {
+        let queues = &mut self.stalled_connections.reconnections.0;
         let is_due = queues.get(&direction).is_some_and(|queue| queue.connects_at == self.now);
         let Some(every) = self.config.network.reconnect_every else { return };
         if !is_due {
@@ -67,17 +72,20 @@ impl Environment<'_> {
         for mut request in std::mem::take(&mut queue.requests) {
             let is_late = Some(self.now.since(request.sent_at)) > request.message.timeout(&self.shared.config);
             if is_late || queue.incarnations != self.incarnations(direction) {
-                self.lose_in_flight(&request);
+                self.drop_in_flight(&request);
             } else if self.is_cut(direction) {
                 queue.requests.push(request);
             } else {
-                self.arrived += 1;
+                self.arrived_count += 1;
                 self.deliver_to_node(listener, direction.1, &mut request);
             }
         }
         if !queue.requests.is_empty() {
-            self.agenda.schedule(self.now + every, Event::Retransmit(direction));
-            self.stalls.reconnections.0.insert(direction, Queue { connects_at: self.now + every, ..queue });
+            self.event_queue.schedule(self.now + every, Event::Retransmit(direction));
+            self.stalled_connections
+                .reconnections
+                .0
+                .insert(direction, Queue { connects_at: self.now + every, ..queue });
         }
     }
 }

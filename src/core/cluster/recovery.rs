@@ -23,7 +23,7 @@ const POLL_EVERY: Span = Span::from_ms(100);
 const POLLS_PER_WAIT: u64 = 200;
 
 /// The recoveries of a run, in the order in which their steps ended.
-pub(super) struct Recoveries {
+pub(super) struct RecoveryTracker {
     /// Whether recoveries are tracked at all, because a script step, the end of the load or a measurement window
     /// depends on them.
     is_wanted: bool,
@@ -58,18 +58,24 @@ struct HeldUp {
     found: Option<(usize, NodeId)>,
 }
 
-impl Recoveries {
-    pub fn new(config: &RunConfig) -> Recoveries {
+impl RecoveryTracker {
+    pub fn new(config: &RunConfig) -> RecoveryTracker {
         let is_wanted =
             config.awaits_recovery() || config.windows.iter().any(|window| window.span == WindowSpan::Recovery);
-        Recoveries { is_wanted, results: Vec::new(), pending_count: 0, open: BTreeMap::new(), held_up: BTreeMap::new() }
+        RecoveryTracker {
+            is_wanted,
+            results: Vec::new(),
+            pending_count: 0,
+            open: BTreeMap::new(),
+            held_up: BTreeMap::new(),
+        }
     }
 
-    pub fn are_over(&self) -> bool {
+    pub fn all_recovered(&self) -> bool {
         self.pending_count == 0
     }
 
-    pub fn on_step_begins(&mut self, now: SimTime, step: u32) {
+    pub fn on_step_start(&mut self, now: SimTime, step: u32) {
         if self.is_wanted {
             let repetition = Repetition { began_at: now, recovery: None, hinted_until: None, is_last: false };
             self.open.entry(step).or_default().push_back(repetition);
@@ -77,7 +83,7 @@ impl Recoveries {
     }
 
     /// Starts to poll for the recovery from a fault or membership change that has just ended.
-    pub fn begin(&mut self, env: &mut Environment<'_>, step: u32, is_last: bool) {
+    pub fn start_polling(&mut self, env: &mut Environment<'_>, step: u32, is_last: bool) {
         let Some(open) = self.open.get_mut(&step) else { return };
         let Some(ended) = open.get_mut(open.partition_point(|entry| entry.recovery.is_some())) else { return };
         let number = self.results.len() as u32;
@@ -104,7 +110,7 @@ impl Recoveries {
                 entry.hinted_until = Some(env.now);
             }
         }
-        let is_starting = env.processes.starting(env.now).any(|node| scope.nodes.contains(&node));
+        let is_starting = env.processes.starting_nodes(env.now).any(|node| scope.nodes.contains(&node));
         while let Some(&Repetition { began_at, recovery: Some(index), hinted_until: Some(until), is_last }) =
             open.front()
             && index <= number
@@ -154,8 +160,10 @@ impl Recoveries {
         let has_run = |node: NodeId| !env.processes.is_down(node) || env.processes.crashed_at(node) > began_at;
         let members_of = |side: &EndpointSet| {
             let members =
-                (0..env.members as u32).map(NodeId).filter(|node| env.serving[node.index()] && has_run(*node));
-            Vec::from_iter(members.filter(|node| side.has_node(*node, env.config.network.nodes[node.index()].region)))
+                (0..env.node_count as u32).map(NodeId).filter(|node| env.serving[node.index()] && has_run(*node));
+            Vec::from_iter(
+                members.filter(|node| side.contains_node(*node, env.config.network.nodes[node.index()].region)),
+            )
         };
         let mut separated = BTreeSet::new();
         for cut in cuts {
@@ -191,7 +199,7 @@ fn holds_hint(env: &Environment<'_>, (holder, owner): (usize, NodeId), until: Si
 
 /// The holder and the owner of a hint for one of `owners` that was stored by the time `until`.
 fn find_hint(env: &Environment<'_>, owners: &[NodeId], until: SimTime) -> Option<(usize, NodeId)> {
-    (0..env.members).filter(|holder| !env.nodes[*holder].hints().is_empty()).find_map(|holder| {
+    (0..env.node_count).filter(|holder| !env.nodes[*holder].hints().is_empty()).find_map(|holder| {
         let owners = env.nodes[holder].hints().owners().into_iter().filter(|owner| owners.contains(owner));
         owners.map(|owner| (holder, owner)).find(|pair| holds_hint(env, *pair, until))
     })
@@ -246,7 +254,7 @@ impl<'e, 'a> RecoveryScope<'e, 'a> {
         let (nodes, removed) = match (&step.action, step.turn) {
             (Action::Fault(_), Some(turn)) => {
                 let turns = steps[..=number as usize].iter();
-                let turns = turns.filter(|other| other.turn.is_some_and(|other| other.first == turn.first));
+                let turns = turns.filter(|other| other.turn.is_some_and(|other| other.first_step == turn.first_step));
                 let nodes = turns.flat_map(|other| match &other.action {
                     Action::Fault(fault) => fault.nodes(),
                     _ => &[],
@@ -267,12 +275,12 @@ impl<'e, 'a> RecoveryScope<'e, 'a> {
     }
 
     fn serving(&self) -> impl Iterator<Item = NodeId> {
-        (0..self.env.members as u32).map(NodeId).filter(|node| self.serves(*node))
+        (0..self.env.node_count as u32).map(NodeId).filter(|node| self.serves(*node))
     }
 
     fn covers(&self, node: NodeId, peer: NodeId) -> bool {
         (self.nodes.is_empty() || self.nodes.contains(&node) || self.nodes.contains(&peer))
-            && peer.index() < self.env.members
+            && peer.index() < self.env.node_count
             && self.serves(peer)
             && self.env.transport.network.reachable(Endpoint::node(node), Endpoint::node(peer), GroupId(0))
     }
@@ -282,7 +290,11 @@ impl<'e, 'a> RecoveryScope<'e, 'a> {
     }
 
     fn has_stall(&self) -> bool {
-        self.env.stalls.waiting().chain(self.env.losses.stalled()).any(|(node, peer)| self.covers(node, peer))
+        self.env
+            .stalled_connections
+            .retransmitting_directions()
+            .chain(self.env.loss_recovery.stalled_directions())
+            .any(|(node, peer)| self.covers(node, peer))
     }
 
     fn has_hint(&self, until: SimTime) -> bool {

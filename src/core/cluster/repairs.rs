@@ -6,14 +6,14 @@ use std::rc::Rc;
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
-use crate::node::anti_entropy::Order;
+use crate::node::anti_entropy::RepairRequest;
 use crate::node::outputs::Input;
-use crate::protocol::config::Commands;
+use crate::protocol::config::AdminCommandPolicy;
 
 use super::config::{Action, RunConfig};
 use super::environment::Environment;
 use super::event::Event;
-use super::incomplete_changes::listed;
+use super::incomplete_changes::format_node_list;
 use super::script::{Script, step_name};
 
 /// One pass of a `repair` step over its nodes. A repeated step has several rounds.
@@ -41,25 +41,25 @@ pub(super) struct Repairs {
 impl Repairs {
     /// Records that a node has finished its part of the rolling repair with the id `order`, and schedules the next
     /// node. `missed` has the peers that it could not repair with.
-    pub fn on_over(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]) {
+    pub fn on_node_finished(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]) {
         let Some(round) = self.rounds.get_mut(&order) else { return };
         let node = round.at.take();
         if !missed.is_empty() {
             round.incomplete.extend(node);
         }
         round.missed.extend(missed);
-        env.schedule(Span::ZERO, Event::Repair(order));
+        env.schedule(Span::ZERO, Event::ContinueRepair(order));
     }
 
     /// Moves each round in which `node` was repairing on to its next node, because a crashed node forgets its repair.
     pub fn on_crash(&mut self, env: &mut Environment<'_>, node: NodeId) {
         for (&order, round) in self.rounds.iter_mut().filter(|(_, round)| round.at == Some(node)) {
             round.down.extend(round.at.take());
-            env.schedule(Span::ZERO, Event::Repair(order));
+            env.schedule(Span::ZERO, Event::ContinueRepair(order));
         }
     }
 
-    pub fn unfinished<'a>(&'a self, config: &'a RunConfig) -> impl Iterator<Item = String> + 'a {
+    pub fn unfinished_notices<'a>(&'a self, config: &'a RunConfig) -> impl Iterator<Item = String> + 'a {
         let steps: BTreeSet<u32> = self.rounds.values().map(|round| round.step).collect();
         steps
             .into_iter()
@@ -75,7 +75,7 @@ impl Script {
         self.repairs
             .rounds
             .insert(order, Round { step, began_at: env.now, turns: 0, at: None, down, incomplete, missed });
-        self.windows.on_step_begins(env, step);
+        self.windows.on_step_start(env, step);
         self.continue_repair(env, order);
     }
 
@@ -89,7 +89,7 @@ impl Script {
             round.turns += 1;
             if !env.processes.is_down(node) {
                 round.at = Some(node);
-                let order = Order { number: Some(order), with: with.as_deref().map(Rc::from) };
+                let order = RepairRequest { script_id: Some(order), peer_filter: with.as_deref().map(Rc::from) };
                 return env.dispatch_when_running(self, node, Input::Repair(Box::new(order)));
             }
             if env.serving[node.index()] {
@@ -98,24 +98,26 @@ impl Script {
         }
         let round = self.repairs.rounds.remove(&order).expect("it was there just now");
         self.report_repair(env, &round);
-        self.windows.on_step_ends(env, round.step);
-        self.step_over(env, round.step);
+        self.windows.on_step_end(env, round.step);
+        self.finish_step(env, round.step);
     }
 
     fn report_repair(&mut self, env: &Environment<'_>, round: &Round) {
         let at = Span(round.began_at.0);
         if !round.down.is_empty() {
-            let why =
-                format!("in the round of {at} there was no repair at {}, which had crashed", listed(env, &round.down));
-            self.notice(env.config, round.step, &why);
+            let why = format!(
+                "in the round of {at} there was no repair at {}, which had crashed",
+                format_node_list(env, &round.down)
+            );
+            self.add_notice(env.config, round.step, &why);
         }
         if !round.incomplete.is_empty() {
-            let is_checked = env.config.node.membership.commands == Commands::Checked;
+            let is_checked = env.config.node.membership.commands == AdminCommandPolicy::Checked;
             let what = if is_checked { "has failed" } else { "has left out ranges" };
-            let nodes = listed(env, &round.incomplete);
-            let missed = listed(env, &round.missed);
+            let nodes = format_node_list(env, &round.incomplete);
+            let missed = format_node_list(env, &round.missed);
             let why = format!("in the round of {at} the repair at {nodes} {what} for lack of an answer from {missed}");
-            self.notice(env.config, round.step, &why);
+            self.add_notice(env.config, round.step, &why);
         }
     }
 }

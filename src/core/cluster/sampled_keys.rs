@@ -14,7 +14,7 @@ const STEP_OF_KEY: u64 = 0x9e37_79b9_7f4a_7c15;
 const STEP_OF_SEED: u64 = 0x6a09_e667_f3bc_c909;
 
 /// Replaces the positions of the keys that stand for others.
-pub(super) fn spread(config: &RunConfig, layout: &Layout, ring: &Ring, positions: &mut [u128]) {
+pub(super) fn spread_evenly(config: &RunConfig, layout: &Layout, ring: &Ring, positions: &mut [u128]) {
     let line = line_up(config, layout, ring);
     let strata = config.keys.strata().iter().filter(|stratum| !stratum.is_real);
     for key in strata.flat_map(|stratum| stratum.first..stratum.first + stratum.count) {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::preludes::Begun;
+use super::preludes::PendingStep;
 use crate::cluster::observation::Observation;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{NodeId, OpId};
@@ -15,15 +15,15 @@ use crate::protocol::admin::{Admin, Task};
 use crate::version::Siblings;
 
 use super::config::{Action, RunConfig, Step, When, WindowSpan};
-use super::environment::{Environment, Listener};
+use super::environment::{Environment, NodeListener};
 use super::event::Event;
-use super::inspect::judge;
+use super::inspect::check_operation_result;
 use super::outcome::{MoveResult, StepResult};
-use super::recovery::Recoveries;
+use super::recovery::RecoveryTracker;
 use super::repairs::Repairs;
 use super::seed_discovery::{Discovery, discover};
 use super::transcript::Transcript;
-use super::windows::Windows;
+use super::windows::WindowTracker;
 
 /// The progress of a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,7 +37,7 @@ enum Progress {
 
 /// The progress and results of the scripted steps of a run.
 pub(super) struct Script {
-    pub windows: Windows,
+    pub windows: WindowTracker,
     progress: Vec<Progress>,
     /// The number of steps that are not over.
     open_count: usize,
@@ -45,14 +45,14 @@ pub(super) struct Script {
     followers: BTreeSet<(u32, u32)>,
     rounds_left: Vec<u32>,
     /// The steps that have begun, and wait before they take effect.
-    pub put_off: Vec<Begun>,
+    pub deferred: Vec<PendingStep>,
     /// When the run ends, once that is known.
     pub end_at: Option<SimTime>,
     /// When the run is cut off as long as `end_at` is unknown.
     pub cutoff: SimTime,
     /// When clients stop, if known. A recovery may bring this time forward.
     pub load_ends_at: Option<SimTime>,
-    pub recoveries: Recoveries,
+    pub recoveries: RecoveryTracker,
     /// The versions in the answer to each step's operation, for later steps that use its context.
     answers: Map<u32, Siblings>,
     /// The coordinator of each scripted write.
@@ -65,12 +65,12 @@ pub(super) struct Script {
     /// The nodes that have received or given up a range in any completed membership change.
     affected: BTreeSet<NodeId>,
     /// Maps the number of each membership change in progress to its index in `moves`.
-    pub changes: BTreeMap<u32, usize>,
+    pub pending_changes: BTreeMap<u32, usize>,
     /// Maps the number of each membership change to its command, and to whether any node has completed the change.
     pub commands: BTreeMap<u32, (Admin, bool)>,
     pub repairs: Repairs,
     /// The replication factor N and the factor of each region, if a step has changed them.
-    pub copies: Option<(u8, Vec<u32>)>,
+    pub replication_factors: Option<(u8, Vec<u32>)>,
     pub notices: Vec<String>,
 }
 
@@ -85,8 +85,8 @@ impl Script {
             When::At(_) => None,
         });
         Script {
-            windows: Windows::new(config),
-            put_off: Vec::new(),
+            windows: WindowTracker::new(config),
+            deferred: Vec::new(),
             open_count: config.steps.len(),
             followers: followers.collect(),
             progress: vec![Progress::Pending; config.steps.len()],
@@ -97,7 +97,7 @@ impl Script {
             },
             cutoff: latest_end(config),
             load_ends_at: config.duration,
-            recoveries: Recoveries::new(config),
+            recoveries: RecoveryTracker::new(config),
             answers: Map::default(),
             coordinators: Map::default(),
             results: Vec::new(),
@@ -105,19 +105,19 @@ impl Script {
             moves: Vec::new(),
             failed_joins: Vec::new(),
             affected: BTreeSet::new(),
-            changes: BTreeMap::new(),
+            pending_changes: BTreeMap::new(),
             commands: BTreeMap::new(),
             repairs: Repairs::default(),
-            copies: None,
+            replication_factors: None,
             notices: Vec::new(),
         }
     }
 
     /// Schedules the steps that happen at a set time.
-    pub fn begin(&mut self, env: &mut Environment<'_>) {
+    pub fn schedule_timed_steps(&mut self, env: &mut Environment<'_>) {
         for (number, step) in env.config.steps.iter().enumerate() {
             if let When::At(at) = step.when {
-                env.agenda.schedule(at, Event::Step { step: number as u32, round: 0 });
+                env.event_queue.schedule(at, Event::StartStep { step: number as u32, round: 0 });
             }
         }
         self.check_end_of_load(env);
@@ -126,11 +126,11 @@ impl Script {
     /// Begins a step or its repetition. Returns the duration of its fault, if it has one.
     pub fn begin_step(&mut self, env: &mut Environment<'_>, number: u32, round: u32) -> Option<Span> {
         let step = &env.config.steps[number as usize];
-        env.record(u64::from(number), u64::from(round), 6 << 56);
+        env.record_in_digest(u64::from(number), u64::from(round), 6 << 56);
         self.advance(number, Progress::UnderWay);
-        self.transcript.on_begin(env, number);
+        self.transcript.on_step_start(env, number);
         if step.action.disturbs() {
-            self.recoveries.on_step_begins(env.now, number);
+            self.recoveries.on_step_start(env.now, number);
         }
         if env.interest.faults {
             env.observe(&Observation::StepBegins { step: number });
@@ -138,7 +138,7 @@ impl Script {
         if let Some((every, times)) = step.repeat
             && round + 1 < times
         {
-            env.schedule(every, Event::Step { step: number, round: round + 1 });
+            env.schedule(every, Event::StartStep { step: number, round: round + 1 });
             self.cutoff = self.cutoff.max(cutoff_after(env.now, every));
         }
         let lasts = step.lasts.as_ref().map(|lasts| draw(env.config, number, round, lasts))?;
@@ -148,7 +148,7 @@ impl Script {
 
     /// Marks the step of a permanent fault as over once its last repetition has begun, so that the run does not wait
     /// for it.
-    pub fn lasts_forever(&mut self, env: &mut Environment<'_>, number: u32, round: u32) {
+    pub fn finish_permanent_fault(&mut self, env: &mut Environment<'_>, number: u32, round: u32) {
         let is_last = env.config.steps[number as usize].repeat.is_none_or(|(_, times)| round + 1 >= times);
         if is_last && self.progress[number as usize] != Progress::Over {
             self.advance(number, Progress::Over);
@@ -158,18 +158,18 @@ impl Script {
 
     /// Ends one repetition of a step. After the last repetition, schedules the steps that waited for it and checks
     /// whether the run can end.
-    pub fn step_over(&mut self, env: &mut Environment<'_>, number: u32) {
+    pub fn finish_step(&mut self, env: &mut Environment<'_>, number: u32) {
         let rounds = &mut self.rounds_left[number as usize];
         *rounds = rounds.saturating_sub(1);
         if *rounds > 0 {
-            return self.recoveries.begin(env, number, false);
+            return self.recoveries.start_polling(env, number, false);
         }
         self.advance(number, Progress::Over);
         let action = &env.config.steps[number as usize].action;
         if let Action::Admin { .. } = action {
-            self.windows.on_change_over(env);
+            self.windows.on_membership_change_end(env);
         }
-        self.recoveries.begin(env, number, true);
+        self.recoveries.start_polling(env, number, true);
         self.release_followers(env, number, !action.disturbs());
         self.check_end_of_run(env);
     }
@@ -186,7 +186,7 @@ impl Script {
             if self.progress[later as usize] == Progress::Pending {
                 self.progress[later as usize] = Progress::Scheduled;
                 let plus = draw(env.config, later, u32::MAX, plus);
-                env.schedule(plus, Event::Step { step: later, round: 0 });
+                env.schedule(plus, Event::StartStep { step: later, round: 0 });
                 self.cutoff = self.cutoff.max(cutoff_after(env.now, plus));
             }
         }
@@ -195,7 +195,7 @@ impl Script {
     pub fn on_recovery_poll(&mut self, env: &mut Environment<'_>, number: u32) {
         let Some(step) = self.recoveries.poll(env, number, self.end_at) else { return };
         self.release_followers(env, step, true);
-        if self.recoveries.are_over() {
+        if self.recoveries.all_recovered() {
             self.windows.on_recovered(env);
         }
         self.check_end_of_load(env);
@@ -205,14 +205,14 @@ impl Script {
     /// cluster has recovered.
     fn check_end_of_load(&mut self, env: &mut Environment<'_>) {
         let Some(after) = env.config.after_recovery else { return };
-        if self.open_count != 0 || !self.recoveries.are_over() {
+        if self.open_count != 0 || !self.recoveries.all_recovered() {
             return;
         }
         let at = SimTime(env.now.max(env.config.warmup).0.saturating_add(after.0));
         if self.load_ends_at.is_some_and(|latest| at < latest) {
             self.load_ends_at = Some(at);
             self.end_at = Some(at + env.config.settle);
-            env.agenda.schedule(at, Event::LoadEnds);
+            env.event_queue.schedule(at, Event::LoadEnds);
         }
     }
 
@@ -223,7 +223,7 @@ impl Script {
     }
 
     /// Whether all steps are over.
-    pub fn is_over(&self) -> bool {
+    pub fn is_finished(&self) -> bool {
         self.open_count == 0
     }
 
@@ -233,14 +233,14 @@ impl Script {
         if self.end_at.is_none() && self.open_count == 0 {
             self.end_at = Some(env.now + env.config.settle);
             let ends = |span| matches!(span, WindowSpan::All | WindowSpan::Before | WindowSpan::After);
-            self.windows.close_all(env, ends);
-            self.windows.open_all(env, |span| span == WindowSpan::Settle);
+            self.windows.close_matching(env, ends);
+            self.windows.open_matching(env, |span| span == WindowSpan::Settle);
         }
         self.check_end_of_load(env);
     }
 
     /// Adds a notice for the user that explains why a step did not have its full effect.
-    pub fn notice(&mut self, config: &RunConfig, number: u32, why: &str) {
+    pub fn add_notice(&mut self, config: &RunConfig, number: u32, why: &str) {
         self.notices.push(format!("{}: {why}", step_name(config, number)));
     }
 
@@ -249,7 +249,7 @@ impl Script {
         let is_up = env.processes.is_up(node);
         if !is_up {
             let name = &env.config.node_names[node.index()];
-            self.notice(env.config, number, &format!("{name} is down and did not receive the command"));
+            self.add_notice(env.config, number, &format!("{name} is down and did not receive the command"));
         }
         is_up
     }
@@ -277,12 +277,12 @@ impl Script {
             (Task::AntiEntropy, None) => "finds no peer to compare a range with",
             (Task::AntiEntropy, Some(_)) => "shares no range with that peer which is not being compared already",
         };
-        self.notice(env.config, number, &format!("{} {why}", env.config.node_names[node.index()]));
+        self.add_notice(env.config, number, &format!("{} {why}", env.config.node_names[node.index()]));
     }
 
     /// Gives a join, leave or replace command to the node `via`, and tracks the resulting membership change. A command
     /// that is refused or has no effect ends its step with a notice.
-    pub fn administer(
+    pub fn execute_admin_command(
         &mut self,
         env: &mut Environment<'_>,
         (number, from): (u32, SimTime),
@@ -290,40 +290,40 @@ impl Script {
         via: NodeId,
     ) {
         let step = step_name(env.config, number);
-        self.windows.on_change(env);
+        self.windows.on_membership_change_start(env);
         let Some(via) = self.announcer(env, (number, from), command, via) else {
-            self.end_command(env, number);
+            self.finish_command(env, number);
             return;
         };
         let node = &env.config.node_names[via.index()];
         if !self.reaches(env, number, via) {
-            self.end_command(env, number);
+            self.finish_command(env, number);
             return;
         }
-        if let Some(why) = self.refusal(env, command, via) {
+        if let Some(why) = self.rejection_reason(env, command, via) {
             let what = command.described(&env.config.node_names);
-            self.notice(env.config, number, &format!("{what} is refused: {why} (`cluster.membership.commands`)"));
-            self.end_command(env, number);
+            self.add_notice(env.config, number, &format!("{what} is refused: {why} (`cluster.membership.commands`)"));
+            self.finish_command(env, number);
             return;
         }
-        self.windows.open_all(env, |span| span == WindowSpan::Step(number));
-        self.clean_up_before(env, command);
-        super::streams::watch(env);
+        self.windows.open_matching(env, |span| span == WindowSpan::Step(number));
+        self.clean_up_before_leave(env, command);
+        super::streams::start_polling(env);
         let change = env.shared.changes.len();
-        self.changes.insert(change, self.moves.len());
+        self.pending_changes.insert(change, self.moves.len());
         self.commands.insert(change, (command, false));
         let copies = u64::from(env.shared.keys.len()) * u64::from(env.shared.config.n);
         self.moves.push(MoveResult { step: number, from, copies, ..MoveResult::default() });
         env.dispatch(self, via, Input::Admin(command));
         if env.shared.changes.len() == change {
             // The command has no effect in the view of this node.
-            self.changes.remove(&change);
+            self.pending_changes.remove(&change);
             self.commands.remove(&change);
             self.moves.pop();
             self.notices.push(format!("{step}: the command changes nothing in the membership view of {node}"));
-            self.end_command(env, number);
+            self.finish_command(env, number);
         } else {
-            env.views.announced(env.now, change, |node| env.nodes[node.index()].view().contains(change));
+            env.views.on_change_announced(env.now, change, |node| env.nodes[node.index()].view().contains(change));
         }
     }
 
@@ -349,41 +349,41 @@ impl Script {
         };
         let names = &env.config.node_names;
         let cause = format!("{} reaches no seed in the ring (`cluster.membership.seeds`)", names[via.index()]);
-        self.notice(env.config, number, &format!("{} {result}: {cause}", command.described(names)));
+        self.add_notice(env.config, number, &format!("{} {result}: {cause}", command.described(names)));
         announcer
     }
 
     fn end_move(&mut self, env: &mut Environment<'_>, place: usize) {
         self.moves[place].to = Some(env.now);
-        self.end_command(env, self.moves[place].step);
+        self.finish_command(env, self.moves[place].step);
     }
 
     /// Ends the step of a membership command, and its window.
-    pub fn end_command(&mut self, env: &mut Environment<'_>, step: u32) {
-        self.windows.close_all(env, |span| span == WindowSpan::Step(step));
-        self.step_over(env, step);
+    pub fn finish_command(&mut self, env: &mut Environment<'_>, step: u32) {
+        self.windows.close_matching(env, |span| span == WindowSpan::Step(step));
+        self.finish_step(env, step);
     }
 
     /// Records the result of a scripted operation, compares it with the step's expectation, and ends the step.
-    pub fn on_answered(&mut self, env: &mut Environment<'_>, op: OpId, mut result: StepResult, answer: Siblings) {
+    pub fn on_response(&mut self, env: &mut Environment<'_>, op: OpId, mut result: StepResult, answer: Siblings) {
         result.coordinator = self.coordinators.remove(&op).or(result.coordinator);
-        judge(env.config, &mut result, &answer);
-        self.transcript.on_answered(env.config, &result, &answer);
+        check_operation_result(env.config, &mut result, &answer);
+        self.transcript.on_response(env.config, &result, &answer);
         let step = result.step;
         self.answers.insert(step, answer);
         self.results.push(result);
-        self.step_over(env, step);
+        self.finish_step(env, step);
     }
 
     /// The versions in the answer to an earlier step; empty without an answer.
-    pub fn answer_to(&self, step: u32) -> Siblings {
+    pub fn step_response(&self, step: u32) -> Siblings {
         self.answers.get(&step).cloned().unwrap_or_default()
     }
 
     /// Reports the steps that never began and the operations that were never answered. Such a step fails its
     /// expectation if it has one, and gets a notice otherwise.
-    pub fn notice_unfinished(&mut self, config: &RunConfig) {
-        self.notices.extend(self.repairs.unfinished(config));
+    pub fn report_unfinished_steps(&mut self, config: &RunConfig) {
+        self.notices.extend(self.repairs.unfinished_notices(config));
         for (step, number) in config.steps.iter().zip(0..) {
             let what = match (self.progress[number as usize], &step.action) {
                 (Progress::Pending | Progress::Scheduled, _) if config.first_turn(number) != number => {
@@ -406,7 +406,7 @@ impl Script {
     }
 
     /// Adds a notice for each scripted delay or loss that matched no message.
-    pub fn notice_unused_fates(&mut self, config: &RunConfig, applied: &BTreeSet<(u32, usize)>) {
+    pub fn report_unused_fates(&mut self, config: &RunConfig, applied: &BTreeSet<(u32, usize)>) {
         for (step, number) in config.steps.iter().zip(0..) {
             let Action::Operation(operation) = &step.action else { continue };
             let unused = (0..operation.fates.legs.len()).filter(|place| !applied.contains(&(number, *place)));
@@ -425,22 +425,22 @@ fn rounds_begun(node: NodeId, env: &Environment<'_>) -> u64 {
     stats.exchanges + stats.gossip_rounds
 }
 
-impl Listener for Script {
+impl NodeListener for Script {
     fn on_coordinated(&mut self, op: OpId, node: NodeId) {
         self.coordinators.insert(op, node);
     }
 
     fn on_repair_over(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]) {
-        self.repairs.on_over(env, order, missed);
+        self.repairs.on_node_finished(env, order, missed);
     }
 
     /// Ends the step of a membership change when the first node completes the change, and updates the nodes that load
     /// balancers use.
     fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32) {
         self.commands.entry(change).and_modify(|(_, is_in_force)| *is_in_force = true);
-        let Some(place) = self.changes.remove(&change) else { return };
+        let Some(place) = self.pending_changes.remove(&change) else { return };
         let moved = &mut self.moves[place];
-        if let Some(size) = env.shared.rings.size_of(change) {
+        if let Some(size) = env.shared.rings.transition_size(change) {
             moved.had_to_move = size.copies;
             moved.nodes_affected =
                 size.nodes_affected.iter().filter(|node| self.affected.insert(**node)).count() as u64;
@@ -457,7 +457,7 @@ impl Listener for Script {
                 env.serving[new.index()] = true;
             }
         }
-        env.connections += 1;
+        env.connectivity_epoch += 1;
         for node in command.change().nodes() {
             env.views.set_departed(env.now, node, !env.serving[node.index()]);
         }
@@ -470,15 +470,16 @@ impl Listener for Script {
     /// Ends the steps of membership changes that were cancelled, which the node knows but has neither pending nor in
     /// force. This happens if a leave withdraws an incomplete join, or if no member would be left.
     fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId) {
-        self.watch_sources(env, node);
+        self.schedule_source_check(env, node);
         let view = env.nodes[node.index()].view();
         let log = &env.shared.changes;
-        let known = self.changes.keys().filter(|&&change| view.contains(change) && !log.get(change).moves_nothing);
+        let known =
+            self.pending_changes.keys().filter(|&&change| view.contains(change) && !log.get(change).skips_transfer);
         for change in known.copied().collect::<Vec<u32>>() {
-            let placement = env.placement_of(node);
+            let placement = env.node_placement(node);
             if !placement.pending.contains(&change)
                 && !placement.in_force.contains(&change)
-                && let Some(place) = self.changes.remove(&change)
+                && let Some(place) = self.pending_changes.remove(&change)
             {
                 let step = step_name(env.config, self.moves[place].step);
                 self.notices.push(format!("{step} was cancelled out by another membership change"));
@@ -494,7 +495,7 @@ fn replacement_announcer(env: &Environment<'_>, old: NodeId, new: NodeId, via: N
     if via != new || !env.processes.is_up(new) || env.nodes[new.index()].view().numbers().next().is_some() {
         return via;
     }
-    let running = (0..env.members as u32).map(NodeId).filter(|&node| env.processes.is_up(node));
+    let running = (0..env.node_count as u32).map(NodeId).filter(|&node| env.processes.is_up(node));
     running.filter(|node| env.serving[node.index()]).min_by_key(|&node| node == old).unwrap_or(via)
 }
 

@@ -6,7 +6,7 @@
 use super::environment::Environment;
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::time::Span;
-use crate::protocol::config::Commands;
+use crate::protocol::config::AdminCommandPolicy;
 
 /// Cassandra's ring delay. A seed waits this long for another seed, and any other node twice as long.
 const RING_DELAY: Span = Span::from_secs(30);
@@ -42,11 +42,11 @@ pub(super) fn discover(env: &Environment<'_>, via: NodeId, waited: Span) -> Disc
         return Discovery::SeparateRing;
     }
     match membership.commands {
-        Commands::Forced => Discovery::SeparateRing,
-        Commands::Queued => Discovery::RetryAfter(SCYLLADB_RETRY_EVERY),
-        Commands::Checked if is_seed && waited >= RING_DELAY => Discovery::SeparateRing,
-        Commands::Checked if waited >= RING_DELAY * 2 => Discovery::Failed,
-        Commands::Checked => Discovery::RetryAfter(CASSANDRA_RETRY_EVERY),
+        AdminCommandPolicy::Forced => Discovery::SeparateRing,
+        AdminCommandPolicy::Queued => Discovery::RetryAfter(SCYLLADB_RETRY_EVERY),
+        AdminCommandPolicy::Checked if is_seed && waited >= RING_DELAY => Discovery::SeparateRing,
+        AdminCommandPolicy::Checked if waited >= RING_DELAY * 2 => Discovery::Failed,
+        AdminCommandPolicy::Checked => Discovery::RetryAfter(CASSANDRA_RETRY_EVERY),
     }
 }
 
@@ -57,7 +57,7 @@ fn knows_ring(env: &Environment<'_>, node: NodeId) -> bool {
 /// Whether `seed` can tell `node` about the ring now.
 fn can_introduce(env: &Environment<'_>, seed: NodeId, node: NodeId) -> bool {
     // Cassandra and ScyllaDB stop gossiping once they have left the ring.
-    let gossips = env.serving[seed.index()] || env.config.node.membership.commands == Commands::Forced;
+    let gossips = env.serving[seed.index()] || env.config.node.membership.commands == AdminCommandPolicy::Forced;
     let is_reachable = env.transport.network.reachable(Endpoint::node(node), Endpoint::node(seed), GroupId(0));
     env.processes.is_up(seed) && knows_ring(env, seed) && gossips && is_reachable
 }

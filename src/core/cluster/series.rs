@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::clients::Clients;
 use super::environment::Environment;
-use super::event::{Event, Measure};
+use super::event::{Event, MeasurementEvent};
 use super::observation::Observation;
 use crate::kernel::time::SimTime;
 
@@ -27,7 +27,7 @@ impl SeriesClock {
         if !env.interest.totals {
             return None;
         }
-        let rank = env.agenda.schedule(SimTime::ZERO, Event::Measure(Measure::SeriesBoundary));
+        let rank = env.event_queue.schedule(SimTime::ZERO, Event::Measure(MeasurementEvent::SeriesBoundary));
         Some(SeriesClock { until, rank, undrained: Vec::new(), next_search: 0 })
     }
 
@@ -35,8 +35,8 @@ impl SeriesClock {
     pub fn on_boundary(&mut self, env: &mut Environment<'_>, clients: &Clients) {
         let length = env.config.measure.bucket.0;
         env.observe_boundary(|totals| Observation::SeriesBoundary { totals });
-        if env.events >= self.next_search {
-            self.next_search = env.events;
+        if env.event_count >= self.next_search {
+            self.next_search = env.event_count;
             let due = clients.due_times().inspect(|_| self.next_search += 4);
             let busy: BTreeSet<u32> = due.map(|at| (at.0 / length) as u32).collect();
             for bucket in self.undrained.extract_if(.., |bucket| !busy.contains(bucket)) {
@@ -46,7 +46,7 @@ impl SeriesClock {
         if env.now < self.until {
             self.undrained.push((env.now.0 / length) as u32);
             let next = SimTime(env.now.0.saturating_add(length)).min(self.until);
-            env.agenda.schedule_again(next, self.rank, Event::Measure(Measure::SeriesBoundary));
+            env.event_queue.reschedule_with_seq(next, self.rank, Event::Measure(MeasurementEvent::SeriesBoundary));
         }
     }
 }

@@ -11,18 +11,18 @@ use crate::ring::Ring;
 use crate::store::InitialValues;
 
 use super::environment::Environment;
-use super::event::{Delivery, Event, Measure, RunTimer};
-use super::observation::Queue;
+use super::event::{Delivery, Event, MeasurementEvent, RequestTimeout};
+use super::observation::BacklogKind;
 
 /// The delay before the first check whether the cluster has settled, and the minimum time between two checks.
 const POLL_AFTER: Span = Span::from_secs(5);
 
 /// Schedules the first check whether the cluster has settled, if the cool-down may end early.
-pub(super) fn begin(env: &mut Environment<'_>) {
+pub(super) fn schedule_first_poll(env: &mut Environment<'_>) {
     if let Some(duration) = env.config.duration
         && env.config.measure.until_settled
     {
-        env.agenda.schedule(duration + POLL_AFTER, Event::Measure(Measure::Settling));
+        env.event_queue.schedule(duration + POLL_AFTER, Event::Measure(MeasurementEvent::SettlePoll));
     }
 }
 
@@ -30,26 +30,26 @@ pub(super) fn begin(env: &mut Environment<'_>) {
 /// over time.
 pub(super) fn schedule_next_poll(env: &mut Environment<'_>) {
     let waited = env.now.since(env.config.duration.unwrap_or(env.now));
-    env.schedule(POLL_AFTER.max(Span(waited.0 / 4)), Event::Measure(Measure::Settling));
+    env.schedule(POLL_AFTER.max(Span(waited.0 / 4)), Event::Measure(MeasurementEvent::SettlePoll));
 }
 
 /// Whether the nodes have nothing left to do before the planned end.
 pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>, end: SimTime) -> bool {
     let Some(placement) = env.newest_placement() else { return false };
-    let nodes = &env.nodes[..env.members];
+    let nodes = &env.nodes[..env.node_count];
     let ring = &placement.ring;
-    let is_at_rest = |id: NodeId| env.processes.is_up(id) && env.nodes[id.index()].is_at_rest(ring, end);
+    let is_at_rest = |id: NodeId| env.processes.is_up(id) && env.nodes[id.index()].is_quiescent(ring, end);
     let is_repaired = env.config.node.anti_entropy.is_some_and(|config| config.every.is_some());
     let tables = nodes.iter().map(|node| (node.id(), node.table()));
     placement.pending.is_empty()
-        && env.stalls.is_empty()
-        && env.losses.held().next().is_none()
-        && env.views.are_equal()
-        && (0..env.members as u32).map(NodeId).all(is_at_rest)
-        && env.agenda.earliest(is_awaited).is_none()
+        && env.stalled_connections.is_empty()
+        && env.loss_recovery.held_messages().next().is_none()
+        && env.views.all_agree()
+        && (0..env.node_count as u32).map(NodeId).all(is_at_rest)
+        && env.event_queue.earliest(is_awaited).is_none()
         && (!is_repaired
             || initial
-                .may_differ(tables, ring, &env.shared.keys)
+                .possibly_divergent_keys(tables, ring, &env.shared.keys)
                 .into_iter()
                 .all(|key| do_owners_agree(env, ring, key)))
 }
@@ -62,12 +62,12 @@ fn do_owners_agree(env: &Environment<'_>, ring: &Ring, key: KeyId) -> bool {
 }
 
 /// Periodic traffic never ends, so a run does not wait for it.
-fn is_awaited(due: Due<&Event, &RunTimer>) -> bool {
+fn is_awaited(due: Due<&Event, &RequestTimeout>) -> bool {
     match due {
         Due::Event(Event::Deliver(delivery)) => {
             !matches!(delivery.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy)
         }
-        Due::Event(Event::StepGoesOn { .. }) => true,
+        Due::Event(Event::ResumeStep { .. }) => true,
         _ => false,
     }
 }
@@ -76,35 +76,35 @@ fn is_awaited(due: Due<&Event, &RunTimer>) -> bool {
 const IN_PASSING: Span = Span::from_secs(1);
 
 /// The queue that the cool-down has not emptied.
-pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
+pub(super) fn remaining_backlog(env: &Environment<'_>) -> Option<BacklogKind> {
     if env.config.settle < IN_PASSING {
         return None;
     }
-    let running = || (0..env.members).filter(|&node| env.processes.is_up(NodeId(node as u32)));
+    let running = || (0..env.node_count).filter(|&node| env.processes.is_up(NodeId(node as u32)));
     let network = &env.config.network;
     let throttle = env.config.node.anti_entropy.and_then(|repair| repair.throttle);
     let is_limited = network.bandwidth.or(throttle).is_some()
         || network.links.iter().any(|link| link.bandwidth.is_some())
         || running().any(|node| env.nodes[node].has_exchange_in_storage());
-    let changed_at = Some(env.views.newest_at).filter(|at| env.config.duration.is_some_and(|end| *at > end));
+    let changed_at = Some(env.views.last_new_view_at).filter(|at| env.config.duration.is_some_and(|end| *at > end));
     let gossip = changed_at.zip(env.config.node.membership.gossip_every);
     if gossip.is_some_and(|(at, every)| env.now.since(at).0 / every.0.max(1) < GOSSIP_ROUNDS) {
-        Some(Queue::Moves)
-    } else if !env.views.are_equal() && env.agenda.earliest(|due| is_slow_gossip(env, due)).is_some() {
-        Some(Queue::Gossip)
+        Some(BacklogKind::MembershipChanges)
+    } else if !env.views.all_agree() && env.event_queue.earliest(|due| is_slow_gossip(env, due)).is_some() {
+        Some(BacklogKind::Gossip)
     } else if running().any(|node| env.nodes[node].operations_in_storage().next().is_some()) {
-        Some(Queue::Storage)
+        Some(BacklogKind::Storage)
     } else if running().any(|node| waits_for_cpu(env, node)) {
-        Some(Queue::Cpu)
+        Some(BacklogKind::Cpu)
     } else if is_limited && running().any(|node| env.nodes[node].exchanges_open() > 0) {
-        Some(Queue::Repair)
+        Some(BacklogKind::Repair)
     } else {
-        env.agenda.earliest(|due| is_in_flight(env, due)).map(|_| Queue::Network)
+        env.event_queue.earliest(|due| is_in_flight(env, due)).map(|_| BacklogKind::Network)
     }
 }
 
 /// Periodic work always has some message in flight, so only one that is held up counts.
-fn is_in_flight(env: &Environment<'_>, due: Due<&Event, &RunTimer>) -> bool {
+fn is_in_flight(env: &Environment<'_>, due: Due<&Event, &RequestTimeout>) -> bool {
     match due {
         Due::Event(Event::Deliver(Delivery { header, sent_at, .. })) => {
             let is_held_up = env.now > *sent_at + IN_PASSING && !matches!(header.leg, Leg::Gossip | Leg::Probe);
@@ -114,7 +114,7 @@ fn is_in_flight(env: &Environment<'_>, due: Due<&Event, &RunTimer>) -> bool {
     }
 }
 
-fn is_slow_gossip(env: &Environment<'_>, due: Due<&Event, &RunTimer>) -> bool {
+fn is_slow_gossip(env: &Environment<'_>, due: Due<&Event, &RequestTimeout>) -> bool {
     match due {
         Due::Event(Event::Deliver(delivery)) => {
             delivery.header.leg == Leg::Gossip && env.now > delivery.sent_at + IN_PASSING
@@ -124,5 +124,5 @@ fn is_slow_gossip(env: &Environment<'_>, due: Due<&Event, &RunTimer>) -> bool {
 }
 
 fn waits_for_cpu(env: &Environment<'_>, node: usize) -> bool {
-    env.backlogs.get(node).is_some_and(|all| all.iter().any(|(_, delivery)| !delivery.header.op.is_background()))
+    env.cpu_queues.get(node).is_some_and(|all| all.iter().any(|(_, delivery)| !delivery.header.op.is_background()))
 }

@@ -34,13 +34,13 @@ impl CancelledTimers {
 }
 
 /// Sets the factor by which faults slow a node's disk down. Returns the number of accesses in progress that it affects.
-pub(super) fn set_factor(env: &mut Environment<'_>, node: NodeId, factor: f64) -> u64 {
+pub(super) fn set_slowdown(env: &mut Environment<'_>, node: NodeId, factor: f64) -> u64 {
     let moved = env.nodes[node.index()].set_storage_fault(env.now, factor);
     let incarnation = env.processes.incarnation(node);
     for access in &moved {
         *env.cancelled_timers.0.entry((access.from, node, incarnation, access.slot)).or_default() += 1;
         let timer = BackgroundTimer::Storage(access.slot);
-        env.agenda.schedule(access.to, Event::BackgroundTimer { node, incarnation, timer });
+        env.event_queue.schedule(access.to, Event::BackgroundTimer { node, incarnation, timer });
     }
     moved.len() as u64
 }

@@ -5,7 +5,7 @@
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
 
-use super::config::Bulk;
+use super::config::StreamingConfig;
 use super::environment::Environment;
 use super::event::Event;
 
@@ -14,9 +14,9 @@ const POLL_EVERY: Span = Span::from_ms(500);
 
 /// Starts to poll the streams of a membership change, if disk or network throughput is limited and no poll is scheduled
 /// yet.
-pub(super) fn watch(env: &mut Environment<'_>) {
-    let has_limit = env.config.bulk.is_some_and(|bulk| bulk.limit(env.config.network.bandwidth).is_some());
-    if has_limit && !std::mem::replace(&mut env.watches_streams, true) {
+pub(super) fn start_polling(env: &mut Environment<'_>) {
+    let has_limit = env.config.bulk.is_some_and(|bulk| bulk.max_rate(env.config.network.bandwidth).is_some());
+    if has_limit && !std::mem::replace(&mut env.is_polling_streams, true) {
         env.schedule(Span::ZERO, Event::StreamPoll);
     }
 }
@@ -33,18 +33,20 @@ pub(super) fn poll(env: &mut Environment<'_>, goes_on: bool) {
             Vec::new()
         }
     };
-    let receivers: Vec<Vec<NodeId>> = (0..env.members).map(receivers).collect();
-    let (rate, limit) = bulk.rate.zip(bulk.limit(bandwidth)).expect("a limit gives streams a rate");
+    let receivers: Vec<Vec<NodeId>> = (0..env.node_count).map(receivers).collect();
+    let (rate, limit) = bulk.rate.zip(bulk.max_rate(bandwidth)).expect("a limit gives streams a rate");
     for (node, flow) in flows(&receivers, rate, limit).into_iter().enumerate() {
         let hardware = &mut env.nodes[node].hardware;
-        let share = bulk.disk.map_or(0.0, |disk| ((flow.sent + flow.received) / disk).min(Bulk::SHARE_MAX));
+        let share = bulk
+            .disk
+            .map_or(0.0, |disk| ((flow.sent + flow.received) / disk).min(StreamingConfig::MAX_THROUGHPUT_FRACTION));
         hardware.slow_down_storage(hardware.storage_fault, 1.0 / (1.0 - share));
         hardware.stream_stretch = flow.stretch;
         if let Some(bandwidth) = bandwidth {
             env.transport.network.set_bandwidth(NodeId(node as u32), bandwidth - flow.sent);
         }
     }
-    env.watches_streams = goes_on;
+    env.is_polling_streams = goes_on;
     if goes_on {
         env.schedule(POLL_EVERY, Event::StreamPoll);
     }

@@ -4,7 +4,7 @@ use std::slice::from_ref;
 
 use super::config::{Action, Inspect, RunConfig, ScriptedKind};
 use super::environment::Environment;
-use super::inspect::{clock_of, clock_text, describe_state, names, preference_list, text_of};
+use super::inspect::{describe_state, format_clock, format_node_names, format_value, merged_clock, preference_list};
 use super::outcome::StepResult;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::StampClock;
@@ -24,13 +24,13 @@ pub struct TranscriptEntry {
     /// Its number in the script.
     pub step: u32,
     /// When it began.
-    pub at: SimTime,
+    pub started_at: SimTime,
     /// The versions that it read or wrote, or the state that it inspected.
-    pub seen: String,
+    pub observed: String,
 }
 
 /// Whether runs of this configuration keep a transcript.
-pub fn is_kept(config: &RunConfig) -> bool {
+pub fn is_enabled(config: &RunConfig) -> bool {
     let actions = || config.steps.iter().map(|step| &step.action);
     config.steps.len() <= STEPS_MAX
         && config.steps.iter().all(|step| step.repeat.is_none())
@@ -46,16 +46,16 @@ pub(super) struct Transcript {
 
 impl Transcript {
     pub fn new(config: &RunConfig) -> Transcript {
-        Transcript { is_kept: is_kept(config), entries: Vec::new() }
+        Transcript { is_kept: is_enabled(config), entries: Vec::new() }
     }
 
-    pub fn on_begin(&mut self, env: &mut Environment<'_>, step: u32) {
+    pub fn on_step_start(&mut self, env: &mut Environment<'_>, step: u32) {
         if self.is_kept {
-            self.entries.push(TranscriptEntry { step, at: env.now, seen: inspected(env, step) });
+            self.entries.push(TranscriptEntry { step, started_at: env.now, observed: inspected(env, step) });
         }
     }
 
-    pub fn on_answered(&mut self, config: &RunConfig, result: &StepResult, answer: &[Version]) {
+    pub fn on_response(&mut self, config: &RunConfig, result: &StepResult, answer: &[Version]) {
         let entry = self.entries.iter_mut().find(|entry| entry.step == result.step);
         if let (Some(entry), Some(Outcome::Ok), Action::Operation(operation)) =
             (entry, result.outcome, &config.steps[result.step as usize].action)
@@ -63,12 +63,12 @@ impl Transcript {
             let described = |version: &Version| match operation.kind {
                 // The step itself says what it writes.
                 ScriptedKind::Put { .. } | ScriptedKind::Delete { .. } => identity(config, version),
-                _ => format!("{} {}", text_of(config, version.value()), identity(config, version)),
+                _ => format!("{} {}", format_value(config, version.value()), identity(config, version)),
             };
             const VERSIONS_MAX: usize = 4;
             let more =
                 if answer.len() > VERSIONS_MAX { Some(format!("{} more", answer.len() - VERSIONS_MAX)) } else { None };
-            entry.seen = Vec::from_iter(answer.iter().take(VERSIONS_MAX).map(described).chain(more)).join(" | ");
+            entry.observed = Vec::from_iter(answer.iter().take(VERSIONS_MAX).map(described).chain(more)).join(" | ");
         }
     }
 }
@@ -81,9 +81,9 @@ fn identity(config: &RunConfig, version: &Version) -> String {
         Scheme::LastWriteWins if versioning.stamp == StampClock::Lamport => format!("(timestamp {})", version.stamp()),
         Scheme::LastWriteWins => format!("(timestamp {})", Span(version.stamp())),
         Scheme::Dotted => format!("(dot {}:{})", super::inspect::actor_name(config, dot.actor.node()), dot.counter),
-        scheme => match clock_of(from_ref(version), scheme) {
+        scheme => match merged_clock(from_ref(version), scheme) {
             clock if clock.len() > ENTRIES_MAX => format!("{{{} entries}}", clock.len()),
-            clock => clock_text(config, &clock),
+            clock => format_clock(config, &clock),
         },
     }
 }
@@ -93,7 +93,8 @@ fn inspected(env: &mut Environment<'_>, step: u32) -> String {
     let Action::Inspect(what) = step.action else { return String::new() };
     let mut parts = describe_state(env, what);
     if let (Inspect::Key(key), Some(list)) = (what, step.expect.as_ref().and_then(|expect| expect.list.as_ref())) {
-        parts.push(format!("preference list {}", names(env.config, &preference_list(env, key, list.len()))));
+        parts
+            .push(format!("preference list {}", format_node_names(env.config, &preference_list(env, key, list.len()))));
     }
     parts.join("; ")
 }

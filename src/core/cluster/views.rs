@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::observation::ViewLevels;
+use super::observation::ViewGauges;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Node;
 use crate::ring::View;
 
 /// Counts how many running members hold each distinct membership view.
-pub(super) struct Views {
+pub(super) struct ViewTracker {
     nodes: Vec<ViewOfNode>,
     /// By view: the running members, and the running nodes that have left, which may never learn of another change.
     holders: BTreeMap<u128, u64>,
@@ -23,9 +23,9 @@ pub(super) struct Views {
     /// Each view that a running node has held.
     seen: BTreeSet<u128>,
     /// When the last of them arose.
-    pub newest_at: SimTime,
+    pub last_new_view_at: SimTime,
     /// The lowest agreement in the run, and since the levels were last taken, both until `counted_to`.
-    pub agreement_min: f64,
+    pub min_agreement: f64,
     recent_min: Option<f64>,
     counted_to: SimTime,
 }
@@ -39,14 +39,14 @@ struct ViewOfNode {
     is_informed: bool,
 }
 
-impl Views {
-    pub fn new(nodes: &[Node], members: &[NodeId]) -> Views {
-        Views::of_hashes(nodes.iter().map(|node| node.view().hash()), members)
+impl ViewTracker {
+    pub fn new(nodes: &[Node], members: &[NodeId]) -> ViewTracker {
+        ViewTracker::of_hashes(nodes.iter().map(|node| node.view().hash()), members)
     }
 
-    fn of_hashes(hashes: impl Iterator<Item = u128>, members: &[NodeId]) -> Views {
+    fn of_hashes(hashes: impl Iterator<Item = u128>, members: &[NodeId]) -> ViewTracker {
         let node = |hash| ViewOfNode { hash, is_counted: false, has_departed: false, is_informed: true };
-        let mut views = Views {
+        let mut views = ViewTracker {
             nodes: hashes.map(node).collect(),
             holders: BTreeMap::new(),
             departed_holders: BTreeMap::new(),
@@ -55,8 +55,8 @@ impl Views {
             last_change: None,
             informed_at: None,
             seen: BTreeSet::new(),
-            newest_at: SimTime::ZERO,
-            agreement_min: 1.0,
+            last_new_view_at: SimTime::ZERO,
+            min_agreement: 1.0,
             recent_min: None,
             counted_to: SimTime::ZERO,
         };
@@ -70,19 +70,19 @@ impl Views {
     fn count_until(&mut self, now: SimTime) {
         if std::mem::replace(&mut self.counted_to, now) < now {
             let agreement = self.agreement();
-            self.agreement_min = self.agreement_min.min(agreement);
+            self.min_agreement = self.min_agreement.min(agreement);
             self.recent_min = Some(self.recent_min.unwrap_or(1.0).min(agreement));
         }
     }
 
-    pub fn take_levels(&mut self, now: SimTime) -> ViewLevels {
+    pub fn take_gauges(&mut self, now: SimTime) -> ViewGauges {
         self.count_until(now);
         let members = self.holders.values().sum::<u64>();
-        ViewLevels {
+        ViewGauges {
             agreement: self.agreement(),
             agreement_min: self.recent_min.take().unwrap_or(1.0),
-            rings: self.rings(),
-            informed: if members == 0 { 1.0 } else { (members - self.uninformed) as f64 / members as f64 },
+            distinct_views: self.distinct_views(),
+            informed_fraction: if members == 0 { 1.0 } else { (members - self.uninformed) as f64 / members as f64 },
         }
     }
 
@@ -113,7 +113,7 @@ impl Views {
 
     /// Records that a membership change was announced, and which nodes know it already. The time to convergence is
     /// measured from `now`.
-    pub fn announced(&mut self, now: SimTime, change: u32, knows: impl Fn(NodeId) -> bool) {
+    pub fn on_change_announced(&mut self, now: SimTime, change: u32, knows: impl Fn(NodeId) -> bool) {
         self.announced.push(change);
         self.last_change = Some(now);
         self.informed_at = None;
@@ -126,9 +126,9 @@ impl Views {
     }
 
     /// Records a node's new view. A spare node is counted from the time it first receives a view.
-    pub fn changed(&mut self, now: SimTime, node: NodeId, view: &View) {
+    pub fn on_view_changed(&mut self, now: SimTime, node: NodeId, view: &View) {
         if !self.seen.contains(&view.hash()) {
-            self.newest_at = now;
+            self.last_new_view_at = now;
         }
         let is_informed =
             self.nodes[node.index()].is_informed || self.announced.iter().rev().all(|change| view.contains(*change));
@@ -141,7 +141,7 @@ impl Views {
 
     /// Records a view that the simulator has imposed on a node, running or not. This affects neither whether the node
     /// is counted nor the time of convergence.
-    pub fn replace(&mut self, node: NodeId, view: u128) {
+    pub fn overwrite_view(&mut self, node: NodeId, view: u128) {
         self.update(node, |state| state.hash = view);
     }
 
@@ -171,12 +171,12 @@ impl Views {
     }
 
     /// The number of distinct views among the running members.
-    pub fn rings(&self) -> u64 {
+    pub fn distinct_views(&self) -> u64 {
         self.holders.len() as u64
     }
 
     /// Whether gossip has nothing to tell any running node that is or was a member.
-    pub fn are_equal(&self) -> bool {
+    pub fn all_agree(&self) -> bool {
         let mut views = self.holders.keys().chain(self.departed_holders.keys());
         views.next().is_none_or(|first| views.all(|other| other == first))
     }
@@ -195,24 +195,24 @@ impl Views {
 mod tests {
     use super::*;
 
-    fn views(members: u32) -> Views {
-        Views::of_hashes([View::below(7).hash(); 5].into_iter(), &Vec::from_iter((0..members).map(NodeId)))
+    fn views(members: u32) -> ViewTracker {
+        ViewTracker::of_hashes([View::below(7).hash(); 5].into_iter(), &Vec::from_iter((0..members).map(NodeId)))
     }
 
     #[test]
     fn agreement_is_the_share_of_pairs_with_equal_views() {
         let mut views = views(4);
         assert_eq!(views.agreement(), 1.0);
-        views.announced(SimTime(500), 7, |_| false);
-        views.changed(SimTime(500), NodeId(0), &View::below(8));
+        views.on_change_announced(SimTime(500), 7, |_| false);
+        views.on_view_changed(SimTime(500), NodeId(0), &View::below(8));
         assert_eq!(views.agreement(), 3.0 / 6.0);
-        views.changed(SimTime(900), NodeId(1), &View::below(8));
+        views.on_view_changed(SimTime(900), NodeId(1), &View::below(8));
         assert_eq!(views.agreement(), 2.0 / 6.0);
-        views.changed(SimTime(1_100), NodeId(2), &View::below(8));
-        views.changed(SimTime(2_100), NodeId(3), &View::below(8));
-        assert_eq!((views.agreement(), views.rings()), (1.0, 1));
+        views.on_view_changed(SimTime(1_100), NodeId(2), &View::below(8));
+        views.on_view_changed(SimTime(2_100), NodeId(3), &View::below(8));
+        assert_eq!((views.agreement(), views.distinct_views()), (1.0, 1));
         assert_eq!(views.convergence(Some(Span(1_000))), Some((2, Span(1_600))), "rounds at 1000 and 2000");
-        views.changed(SimTime(5_000), NodeId(0), &View::below(9));
+        views.on_view_changed(SimTime(5_000), NodeId(0), &View::below(9));
         assert_eq!(
             views.convergence(Some(Span(1_000))),
             Some((2, Span(1_600))),
@@ -223,7 +223,7 @@ mod tests {
     #[test]
     fn a_stopped_node_does_not_count_for_agreement() {
         let mut views = views(3);
-        views.changed(SimTime(1), NodeId(2), &View::below(9));
+        views.on_view_changed(SimTime(1), NodeId(2), &View::below(9));
         assert!(views.agreement() < 1.0);
         views.set_running(SimTime(2), NodeId(2), false, true);
         assert_eq!(views.agreement(), 1.0);

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::kernel::by_session::BySession;
+use crate::kernel::by_session::SessionMap;
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 
@@ -32,22 +32,22 @@ struct Load {
 }
 
 #[derive(Default, Debug)]
-pub(super) struct Waits {
-    waits: BySession<(OpId, u16), Wait>,
+pub(super) struct OutstandingRequests {
+    waits: SessionMap<(OpId, u16), Wait>,
     on_connection: Vec<Load>,
     orphans: BTreeMap<(OpId, u16), Orphan>,
     /// When each orphan is forgotten if no response has come, in the order in which they were given up.
     expiries: VecDeque<(SimTime, (OpId, u16))>,
 }
 
-impl Waits {
+impl OutstandingRequests {
     /// Records a request as outstanding. `slot` is the index of its operation among the pending operations.
-    pub fn begin(&mut self, op: OpId, attempt: u16, slot: u32) {
+    pub fn insert(&mut self, op: OpId, attempt: u16, slot: u32) {
         self.waits.insert(op.session(), (op, attempt), Wait { slot, connection: 0, is_lost: false });
     }
 
     /// Counts a request towards the load of a connection until the request ends.
-    pub fn count_on(&mut self, (op, attempt): (OpId, u16), connection: u32) {
+    pub fn assign_connection(&mut self, (op, attempt): (OpId, u16), connection: u32) {
         if self.on_connection.len() <= connection as usize {
             self.on_connection.resize(connection as usize + 1, Load::default());
         }
@@ -55,17 +55,17 @@ impl Waits {
         self.waits.get_mut(op.session(), (op, attempt)).expect("its wait has begun").connection = connection;
     }
 
-    pub fn open_on(&self, connection: u32) -> u32 {
+    pub fn in_flight_count(&self, connection: u32) -> u32 {
         self.on_connection.get(connection as usize).map_or(0, |load| load.outstanding)
     }
 
     /// When the response before the last one came on a connection.
-    pub fn second_last_response(&self, connection: u32) -> Option<SimTime> {
+    pub fn second_last_response_at(&self, connection: u32) -> Option<SimTime> {
         self.on_connection.get(connection as usize)?.answered_at[0]
     }
 
     #[inline]
-    pub fn has(&self, op: OpId, attempt: u16) -> bool {
+    pub fn contains(&self, op: OpId, attempt: u16) -> bool {
         self.slot(op, attempt).is_some()
     }
 
@@ -77,7 +77,7 @@ impl Waits {
 
     /// Ends an outstanding attempt, and returns the index of its operation; `None` if the attempt has ended already.
     #[inline(always)]
-    pub fn end(&mut self, op: OpId, attempt: u16) -> Option<u32> {
+    pub fn remove(&mut self, op: OpId, attempt: u16) -> Option<u32> {
         let Wait { slot, connection, .. } = self.waits.remove(op.session(), (op, attempt))?;
         if connection > 0 {
             self.on_connection[connection as usize].outstanding -= 1;
@@ -85,9 +85,9 @@ impl Waits {
         Some(slot)
     }
 
-    /// As [`Waits::end`], for an attempt that the node has answered, be it with an error.
+    /// As [`OutstandingRequests::remove`], for an attempt that the node has answered, be it with an error.
     #[inline(always)]
-    pub fn end_by_response(&mut self, now: SimTime, op: OpId, attempt: u16) -> Option<u32> {
+    pub fn remove_on_response(&mut self, now: SimTime, op: OpId, attempt: u16) -> Option<u32> {
         let Some(Wait { slot, connection, .. }) = self.waits.remove(op.session(), (op, attempt)) else {
             self.forget_orphan((op, attempt));
             return None;
@@ -101,7 +101,7 @@ impl Waits {
 
     /// Keeps a request in the load of its connection to `node` after it has ended: until its response comes, and at
     /// most until `expires_at`.
-    pub fn orphan(&mut self, request: (OpId, u16), node: NodeId, expires_at: SimTime) {
+    pub fn mark_orphaned(&mut self, request: (OpId, u16), node: NodeId, expires_at: SimTime) {
         if let Some(&Wait { connection, is_lost: false, .. }) = self.waits.get(request.0.session(), request)
             && connection > 0
         {
@@ -129,7 +129,7 @@ impl Waits {
     }
 
     /// Forgets the orphans of a node whose process has ended.
-    pub fn forget_orphans_of(&mut self, node: NodeId) {
+    pub fn remove_node_orphans(&mut self, node: NodeId) {
         let requests = self.orphans.iter().filter(|(_, orphan)| orphan.node == node).map(|(request, _)| *request);
         for request in Vec::from_iter(requests) {
             self.forget_orphan(request);
@@ -137,7 +137,7 @@ impl Waits {
     }
 
     #[inline]
-    pub fn forget_expired_orphans(&mut self, now: SimTime) {
+    pub fn remove_expired_orphans(&mut self, now: SimTime) {
         while let Some(&(_, request)) = self.expiries.front().filter(|(at, _)| *at <= now) {
             self.expiries.pop_front();
             self.forget_orphan(request);
@@ -152,14 +152,14 @@ mod tests {
 
     #[test]
     fn a_response_ends_only_its_own_attempt_and_only_once() {
-        let mut waits = Waits::default();
+        let mut waits = OutstandingRequests::default();
         let op = |number| OpId::of_session(SessionId(3), number);
-        waits.begin(op(0), 0, 7);
-        waits.begin(op(2), 1, 8);
-        assert!(waits.has(op(0), 0) && !waits.has(op(0), 1) && !waits.has(op(1), 0));
-        assert_eq!(waits.end(op(2), 0), None, "the first try of it was given up");
-        assert_eq!(waits.end(op(2), 1), Some(8));
-        assert_eq!(waits.end(op(2), 1), None, "the message came twice");
-        assert!(waits.has(op(0), 0));
+        waits.insert(op(0), 0, 7);
+        waits.insert(op(2), 1, 8);
+        assert!(waits.contains(op(0), 0) && !waits.contains(op(0), 1) && !waits.contains(op(1), 0));
+        assert_eq!(waits.remove(op(2), 0), None, "the first try of it was given up");
+        assert_eq!(waits.remove(op(2), 1), Some(8));
+        assert_eq!(waits.remove(op(2), 1), None, "the message came twice");
+        assert!(waits.contains(op(0), 0));
     }
 }

@@ -6,10 +6,10 @@ use crate::kernel::time::SimTime;
 
 use super::config::{Action, RunConfig, WindowSpan};
 use super::environment::Environment;
-use super::event::{Event, Measure};
+use super::event::{Event, MeasurementEvent};
 
 /// Tracks which measurement windows are open.
-pub(super) struct Windows {
+pub(super) struct WindowTracker {
     /// A bit mask of the windows that are open now.
     open: u64,
     /// A bit mask of the windows that will not open again.
@@ -24,43 +24,43 @@ pub(super) struct Windows {
     covers_changes: bool,
 }
 
-impl Windows {
-    pub fn new(config: &RunConfig) -> Windows {
+impl WindowTracker {
+    pub fn new(config: &RunConfig) -> WindowTracker {
         assert!(config.windows.len() <= 64, "a scenario has at most 64 windows");
         let covers_changes = !config.has_faults() || config.after_recovery.is_some();
         let is_covered = |action: &Action| matches!(action, Action::Fault(_)) || covers_changes && action.disturbs();
         let disturbances = config.steps.iter().filter(|step| is_covered(&step.action));
         let disturbances_left = disturbances.map(|step| step.repeat.map_or(1, |(_, times)| u64::from(times))).sum();
-        Windows { open: 0, closed: 0, in_progress: [0; 64], disturbances_left, covers_changes }
+        WindowTracker { open: 0, closed: 0, in_progress: [0; 64], disturbances_left, covers_changes }
     }
 
     /// Opens the window `during` at the start of a membership change, if that window covers membership changes.
-    pub fn on_change(&mut self, env: &mut Environment<'_>) {
+    pub fn on_membership_change_start(&mut self, env: &mut Environment<'_>) {
         if self.covers_changes {
-            self.on_disturbance(env);
+            self.on_disruption_start(env);
         }
     }
 
-    pub fn on_change_over(&mut self, env: &mut Environment<'_>) {
+    pub fn on_membership_change_end(&mut self, env: &mut Environment<'_>) {
         if self.covers_changes {
-            self.on_disturbance_over(env);
+            self.on_disruption_end(env);
         }
     }
 
     /// Closes the window `before` and opens `during`, because a fault or membership change begins.
-    pub fn on_disturbance(&mut self, env: &mut Environment<'_>) {
-        if env.before != 0 {
-            env.agenda.schedule(env.now, Event::Measure(Measure::BeforeEnds));
+    pub fn on_disruption_start(&mut self, env: &mut Environment<'_>) {
+        if env.before_window_mask != 0 {
+            env.event_queue.schedule(env.now, Event::Measure(MeasurementEvent::BeforeWindowEnds));
         }
-        self.close_all(env, |span| span == WindowSpan::Before);
-        self.open_all(env, |span| span == WindowSpan::During);
+        self.close_matching(env, |span| span == WindowSpan::Before);
+        self.open_matching(env, |span| span == WindowSpan::During);
     }
 
-    pub fn on_disturbance_over(&mut self, env: &mut Environment<'_>) {
+    pub fn on_disruption_end(&mut self, env: &mut Environment<'_>) {
         self.disturbances_left -= 1;
         if self.disturbances_left == 0 {
-            self.close_all(env, |span| span == WindowSpan::During);
-            self.open_all(env, |span| matches!(span, WindowSpan::After | WindowSpan::Recovery));
+            self.close_matching(env, |span| span == WindowSpan::During);
+            self.open_matching(env, |span| matches!(span, WindowSpan::After | WindowSpan::Recovery));
         }
     }
 
@@ -68,27 +68,27 @@ impl Windows {
     /// to end.
     pub fn on_recovered(&mut self, env: &mut Environment<'_>) {
         if self.disturbances_left == 0 {
-            self.close_all(env, |span| span == WindowSpan::Recovery);
+            self.close_matching(env, |span| span == WindowSpan::Recovery);
         }
     }
 
     /// Closes the windows that measure the load and opens `settle`, when clients stop before `duration`.
-    pub fn on_load_over(&mut self, env: &mut Environment<'_>) {
+    pub fn on_load_end(&mut self, env: &mut Environment<'_>) {
         use WindowSpan::{After, All, Before, During, Recovery};
         let config = env.config;
-        self.close_all(env, |span| {
+        self.close_matching(env, |span| {
             matches!(span, All | Before | During | After | Recovery) || is_open_ended(config, span)
         });
-        self.open_all(env, |span| span == WindowSpan::Settle);
+        self.open_matching(env, |span| span == WindowSpan::Settle);
     }
 
     /// Returns a bit mask of the measurement windows that are open now.
-    pub fn open_now(&self) -> u64 {
+    pub fn open_mask(&self) -> u64 {
         self.open
     }
 
     /// Schedules the window boundaries whose times are known in advance, and the first periodic measurements.
-    pub fn begin(&self, env: &mut Environment<'_>) {
+    pub fn schedule_boundaries(&self, env: &mut Environment<'_>) {
         let config = env.config;
         for (number, window) in config.windows.iter().enumerate() {
             let number = number as u32;
@@ -104,30 +104,32 @@ impl Windows {
                 WindowSpan::Step(_) => (None, None),
             };
             if let Some(from) = from {
-                env.agenda.schedule(from, Event::Measure(Measure::WindowOpens(number)));
+                env.event_queue.schedule(from, Event::Measure(MeasurementEvent::WindowOpens(number)));
             }
             if let Some(to) = to {
-                env.agenda.schedule(to, Event::Measure(Measure::WindowCloses(number)));
+                env.event_queue.schedule(to, Event::Measure(MeasurementEvent::WindowCloses(number)));
             }
         }
         if env.interest.totals && (!config.groups.is_empty() || config.duration.is_some()) {
-            env.agenda.schedule(SimTime::ZERO + config.measure.bucket, Event::Measure(Measure::Bucket));
-            env.agenda.schedule(SimTime::ZERO + config.measure.load_window, Event::Measure(Measure::LoadWindow));
+            env.event_queue
+                .schedule(SimTime::ZERO + config.measure.bucket, Event::Measure(MeasurementEvent::BucketEnds));
+            env.event_queue
+                .schedule(SimTime::ZERO + config.measure.load_window, Event::Measure(MeasurementEvent::LoadWindowEnds));
         }
     }
 
-    pub fn on_event(&mut self, env: &mut Environment<'_>, event: Measure) {
+    pub fn on_event(&mut self, env: &mut Environment<'_>, event: MeasurementEvent) {
         match event {
-            Measure::WindowOpens(window) => self.open(env, window),
-            Measure::WindowCloses(window) => self.close(env, window),
-            Measure::Settling | Measure::SeriesBoundary | Measure::BeforeEnds => {
+            MeasurementEvent::WindowOpens(window) => self.open(env, window),
+            MeasurementEvent::WindowCloses(window) => self.close(env, window),
+            MeasurementEvent::SettlePoll | MeasurementEvent::SeriesBoundary | MeasurementEvent::BeforeWindowEnds => {
                 unreachable!("it is for the event loop")
             }
-            Measure::Bucket => {
+            MeasurementEvent::BucketEnds => {
                 env.observe_totals(|totals| Observation::Bucket { totals });
                 env.schedule(env.config.measure.bucket, Event::Measure(event));
             }
-            Measure::LoadWindow => {
+            MeasurementEvent::LoadWindowEnds => {
                 env.observe_totals(|totals| Observation::LoadWindow { totals });
                 env.schedule(env.config.measure.load_window, Event::Measure(event));
             }
@@ -160,14 +162,14 @@ impl Windows {
     }
 
     /// Opens the window of a fault or repair, which covers each of its repetitions.
-    pub fn on_step_begins(&mut self, env: &mut Environment<'_>, step: u32) {
+    pub fn on_step_start(&mut self, env: &mut Environment<'_>, step: u32) {
         for window in of_kind(env.config, |span| span == WindowSpan::Step(step)) {
             self.in_progress[window as usize] += 1;
             self.open(env, window);
         }
     }
 
-    pub fn on_step_ends(&mut self, env: &mut Environment<'_>, step: u32) {
+    pub fn on_step_end(&mut self, env: &mut Environment<'_>, step: u32) {
         for window in of_kind(env.config, |span| span == WindowSpan::Step(step)) {
             let left = &mut self.in_progress[window as usize];
             *left = left.saturating_sub(1);
@@ -178,14 +180,14 @@ impl Windows {
     }
 
     /// Opens every window whose span satisfies `which`.
-    pub fn open_all(&mut self, env: &mut Environment<'_>, which: impl Fn(WindowSpan) -> bool) {
+    pub fn open_matching(&mut self, env: &mut Environment<'_>, which: impl Fn(WindowSpan) -> bool) {
         for window in of_kind(env.config, which) {
             self.open(env, window);
         }
     }
 
     /// Closes every window whose span satisfies `which`.
-    pub fn close_all(&mut self, env: &mut Environment<'_>, which: impl Fn(WindowSpan) -> bool) {
+    pub fn close_matching(&mut self, env: &mut Environment<'_>, which: impl Fn(WindowSpan) -> bool) {
         for window in of_kind(env.config, which) {
             self.close(env, window);
         }

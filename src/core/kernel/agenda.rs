@@ -3,7 +3,7 @@
 //! Simultaneous events and timers happen in the order in which they were scheduled; all modules above rely on this. The
 //! agenda also holds the current time.
 
-use super::queue::{NEVER, Queue, seq_of, time_of};
+use super::queue::{NEVER, Queue, key_seq, key_time};
 use super::time::{SimTime, Span};
 use super::timers::Timers;
 
@@ -73,7 +73,7 @@ impl<E, T> Agenda<E, T> {
     }
 
     /// Schedules an event with the number of one that is over, so that it keeps its place among simultaneous events.
-    pub(crate) fn schedule_again(&mut self, at: SimTime, seq: u64, event: E) {
+    pub(crate) fn reschedule_with_seq(&mut self, at: SimTime, seq: u64, event: E) {
         assert!(at > self.now, "a number is reused only at a later time");
         self.events.push_with(at, seq, || event);
     }
@@ -105,15 +105,15 @@ impl<E, T> Agenda<E, T> {
     /// The time of the next event or timer.
     #[cfg(test)]
     fn peek_time(&mut self) -> Option<SimTime> {
-        let least = self.events.least(self.timers.least()).min(self.timers.least());
-        (least != NEVER).then(|| time_of(least))
+        let least = self.events.peek_key(self.timers.peek_key()).min(self.timers.peek_key());
+        (least != NEVER).then(|| key_time(least))
     }
 
     /// Removes the next event or timer and advances the current time to it.
     #[inline]
     #[expect(clippy::should_implement_trait, reason = "the agenda grows while it is read, so it is no iterator")]
     pub fn next(&mut self) -> Option<(SimTime, u64, Due<E, T>)> {
-        let seq = seq_of(self.events.least(self.timers.least()).min(self.timers.least()));
+        let seq = key_seq(self.events.peek_key(self.timers.peek_key()).min(self.timers.peek_key()));
         let due = match self.advance(SimTime::MAX)? {
             Next::Event => Due::Event(self.take_event()?),
             Next::Timer => Due::Timer(self.take_timer()),
@@ -125,12 +125,12 @@ impl<E, T> Agenda<E, T> {
     /// to be taken before anything else is scheduled.
     #[inline(always)]
     pub fn advance(&mut self, limit: SimTime) -> Option<Next> {
-        let event = self.events.least(self.timers.least());
-        let timer = self.timers.least();
+        let event = self.events.peek_key(self.timers.peek_key());
+        let timer = self.timers.peek_key();
         let (at, next) = if event < timer {
-            (time_of(event), Next::Event)
+            (key_time(event), Next::Event)
         } else if timer != NEVER {
-            (time_of(timer), Next::Timer)
+            (key_time(timer), Next::Timer)
         } else {
             return None;
         };
@@ -145,13 +145,13 @@ impl<E, T> Agenda<E, T> {
     /// The event to which [`Agenda::advance`] has advanced. It stays an option because taking it out would copy it.
     #[inline(always)]
     pub fn take_event(&mut self) -> Option<E> {
-        self.events.take_least()
+        self.events.pop_peeked()
     }
 
     /// The timer to which [`Agenda::advance`] has advanced.
     #[inline]
     pub fn take_timer(&mut self) -> T {
-        self.timers.take_least()
+        self.timers.pop_earliest()
     }
 
     #[inline]

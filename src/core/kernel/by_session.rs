@@ -8,18 +8,18 @@ use super::map::Map;
 
 /// A map whose keys belong to sessions.
 #[derive(Debug)]
-pub(crate) struct BySession<K, V> {
+pub(crate) struct SessionMap<K, V> {
     one: Vec<Option<(K, V)>>,
     more: Map<K, V>,
 }
 
-impl<K, V> Default for BySession<K, V> {
+impl<K, V> Default for SessionMap<K, V> {
     fn default() -> Self {
-        BySession { one: Vec::new(), more: Map::default() }
+        SessionMap { one: Vec::new(), more: Map::default() }
     }
 }
 
-impl<K: Eq + Hash, V> BySession<K, V> {
+impl<K: Eq + Hash, V> SessionMap<K, V> {
     /// Adds a key that it does not have.
     #[inline]
     pub fn insert(&mut self, session: SessionId, key: K, value: V) {
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn a_session_has_any_number_of_entries() {
-        let (mut map, session) = (BySession::default(), SessionId(2));
+        let (mut map, session) = (SessionMap::default(), SessionId(2));
         for key in 0..5 {
             map.insert(session, key, 10 * key);
         }

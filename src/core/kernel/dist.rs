@@ -75,13 +75,13 @@ pub enum Dist {
     },
 }
 
-pub(super) fn mean_of(values: &[u64]) -> f64 {
+pub(super) fn sample_mean(values: &[u64]) -> f64 {
     values.iter().map(|&value| value as f64).sum::<f64>() / values.len() as f64
 }
 
 /// The values of a [`Dist::Samples`] in ascending order.
-pub(super) fn sorted(values: &[u64]) -> std::sync::Arc<[u64]> {
-    if let Some(shared) = SharedSamples::behind(values) {
+pub(super) fn sorted_samples(values: &[u64]) -> std::sync::Arc<[u64]> {
+    if let Some(shared) = SharedSamples::resolve(values) {
         return shared.sorted.clone();
     }
     let mut values: Vec<u64> = values.iter().map(|&value| value.min(VALUE_MAX)).collect();
@@ -165,7 +165,7 @@ impl Dist {
                 first.0 * first.1 + between + (1.0 - last.0) * last.1
             }
             Dist::Samples(values) => {
-                SharedSamples::behind(values).map_or_else(|| mean_of(values), |shared| shared.mean)
+                SharedSamples::resolve(values).map_or_else(|| sample_mean(values), |shared| shared.mean)
             }
             Dist::Shifted { by, of } => *by as f64 + of.mean(),
             Dist::Scaled { by, .. } if *by == 0.0 => 0.0,
@@ -175,16 +175,16 @@ impl Dist {
 
     /// The value at or below which the fraction `p` lies.
     pub fn quantile(&self, p: f64) -> f64 {
-        self.quantile_between(p, 1.0 - p)
+        self.quantile_with_complement(p, 1.0 - p)
     }
 
     /// The value beyond which the fraction `q` lies: exact where 1 - q would round to 1.
     pub fn upper_quantile(&self, q: f64) -> f64 {
-        self.quantile_between(1.0 - q, q)
+        self.quantile_with_complement(1.0 - q, q)
     }
 
     /// The quantile, where both p and q = 1 - p are given, so that neither tail loses digits.
-    pub(super) fn quantile_between(&self, p: f64, q: f64) -> f64 {
+    pub(super) fn quantile_with_complement(&self, p: f64, q: f64) -> f64 {
         match self {
             Dist::Constant(value) => *value as f64,
             Dist::Uniform { min, max } => {
@@ -209,13 +209,13 @@ impl Dist {
             Dist::Mixture(parts) => mixture_quantile(self, parts, p, q),
             Dist::Quantiles(points) => interpolate(points, p),
             Dist::Samples(values) => {
-                let values = sorted(values);
+                let values = sorted_samples(values);
                 let rank = (p * values.len() as f64).ceil() as usize;
                 values[rank.clamp(1, values.len()) - 1] as f64
             }
-            Dist::Shifted { by, of } => *by as f64 + of.quantile_between(p, q),
+            Dist::Shifted { by, of } => *by as f64 + of.quantile_with_complement(p, q),
             Dist::Scaled { by, .. } if *by == 0.0 => 0.0,
-            Dist::Scaled { by, of } => by * of.quantile_between(p, q),
+            Dist::Scaled { by, of } => by * of.quantile_with_complement(p, q),
         }
     }
 
@@ -246,7 +246,7 @@ impl Dist {
             }
             Dist::Samples(values) => {
                 let is_within = |value: &u64| *value as f64 <= x;
-                let (at_most, all) = match SharedSamples::behind(values) {
+                let (at_most, all) = match SharedSamples::resolve(values) {
                     Some(shared) => (shared.sorted.partition_point(is_within) as f64, shared.sorted.len() as f64),
                     None => (values.iter().copied().filter(is_within).count() as f64, values.len() as f64),
                 };
@@ -346,7 +346,8 @@ pub(super) fn total_weight(parts: &[(f64, Dist)]) -> f64 {
 
 /// By bisection between the least and the greatest quantile of the parts.
 fn mixture_quantile(whole: &Dist, parts: &[(f64, Dist)], p: f64, q: f64) -> f64 {
-    let of_parts = || parts.iter().filter(|(weight, _)| *weight > 0.0).map(|(_, part)| part.quantile_between(p, q));
+    let of_parts =
+        || parts.iter().filter(|(weight, _)| *weight > 0.0).map(|(_, part)| part.quantile_with_complement(p, q));
     let mut low = of_parts().fold(f64::INFINITY, f64::min);
     let mut high = of_parts().fold(0.0, f64::max);
     if !high.is_finite() {

@@ -116,7 +116,7 @@ impl OpId {
     }
 
     /// The second request of the operation that begins with this one, such as the put of an update.
-    pub(crate) const fn second_part(self) -> OpId {
+    pub(crate) const fn second_request(self) -> OpId {
         OpId(self.0 + 1)
     }
 

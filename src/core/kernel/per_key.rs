@@ -5,7 +5,7 @@ use crate::kernel::prefetch::prefetch_entry;
 
 /// A value for some of the keys. The values lie side by side, on as few pages of memory as possible.
 #[derive(Clone, Debug)]
-pub(crate) struct PerKey<T> {
+pub(crate) struct KeyMap<T> {
     /// By key: the index of its value plus 1; 0 for none.
     places: Vec<u32>,
     values: Vec<T>,
@@ -13,13 +13,13 @@ pub(crate) struct PerKey<T> {
     keys: Vec<KeyId>,
 }
 
-impl<T> Default for PerKey<T> {
+impl<T> Default for KeyMap<T> {
     fn default() -> Self {
-        PerKey { places: Vec::new(), values: Vec::new(), keys: Vec::new() }
+        KeyMap { places: Vec::new(), values: Vec::new(), keys: Vec::new() }
     }
 }
 
-impl<T> PerKey<T> {
+impl<T> KeyMap<T> {
     /// Beyond the end of `values` for a key without a value.
     #[inline(always)]
     fn place(&self, key: KeyId) -> usize {
@@ -83,7 +83,7 @@ impl<T> PerKey<T> {
     }
 
     #[inline(always)]
-    pub fn prefetch_place(&self, key: KeyId) {
+    pub fn prefetch_index(&self, key: KeyId) {
         prefetch_entry(&self.places, key.index());
     }
 

@@ -7,7 +7,7 @@
 const LINE: usize = 64;
 
 /// The state of fewer keys stays in the caches by itself.
-pub const KEYS_MIN: u32 = 1_024;
+pub const PREFETCH_MIN_KEYS: u32 = 1_024;
 
 /// Begins to load a value. The address need not be valid.
 #[inline(always)]

@@ -18,24 +18,24 @@ const SEQ_BITS: u32 = 40;
 const CELL_BITS: u32 = 24;
 
 /// Time (64 bits), number (40) and cell of the slab (24), so that one comparison decides the order.
-pub(super) type Key = u128;
+pub(super) type SortKey = u128;
 
 /// Later than everything.
-pub(super) const NEVER: Key = Key::MAX;
+pub(super) const NEVER: SortKey = SortKey::MAX;
 
-pub(super) fn key(at: SimTime, seq: u64, cell: u32) -> Key {
+pub(super) fn sort_key(at: SimTime, seq: u64, cell: u32) -> SortKey {
     u128::from(at.0) << 64 | u128::from(seq << CELL_BITS | u64::from(cell))
 }
-pub(super) fn time_of(key: Key) -> SimTime {
+pub(super) fn key_time(key: SortKey) -> SimTime {
     SimTime((key >> 64) as u64)
 }
-pub(super) fn seq_of(key: Key) -> u64 {
+pub(super) fn key_seq(key: SortKey) -> u64 {
     key as u64 >> CELL_BITS
 }
-fn cell_of(key: Key) -> usize {
+fn cell_of(key: SortKey) -> usize {
     (key as u64 & ((1 << CELL_BITS) - 1)) as usize
 }
-fn granule_of(key: Key) -> u64 {
+fn granule_of(key: SortKey) -> u64 {
     (key >> (64 + GRANULE_BITS)) as u64
 }
 
@@ -46,7 +46,7 @@ fn lengthen(slots: &mut Vec<u32>, last: usize) {
 
 #[derive(Clone, Debug)]
 struct Cell<T> {
-    key: Key,
+    key: SortKey,
     /// The next cell of the same slot, or the cell that was freed before this one; 0 for none.
     next: u32,
     payload: Option<T>,
@@ -92,7 +92,7 @@ pub struct Queue<T> {
     /// The granule that `current` holds; the wheel holds later ones only.
     granule: u64,
     /// The events of the current granule, and any earlier ones that were added after a peek; latest first.
-    current: Vec<Key>,
+    current: Vec<SortKey>,
     /// The first cell of each slot of the lowest level; 0 for none.
     lowest: Box<[u32; SLOTS]>,
     /// The first cells of the other levels, up to the last slot that was used. A short run uses few.
@@ -140,7 +140,7 @@ impl<T> Queue<T> {
             self.grow();
         }
         let cell = self.free;
-        let key = key(at, seq, cell);
+        let key = sort_key(at, seq, cell);
         let next = self.place(key);
         let place = &mut self.cells[cell as usize];
         self.free = std::mem::replace(&mut place.next, next);
@@ -152,26 +152,26 @@ impl<T> Queue<T> {
     /// Time and number of the earliest event.
     #[inline]
     pub fn peek(&mut self) -> Option<(SimTime, u64)> {
-        let least = self.least(NEVER);
-        (least != NEVER).then(|| (time_of(least), seq_of(least)))
+        let least = self.peek_key(NEVER);
+        (least != NEVER).then(|| (key_time(least), key_seq(least)))
     }
 
     /// Removes the earliest event.
     #[inline]
     pub fn pop(&mut self) -> Option<(SimTime, u64, T)> {
         let (at, seq) = self.peek()?;
-        Some((at, seq, self.take_least()?))
+        Some((at, seq, self.pop_peeked()?))
     }
 
     /// All events with their times, in no particular order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (SimTime, &T)> {
-        self.cells.iter().filter_map(|cell| Some((time_of(cell.key), cell.payload.as_ref()?)))
+        self.cells.iter().filter_map(|cell| Some((key_time(cell.key), cell.payload.as_ref()?)))
     }
 
     /// The key of the earliest event; it may be [`NEVER`] instead if that is later than `bound`. The wheel must not run far
     /// ahead of a timer, or all that follows from the timer would be sorted into `current`.
     #[inline(always)]
-    pub(super) fn least(&mut self, bound: Key) -> Key {
+    pub(super) fn peek_key(&mut self, bound: SortKey) -> SortKey {
         if self.current.is_empty() {
             self.turn(bound);
         }
@@ -180,7 +180,7 @@ impl<T> Queue<T> {
 
     /// Removes the event that [`Queue::least`] has just found.
     #[inline(always)]
-    pub(super) fn take_least(&mut self) -> Option<T> {
+    pub(super) fn pop_peeked(&mut self) -> Option<T> {
         let at = cell_of(self.current.pop().expect("an event was found"));
         let cell = &mut self.cells[at];
         cell.next = std::mem::replace(&mut self.free, at as u32);
@@ -196,7 +196,7 @@ impl<T> Queue<T> {
 
     /// Gives an event its place in time. Returns the cell that comes after its own in the list of its slot.
     #[inline(always)]
-    fn place(&mut self, key: Key) -> u32 {
+    fn place(&mut self, key: SortKey) -> u32 {
         let granule = granule_of(key);
         if granule > self.granule {
             let apart = granule ^ self.granule;
@@ -211,7 +211,7 @@ impl<T> Queue<T> {
     }
 
     #[inline(always)]
-    fn link(&mut self, level: usize, slot: u64, key: Key) -> u32 {
+    fn link(&mut self, level: usize, slot: u64, key: SortKey) -> u32 {
         let slot = slot as usize % SLOTS;
         self.occupied[level].add(slot);
         if level == 0 {
@@ -225,7 +225,7 @@ impl<T> Queue<T> {
     }
 
     #[inline(never)]
-    fn place_early(&mut self, key: Key) {
+    fn place_early(&mut self, key: SortKey) {
         // Latest first: the next events are at the end, where an insertion is cheap.
         let at = self.current.partition_point(|&other| other > key);
         self.current.insert(at, key);
@@ -233,7 +233,7 @@ impl<T> Queue<T> {
 
     /// Advances to the next granule with events, if there is one.
     #[inline(always)]
-    fn turn(&mut self, bound: Key) {
+    fn turn(&mut self, bound: SortKey) {
         while self.occupied[0].any == 0 {
             if !self.spread(bound) || !self.current.is_empty() {
                 return;
@@ -252,7 +252,8 @@ impl<T> Queue<T> {
             self.current.push(cell.key);
             at = cell.next;
         }
-        let order = |left: &mut Key, right: &mut Key| (*left, *right) = ((*left).max(*right), (*left).min(*right));
+        let order =
+            |left: &mut SortKey, right: &mut SortKey| (*left, *right) = ((*left).max(*right), (*left).min(*right));
         match &mut self.current[..] {
             [] | [_] => {}
             [left, right] => order(left, right),
@@ -268,7 +269,7 @@ impl<T> Queue<T> {
     /// Advances to the next slot with events of an upper level, and gives these their places on lower ones. Returns false
     /// if there is none that begins by `bound`.
     #[inline(never)]
-    fn spread(&mut self, bound: Key) -> bool {
+    fn spread(&mut self, bound: SortKey) -> bool {
         // Lower levels have earlier events: their slots share all higher bits with the current time.
         let Some(level) = self.occupied.iter().position(|slots| slots.any != 0) else { return false };
         let shift = level as u32 * SLOT_BITS;
@@ -391,7 +392,7 @@ mod tests {
         for far in [10_000_000, 60_000_000_000] {
             let mut queue = Queue::new();
             queue.push(SimTime(far), 0, "far");
-            assert_eq!(queue.least(key(SimTime(1_000_000), 1, 0)), NEVER);
+            assert_eq!(queue.peek_key(sort_key(SimTime(1_000_000), 1, 0)), NEVER);
             queue.push(SimTime(2_000_000), 2, "follows from the timer");
             assert!(queue.current.is_empty(), "it lies in the wheel, and was not sorted");
             assert_eq!([queue.pop(), queue.pop()].map(|event| event.map(|(_, seq, _)| seq)), [Some(2), Some(0)]);

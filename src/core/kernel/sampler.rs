@@ -4,7 +4,7 @@
 //! of 4 096 cells, linear within a cell, and the exact function in the cells where linear interpolation is too coarse,
 //! always in the upper tail. A draw takes a few nanoseconds, and the tail is exact.
 
-use super::dist::{Dist, VALUE_MAX, interpolate, sorted, total_weight};
+use super::dist::{Dist, VALUE_MAX, interpolate, sorted_samples, total_weight};
 use super::shared_samples::SharedSamples;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,12 +26,12 @@ pub struct Sampler(Inner);
 
 /// Samplers that several runs share, so that the quantiles of their tables are worked out once.
 #[derive(Clone, Debug, Default)]
-pub struct Samplers(Vec<(Dist, Sampler)>);
+pub struct SamplerCache(Vec<(Dist, Sampler)>);
 
-impl Samplers {
+impl SamplerCache {
     /// Compiles each distinct distribution once.
-    pub fn of<'a>(dists: impl IntoIterator<Item = &'a Dist>) -> Samplers {
-        let mut all = Samplers::default();
+    pub fn from_dists<'a>(dists: impl IntoIterator<Item = &'a Dist>) -> SamplerCache {
+        let mut all = SamplerCache::default();
         for dist in dists {
             if all.find(dist).is_none() {
                 all.0.push((dist.clone(), dist.compile()));
@@ -99,7 +99,7 @@ impl Sampler {
             Dist::Uniform { min, max } => Inner::Uniform { min: *min, count_less_1: max - min },
             Dist::Mixture(parts) => return mixture(parts),
             Dist::Quantiles(points) => Inner::Points(points.as_slice().into()),
-            Dist::Samples(values) => return Sampler::of_rising(Inner::Pick(sorted(values))),
+            Dist::Samples(values) => return Sampler::of_rising(Inner::Pick(sorted_samples(values))),
             Dist::Shifted { by, of } if is_of_samples(of) => {
                 return Sampler::of_rising(Inner::Shifted(*by, Sampler::of_simple(of).into()));
             }
@@ -179,7 +179,7 @@ impl Table {
     /// The quantile at a place counted in cells.
     fn at(&self, cells: f64) -> f64 {
         let p = cells / CELLS as f64;
-        self.dist.quantile_between(p, 1.0 - p)
+        self.dist.quantile_with_complement(p, 1.0 - p)
     }
 
     #[inline]
@@ -214,7 +214,7 @@ impl Table {
     #[cold]
     fn exact(&self, bits: u64) -> u64 {
         let (p, q) = position(bits);
-        whole(self.dist.quantile_between(p, q))
+        whole(self.dist.quantile_with_complement(p, q))
     }
 }
 
@@ -297,7 +297,7 @@ fn is_of_samples(dist: &Dist) -> bool {
 fn carried(of: Dist, count: impl Fn(u64) -> u64, real: &dyn Fn(f64) -> f64, wrap: &dyn Fn(Dist) -> Dist) -> Dist {
     match of {
         Dist::Constant(value) => Dist::Constant(count(value)),
-        Dist::Samples(values) if SharedSamples::behind(&values).is_none() => {
+        Dist::Samples(values) if SharedSamples::resolve(&values).is_none() => {
             Dist::Samples(values.into_iter().map(count).collect())
         }
         Dist::Uniform { min, max } if count(max).saturating_sub(count(min)) == max - min => {
@@ -382,7 +382,7 @@ mod tests {
                     _ => (random.below(CELLS as u64) << (64 - CELL_BITS)).wrapping_sub(random.below(3)),
                 };
                 let (p, q) = position(bits);
-                let want = dist.quantile_between(p, q).min(VALUE_MAX as f64);
+                let want = dist.quantile_with_complement(p, q).min(VALUE_MAX as f64);
                 let got = sampler.sample(bits) as f64;
                 assert!((got - want).abs() <= 2.0 * LINE_ERROR * want + 2.0, "{dist:?} at {p}: {got}, not {want}");
             }

@@ -7,7 +7,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-use super::dist::{Dist, VALUE_MAX, mean_of};
+use super::dist::{Dist, VALUE_MAX, sample_mean};
 
 const MARKER: u64 = VALUE_MAX + 0x5a3b_1e5c_0de5_4a7e;
 
@@ -29,7 +29,7 @@ fn all() -> MutexGuard<'static, Vec<Weak<SharedSamples>>> {
 impl SharedSamples {
     /// `None` without values. Equal samples get equal references, so that distributions compare as their values do.
     pub fn new(mut values: Vec<u64>) -> Option<Arc<SharedSamples>> {
-        let mean = (!values.is_empty()).then(|| mean_of(&values))?;
+        let mean = (!values.is_empty()).then(|| sample_mean(&values))?;
         for value in &mut values {
             *value = VALUE_MAX.min(*value);
         }
@@ -44,12 +44,12 @@ impl SharedSamples {
     }
 
     /// A distribution that behaves as that of all the samples, and costs nothing to clone.
-    pub fn reference(&self) -> Dist {
+    pub fn to_dist(&self) -> Dist {
         Dist::Samples(vec![MARKER, self.number as u64])
     }
 
     /// The samples that a list refers to; `None` if it has its own.
-    pub(super) fn behind(list: &[u64]) -> Option<Arc<SharedSamples>> {
+    pub(super) fn resolve(list: &[u64]) -> Option<Arc<SharedSamples>> {
         let &[MARKER, number] = list else { return None };
         let known = all().get(number as usize)?.upgrade();
         Some(known.expect("a run holds the samples that it refers to"))
@@ -64,7 +64,7 @@ mod tests {
     fn a_reference_behaves_as_its_samples_wherever_it_stands() {
         let values = Vec::from_iter((0..1_000).map(|at| at * 7_919 % 613));
         let shared = SharedSamples::new(values.clone()).expect("there are some");
-        assert_eq!(SharedSamples::new(values.clone()).map(|again| again.reference()), Some(shared.reference()));
+        assert_eq!(SharedSamples::new(values.clone()).map(|again| again.to_dist()), Some(shared.to_dist()));
         let places: [fn(Dist) -> Dist; 4] = [
             |dist| dist,
             |dist| Dist::Shifted { by: 9, of: Box::new(Dist::Scaled { by: 0.37, of: Box::new(dist) }) },
@@ -72,7 +72,7 @@ mod tests {
             |dist| Dist::Scaled { by: 3.0, of: Box::new(Dist::Mixture(vec![(1.0, Dist::Constant(5)), (2.0, dist)])) },
         ];
         for place in places {
-            let [direct, referring] = [Dist::Samples(values.clone()), shared.reference()].map(place).map(|dist| {
+            let [direct, referring] = [Dist::Samples(values.clone()), shared.to_dist()].map(place).map(|dist| {
                 let sampler = dist.compile();
                 let draws = Vec::from_iter((0..=500).map(|at| sampler.sample(u64::MAX / 500 * at)));
                 (dist.mean(), dist.quantile(0.9), dist.cdf(100.0), sampler.constant(), draws)

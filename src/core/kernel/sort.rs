@@ -23,7 +23,7 @@ pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
 
 /// The exception, for the replicas of a request: a stable insertion sort that computes each key once.
 #[inline]
-pub(crate) fn few_by_key<T: Copy, K: Ord + Copy + Default>(items: &mut [T], key: impl Fn(&T) -> K) {
+pub(crate) fn insertion_sort_by_key<T: Copy, K: Ord + Copy + Default>(items: &mut [T], key: impl Fn(&T) -> K) {
     let mut keys = [K::default(); 12];
     let Some(keys) = keys.get_mut(..items.len()) else { return by_key(items, key) };
     for next in 0..items.len() {

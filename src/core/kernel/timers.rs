@@ -5,7 +5,7 @@
 //! has grown to twice its length. In a general queue they would halve the speed of a run. Timers of random lengths belong in the event queue,
 //! since each length opens a lane.
 
-use super::queue::{Key, NEVER, key, time_of};
+use super::queue::{NEVER, SortKey, key_time, sort_key};
 use super::time::{SimTime, Span};
 use std::collections::VecDeque;
 
@@ -19,13 +19,13 @@ const SIFTED: usize = 1024;
 #[derive(Clone, Debug)]
 struct Lane<T> {
     after: Span,
-    waiting: VecDeque<(Key, T)>,
+    waiting: VecDeque<(SortKey, T)>,
     /// At this length the obsolete timers at the head are dropped: twice what was left the last time.
     full_at: usize,
 }
 
 impl<T> Lane<T> {
-    fn head(&self) -> Key {
+    fn head(&self) -> SortKey {
         self.waiting.front().map_or(NEVER, |(key, _)| *key)
     }
 }
@@ -35,7 +35,7 @@ impl<T> Lane<T> {
 pub struct Timers<T> {
     lanes: Vec<Lane<T>>,
     /// The least head of all lanes, with its lane.
-    least: (Key, usize),
+    least: (SortKey, usize),
 }
 
 impl<T> Default for Timers<T> {
@@ -65,7 +65,7 @@ impl<T> Timers<T> {
             self.drop_obsolete(place, is_live);
         }
         let lane = &mut self.lanes[place];
-        let key = key(now + after, seq, 0);
+        let key = sort_key(now + after, seq, 0);
         assert!(
             lane.waiting.back().is_none_or(|(last, _)| *last < key),
             "timers of one length are set in the order of time"
@@ -78,12 +78,12 @@ impl<T> Timers<T> {
 
     /// The key of the earliest timer.
     #[inline]
-    pub(super) fn least(&self) -> Key {
+    pub(super) fn peek_key(&self) -> SortKey {
         self.least.0
     }
 
     /// Removes the earliest timer, which may be obsolete.
-    pub(super) fn take_least(&mut self) -> T {
+    pub(super) fn pop_earliest(&mut self) -> T {
         let (_, payload) =
             self.lanes[self.least.1].waiting.pop_front().expect("the lane with the least head has a head");
         self.find_least();
@@ -93,7 +93,7 @@ impl<T> Timers<T> {
     /// The time of the earliest timer that `is_wanted` accepts.
     pub(super) fn earliest(&self, is_wanted: impl Fn(&T) -> bool) -> Option<SimTime> {
         let first = self.lanes.iter().filter_map(|lane| lane.waiting.iter().find(|(_, payload)| is_wanted(payload)));
-        first.map(|(key, _)| time_of(*key)).min()
+        first.map(|(key, _)| key_time(*key)).min()
     }
 
     /// Obsolete timers included.
@@ -124,19 +124,19 @@ impl<T> Timers<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kernel::queue::{seq_of, time_of};
+    use crate::kernel::queue::{key_seq, key_time};
     use crate::kernel::rng::{Purpose, Stream};
     use std::collections::BTreeMap;
 
     const LIVE: fn(&u64) -> bool = |_| true;
 
     fn peek(timers: &Timers<u64>) -> Option<(SimTime, u64)> {
-        let least = timers.least();
-        (least != NEVER).then(|| (time_of(least), seq_of(least)))
+        let least = timers.peek_key();
+        (least != NEVER).then(|| (key_time(least), key_seq(least)))
     }
 
     fn pop(timers: &mut Timers<u64>) -> Option<(SimTime, u64, u64)> {
-        peek(timers).map(|(at, seq)| (at, seq, timers.take_least()))
+        peek(timers).map(|(at, seq)| (at, seq, timers.pop_earliest()))
     }
 
     #[test]
@@ -224,6 +224,6 @@ mod tests {
             timers.set(SimTime(number), Span(1 << 20), number, number, is_live);
         }
         assert!(timers.len() < 2 * SIFTED);
-        assert_eq!((0..timers.len()).map(|_| timers.take_least()).filter(is_live).count(), 20);
+        assert_eq!((0..timers.len()).map(|_| timers.pop_earliest()).filter(is_live).count(), 20);
     }
 }

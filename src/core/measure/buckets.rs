@@ -5,7 +5,7 @@ use crate::measure::tally::DurationStats;
 
 /// A distribution of durations in nanoseconds, as the cells of its histogram.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Buckets {
+pub struct SparseHistogram {
     /// Number of a cell and how many values it holds, in rising order.
     pub cells: Vec<(usize, u64)>,
     /// How many values there are.
@@ -16,21 +16,21 @@ pub struct Buckets {
     pub max: u64,
 }
 
-impl Buckets {
+impl SparseHistogram {
     /// The cells of a histogram.
-    pub fn of(spread: &DurationStats) -> Buckets {
+    pub fn of(spread: &DurationStats) -> SparseHistogram {
         let cells = spread.histogram().filled();
         let min = spread.histogram().range().map_or(0, |(least, _)| least);
-        Buckets { cells, count: spread.count(), min, max: spread.max() }
+        SparseHistogram { cells, count: spread.count(), min, max: spread.max() }
     }
 
     /// The cells of a histogram of any precision. The values of a coarser cell are spread evenly over its finer ones,
     /// unless it is a spike.
-    pub(super) fn refined<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>) -> Buckets {
+    pub(super) fn resample<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>) -> SparseHistogram {
         let mut cells = Vec::new();
         for (least, greatest, count) in spread.histogram().cells() {
             let spike = if count > 1 && least < greatest {
-                Some(spread.histogram().spike_in(Histogram::<B>::cell(least)))
+                Some(spread.histogram().spike_value(Histogram::<B>::cell(least)))
             } else {
                 None
             };
@@ -42,33 +42,33 @@ impl Buckets {
                 .extend((first..=last).map(|cell| (cell, before(cell + 1) - before(cell))).filter(|entry| entry.1 > 0));
         }
         let min = spread.histogram().range().map_or(0, |(least, _)| least);
-        Buckets { cells, count: spread.count(), min, max: spread.max() }
+        SparseHistogram { cells, count: spread.count(), min, max: spread.max() }
     }
 
     /// The value at or below which this share of all lies, in nanoseconds; 0 of nothing.
     pub fn quantile(&self, q: f64) -> u64 {
-        histogram::quantile_among::<11>(&self.cells, q, self.count).unwrap_or(0).clamp(self.min, self.max)
+        histogram::sparse_quantile::<11>(&self.cells, q, self.count).unwrap_or(0).clamp(self.min, self.max)
     }
 
     /// The one value that a cell stands for, if it is a spike.
     fn spike_in(&self, cell: usize) -> Option<u64> {
         let count = |cell| self.cells.binary_search_by_key(&cell, |entry| entry.0).map_or(0, |at| self.cells[at].1);
         let bucket = (Histogram::<11>::least(cell), Histogram::<11>::least(cell + 1) - 1, count(cell));
-        histogram::spike(bucket, count(cell.wrapping_sub(1)).max(count(cell + 1)))
+        histogram::detect_spike(bucket, count(cell.wrapping_sub(1)).max(count(cell + 1)))
             .map(|value| value.clamp(self.min, self.max))
     }
 
     /// These values without some of them. Their range still bounds the rest.
-    pub(super) fn without(mut self, some: &Buckets) -> Buckets {
+    pub(super) fn subtract(mut self, some: &SparseHistogram) -> SparseHistogram {
         for (cell, count) in &mut self.cells {
             *count -= some.cells.binary_search_by_key(cell, |entry| entry.0).map_or(0, |at| some.cells[at].1);
         }
         self.cells.retain(|(_, count)| *count > 0);
-        Buckets { count: self.count - some.count, ..self }
+        SparseHistogram { count: self.count - some.count, ..self }
     }
 
     /// Adds all values of another.
-    pub fn add(&mut self, other: &Buckets) {
+    pub fn add(&mut self, other: &SparseHistogram) {
         // After a few runs nearly all cells are there.
         let mut new_cells = Vec::new();
         for &(cell, count) in &other.cells {
@@ -101,29 +101,29 @@ impl Buckets {
 
 /// The latencies of some operations, with failures ranked last.
 #[derive(Clone, Copy, Debug)]
-pub struct Times<'a> {
+pub struct RankedLatencies<'a> {
     /// The latencies of the successes.
-    pub ok: &'a Buckets,
+    pub ok: &'a SparseHistogram,
     /// How many failed or never ended.
     pub failed: u64,
 }
 
-impl Times<'_> {
+impl RankedLatencies<'_> {
     /// Successes and failures together.
-    pub fn operations(self) -> u64 {
+    pub fn total_count(self) -> u64 {
         self.ok.count + self.failed
     }
 
     /// The latency at or below which this share of all operations lies, in nanoseconds; `None` if failures reach it.
     pub fn quantile(self, q: f64) -> Option<u64> {
-        let found = histogram::quantile_among::<11>(&self.ok.cells, q, self.operations());
+        let found = histogram::sparse_quantile::<11>(&self.ok.cells, q, self.total_count());
         let found = found.or((self.failed == 0).then_some(0))?;
         Some(if q < 1.0 { found.clamp(self.ok.min, self.ok.max) } else { self.ok.max })
     }
 
     /// How many failed or took at least so many nanoseconds. A cell is a thousandth wide, and the one that this time cuts
     /// counts whole or not at all: a spike by its value, and any other as `counts_cut_cell` says.
-    pub fn count_from(self, ns: u64, counts_cut_cell: bool) -> u64 {
+    pub fn count_at_least(self, ns: u64, counts_cut_cell: bool) -> u64 {
         let cut = Histogram::<11>::cell(ns.min(LARGEST));
         let counts_cut_cell = self.ok.spike_in(cut).map_or(counts_cut_cell, |value| value >= ns);
         let first = cut + usize::from(!counts_cut_cell && Histogram::<11>::least(cut) < ns);
@@ -141,8 +141,8 @@ impl Times<'_> {
     ///
     /// Under queueing the few operations beyond a high percentile come in rare bursts, and runs that miss those seem to
     /// agree. Halfway there bursts are common, so the spread between runs shows them.
-    pub fn count_near(self, ns: u64) -> u64 {
-        self.count_from(self.quantile(0.5).map_or(ns, |median| median.min(ns).midpoint(ns)), true)
+    pub fn count_above_midpoint(self, ns: u64) -> u64 {
+        self.count_at_least(self.quantile(0.5).map_or(ns, |median| median.min(ns).midpoint(ns)), true)
     }
 }
 
@@ -150,12 +150,12 @@ impl Times<'_> {
 mod tests {
     use super::*;
 
-    fn cells(values: &[u64]) -> Buckets {
+    fn cells(values: &[u64]) -> SparseHistogram {
         let mut spread = DurationStats::<11>::default();
         for value in values.iter() {
             spread.record(*value);
         }
-        Buckets::of(&spread)
+        SparseHistogram::of(&spread)
     }
 
     #[test]

@@ -36,7 +36,7 @@ impl Cohorts {
 
     /// The cohort of the operation that is being observed.
     #[inline(never)]
-    pub fn number(&mut self, windows: u64, region: Option<GroupId>) -> u64 {
+    pub fn intern(&mut self, windows: u64, region: Option<GroupId>) -> u64 {
         let cohort = (windows, self.bucket, region);
         if self.all.last() == Some(&cohort) {
             return self.all.len() as u64 - 1;

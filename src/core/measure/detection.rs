@@ -4,13 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::tally::Durations;
+use super::tally::CensoredDurations;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 
 /// Tracks all suspicions of a run.
 #[derive(Clone, Debug, Default)]
-pub struct Detection {
+pub struct DetectionTracker {
     nodes: Vec<NodeState>,
     /// Of the members that are running, and of those that are down.
     sums: [Sums; 2],
@@ -26,7 +26,7 @@ pub struct Detection {
     /// For each node that is down, the members that have suspected it during this outage.
     detected_by: BTreeMap<NodeId, BTreeSet<NodeId>>,
     /// Pairs of an outage and a member that suspected its node before it was back.
-    pub(super) noticed: u64,
+    pub(super) detected: u64,
     /// Pairs of an outage and a member that ran throughout it, and never suspected its node.
     pub(super) missed: u64,
 }
@@ -76,16 +76,17 @@ pub struct DetectionTotals {
     /// Nanoseconds summed over each member and each pair of other running members: in disagreement, and all.
     disagreement_time: [u128; 2],
     /// From a crash to its suspicion.
-    pub(super) latency: Durations<11>,
+    pub(super) detection_latency: CensoredDurations<11>,
     /// The lengths of false suspicions.
-    pub(super) mistake: Durations<11>,
+    pub(super) false_suspicion_duration: CensoredDurations<11>,
     /// Suspicions, and false ones among them.
     pub suspicions: [u64; 2],
 }
 
-impl Detection {
-    pub fn new(node_count: u32, members: &[NodeId]) -> Detection {
-        let mut detection = Detection { nodes: vec![NodeState::default(); node_count as usize], ..Default::default() };
+impl DetectionTracker {
+    pub fn new(node_count: u32, members: &[NodeId]) -> DetectionTracker {
+        let mut detection =
+            DetectionTracker { nodes: vec![NodeState::default(); node_count as usize], ..Default::default() };
         for member in members {
             detection.update(*member, |state| state.is_member = true);
         }
@@ -141,12 +142,12 @@ impl Detection {
     }
 
     /// Whether a suspicion would be a new one, and among members.
-    pub(super) fn is_news(&self, node: NodeId, peer: NodeId) -> bool {
+    pub(super) fn is_new_suspicion(&self, node: NodeId, peer: NodeId) -> bool {
         let are_members = self.nodes[node.index()].is_member && self.nodes[peer.index()].is_member;
         are_members && node != peer && !self.held.contains_key(&(node, peer))
     }
 
-    pub fn suspects(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
+    pub fn on_suspected(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
         if node == peer || self.held.contains_key(&(node, peer)) {
             return;
         }
@@ -160,11 +161,11 @@ impl Detection {
         }
         if observer.has_watched(suspect) {
             self.detected_by.entry(peer).or_default().insert(node);
-            self.count(true, |totals| totals.latency.ended.record(now.since(suspect.since).0));
+            self.count(true, |totals| totals.detection_latency.completed.record(now.since(suspect.since).0));
         }
     }
 
-    pub fn trusts(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
+    pub fn on_trusted(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
         self.advance(now);
         let Some(mistake) = self.held.remove(&(node, peer)) else { return };
         let observer = self.nodes[node.index()];
@@ -174,7 +175,7 @@ impl Detection {
 
     fn end_mistake(&mut self, now: SimTime, mistake: Option<Mistake>) {
         if let Some(Mistake { since, is_measured }) = mistake {
-            self.count(is_measured, |totals| totals.mistake.ended.record(now.since(since).0));
+            self.count(is_measured, |totals| totals.false_suspicion_duration.completed.record(now.since(since).0));
         }
     }
 
@@ -208,10 +209,10 @@ impl Detection {
     }
 
     /// A node crashes, and forgets its suspicions, or is paused, and keeps them.
-    pub fn down(&mut self, now: SimTime, node: NodeId, has_crashed: bool) {
+    pub fn on_down(&mut self, now: SimTime, node: NodeId, has_crashed: bool) {
         if has_crashed {
             for peer in self.suspects_of(node) {
-                self.trusts(now, node, peer);
+                self.on_trusted(now, node, peer);
             }
         }
         let state = self.nodes[node.index()];
@@ -227,14 +228,14 @@ impl Detection {
         for (node, observer) in (0..).map(NodeId).zip(&self.nodes) {
             let has_watched = observer.has_watched(down);
             if detected_by.contains(&node) || has_watched && self.held.contains_key(&(node, peer)) {
-                self.noticed += 1;
+                self.detected += 1;
             } else if has_watched {
                 self.missed += 1;
             }
         }
     }
 
-    pub fn up(&mut self, now: SimTime, node: NodeId) {
+    pub fn on_up(&mut self, now: SimTime, node: NodeId) {
         self.end_outage(node);
         self.change(now, node, NodeState { is_down: false, ..self.nodes[node.index()] });
     }
@@ -247,14 +248,14 @@ impl Detection {
     pub fn finish(&mut self, now: SimTime) -> DetectionTotals {
         self.take_recent(now);
         for Mistake { since, is_measured } in Vec::from_iter(self.held.values().flatten().copied()) {
-            self.count(is_measured, |totals| totals.mistake.unfinished.record(now.since(since).0));
+            self.count(is_measured, |totals| totals.false_suspicion_duration.unfinished.record(now.since(since).0));
         }
         let nodes = Vec::from_iter((0..).map(NodeId).zip(self.nodes.clone()));
         for &(peer, down) in nodes.iter().filter(|(_, state)| state.is_down) {
             self.end_outage(peer);
             for &(node, observer) in &nodes {
                 if observer.has_watched(down) && !self.held.contains_key(&(node, peer)) {
-                    self.count(true, |totals| totals.latency.unfinished.record(now.since(down.since).0));
+                    self.count(true, |totals| totals.detection_latency.unfinished.record(now.since(down.since).0));
                 }
             }
         }
@@ -279,27 +280,27 @@ fn share([part, whole]: [u128; 2]) -> Option<f64> {
 }
 
 impl DetectionTotals {
-    pub fn add(&mut self, other: &DetectionTotals) {
+    pub fn merge(&mut self, other: &DetectionTotals) {
         add(&mut self.false_time, other.false_time);
         add(&mut self.disagreement_time, other.disagreement_time);
         add(&mut self.suspicions, other.suspicions);
-        self.latency.add(&other.latency);
-        self.mistake.add(&other.mistake);
+        self.detection_latency.merge(&other.detection_latency);
+        self.false_suspicion_duration.merge(&other.false_suspicion_duration);
     }
 
     /// The share of time for which a running member is suspected, averaged over the others.
-    pub fn false_positive(&self) -> Option<f64> {
+    pub fn false_positive_time_fraction(&self) -> Option<f64> {
         share(self.false_time)
     }
 
     /// The share of false suspicions; `None` without suspicions.
-    pub fn false_share(&self) -> Option<f64> {
+    pub fn false_suspicion_fraction(&self) -> Option<f64> {
         let [all, wrong] = self.suspicions;
         (all > 0).then(|| wrong as f64 / all as f64)
     }
 
     /// The share of pairs of running members that disagree about a third member, averaged over members and time.
-    pub fn disagreement(&self) -> Option<f64> {
+    pub fn disagreement_fraction(&self) -> Option<f64> {
         share(self.disagreement_time)
     }
 }
@@ -312,8 +313,8 @@ mod tests {
     const B: NodeId = NodeId(1);
     const C: NodeId = NodeId(2);
 
-    fn measured(members: &[NodeId]) -> Detection {
-        let mut detection = Detection::new(3, members);
+    fn measured(members: &[NodeId]) -> DetectionTracker {
+        let mut detection = DetectionTracker::new(3, members);
         detection.set_measured(SimTime::ZERO, true);
         detection
     }
@@ -321,34 +322,41 @@ mod tests {
     #[test]
     fn a_crash_is_found_and_a_mistake_is_timed() {
         let mut detection = measured(&[A, B]);
-        detection.suspects(SimTime(100), A, B);
-        detection.suspects(SimTime(120), A, B);
-        detection.trusts(SimTime(140), A, B);
-        detection.down(SimTime(200), B, true);
-        detection.suspects(SimTime(230), A, B);
-        detection.up(SimTime(300), B);
-        detection.trusts(SimTime(310), A, B);
+        detection.on_suspected(SimTime(100), A, B);
+        detection.on_suspected(SimTime(120), A, B);
+        detection.on_trusted(SimTime(140), A, B);
+        detection.on_down(SimTime(200), B, true);
+        detection.on_suspected(SimTime(230), A, B);
+        detection.on_up(SimTime(300), B);
+        detection.on_trusted(SimTime(310), A, B);
         detection.finish(SimTime(1_000));
-        let DetectionTotals { latency, mistake, .. } = &detection.totals;
-        assert_eq!((latency.ended.count(), latency.ended.max()), (1, 30));
-        assert_eq!((mistake.ended.count(), mistake.ended.sum()), (2, 50), "the second lasted 10 after the recovery");
-        assert_eq!(detection.totals.false_share(), Some(0.5));
-        assert_eq!(detection.totals.false_positive(), Some(50.0 / 1_800.0));
+        let DetectionTotals { detection_latency: latency, false_suspicion_duration: mistake, .. } = &detection.totals;
+        assert_eq!((latency.completed.count(), latency.completed.max()), (1, 30));
+        assert_eq!(
+            (mistake.completed.count(), mistake.completed.sum()),
+            (2, 50),
+            "the second lasted 10 after the recovery"
+        );
+        assert_eq!(detection.totals.false_suspicion_fraction(), Some(0.5));
+        assert_eq!(detection.totals.false_positive_time_fraction(), Some(50.0 / 1_800.0));
     }
 
     #[test]
     fn a_node_counts_only_while_it_is_a_running_member() {
         let mut detection = measured(&[A, B]);
-        detection.suspects(SimTime(0), C, A);
+        detection.on_suspected(SimTime(0), C, A);
         detection.set_member(SimTime(100), C, true);
-        detection.down(SimTime(200), C, false);
-        detection.up(SimTime(300), C);
+        detection.on_down(SimTime(200), C, false);
+        detection.on_up(SimTime(300), C);
         detection.set_member(SimTime(400), C, false);
         detection.finish(SimTime(1_000));
         // For 200 there are six ordered pairs, and otherwise two.
-        assert_eq!(detection.totals.false_positive(), Some(200.0 / (200.0 * 6.0 + 800.0 * 2.0)));
+        assert_eq!(detection.totals.false_positive_time_fraction(), Some(200.0 / (200.0 * 6.0 + 800.0 * 2.0)));
         // For 200 each of three has a pair of observers, and during its pause C has one.
-        assert_eq!(detection.totals.disagreement(), Some(200.0 / 700.0));
-        assert_eq!((detection.totals.mistake.ended.sum(), detection.totals.false_share()), (300, None));
+        assert_eq!(detection.totals.disagreement_fraction(), Some(200.0 / 700.0));
+        assert_eq!(
+            (detection.totals.false_suspicion_duration.completed.sum(), detection.totals.false_suspicion_fraction()),
+            (300, None)
+        );
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::measured::MetricValue;
-use super::obstacle::Obstacle;
+use super::obstacle::ReachabilityFault;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspected;
 use crate::kernel::ids::NodeId;
@@ -25,9 +25,9 @@ struct Backlog {
 }
 
 #[derive(Clone, Debug)]
-pub struct Draining {
+pub struct HintDrainTracker {
     /// By step.
-    obstacles: BTreeMap<u32, Obstacle>,
+    obstacles: BTreeMap<u32, ReachabilityFault>,
     /// The steps whose obstacles are active.
     active: Vec<u32>,
     /// By node.
@@ -41,10 +41,10 @@ pub struct Draining {
     longest: Option<Span>,
 }
 
-impl Draining {
-    pub fn new(config: &RunConfig) -> Draining {
-        Draining {
-            obstacles: if config.node.hints.is_some() { Obstacle::by_step(config) } else { BTreeMap::new() },
+impl HintDrainTracker {
+    pub fn new(config: &RunConfig) -> HintDrainTracker {
+        HintDrainTracker {
+            obstacles: if config.node.hints.is_some() { ReachabilityFault::by_step(config) } else { BTreeMap::new() },
             active: Vec::new(),
             regions: config.network.nodes.iter().map(|place| place.region).collect(),
             down: BTreeSet::new(),
@@ -58,11 +58,12 @@ impl Draining {
     /// Whether the obstacle of a step affects the way between an owner and one of its holders.
     fn hinders(&self, step: u32, owner: NodeId) -> bool {
         let obstacle = &self.obstacles[&step];
-        self.backlogs[&owner].holders.iter().any(|holder| obstacle.hinders(*holder, owner, &self.regions))
+        self.backlogs[&owner].holders.iter().any(|holder| obstacle.affects(*holder, owner, &self.regions))
     }
 
     fn is_out_of_reach(&self, owner: NodeId) -> bool {
-        let cuts_off = |step: &u32| matches!(self.obstacles[step], Obstacle::Cut(_)) && self.hinders(*step, owner);
+        let cuts_off =
+            |step: &u32| matches!(self.obstacles[step], ReachabilityFault::Partition(_)) && self.hinders(*step, owner);
         self.down.contains(&owner) || self.active.iter().any(cuts_off)
     }
 
@@ -88,14 +89,14 @@ impl Draining {
         }
     }
 
-    pub fn on_stored(&mut self, now: SimTime, holder: NodeId, owner: NodeId) {
+    pub fn on_hint_stored(&mut self, now: SimTime, holder: NodeId, owner: NodeId) {
         if self.backlogs.entry(owner).or_default().holders.insert(holder) {
             self.start(now, owner);
         }
     }
 
     /// A holder has delivered, dropped or lost hints for an owner.
-    pub fn on_gone(&mut self, now: SimTime, holder: Inspected<'_>, owner: NodeId) {
+    pub fn on_hint_removed(&mut self, now: SimTime, holder: Inspected<'_>, owner: NodeId) {
         let Some(backlog) = self.backlogs.get_mut(&owner) else { return };
         if holder.hints().oldest_of(owner).is_none()
             && backlog.holders.remove(&holder.id())
@@ -108,7 +109,7 @@ impl Draining {
 
     pub fn on_data_lost(&mut self, now: SimTime, holder: Inspected<'_>) {
         for owner in Vec::from_iter(self.backlogs.keys().copied()) {
-            self.on_gone(now, holder, owner);
+            self.on_hint_removed(now, holder, owner);
         }
     }
 
@@ -121,23 +122,23 @@ impl Draining {
         self.recover(now, Recovery::Up(node));
     }
 
-    pub fn on_fault_begins(&mut self, step: u32) {
+    pub fn on_fault_start(&mut self, step: u32) {
         if self.obstacles.contains_key(&step) {
             self.active.push(step);
         }
     }
 
-    pub fn on_fault_ends(&mut self, now: SimTime, step: u32, had_effect: bool) {
+    pub fn on_fault_end(&mut self, now: SimTime, step: u32, had_effect: bool) {
         let Some(place) = self.active.iter().position(|active| *active == step) else { return };
         self.active.swap_remove(place);
         // A cut that has dropped nothing may still have kept a clock from starting.
-        if had_effect || matches!(self.obstacles[&step], Obstacle::Cut(_)) {
+        if had_effect || matches!(self.obstacles[&step], ReachabilityFault::Partition(_)) {
             self.recover(now, Recovery::Heal(step));
         }
     }
 
     /// The longest time that an owner has waited for its hints, once the run is over.
-    pub fn time(&self) -> MetricValue {
+    pub fn max_drain_time(&self) -> MetricValue {
         let is_waiting = |(owner, backlog): (&NodeId, &Backlog)| {
             backlog.since.is_some()
                 || self.down.contains(owner)

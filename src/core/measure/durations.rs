@@ -77,19 +77,19 @@ impl<const B: u32, const MOST: u64> DurationStats<B, MOST> {
 
 /// Times that the end of a run can cut off, in nanoseconds.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Durations<const B: u32> {
-    pub ended: DurationStats<B>,
+pub(crate) struct CensoredDurations<const B: u32> {
+    pub completed: DurationStats<B>,
     /// How long the others had lasted when the run ended.
     pub unfinished: DurationStats<B>,
 }
 
-impl<const B: u32> Durations<B> {
-    pub fn both(&self) -> [&DurationStats<B>; 2] {
-        [&self.ended, &self.unfinished]
+impl<const B: u32> CensoredDurations<B> {
+    pub fn as_pair(&self) -> [&DurationStats<B>; 2] {
+        [&self.completed, &self.unfinished]
     }
 
-    pub fn add(&mut self, other: &Durations<B>) {
-        self.ended.add(&other.ended);
+    pub fn merge(&mut self, other: &CensoredDurations<B>) {
+        self.completed.add(&other.completed);
         self.unfinished.add(&other.unfinished);
     }
 }

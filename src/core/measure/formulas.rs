@@ -4,16 +4,16 @@ use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
 
 use super::judged::{Converged, Judged, JudgedTally, Recovery};
-use super::levels::ReplicaLevels;
-use super::load::Loads;
+use super::levels::ReplicaGauges;
+use super::load::NodeLoads;
 use super::measured::{Measured, MetricValue, Scope};
 use super::metrics::{AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp};
-use super::samples::Weighted;
-use super::setup::Setup;
-use super::suspicions::Condition;
+use super::samples::WeightedValue;
+use super::setup::MetricConfig;
+use super::suspicions::SuspectCondition;
 use super::tally::{DurationStats, KINDS, MULTI_GET, Tally};
-use super::window::{WindowTotals, imbalance};
-use crate::cluster::outcome::{Activity, MoveResult};
+use super::window::{WindowTotals, imbalanced_fraction};
+use crate::cluster::outcome::{GroupActivity, MoveResult};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::TrafficClass;
@@ -21,57 +21,57 @@ use crate::protocol::stats::Stats;
 use crate::ring;
 
 /// A window or a bucket of a run, seen through a scope.
-pub(super) struct At<'a> {
+pub(super) struct MetricContext<'a> {
     /// `None` while the run goes on.
     pub run: Option<&'a Measured>,
-    pub setup: &'a Setup,
+    pub setup: &'a MetricConfig,
     /// The operations of the clients in scope, and those of all clients.
     pub tally: &'a Tally,
-    pub all: &'a Tally,
+    pub all_clients_tally: &'a Tally,
     pub window: &'a WindowTotals,
     /// The sum over the nodes in scope, if it is known already.
     pub stats: Option<&'a Stats>,
     /// By node.
-    pub waits: &'a [DurationStats<9>],
+    pub queue_waits: &'a [DurationStats<9>],
     /// Those of a bucket, by kind. The run has those of its windows.
-    pub loads: &'a [Loads],
+    pub loads: &'a [NodeLoads],
     /// The bucket of a series that stands in the place of the scope's window.
     pub bucket: Option<u32>,
     pub scope: &'a Scope,
-    pub latencies: &'a Latencies<'a>,
+    pub latency_cache: &'a LatencyCache<'a>,
 }
 
 /// The latencies that were asked for last: many metrics are about the same.
-pub(super) type Latencies<'a> = RefCell<Option<(MetricOp, LatencyKind, Cow<'a, DurationStats>)>>;
+pub(super) type LatencyCache<'a> = RefCell<Option<(MetricOp, LatencyKind, Cow<'a, DurationStats>)>>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum LatencyKind {
     FromIntended,
     FromSent,
-    OfSuccesses,
+    SuccessesOnly,
 }
 
-impl<'a> At<'a> {
+impl<'a> MetricContext<'a> {
     /// With what is known as soon as the operations of an interval have ended.
     pub fn new(
-        setup: &'a Setup,
+        setup: &'a MetricConfig,
         tally: &'a Tally,
         window: &'a WindowTotals,
         scope: &'a Scope,
-        latencies: &'a Latencies<'a>,
-    ) -> At<'a> {
-        At {
+        latencies: &'a LatencyCache<'a>,
+    ) -> MetricContext<'a> {
+        MetricContext {
             run: None,
             setup,
             tally,
-            all: tally,
+            all_clients_tally: tally,
             window,
             stats: None,
-            waits: &[],
+            queue_waits: &[],
             loads: &[],
             bucket: None,
             scope,
-            latencies,
+            latency_cache: latencies,
         }
     }
 
@@ -84,34 +84,39 @@ impl<'a> At<'a> {
     }
 
     /// The operations that a rate counts; `None` for other metrics.
-    pub fn events(&self, metric: &Metric) -> Option<u64> {
+    pub fn rate_event_count(&self, metric: &Metric) -> Option<u64> {
         Some(match *metric {
-            Metric::Rate(op) => self.tally.started_and_ok(op as usize)[0] - self.tally.crossings.early[op as usize],
-            Metric::Goodput(op @ (MetricOp::Get | MetricOp::Ops)) => {
-                self.tally.completed(op as usize).saturating_sub(self.tally.stale_completed(op as usize))
+            Metric::Rate(op) => {
+                self.tally.started_and_ok(op as usize)[0] - self.tally.crossings.early_arrivals[op as usize]
             }
-            Metric::Goodput(op) | Metric::Throughput(op) => self.tally.completed(op as usize),
+            Metric::Goodput(op @ (MetricOp::Get | MetricOp::Ops)) => self
+                .tally
+                .completed_in_window(op as usize)
+                .saturating_sub(self.tally.stale_completed_in_window(op as usize)),
+            Metric::Goodput(op) | Metric::Throughput(op) => self.tally.completed_in_window(op as usize),
             _ => return None,
         })
     }
 
-    pub fn rate(&self, metric: &Metric, events: u64) -> Weighted {
+    pub fn rate(&self, metric: &Metric, events: u64) -> WeightedValue {
         let seconds = match metric {
-            Metric::Rate(_) => self.active_seconds(&self.window.of_its_operations(), |activity| activity.offered_to),
+            Metric::Rate(_) => {
+                self.active_seconds(&self.window.clipped_to_due_time(), |activity| activity.offered_until)
+            }
             _ => self.active_seconds(self.window, |activity| activity.to),
         };
         ratio(events as f64, seconds)
     }
 
     /// The size of the distribution, if the metric is one of its statistics and has windows; otherwise 0.
-    pub fn samples(&self, metric: &Metric) -> u64 {
+    pub fn sample_count(&self, metric: &Metric) -> u64 {
         let tally = self.tally;
         match metric.row() {
             Metric::CopiesAtAck(_)
             | Metric::Vulnerability(_)
             | Metric::DetectionLatency(_)
             | Metric::DetectionMistake(_) => {
-                metric.distribution().and_then(|of| Some(self.samples_of(of)?.count(of))).unwrap_or(0)
+                metric.distribution().and_then(|of| Some(self.distribution_samples(of)?.count(of))).unwrap_or(0)
             }
             Metric::Latency(op, _) | Metric::LatencySent(op, _) => tally.started_and_ok(op as usize)[0],
             Metric::LatencyOk(op, _) => tally.started_and_ok(op as usize)[1],
@@ -126,15 +131,15 @@ impl<'a> At<'a> {
     }
 
     #[expect(clippy::too_many_lines, reason = "a table with a row for each metric")]
-    pub fn value(&self, metric: &Metric) -> Weighted {
-        let &At { setup, tally, all, window, scope, .. } = self;
+    pub fn value(&self, metric: &Metric) -> WeightedValue {
+        let &MetricContext { setup, tally, all_clients_tally: all, window, scope, .. } = self;
         let run = || self.run();
         let end = || &self.run().end;
         let detection = || self.detection();
         let seconds = window.length.as_secs();
 
         let reads = tally.missed.count() as f64;
-        let per_op = |work: u64| per_operation(work, all.started_and_ok(KINDS)[0], all.crossings.moved[0]);
+        let per_op = |work: u64| per_operation(work, all.started_and_ok(KINDS)[0], all.crossings.reassigned[0]);
         let stats = || self.stats();
         let traffic = |class: TrafficClass| window.traffic[class.index()];
         let moves = |number: fn(&MoveResult) -> u64| end().moves.iter().map(number).sum::<u64>() as f64;
@@ -143,7 +148,7 @@ impl<'a> At<'a> {
             Metric::Percentile(..) => unreachable!("it has the row of its distribution"),
             Metric::Count(op) => count(tally.started_and_ok(op as usize)[0]),
             Metric::Rate(_) | Metric::Goodput(_) | Metric::Throughput(_) => {
-                self.rate(metric, self.events(metric).expect("it is a rate"))
+                self.rate(metric, self.rate_event_count(metric).expect("it is a rate"))
             }
             Metric::Success(op) => {
                 let [started, ok] = tally.started_and_ok(op as usize);
@@ -155,7 +160,7 @@ impl<'a> At<'a> {
                 ratio((started + tally.resends.further[op as usize]) as f64, started as f64)
             }
             Metric::LevelShare(side, level) => {
-                let [chosen, all] = tally.levels.chosen_and_all(side, level);
+                let [chosen, all] = tally.levels.count_and_total(side, level);
                 ratio(chosen as f64, all as f64)
             }
             Metric::HedgesSent => count(tally.resends.hedges),
@@ -176,7 +181,7 @@ impl<'a> At<'a> {
             Metric::LatencySent(op, _) => {
                 of_latencies(&self.latency(op, LatencyKind::FromSent), tally.unfinished(op as usize), metric)
             }
-            Metric::LatencyOk(op, _) => of_spread(&self.latency(op, LatencyKind::OfSuccesses), metric, 1e-6),
+            Metric::LatencyOk(op, _) => of_spread(&self.latency(op, LatencyKind::SuccessesOnly), metric, 1e-6),
 
             Metric::MultiGetCount => count(tally.started_and_ok(MULTI_GET)[0]),
             Metric::MultiGetSuccess => {
@@ -194,7 +199,7 @@ impl<'a> At<'a> {
             Metric::FreshAt(after) => {
                 let [fresh, reads] = tally.freshness.around(after.0);
                 let is_short =
-                    (1..metric.samples_needed()).contains(&reads) && !setup.is_surely_fresh(&tally.freshness);
+                    (1..metric.samples_needed()).contains(&reads) && !setup.is_guaranteed_fresh(&tally.freshness);
                 // An estimate takes reads from a little before its time, too.
                 let is_hiding =
                     || self.last_seen_stale(0.99).is_some_and(|ns| after.0.0 as f64 > (1.2 * ns).max(ns + 5e4));
@@ -228,7 +233,7 @@ impl<'a> At<'a> {
             Metric::RequestImbalance => self.request_imbalance(LoadKind::Load).into(),
             Metric::RequestImbalanceByCapacity => self.request_imbalance(LoadKind::LoadPerCapacity).into(),
             Metric::LoadCv(kind) => self.balance(kind, ring::cv),
-            Metric::LoadJain(kind) => self.balance(kind, ring::jain),
+            Metric::LoadJain(kind) => self.balance(kind, ring::jain_index),
             Metric::LoadShare(_) if scope.nodes.is_none() => NOTHING,
             Metric::LoadShare(kind) => {
                 let (chosen, total) = self.loads(kind);
@@ -256,7 +261,7 @@ impl<'a> At<'a> {
                 let is_over = self.final_stats().all(|stat| stat.hints_held == 0);
                 when(age > 0.0, if is_over { number(age) } else { MetricValue::AtLeast(age).into() })
             }
-            Metric::HintsDrainTime => run().recorder.draining.time().into(),
+            Metric::HintsDrainTime => run().recorder.hint_drain.max_drain_time().into(),
             Metric::ReadRepairWrites => count(self.read_repairs()),
             Metric::ReadRepairToStandIns => {
                 let stats = stats();
@@ -270,9 +275,10 @@ impl<'a> At<'a> {
             Metric::HintsFromWarmup => count(self.hints_from_warmup()),
             Metric::HintsPendingEnd => count(self.final_stats().map(|stats| stats.hints_held).sum()),
             Metric::AntiEntropyUnneeded => count(stats().exchange_unneeded),
-            Metric::ReadRepairWritesPerRead => {
-                when(setup.has_read_repair, per_operation(self.read_repairs(), all.kinds[0].ok, all.crossings.moved[1]))
-            }
+            Metric::ReadRepairWritesPerRead => when(
+                setup.has_read_repair,
+                per_operation(self.read_repairs(), all.kinds[0].ok, all.crossings.reassigned[1]),
+            ),
             Metric::AntiEntropy(AntiEntropyCount::Rounds) => count(stats().exchanges),
             Metric::AntiEntropy(AntiEntropyCount::Hashes) => count(stats().hashes),
             Metric::AntiEntropy(AntiEntropyCount::Keys) => count(stats().exchange_keys),
@@ -320,8 +326,8 @@ impl<'a> At<'a> {
             Metric::BytesAcrossRacks => per_op(stats().bytes_across_racks),
             Metric::BytesAcrossRegions => per_op(stats().bytes_across_regions),
             Metric::NetworkUtilization => {
-                let busiest = window.links.iter().max().map_or(0.0, |busy| busy.as_secs());
-                when(!window.links.is_empty(), ratio(busiest, seconds))
+                let busiest = window.link_busy_time.iter().max().map_or(0.0, |busy| busy.as_secs());
+                when(!window.link_busy_time.is_empty(), ratio(busiest, seconds))
             }
             Metric::BackgroundRate => ratio(stats().background_done as f64, seconds),
             Metric::BackgroundSlices => {
@@ -329,7 +335,7 @@ impl<'a> At<'a> {
                 ratio(stats.slices_granted as f64, stats.slice_samples as f64)
             }
 
-            Metric::SpreadViolations => count(run().members().at_the_end.spread_violations),
+            Metric::SpreadViolations => count(run().members().final_ownership.spread_violations),
             Metric::MovementNodesAffected => number(moves(|m| m.nodes_affected)),
             Metric::MovementCopies => number(moves(|m| m.had_to_move)),
             Metric::MovementTotalKeys => count(self.final_stats().map(|stats| stats.moved_keys).sum()),
@@ -343,16 +349,16 @@ impl<'a> At<'a> {
                 option(took.reduce(f64::max))
             }
             Metric::GossipConvergenceRounds | Metric::GossipConvergenceTime
-                if run().has_moves() && end().gossip_convergence.is_none() =>
+                if run().has_membership_changes() && end().gossip_convergence.is_none() =>
             {
                 NEVER
             }
             Metric::GossipConvergenceRounds => option(end().gossip_convergence.map(|(rounds, _)| rounds as f64)),
             Metric::GossipConvergenceTime => option(end().gossip_convergence.map(|(_, took)| took.as_ms())),
-            Metric::GossipAgreementMin => when(run().has_views(), number(self.views().agreement_min)),
-            Metric::GossipAgreementEnd => when(run().has_views(), number(self.views().agreement)),
-            Metric::GossipSplitRings => when(run().has_views(), count(self.views().rings)),
-            Metric::GossipInformed => when(run().has_views(), number(self.views().informed)),
+            Metric::GossipAgreementMin => when(run().has_view_metrics(), number(self.views().agreement_min)),
+            Metric::GossipAgreementEnd => when(run().has_view_metrics(), number(self.views().agreement)),
+            Metric::GossipSplitRings => when(run().has_view_metrics(), count(self.views().distinct_views)),
+            Metric::GossipInformed => when(run().has_view_metrics(), number(self.views().informed_fraction)),
             // What was detected is known of all nodes together.
             Metric::DetectionLatency(_)
             | Metric::DetectionMistake(_)
@@ -363,34 +369,37 @@ impl<'a> At<'a> {
             {
                 NOT_JUDGED
             }
-            Metric::DetectionLatency(_) => of_times(detection().latency.both(), metric),
-            Metric::DetectionMistake(_) => of_times(detection().mistake.both(), metric),
-            Metric::DetectionFalsePositive => option(detection().false_positive()),
-            Metric::DetectionFalseShare => {
-                Weighted { weight: detection().suspicions[0] as f64, ..option(detection().false_share()) }
-            }
-            Metric::DetectionDisagreement => option(detection().disagreement()),
+            Metric::DetectionLatency(_) => of_times(detection().detection_latency.as_pair(), metric),
+            Metric::DetectionMistake(_) => of_times(detection().false_suspicion_duration.as_pair(), metric),
+            Metric::DetectionFalsePositive => option(detection().false_positive_time_fraction()),
+            Metric::DetectionFalseShare => WeightedValue {
+                weight: detection().suspicions[0] as f64,
+                ..option(detection().false_suspicion_fraction())
+            },
+            Metric::DetectionDisagreement => option(detection().disagreement_fraction()),
             Metric::DetectionNoticed => {
                 let detection = &run().recorder.detection;
-                ratio(detection.noticed as f64, (detection.noticed + detection.missed) as f64)
+                ratio(detection.detected as f64, (detection.detected + detection.missed) as f64)
             }
             Metric::SuspicionsAfterFault => count(run().recorder.suspicions.after_fault),
-            Metric::SuspicionsCrashed => count(run().recorder.suspicions.count(Condition::Crashed)),
-            Metric::SuspicionsPaused => count(run().recorder.suspicions.count(Condition::Paused)),
-            Metric::SuspicionsCutOff => count(run().recorder.suspicions.count(Condition::CutOff)),
-            Metric::SuspicionsDegraded => count(run().recorder.suspicions.count(Condition::Degraded)),
-            Metric::SuspicionsHealthy => count(run().recorder.suspicions.count(Condition::Healthy)),
+            Metric::SuspicionsCrashed => count(run().recorder.suspicions.count(SuspectCondition::Crashed)),
+            Metric::SuspicionsPaused => count(run().recorder.suspicions.count(SuspectCondition::Paused)),
+            Metric::SuspicionsCutOff => count(run().recorder.suspicions.count(SuspectCondition::Partitioned)),
+            Metric::SuspicionsDegraded => count(run().recorder.suspicions.count(SuspectCondition::Degraded)),
+            Metric::SuspicionsHealthy => count(run().recorder.suspicions.count(SuspectCondition::Healthy)),
             Metric::FaultsHits => {
                 let faults = end().faults.iter().filter(|fault| self.covers(fault.step));
                 option(faults.map(|fault| fault.hits).reduce(|sum, hits| sum + hits).map(|hits| hits as f64))
             }
-            Metric::FaultsFailures => option(run().recorder.outages.of_step(scope.step).map(|failed| failed as f64)),
+            Metric::FaultsFailures => {
+                option(run().recorder.fault_failures.failures_for_step(scope.step).map(|failed| failed as f64))
+            }
             Metric::RecoveredAfter => self.recovered_after().into(),
             Metric::FaultsUnhit => {
                 let unhit = end().faults.iter().filter(|fault| fault.hits == 0).count();
                 when(!end().faults.is_empty(), count(unhit as u64))
             }
-            Metric::Marks(mark) => run().marks.as_ref().map_or(NOT_JUDGED, |marks| count(marks.count(mark))),
+            Metric::Marks(mark) => run().coverage.as_ref().map_or(NOT_JUDGED, |marks| count(marks.count(mark))),
             Metric::RunSample => count(run().sample()),
             Metric::RunEvents => count(end().events),
             Metric::Nines(_) => NOTHING,
@@ -431,30 +440,32 @@ impl<'a> At<'a> {
             Metric::UnreachableWrites => self.judged(|judged| when(judged.acked > 0, count(judged.unreachable))),
             Metric::OverwrittenWrites => self.judged(|judged| when(judged.acked > 0, count(judged.overwritten))),
             Metric::ShadowedWrites => self.judged(|judged| when(judged.acked > 0, count(self.shadowed(judged)))),
-            Metric::ShadowedFraction => self.shadowed_share(self.acked_writes()),
+            Metric::ShadowedFraction => self.shadowed_fraction(self.acked_writes()),
             Metric::ShadowedLost => self.judged(|judged| when(judged.acked > 0, count(judged.shadowed_and_lost))),
-            Metric::MaskedWrites => self.judged(|judged| when(judged.acked > 0, count(judged.masked))),
+            Metric::MaskedWrites => self.judged(|judged| when(judged.acked > 0, count(judged.masked_writes))),
             Metric::MaskedKeys => self.judged(|judged| when(judged.acked > 0, count(judged.masked_keys))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::ResurrectedLasting => self.judged(|judged| count(judged.resurrected_lasting)),
             Metric::RecoveryTime => self.judged(|judged| self.longest_recovery(&judged.recoveries)),
-            Metric::SyncTime => self.judged(|judged| self.longest_recovery(&judged.syncs)),
-            Metric::SyncKeysBehind => self.judged(|judged| when(!judged.syncs.is_empty(), count(judged.keys_behind))),
+            Metric::SyncTime => self.judged(|judged| self.longest_recovery(&judged.sync_recoveries)),
+            Metric::SyncKeysBehind => {
+                self.judged(|judged| when(!judged.sync_recoveries.is_empty(), count(judged.keys_behind)))
+            }
             Metric::ConvergenceTime => self.judged(|judged| match judged.converged {
                 Converged::Nothing => NOTHING,
                 Converged::After(span) => number(span.as_ms()),
                 Converged::Never => NEVER,
             }),
-            Metric::DivergentKeysMax => {
-                self.judged(|judged| count(self.replicas().map_or(judged.divergent_max, |levels| levels.divergent_max)))
-            }
-            Metric::DivergentKeysMean => self.judged(|judged| {
-                let of_part = |levels: &ReplicaLevels| levels.divergent_sum as f64 / window.length.0 as f64;
-                when(seconds > 0.0, number(self.replicas().map_or(judged.divergent_mean, of_part)))
+            Metric::DivergentKeysMax => self.judged(|judged| {
+                count(self.replica_gauges().map_or(judged.divergent_max, |levels| levels.divergent_max))
             }),
-            Metric::DivergentKeysEnd => {
-                self.judged(|judged| count(self.replicas().map_or(judged.divergent_end, |levels| levels.divergent_end)))
-            }
+            Metric::DivergentKeysMean => self.judged(|judged| {
+                let of_part = |levels: &ReplicaGauges| levels.divergent_key_ns as f64 / window.length.0 as f64;
+                when(seconds > 0.0, number(self.replica_gauges().map_or(judged.divergent_mean, of_part)))
+            }),
+            Metric::DivergentKeysEnd => self.judged(|judged| {
+                count(self.replica_gauges().map_or(judged.divergent_end, |levels| levels.divergent_end))
+            }),
             Metric::DivergentKeysLasting => self.judged(|judged| {
                 when(judged.divergent_end == 0 || !judged.may_still_converge, count(judged.divergent_end))
             }),
@@ -487,10 +498,10 @@ impl<'a> At<'a> {
 
     /// How long the groups in scope were active in the window. If they never were, it is the whole window, so that
     /// their rates are zero and scripted clients have some.
-    fn active_seconds(&self, window: &WindowTotals, end: fn(&Activity) -> SimTime) -> f64 {
+    fn active_seconds(&self, window: &WindowTotals, end: fn(&GroupActivity) -> SimTime) -> f64 {
         let all = &self.run().end.activities;
-        let chosen = all.iter().enumerate().filter(|(group, _)| self.setup.has_group(self.scope.client, *group));
-        let active = window.length_during(chosen.map(|(_, activity)| activity.from..end(activity)).collect());
+        let chosen = all.iter().enumerate().filter(|(group, _)| self.setup.includes_group(self.scope.client, *group));
+        let active = window.overlap_with(chosen.map(|(_, activity)| activity.from..end(activity)).collect());
         // After the load, the last few answers would give a rate of a few milliseconds.
         let is_idle = self.run().end.load_ended_at.is_some_and(|end| window.opened_at() >= Some(end));
         if active > Span::ZERO && !is_idle { active } else { window.length }.as_secs()
@@ -498,16 +509,16 @@ impl<'a> At<'a> {
 
     /// Whether a step is the one in question, or one of its turns.
     fn covers(&self, step: u32) -> bool {
-        self.scope.step.is_none_or(|first| first == self.run().recorder.first_turns[step as usize])
+        self.scope.step.is_none_or(|first| first == self.run().recorder.first_iterations[step as usize])
     }
 
     /// Without a stale read, reads show only that writes are visible by the time of the earliest. Overlapping quorums show more.
-    fn visibility(&self, metric: &Metric) -> Weighted {
+    fn visibility(&self, metric: &Metric) -> WeightedValue {
         let freshness = &self.tally.freshness;
         if freshness.reads() == 0 {
             return NOTHING;
         }
-        if self.setup.is_surely_fresh(freshness) {
+        if self.setup.is_guaranteed_fresh(freshness) {
             return number(0.0);
         }
         let chance = metric.quantile().expect("it is one");
@@ -528,26 +539,28 @@ impl<'a> At<'a> {
             return None;
         }
         let whole = &self.tally.freshness;
-        let groups = if run.recorder.groups > 1 && whole.pairs() == 0 { 0..run.recorder.groups } else { 0..0 };
+        let groups =
+            if run.recorder.group_count > 1 && whole.pairs() == 0 { 0..run.recorder.group_count } else { 0..0 };
         let groups = groups.map(|group| run.tally(self.scope.window, Some(GroupId(group as u16))));
         let weighty = groups.filter(|group| group.stale as f64 > (1.0 - chance) * whole.reads() as f64);
         weighty.filter_map(|reads| reads.freshness.stale_until(chance)).reduce(f64::min)
     }
 
     /// Makes a statistic of stale reads a lower bound if it depends on reads that missed more than the judge remembers.
-    fn unless_cut(&self, metric: &Metric, measured: Weighted) -> Weighted {
-        let (MetricValue::Number(least), Some(_), Some(of)) = (measured.value, &self.tally.cut, metric.distribution())
+    fn unless_cut(&self, metric: &Metric, measured: WeightedValue) -> WeightedValue {
+        let (MetricValue::Number(least), Some(_), Some(of)) =
+            (measured.value, &self.tally.truncated_reads, metric.distribution())
         else {
             return measured;
         };
-        let known = metric.quantile().and_then(|q| Some(self.samples_of(of)?.quantile(of, q)));
+        let known = metric.quantile().and_then(|q| Some(self.distribution_samples(of)?.quantile(of, q)));
         let known = known.filter(|value| value.is_finite());
-        Weighted { value: known.map_or(MetricValue::AtLeast(least), MetricValue::Number), ..measured }
+        WeightedValue { value: known.map_or(MetricValue::AtLeast(least), MetricValue::Number), ..measured }
     }
 
-    fn longest_recovery(&self, recoveries: &[Recovery]) -> Weighted {
+    fn longest_recovery(&self, recoveries: &[Recovery]) -> WeightedValue {
         let in_scope = recoveries.iter().filter(|recovery| self.covers(recovery.step));
-        in_scope.map(|span| recovery(*span)).reduce(longer).map_or(NOTHING, Weighted::from)
+        in_scope.map(|span| recovery_time(*span)).reduce(longer).map_or(NOTHING, WeightedValue::from)
     }
 
     /// The longest recovery. A change of the members that is not complete has not recovered either.
@@ -562,53 +575,53 @@ impl<'a> At<'a> {
     }
 
     fn latency(&self, op: MetricOp, kind: LatencyKind) -> Ref<'a, DurationStats> {
-        let is_there = matches!(&*self.latencies.borrow(), Some((of, known, _)) if (*of, *known) == (op, kind));
+        let is_there = matches!(&*self.latency_cache.borrow(), Some((of, known, _)) if (*of, *known) == (op, kind));
         if !is_there {
-            let outcome = if kind == LatencyKind::OfSuccesses { Some(0) } else { None };
+            let outcome = if kind == LatencyKind::SuccessesOnly { Some(0) } else { None };
             let from_sent = kind == LatencyKind::FromSent;
             let latency = self.tally.latency(op as usize, outcome, from_sent);
-            self.latencies.replace(Some((op, kind, latency)));
+            self.latency_cache.replace(Some((op, kind, latency)));
         }
-        Ref::map(self.latencies.borrow(), |last| &*last.as_ref().expect("it has just been set").2)
+        Ref::map(self.latency_cache.borrow(), |last| &*last.as_ref().expect("it has just been set").2)
     }
 
-    fn lost_by(&self, cause: LossCause) -> Weighted {
+    fn lost_by(&self, cause: LossCause) -> WeightedValue {
         self.judged(|judged| when(judged.acked > 0, count(judged.lost_by(cause))))
     }
 
     /// What only the judge of consistency can say, if the run had one.
-    fn judged(&self, value: impl FnOnce(&'a Judged) -> Weighted) -> Weighted {
+    fn judged(&self, value: impl FnOnce(&'a Judged) -> WeightedValue) -> WeightedValue {
         self.run()
             .judged()
-            .filter(|judged| !self.run().is_region(self.scope.client) || !judged.places.is_empty())
+            .filter(|judged| !self.run().is_region_scope(self.scope.client) || !judged.client_locations.is_empty())
             .map_or(NOT_JUDGED, value)
     }
 
     fn shadowed(&self, judged: &Judged) -> u64 {
-        judged.shadowed(self.scope.window, self.bucket, self.scope.client)
+        judged.shadowed_count(self.scope.window, self.bucket, self.scope.client)
     }
 
     pub fn acked_writes(&self) -> u64 {
         [MetricOp::Put, MetricOp::Delete].iter().map(|op| self.tally.started_and_ok(*op as usize)[1]).sum()
     }
 
-    pub fn shadowed_share(&self, acked: u64) -> Weighted {
+    pub fn shadowed_fraction(&self, acked: u64) -> WeightedValue {
         self.judged(|judged| ratio(self.shadowed(judged) as f64, acked as f64))
     }
 
     fn of_sessions(&self, judged: &Judged) -> JudgedTally {
         let Scope { window, client, .. } = *self.scope;
-        self.bucket.map_or_else(|| judged.tally(window, client), |bucket| judged.in_bucket(bucket, client))
+        self.bucket.map_or_else(|| judged.tally(window, client), |bucket| judged.bucket_tally(bucket, client))
     }
 
     /// The loads of the nodes in scope, and the total of all nodes.
     fn loads(&self, kind: LoadKind) -> (Vec<f64>, f64) {
         let by_kind = || match self.run {
-            Some(run) if self.bucket.is_none() => run.loads_in(self.scope.window),
+            Some(run) if self.bucket.is_none() => run.window_loads(self.scope.window),
             _ => self.loads,
         };
-        let levels = if kind == LoadKind::Stored { self.levels() } else { None };
-        let (loads, total) = levels.map_or_else(|| &by_kind()[kind as usize], |levels| &levels.stored);
+        let levels = if kind == LoadKind::Stored { self.cluster_gauges() } else { None };
+        let (loads, total) = levels.map_or_else(|| &by_kind()[kind as usize], |levels| &levels.stored_keys);
         let chosen = match &self.scope.nodes {
             None => loads.iter().map(|(_, load)| *load).collect(),
             Some(nodes) => {
@@ -620,7 +633,7 @@ impl<'a> At<'a> {
     }
 
     /// How balanced the loads of the nodes in question are.
-    fn balance(&self, kind: LoadKind, formula: impl FnOnce(&[f64]) -> f64) -> Weighted {
+    fn balance(&self, kind: LoadKind, formula: impl FnOnce(&[f64]) -> f64) -> WeightedValue {
         match self.loads(kind) {
             (chosen, total) if total == 0.0 || chosen.is_empty() => NOTHING,
             (chosen, _) => number(formula(&chosen)),
@@ -635,14 +648,14 @@ impl<'a> At<'a> {
         if ended > 0 && self.scope.nodes.is_none() {
             sum / ended as f64
         } else {
-            imbalance(loads, self.run().recorder.load_tolerance)
+            imbalanced_fraction(loads, self.run().recorder.load_tolerance)
         }
     }
 
     /// Tasks that began at once have waited 0 and are counted only.
-    fn queue_wait(&self, stats: &Stats, metric: &Metric) -> Weighted {
+    fn queue_wait(&self, stats: &Stats, metric: &Metric) -> WeightedValue {
         let tasks = stats.queue_tasks;
-        let waits = || self.waits_in_scope();
+        let waits = || self.queue_waits_in_scope();
         match metric.quantile() {
             None => ratio(stats.queue_wait as f64 / 1e6, tasks as f64),
             Some(1.0) => when(tasks > 0, number(waits().max() as f64 / 1e6)),
@@ -660,15 +673,15 @@ impl<'a> At<'a> {
 
 /// The work of nodes or network for each operation. Their counters cover the time in which the window was open, and so also
 /// the operations that it has `moved` to another.
-fn per_operation(work: u64, counted: u64, moved: i64) -> Weighted {
+fn per_operation(work: u64, counted: u64, moved: i64) -> WeightedValue {
     let value = ratio(work as f64, counted.saturating_add_signed(moved) as f64);
-    Weighted { weight: if value.weight > 0.0 { counted as f64 } else { 0.0 }, ..value }
+    WeightedValue { weight: if value.weight > 0.0 { counted as f64 } else { 0.0 }, ..value }
 }
 
 /// The share of the reads that are not `beyond` a limit. It is unknown if a read may be beyond it by writes that the judge
 /// has forgotten.
-fn share_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> Weighted {
-    let is_known = tally.cut.as_deref().is_none_or(|cut| beyond(cut) == Some(cut.stale));
+fn share_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> WeightedValue {
+    let is_known = tally.truncated_reads.as_deref().is_none_or(|cut| beyond(cut) == Some(cut.stale));
     let reads = tally.missed.count();
     match beyond(tally) {
         Some(beyond) if is_known => ratio((reads - beyond) as f64, reads as f64),
@@ -676,7 +689,7 @@ fn share_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> Weight
     }
 }
 
-fn stand_in_share(stats: &Stats) -> Weighted {
+fn stand_in_share(stats: &Stats) -> WeightedValue {
     let requests = stats.gets_coordinated + stats.puts_coordinated + stats.client_requests;
     // A request of the window before may have asked its stand-in in this one.
     let sloppy = requests.min(stats.sloppy_requests + stats.client_sloppy_requests);
@@ -703,32 +716,36 @@ fn hints(stats: &Stats, what: HintCount) -> u64 {
     }
 }
 
-const NOTHING: Weighted = Weighted { value: MetricValue::NothingToMeasure, weight: 0.0 };
-const NOT_JUDGED: Weighted = Weighted { value: MetricValue::NotJudged, ..NOTHING };
-const NEVER: Weighted = Weighted { value: MetricValue::Never, ..NOTHING };
-const TOO_FEW: Weighted = Weighted { value: MetricValue::TooFewSamples, ..NOTHING };
+const NOTHING: WeightedValue = WeightedValue { value: MetricValue::NothingToMeasure, weight: 0.0 };
+const NOT_JUDGED: WeightedValue = WeightedValue { value: MetricValue::NotJudged, ..NOTHING };
+const NEVER: WeightedValue = WeightedValue { value: MetricValue::Never, ..NOTHING };
+const TOO_FEW: WeightedValue = WeightedValue { value: MetricValue::TooFewSamples, ..NOTHING };
 
-fn number(value: f64) -> Weighted {
+fn number(value: f64) -> WeightedValue {
     MetricValue::Number(value).into()
 }
 
-fn count(events: u64) -> Weighted {
+fn count(events: u64) -> WeightedValue {
     number(events as f64)
 }
 
-fn when(is_so: bool, value: Weighted) -> Weighted {
+fn when(is_so: bool, value: WeightedValue) -> WeightedValue {
     if is_so { value } else { NOTHING }
 }
 
-fn option(value: Option<f64>) -> Weighted {
+fn option(value: Option<f64>) -> WeightedValue {
     value.map_or(NOTHING, number)
 }
 
-fn ratio(part: f64, whole: f64) -> Weighted {
-    if whole > 0.0 { Weighted { weight: whole, ..number(part / whole) } } else { NOTHING }
+fn ratio(part: f64, whole: f64) -> WeightedValue {
+    if whole > 0.0 { WeightedValue { weight: whole, ..number(part / whole) } } else { NOTHING }
 }
 
-fn of_spread<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>, metric: &Metric, scale: f64) -> Weighted {
+fn of_spread<const B: u32, const MOST: u64>(
+    spread: &DurationStats<B, MOST>,
+    metric: &Metric,
+    scale: f64,
+) -> WeightedValue {
     if spread.count() == 0 {
         return NOTHING;
     }
@@ -736,16 +753,16 @@ fn of_spread<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>, met
         Some(1.0) => number(spread.max() as f64 * scale),
         Some(_) if spread.count() < metric.samples_needed() => TOO_FEW,
         Some(q) => number(spread.quantile(q) as f64 * scale),
-        None => Weighted { weight: spread.count() as f64, ..number(spread.mean() * scale) },
+        None => WeightedValue { weight: spread.count() as f64, ..number(spread.mean() * scale) },
     }
 }
 
 /// Nothing is known of how long unfinished operations have taken, so those that ended give the lower bound.
-fn of_latencies(ended: &DurationStats, unfinished: u64, metric: &Metric) -> Weighted {
+fn of_latencies(ended: &DurationStats, unfinished: u64, metric: &Metric) -> WeightedValue {
     with_unfinished_last(ended, unfinished, metric, ended)
 }
 
-fn of_times<const B: u32>([ended, unfinished]: [&DurationStats<B>; 2], metric: &Metric) -> Weighted {
+fn of_times<const B: u32>([ended, unfinished]: [&DurationStats<B>; 2], metric: &Metric) -> WeightedValue {
     let mut so_far = Cow::Borrowed(ended);
     if unfinished.count() > 0 {
         so_far.to_mut().add(unfinished);
@@ -760,22 +777,22 @@ fn with_unfinished_last<const B: u32>(
     unfinished: u64,
     metric: &Metric,
     so_far: &DurationStats<B>,
-) -> Weighted {
+) -> WeightedValue {
     if unfinished == 0 {
         return of_spread(ended, metric, 1e-6);
     }
     let all = ended.count() + unfinished;
-    let at_least = |ns: f64| Weighted::from(MetricValue::AtLeast(ns * 1e-6));
+    let at_least = |ns: f64| WeightedValue::from(MetricValue::AtLeast(ns * 1e-6));
     match metric.quantile().map(|q| (q, q * all as f64 / ended.count() as f64)) {
         Some(_) if all < metric.samples_needed() => TOO_FEW,
         Some((_, among_ended)) if among_ended <= 1.0 => number(ended.quantile(among_ended) as f64 * 1e-6),
         Some((q, _)) => at_least(if q < 1.0 { so_far.quantile(q) } else { so_far.max() } as f64),
-        None => Weighted { weight: all as f64, ..at_least(so_far.mean()) },
+        None => WeightedValue { weight: all as f64, ..at_least(so_far.mean()) },
     }
 }
 
 /// How long a recovery took.
-pub(super) fn recovery(recovery: Recovery) -> MetricValue {
+pub(super) fn recovery_time(recovery: Recovery) -> MetricValue {
     recovery.took.map_or(MetricValue::Never, |took| MetricValue::Number(took.as_ms()))
 }
 

@@ -13,7 +13,7 @@ type Times = Histogram<6>;
 const PARTS: usize = 16;
 
 /// The share of fresh reads at a time rests on the reads that are nearest to it, until it has so many.
-pub const READS_AROUND: u64 = 1_000;
+pub const TARGET_READS_PER_ESTIMATE: u64 = 1_000;
 
 /// The independent units of a confidence band.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,7 +65,7 @@ pub struct Freshness {
     /// The number of pairs whose reads are never fresh.
     never: u64,
     /// Whether some reads are of clients that make no pairs, which the thresholds would hide.
-    pub(super) has_unpaired: bool,
+    pub(super) has_unpaired_reads: bool,
 }
 
 impl Freshness {
@@ -117,13 +117,13 @@ impl Freshness {
             rows.into_iter().filter(|(_, pairs)| *pairs > 0).map(|(ns, pairs)| (Threshold::From(Span(ns)), pairs))
         });
         let never = if self.never > 0 { Some((Threshold::Never, self.never)) } else { None };
-        let known = if self.has_unpaired { None } else { Some(some_day.chain(never)) };
+        let known = if self.has_unpaired_reads { None } else { Some(some_day.chain(never)) };
         known.into_iter().flatten()
     }
 
     /// Pairs of a write and a read.
     pub fn pairs(&self) -> u64 {
-        if self.has_unpaired { 0 } else { self.some_day + self.never }
+        if self.has_unpaired_reads { 0 } else { self.some_day + self.never }
     }
 
     /// Adds other reads of the same run.
@@ -139,7 +139,7 @@ impl Freshness {
     /// Adds the reads of another run. Neighbouring seeds are in different parts.
     pub fn add_run(&mut self, other: &Freshness, seed: u64) {
         self.by_seed = true;
-        self.has_unpaired |= other.pairs() == 0 && other.reads() > 0;
+        self.has_unpaired_reads |= other.pairs() == 0 && other.reads() > 0;
         self.add_counts(other);
         for (cell, reads) in other.cells() {
             self.add_to_part(cell, (seed % PARTS as u64) as usize, reads);
@@ -150,7 +150,7 @@ impl Freshness {
         self.thresholds.add(&other.thresholds);
         self.some_day += other.some_day;
         self.never += other.never;
-        self.has_unpaired |= other.has_unpaired;
+        self.has_unpaired_reads |= other.has_unpaired_reads;
         self.cells.resize(self.cells.len().max(other.cells.len()), [0; 2]);
         for (mine, theirs) in self.cells.iter_mut().zip(&other.cells) {
             mine[0] += theirs[0];
@@ -188,7 +188,7 @@ impl Freshness {
 
     /// How long after an acknowledgement the latest read began, at least, in nanoseconds. `None` for pairs, which tell of
     /// all times.
-    pub(super) fn latest_read(&self) -> Option<f64> {
+    pub(super) fn max_read_delay(&self) -> Option<f64> {
         if self.pairs() > 0 {
             return None;
         }
@@ -260,7 +260,7 @@ impl Freshness {
         }
         let mut below = middle;
         let mut above = middle;
-        while sum[1] < READS_AROUND && (below > low || above < high) {
+        while sum[1] < TARGET_READS_PER_ESTIMATE && (below > low || above < high) {
             if below > low {
                 below -= 1;
                 sum = plus(sum, at(below));
@@ -284,7 +284,7 @@ impl Freshness {
     }
 
     /// Fresh reads and all reads in the cells from one time to another, in nanoseconds.
-    pub(super) fn between(&self, from: f64, to: f64) -> [u64; 2] {
+    pub(super) fn counts_between(&self, from: f64, to: f64) -> [u64; 2] {
         let wanted = Times::cell(from as u64)..=Times::cell(to as u64);
         let mut sum = [0; 2];
         for (_, [fresh, reads]) in self.cells().filter(|(cell, _)| wanted.contains(cell)) {

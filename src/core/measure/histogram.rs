@@ -176,7 +176,7 @@ impl<const B: u32> Histogram<B> {
         let Some((place, rank)) = ranked(&self.counts, rank(q, count)) else { return least };
         let cell = self.first + place;
         let even = || within((Self::least(cell), Self::least(cell + 1) - 1, self.counts[place]), rank);
-        self.spike_in(cell).unwrap_or_else(even).clamp(least, greatest)
+        self.spike_value(cell).unwrap_or_else(even).clamp(least, greatest)
     }
 
     fn count_in(&self, cell: usize) -> u64 {
@@ -185,11 +185,11 @@ impl<const B: u32> Histogram<B> {
     }
 
     /// The one value that a cell stands for, if it is a [`spike`].
-    pub(super) fn spike_in(&self, cell: usize) -> Option<u64> {
+    pub(super) fn spike_value(&self, cell: usize) -> Option<u64> {
         let (least, greatest) = self.range?;
         let bucket = (Self::least(cell), Self::least(cell + 1) - 1, self.count_in(cell));
         let neighbours = self.count_in(cell.wrapping_sub(1)).max(self.count_in(cell + 1));
-        spike(bucket, neighbours).map(|value| value.clamp(least, greatest))
+        detect_spike(bucket, neighbours).map(|value| value.clamp(least, greatest))
     }
 
     /// The number of values that are greater or equal.
@@ -201,7 +201,7 @@ impl<const B: u32> Histogram<B> {
             listed.chain(self.counts.iter().skip(first.saturating_sub(self.first))).sum::<u64>()
         };
         let above = from(cell + 1);
-        match self.spike_in(cell) {
+        match self.spike_value(cell) {
             Some(spike) => {
                 if spike >= value {
                     from(cell)
@@ -268,7 +268,7 @@ pub fn quantile(cells: impl Iterator<Item = (u64, u64, u64)>, q: f64, count: u64
 }
 
 /// A quantile from the filled cells of a `Histogram<B>`, by number and count; `None` if it lies beyond them all.
-pub(super) fn quantile_among<const B: u32>(cells: &[(usize, u64)], q: f64, count: u64) -> Option<u64> {
+pub(super) fn sparse_quantile<const B: u32>(cells: &[(usize, u64)], q: f64, count: u64) -> Option<u64> {
     let mut rank = rank(q, count);
     let mut at = 0;
     while cells.get(at)?.1 < rank {
@@ -285,7 +285,7 @@ pub(super) fn quantile_among<const B: u32>(cells: &[(usize, u64)], q: f64, count
 /// A quantile from listed cells. Mostly each entry is one value, and then only the cells around the quantile are sorted.
 fn quantile_of_listed<const B: u32>(few: &[(usize, u64)], q: f64, count: u64) -> u64 {
     let Some((near, below)) = around_rank(few, rank(q, count)) else {
-        return quantile_among::<B>(&merged_cells(few), q, count).unwrap_or(0);
+        return sparse_quantile::<B>(&merged_cells(few), q, count).unwrap_or(0);
     };
     let least = Histogram::<B>::least;
     of_rank(near.into_iter().map(|(cell, count)| (least(cell), least(cell + 1) - 1, count)), rank(q, count) - below)
@@ -311,7 +311,7 @@ fn of_rank(mut cells: impl Iterator<Item = (u64, u64, u64)>, mut rank: u64) -> u
             let below = before.filter(|other| other.1 + 1 == least);
             let above = cells.next().filter(|other| other.0 == greatest + 1);
             let neighbours = below.into_iter().chain(above).map(|other| other.2).max().unwrap_or(0);
-            return spike(cell, neighbours).unwrap_or_else(|| within(cell, rank));
+            return detect_spike(cell, neighbours).unwrap_or_else(|| within(cell, rank));
         }
         rank -= here;
         before = Some(cell);
@@ -322,7 +322,7 @@ fn of_rank(mut cells: impl Iterator<Item = (u64, u64, u64)>, mut rank: u64) -> u
 /// The round number in a cell that holds far more values than the fuller of its neighbours. Such values come from
 /// constant delays or a timeout, which people write in round numbers. Spread over their cell, half of those that take
 /// exactly 10 ms would seem to take longer.
-pub(super) fn spike((least, greatest, count): (u64, u64, u64), neighbours: u64) -> Option<u64> {
+pub(super) fn detect_spike((least, greatest, count): (u64, u64, u64), neighbours: u64) -> Option<u64> {
     if count < 8 || count <= 4 * neighbours || least > LARGEST {
         return None;
     }
@@ -416,9 +416,9 @@ mod tests {
             assert_eq!([constant, constant + 1].map(|from| histogram.count_from(from)), [times + 1, 1]);
         }
         let cell = (9_994_240, 10_002_431, 8);
-        assert_eq!([1, 2].map(|neighbours| spike(cell, neighbours)), [Some(10_000_000), None]);
+        assert_eq!([1, 2].map(|neighbours| detect_spike(cell, neighbours)), [Some(10_000_000), None]);
         assert_eq!(
-            [(1_000_341_504, 1_000_865_791, 8), (9_121_792, 9_129_983, 8)].map(|cell| spike(cell, 0)),
+            [(1_000_341_504, 1_000_865_791, 8), (9_121_792, 9_129_983, 8)].map(|cell| detect_spike(cell, 0)),
             [None; 2]
         );
     }

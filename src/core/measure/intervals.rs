@@ -12,16 +12,20 @@ struct Stretch {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Intervals<T> {
+pub(crate) struct IntervalAccumulators<T> {
     /// In the order of time, and never empty.
     stretches: Vec<Stretch>,
     windows: Vec<T>,
     buckets: Vec<T>,
 }
 
-impl<T: Clone + Default> Intervals<T> {
-    pub fn new(windows: usize) -> Intervals<T> {
-        Intervals { stretches: vec![Stretch::default()], windows: vec![T::default(); windows], buckets: Vec::new() }
+impl<T: Clone + Default> IntervalAccumulators<T> {
+    pub fn new(windows: usize) -> IntervalAccumulators<T> {
+        IntervalAccumulators {
+            stretches: vec![Stretch::default()],
+            windows: vec![T::default(); windows],
+            buckets: Vec::new(),
+        }
     }
 
     /// Follows the ends of windows and buckets.
@@ -45,7 +49,7 @@ impl<T: Clone + Default> Intervals<T> {
     }
 
     /// The accumulators that were open at a time, except that of the window `all`, for which whole runs stand.
-    pub fn at(&mut self, time: SimTime) -> impl Iterator<Item = &mut T> {
+    pub fn active_at_mut(&mut self, time: SimTime) -> impl Iterator<Item = &mut T> {
         let Stretch { windows, bucket, .. } =
             self.stretches[self.stretches.partition_point(|stretch| stretch.from <= time) - 1];
         let open = self.windows.iter_mut().enumerate().skip(1).filter(move |(window, _)| windows >> window & 1 == 1);

@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 
 use super::cohorts::Cohort;
 use super::cohorts::Cohorts;
-use super::levels::ReplicaLevelRecorder;
+use super::levels::ReplicaGaugeRecorder;
 use super::metrics::{LossCause, SessionGuarantee};
 use super::tally::{DurationStats, Small};
-use crate::cluster::config::{ClientPlace, RunConfig};
+use crate::cluster::config::{ClientLocation, RunConfig};
 use crate::kernel::ids::GroupId;
 use crate::kernel::ids::SessionId;
 use crate::kernel::time::{SimTime, Span};
 use std::ops::RangeInclusive;
 
 /// With less `settle`, the last writes may still be on their way to a replica when the run ends.
-pub const SETTLE_MIN: Span = Span::from_secs(1);
+pub const MIN_SETTLE: Span = Span::from_secs(1);
 
 /// What hints and anti-entropy have not repaired after this `settle` counts as lasting.
-pub const SETTLE_FOR_REPAIRS: Span = Span::from_secs(600);
+pub const REPAIR_SETTLE_TIME: Span = Span::from_secs(600);
 
 /// The counts of a group of clients in a window.
 #[derive(Clone, Default, Debug, PartialEq, Eq)]
@@ -65,18 +65,18 @@ pub struct Judged {
     cohorts: Option<Box<Cohorts>>,
     by_bucket: BTreeMap<(u32, GroupId), JudgedTally>,
     /// The place of each group, if regions are counted.
-    pub(super) places: Vec<ClientPlace>,
+    pub(super) client_locations: Vec<ClientLocation>,
     /// By window and region.
     by_region: BTreeMap<(u32, GroupId), JudgedTally>,
-    pub(crate) levels: Option<Box<ReplicaLevelRecorder>>,
+    pub(crate) gauges: Option<Box<ReplicaGaugeRecorder>>,
     /// The end of the warm-up. Writes that are acknowledged after the load still count, since they may be the slowest.
-    pub(crate) counts_writes_from: SimTime,
+    pub(crate) warmup_end: SimTime,
     /// The shadowed writes of each group, by window and by bucket.
     shadowed: [BTreeMap<(u32, GroupId), u64>; 2],
     /// Those of the window `all` that are also lost in the end.
     pub(crate) shadowed_and_lost: u64,
     /// Other acknowledged writes that no node held for a time, and that a later write stands for in the end.
-    pub(crate) masked: u64,
+    pub(crate) masked_writes: u64,
     pub(crate) masked_keys: u64,
     /// About how long the judge remembered what a session had read or written of a key, if it has forgotten any.
     pub remembers_sessions_for: Option<Span>,
@@ -109,7 +109,7 @@ pub struct Judged {
     /// Of each fault that ended, in the order of their ends.
     pub recoveries: Vec<Recovery>,
     /// For the same faults, the time until all owners could serve those writes, flushed or not.
-    pub(crate) syncs: Vec<Recovery>,
+    pub(crate) sync_recoveries: Vec<Recovery>,
     /// The keys of which an owner lacks an acknowledged write at the end, unless it may be in flight.
     pub(crate) keys_behind: u64,
     /// Whether neither hints nor anti-entropy will deliver some write that an unfinished sync waits for.
@@ -144,8 +144,8 @@ pub struct Judged {
     /// From ack until N durable copies, or else until the end of the run, in nanoseconds.
     pub vulnerability: DurationStats<9>,
     /// Those of the writes that never had them, and if there are any, those of the others.
-    pub(super) still_vulnerable: DurationStats<9>,
-    pub(super) once_vulnerable: Option<DurationStats<9>>,
+    pub(super) unfinished_vulnerability: DurationStats<9>,
+    pub(super) completed_vulnerability: Option<DurationStats<9>>,
     /// Least widening that makes each key's history atomic, in nanoseconds; nothing if it was not asked.
     pub widening: Option<DurationStats<9>>,
 }
@@ -170,7 +170,7 @@ impl Judged {
         self.lost.iter().sum::<u64>() + self.lost_by_ban + self.lost_stranded
     }
 
-    pub(crate) fn count_lost(&mut self, cause: LossCause, writes: u64) {
+    pub(crate) fn record_lost(&mut self, cause: LossCause, writes: u64) {
         match cause {
             LossCause::Banned => self.lost_by_ban += writes,
             LossCause::Stranded => self.lost_stranded += writes,
@@ -178,46 +178,46 @@ impl Judged {
         }
     }
 
-    pub(crate) fn count_by_bucket(&mut self, length: Span) {
+    pub(crate) fn enable_bucket_counts(&mut self, length: Span) {
         self.cohorts = Some(Box::new(Cohorts::new(length)));
     }
 
-    pub(crate) fn count_by_region(&mut self, config: &RunConfig) {
-        self.count_by_bucket(config.measure.bucket);
-        self.places = (0..self.groups).map(|group| config.place_of(group)).collect();
+    pub(crate) fn enable_region_counts(&mut self, config: &RunConfig) {
+        self.enable_bucket_counts(config.measure.bucket);
+        self.client_locations = (0..self.groups).map(|group| config.client_location(group)).collect();
     }
 
     #[inline(always)]
-    pub(crate) fn count_copies_at_ack(&mut self, now: SimTime, copies: u64) {
-        if now >= self.counts_writes_from {
+    pub(crate) fn record_copies_at_ack(&mut self, now: SimTime, copies: u64) {
+        if now >= self.warmup_end {
             self.copies_at_ack.record(copies);
         }
-        if let Some(levels) = &mut self.levels {
-            levels.count_write(now, &|totals| totals.copies_at_ack.record(copies));
+        if let Some(levels) = &mut self.gauges {
+            levels.record_write(now, &|totals| totals.copies_at_ack.record(copies));
         }
     }
 
     #[inline(always)]
-    pub(crate) fn count_vulnerability(&mut self, acked_at: SimTime, until: SimTime) {
+    pub(crate) fn record_vulnerability(&mut self, acked_at: SimTime, until: SimTime) {
         let ns = until.since(acked_at).0;
-        if acked_at >= self.counts_writes_from {
+        if acked_at >= self.warmup_end {
             self.vulnerability.record(ns);
         }
-        if let Some(levels) = &mut self.levels {
-            levels.count_write(acked_at, &|totals| totals.vulnerability.ended.record(ns));
+        if let Some(levels) = &mut self.gauges {
+            levels.record_write(acked_at, &|totals| totals.vulnerability.completed.record(ns));
         }
     }
 
-    /// To be called after the last [`Judged::count_vulnerability`].
-    pub(crate) fn count_still_vulnerable(&mut self, acked_at: SimTime, end: SimTime) {
+    /// To be called after the last [`Judged::record_vulnerability`].
+    pub(crate) fn record_unfinished_vulnerability(&mut self, acked_at: SimTime, end: SimTime) {
         let ns = end.since(acked_at).0;
-        if acked_at >= self.counts_writes_from {
-            self.once_vulnerable.get_or_insert_with(|| self.vulnerability.clone());
-            self.still_vulnerable.record(ns);
+        if acked_at >= self.warmup_end {
+            self.completed_vulnerability.get_or_insert_with(|| self.vulnerability.clone());
+            self.unfinished_vulnerability.record(ns);
             self.vulnerability.record(ns);
         }
-        if let Some(levels) = &mut self.levels {
-            levels.count_write(acked_at, &|totals| totals.vulnerability.unfinished.record(ns));
+        if let Some(levels) = &mut self.gauges {
+            levels.record_write(acked_at, &|totals| totals.vulnerability.unfinished.record(ns));
         }
     }
 
@@ -229,10 +229,10 @@ impl Judged {
 
     /// What [`Judged::each_open`] takes for the operation that is being observed: its windows, or its cohort.
     #[inline(always)]
-    pub(crate) fn mark(&mut self, windows: u64, group: GroupId, session: SessionId) -> u64 {
+    pub(crate) fn cohort_tag(&mut self, windows: u64, group: GroupId, session: SessionId) -> u64 {
         let Some(cohorts) = &mut self.cohorts else { return windows };
-        let region = self.places.get(group.index()).and_then(|place| place.region_of(session));
-        cohorts.number(windows, region.map(|region| GroupId((self.groups + region as usize) as u16)))
+        let region = self.client_locations.get(group.index()).and_then(|place| place.region_of(session));
+        cohorts.intern(windows, region.map(|region| GroupId((self.groups + region as usize) as u16)))
     }
 
     /// Visits the tallies of a cohort's bucket and region.
@@ -272,7 +272,7 @@ impl Judged {
     }
 
     /// Counts a shadowed write of a group in the windows of a mask. Returns whether `all` is among them.
-    pub(crate) fn count_shadowed(&mut self, (windows, group): (u64, GroupId)) -> bool {
+    pub(crate) fn record_shadowed(&mut self, (windows, group): (u64, GroupId)) -> bool {
         let cohort = self.cohorts.as_ref().map(|cohorts| cohorts.get(windows));
         let windows = cohort.map_or(windows, |(windows, ..)| windows);
         let places = (0..u64::BITS).filter(|window| windows >> window & 1 == 1).map(|window| (0, window));
@@ -285,7 +285,7 @@ impl Judged {
     }
 
     /// The shadowed writes of a group, or of all groups, in a bucket of the series, or else in a window.
-    pub(super) fn shadowed(&self, window: u32, bucket: Option<u32>, client: Option<GroupId>) -> u64 {
+    pub(super) fn shadowed_count(&self, window: u32, bucket: Option<u32>, client: Option<GroupId>) -> u64 {
         let groups = self.range(bucket.unwrap_or(window), client);
         self.shadowed[usize::from(bucket.is_some())].range(groups).map(|(_, count)| count).sum()
     }
@@ -300,7 +300,7 @@ impl Judged {
     }
 
     /// The counts of a group, or of all groups, in a bucket of the series.
-    pub(super) fn in_bucket(&self, bucket: u32, client: Option<GroupId>) -> JudgedTally {
+    pub(super) fn bucket_tally(&self, bucket: u32, client: Option<GroupId>) -> JudgedTally {
         let groups = self.range(bucket, client);
         JudgedTally::sum(self.by_bucket.range(groups).map(|(_, tally)| tally))
     }

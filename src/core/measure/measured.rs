@@ -5,18 +5,18 @@
 use std::cell::RefCell;
 
 use super::Lazy;
-use super::formulas::{At, Latencies};
+use super::formulas::{LatencyCache, MetricContext};
 use super::judged::Judged;
-use super::load::{LazyMembers, Loads, Members};
+use super::load::{LazyMemberLoads, MemberLoads, NodeLoads};
 use super::metrics::Distribution;
-use super::metrics::{Feature, Metric, MetricOp, OpClass, Presence, Scaling};
+use super::metrics::{Feature, Metric, MetricOp, OpClass, OutputCondition, Scaling};
 use super::recorder::Recorder;
 use super::regions::RegionBucket;
-use super::samples::{Samples, Weighted};
+use super::samples::{Samples, WeightedValue};
 use super::series::BucketValue;
-use super::setup::Setup;
+use super::setup::MetricConfig;
 use super::tally::Tally;
-use super::timeline::Row;
+use super::timeline::TimelineRow;
 use super::window::WindowTotals;
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::outcome::{FaultResult, RunEnd};
@@ -84,11 +84,11 @@ pub struct Measured {
     /// The tally of all groups together, by window; empty if there is just one group.
     all: Vec<Lazy<Box<Tally>>>,
     pub(super) end: RunEnd,
-    members: LazyMembers,
+    members: LazyMemberLoads,
     /// By window, then by kind.
-    loads: Vec<Lazy<Vec<Loads>>>,
+    loads: Vec<Lazy<Vec<NodeLoads>>>,
     pub(super) series: Vec<Vec<BucketValue>>,
-    setup: Setup,
+    setup: MetricConfig,
     queue: Queue,
     requests_expire: bool,
     /// The real keys and bytes that a change of the members moves for each simulated one.
@@ -110,19 +110,19 @@ pub struct Measured {
     has_overwrites: bool,
     has_anti_entropy: bool,
     /// Rare states, if they were counted.
-    pub(super) marks: Option<Coverage>,
+    pub(super) coverage: Option<Coverage>,
 }
 
 impl Measured {
     /// Computes the metrics of a run that is over.
     pub fn new(config: &RunConfig, end: &RunEnd, mut recorder: Recorder, judged: Option<Judged>) -> Measured {
         Measured {
-            all: vec![Lazy::new(); if recorder.groups == 1 { 0 } else { recorder.windows.len() }],
+            all: vec![Lazy::new(); if recorder.group_count == 1 { 0 } else { recorder.windows.len() }],
             end: end.clone(),
             loads: vec![Lazy::new(); recorder.windows.len()],
-            members: LazyMembers::of(config, end, recorder.last_ring.take()),
+            members: LazyMemberLoads::new(config, end, recorder.last_ring.take()),
             series: Vec::new(),
-            setup: Setup::of(config),
+            setup: MetricConfig::from_config(config),
             queue: config.node.storage.queue,
             requests_expire: config.node.requests_expire(),
             moved_weight: config.bulk.map_or(1.0, |bulk| bulk.weight),
@@ -131,18 +131,18 @@ impl Measured {
             settle_window: window_with(config, WindowSpan::Settle),
             settle_stats: Lazy::new(),
             has_peer_timeout: config.node.coordination.peer_timeout.is_some(),
-            has_racks: config.has_racks(),
+            has_racks: config.spans_racks(),
             has_retries: config.groups.iter().any(|group| group.retries > 0),
             has_hedges: config.groups.iter().any(|group| group.driver.hedge != Hedge::Never),
             listed_levels: [0, 1].map(|side| {
                 let choices = config.groups.iter().flat_map(|group| &group.levels);
-                choices.flat_map(|choice| &choice.among[side]).copied().map(LevelName::of).collect()
+                choices.flat_map(|choice| &choice.candidates[side]).copied().map(LevelName::from_level).collect()
             }),
             has_budget: config.groups.iter().any(|group| group.driver.retry.budget.is_some()),
             has_multi_gets: config.groups.iter().any(|group| group.fan_out.is_some()),
             has_overwrites: config.node.versioning.puts_overwrite(),
             has_anti_entropy: config.has_anti_entropy(),
-            marks: None,
+            coverage: None,
             recorder,
             judged,
         }
@@ -150,18 +150,18 @@ impl Measured {
 
     /// Adds the counts of rare states.
     pub fn with_marks(self, marks: Option<Coverage>) -> Measured {
-        Measured { marks, ..self }
+        Measured { coverage: marks, ..self }
     }
 
     /// The real operations that a simulated one stands for. Metrics are multiplied by it; tallies, totals and timelines
     /// are not. Hints and differing keys are real numbers everywhere.
     pub fn sample(&self) -> u64 {
-        self.setup.sample.into()
+        self.setup.sample_factor.into()
     }
 
     /// Whether all operations were simulated, so that queues and latencies are the real ones.
     pub fn has_full_load(&self) -> bool {
-        self.setup.sample == 1
+        self.setup.sample_factor == 1
     }
 
     /// The real number of keys or bytes that a change of the members has moved.
@@ -181,12 +181,12 @@ impl Measured {
 
     /// How many operations were under way during a fault and failed.
     pub fn failures_during(&self, fault: &FaultResult) -> u64 {
-        self.recorder.outages.of_fault(fault.step, fault.from, fault.to).all
+        self.recorder.fault_failures.failures_for_fault(fault.step, fault.from, fault.to).total
     }
 
     /// How many of those had begun before the fault, and so belong to other windows than its own.
     pub fn failures_begun_before(&self, fault: &FaultResult) -> u64 {
-        self.recorder.outages.of_fault(fault.step, fault.from, fault.to).begun_before
+        self.recorder.fault_failures.failures_for_fault(fault.step, fault.from, fault.to).started_before_fault
     }
 
     /// The values by bucket of each series that the recorder was asked for.
@@ -195,7 +195,7 @@ impl Measured {
     }
 
     /// The buckets of the timeline.
-    pub fn timeline(&self) -> &[Row] {
+    pub fn timeline(&self) -> &[TimelineRow] {
         &self.recorder.timeline.rows
     }
 
@@ -205,8 +205,8 @@ impl Measured {
     }
 
     /// Whether a scope's clients are those of a region.
-    pub(super) fn is_region(&self, client: Option<GroupId>) -> bool {
-        client.is_some_and(|client| client.index() >= self.recorder.groups)
+    pub(super) fn is_region_scope(&self, client: Option<GroupId>) -> bool {
+        client.is_some_and(|client| client.index() >= self.recorder.group_count)
     }
 
     /// The tally of a window, of a group or all groups.
@@ -218,7 +218,7 @@ impl Measured {
             None if self.all.is_empty() => &self.recorder.tallies[window as usize],
             None => self.all[window as usize].get_or_init(|| {
                 let mut all = Box::<Tally>::default();
-                for group in 0..self.recorder.groups {
+                for group in 0..self.recorder.group_count {
                     all.add(self.tally(window, Some(GroupId(group as u16))));
                 }
                 all
@@ -227,12 +227,12 @@ impl Measured {
         }
     }
 
-    pub(super) fn members(&self) -> &Members {
-        self.members.at(&self.end)
+    pub(super) fn members(&self) -> &MemberLoads {
+        self.members.get_or_init(&self.end)
     }
 
     /// The loads in a window, by kind.
-    pub(super) fn loads_in(&self, window: u32) -> &[Loads] {
+    pub(super) fn window_loads(&self, window: u32) -> &[NodeLoads] {
         self.loads[window as usize].get_or_init(|| self.members().loads(&self.recorder.windows[window as usize]))
     }
 
@@ -262,12 +262,12 @@ impl Measured {
         let latencies = RefCell::default();
         let at = self.at(scope, &latencies);
         let stats = scope.client.is_none().then(|| self.stats(scope));
-        let at = At { stats: stats.as_ref(), ..at };
+        let at = MetricContext { stats: stats.as_ref(), ..at };
         let mut values = Vec::new();
         let mut weights = Vec::new();
         for metric in metrics.iter().filter(|metric| self.is_in_files(metric, scope)) {
-            let Weighted { value, weight } = self.value_at(metric, &at);
-            let value = self.scaled(metric, value);
+            let WeightedValue { value, weight } = self.value_at(metric, &at);
+            let value = self.scale_to_full_load(metric, value);
             if !matches!(value, MetricValue::NothingToMeasure | MetricValue::NotJudged) {
                 values.push((metric.clone(), value));
                 let counted =
@@ -299,12 +299,12 @@ impl Measured {
             tallies.iter().any(|tally| tally.started_and_ok(op as usize)[0] > 0)
         };
         match metric.presence() {
-            Presence::Always => true,
-            Presence::With(feature) => self.has(feature),
-            Presence::WithOperations(op) => has_operations(op),
-            Presence::WithResends(op) => (self.has_retries || self.has_hedges) && has_operations(op),
-            Presence::WithLevel(side, level) => self.listed_levels[side as usize].contains(&level),
-            Presence::ForNodes => scope.nodes.is_some(),
+            OutputCondition::Always => true,
+            OutputCondition::With(feature) => self.has(feature),
+            OutputCondition::WithOperations(op) => has_operations(op),
+            OutputCondition::WithResends(op) => (self.has_retries || self.has_hedges) && has_operations(op),
+            OutputCondition::WithLevel(side, level) => self.listed_levels[side as usize].contains(&level),
+            OutputCondition::ForNodes => scope.nodes.is_some(),
         }
     }
 
@@ -314,7 +314,7 @@ impl Measured {
             Feature::ReadRepair => self.setup.has_read_repair,
             Feature::AntiEntropy => self.has_anti_entropy,
             Feature::Gossip => self.setup.has_gossip,
-            Feature::Moves => self.has_moves(),
+            Feature::Moves => self.has_membership_changes(),
             Feature::Hedges => self.has_hedges,
             Feature::RetryBudget => self.has_budget,
             Feature::MultiGets => self.has_multi_gets,
@@ -336,7 +336,7 @@ impl Measured {
         let mut samples = Vec::new();
         if self.has_full_load() {
             for op in OpClass::ALL {
-                samples.push((format!("{}.latency", op.word()), tally.latency(op.index(), None, false).count()));
+                samples.push((format!("{}.latency", op.as_str()), tally.latency(op.index(), None, false).count()));
             }
         }
         samples.push(("stale.age".into(), tally.stale_age.count()));
@@ -355,9 +355,9 @@ impl Measured {
     }
 
     /// As [`Measured::value`], with its weight.
-    pub fn weighted(&self, metric: &Metric, scope: &Scope) -> Weighted {
+    pub fn weighted(&self, metric: &Metric, scope: &Scope) -> WeightedValue {
         let value = self.value_at(metric, &self.at(scope, &RefCell::default()));
-        Weighted { value: self.scaled(metric, value.value), ..value }
+        WeightedValue { value: self.scale_to_full_load(metric, value.value), ..value }
     }
 
     /// The reads from which `fresh_at` is estimated; `None` for other metrics, and where no read can be stale.
@@ -365,7 +365,7 @@ impl Measured {
         let (Metric::FreshAt(after), freshness) = (metric, &self.tally(scope.window, scope.client).freshness) else {
             return None;
         };
-        if self.setup.is_surely_fresh(freshness) {
+        if self.setup.is_guaranteed_fresh(freshness) {
             return None;
         }
         Some(freshness.around(after.0)[1])
@@ -377,26 +377,32 @@ impl Measured {
         if !is_known || !self.was_open(scope.window) {
             return None;
         }
-        self.at(scope, &RefCell::default()).samples_of(distribution).filter(|all| all.count(distribution) > 0)
+        self.at(scope, &RefCell::default()).distribution_samples(distribution).filter(|all| all.count(distribution) > 0)
     }
 
-    fn at<'a>(&'a self, scope: &'a Scope, latencies: &'a Latencies<'a>) -> At<'a> {
+    fn at<'a>(&'a self, scope: &'a Scope, latencies: &'a LatencyCache<'a>) -> MetricContext<'a> {
         let window = scope.window as usize;
-        let nodes = self.recorder.nodes;
-        At {
+        let nodes = self.recorder.node_count;
+        MetricContext {
             run: Some(self),
-            all: self.tally(scope.window, None),
-            waits: &self.recorder.waits[window * nodes..][..nodes],
-            ..At::new(&self.setup, self.tally(scope.window, scope.client), self.window(scope), scope, latencies)
+            all_clients_tally: self.tally(scope.window, None),
+            queue_waits: &self.recorder.queue_waits[window * nodes..][..nodes],
+            ..MetricContext::new(
+                &self.setup,
+                self.tally(scope.window, scope.client),
+                self.window(scope),
+                scope,
+                latencies,
+            )
         }
     }
 
     /// The value for the real cluster, from the simulated one.
-    pub(super) fn scaled(&self, metric: &Metric, value: MetricValue) -> MetricValue {
+    pub(super) fn scale_to_full_load(&self, metric: &Metric, value: MetricValue) -> MetricValue {
         match (metric.scaling(), value) {
             (Scaling::Unknown, _) if !self.has_full_load() => MetricValue::NothingToMeasure,
             (Scaling::Sampled, MetricValue::Number(number)) => {
-                MetricValue::Number(number * f64::from(self.setup.sample))
+                MetricValue::Number(number * f64::from(self.setup.sample_factor))
             }
             (Scaling::Moved, MetricValue::Number(number)) => MetricValue::Number(self.moved(number)),
             (_, value) => value,
@@ -405,14 +411,14 @@ impl Measured {
 
     /// The values of several metrics as they were simulated. It is faster than asking for each where they are about the
     /// same latencies.
-    pub(crate) fn values_of(&self, metrics: impl Iterator<Item = Metric>, scope: &Scope) -> Vec<MetricValue> {
+    pub(crate) fn unscaled_values(&self, metrics: impl Iterator<Item = Metric>, scope: &Scope) -> Vec<MetricValue> {
         let latencies = RefCell::default();
         let at = self.at(scope, &latencies);
         metrics.map(|metric| self.value_at(&metric, &at).value).collect()
     }
 
     /// The value in another window, as it was simulated.
-    pub(super) fn value_in(&self, window: Option<u32>, metric: &Metric, scope: &Scope) -> MetricValue {
+    pub(super) fn unscaled_value_in_window(&self, window: Option<u32>, metric: &Metric, scope: &Scope) -> MetricValue {
         let Some(window) = window.filter(|window| self.was_open(*window)) else {
             return MetricValue::NothingToMeasure;
         };
@@ -421,23 +427,23 @@ impl Measured {
         if Some(window) == self.settle_window && scope.nodes.is_none() {
             stats = Some(&**self.settle_stats.get_or_init(|| Box::new(self.stats(&scope))));
         }
-        At { stats, ..self.at(&scope, &RefCell::default()) }.value(metric).value
+        MetricContext { stats, ..self.at(&scope, &RefCell::default()) }.value(metric).value
     }
 
-    fn value_at(&self, metric: &Metric, at: &At<'_>) -> Weighted {
+    fn value_at(&self, metric: &Metric, at: &MetricContext<'_>) -> WeightedValue {
         if !self.was_open(at.scope.window) && at.scope.window > 0 {
             return MetricValue::NothingToMeasure.into();
         }
         at.value(metric)
     }
 
-    pub(super) fn has_moves(&self) -> bool {
+    pub(super) fn has_membership_changes(&self) -> bool {
         !self.end.moves.is_empty()
     }
 
     /// Whether views are worth comparing: nodes gossip, or do not although members came or went.
-    pub(super) fn has_views(&self) -> bool {
-        self.setup.has_gossip || self.has_moves()
+    pub(super) fn has_view_metrics(&self) -> bool {
+        self.setup.has_gossip || self.has_membership_changes()
     }
 
     fn window(&self, scope: &Scope) -> &WindowTotals {

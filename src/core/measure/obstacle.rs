@@ -8,25 +8,27 @@ use crate::network::CutSpec;
 use crate::network::config::EndpointSet;
 
 #[derive(Clone, Debug)]
-pub(super) enum Obstacle {
-    Cut(Vec<CutSpec>),
-    Link(CutSpec),
+pub(super) enum ReachabilityFault {
+    Partition(Vec<CutSpec>),
+    DegradedLink(CutSpec),
     /// These nodes are slow, or their disks fail.
-    At(Vec<NodeId>),
+    DegradedNodes(Vec<NodeId>),
 }
 
-impl Obstacle {
-    pub fn by_step(config: &RunConfig) -> BTreeMap<u32, Obstacle> {
+impl ReachabilityFault {
+    pub fn by_step(config: &RunConfig) -> BTreeMap<u32, ReachabilityFault> {
         let steps = (0..).zip(&config.steps);
-        steps.filter_map(|(number, step)| Some((number, Obstacle::from_action(&step.action)?))).collect()
+        steps.filter_map(|(number, step)| Some((number, ReachabilityFault::from_action(&step.action)?))).collect()
     }
 
-    fn from_action(action: &Action) -> Option<Obstacle> {
+    fn from_action(action: &Action) -> Option<ReachabilityFault> {
         let Action::Fault(fault) = action else { return None };
         match fault {
-            Fault::Cut(cuts) => Some(Obstacle::Cut(cuts.clone())),
-            Fault::Link { ends, .. } => Some(Obstacle::Link(ends.clone())),
-            Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. } => Some(Obstacle::At(nodes.clone())),
+            Fault::Cut(cuts) => Some(ReachabilityFault::Partition(cuts.clone())),
+            Fault::Link { ends, .. } => Some(ReachabilityFault::DegradedLink(ends.clone())),
+            Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. } => {
+                Some(ReachabilityFault::DegradedNodes(nodes.clone()))
+            }
             Fault::Crash { .. } | Fault::Wipe { .. } | Fault::Pause { .. } | Fault::Skew { .. } | Fault::Load(_) => {
                 None
             }
@@ -34,13 +36,13 @@ impl Obstacle {
     }
 
     /// Whether it affects a request from one node to another, or the answer. `regions` has the region of each node.
-    pub fn hinders(&self, from: NodeId, to: NodeId, regions: &[u32]) -> bool {
-        let is_in = |node: NodeId| move |set: &EndpointSet| set.has_node(node, regions[node.index()]);
+    pub fn affects(&self, from: NodeId, to: NodeId, regions: &[u32]) -> bool {
+        let is_in = |node: NodeId| move |set: &EndpointSet| set.contains_node(node, regions[node.index()]);
         let separates = |ends: &CutSpec| ends.affects(is_in(from), is_in(to)) || ends.affects(is_in(to), is_in(from));
         match self {
-            Obstacle::Cut(cuts) => cuts.iter().any(separates),
-            Obstacle::Link(ends) => separates(ends),
-            Obstacle::At(nodes) => nodes.contains(&to),
+            ReachabilityFault::Partition(cuts) => cuts.iter().any(separates),
+            ReachabilityFault::DegradedLink(ends) => separates(ends),
+            ReachabilityFault::DegradedNodes(nodes) => nodes.contains(&to),
         }
     }
 }

@@ -3,25 +3,25 @@
 //! It observes operations, totals, faults and rare node events: suspicions, hints, tasks that had to wait. It does not
 //! need the node events of every write, and its memory does not grow with the number of operations.
 
-use super::before::{Held, HeldBack};
-use super::detection::Detection;
-use super::draining::Draining;
-use super::entry::Entry;
+use super::before::{DeferredEntries, DeferredEntry};
+use super::detection::DetectionTracker;
+use super::draining::HintDrainTracker;
+use super::entry::TallyEvent;
 use super::judged::Judged;
-use super::levels::LevelRecorder;
-use super::load::{Holdings, all_loads};
+use super::levels::GaugeRecorder;
+use super::load::{RingOwnership, node_loads};
 use super::measured::{Measured, Scope};
 use super::metrics::{LoadKind, Metric};
-use super::outages::Outages;
-use super::refusals::{Refusal, Refusals};
-use super::regions::Regions;
+use super::outages::FaultFailureTracker;
+use super::refusals::{HintRefusal, HintRefusals};
+use super::regions::RegionTimelines;
 use super::series::SeriesRecorder;
-use super::slots::{Slot, Slots};
-use super::suspicions::Suspicions;
+use super::slots::{TallySlot, TallySlots};
+use super::suspicions::SuspicionCounter;
 use super::tally::{DurationStats, EndedOperation, KINDS, SuccessfulRead, Tally};
 use super::timeline::Timeline;
-use super::trials::{Decided, Trials};
-use super::window::{Traffic, WindowTotals, imbalance, traffic};
+use super::trials::{FreshnessTrials, TrialOutcome};
+use super::window::{Traffic, WindowTotals, imbalanced_fraction, traffic_by_class};
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer, Totals};
@@ -41,38 +41,38 @@ const BATCH: usize = 128;
 #[derive(Clone, Debug)]
 pub struct Recorder {
     /// Number of client groups, scripted ones included.
-    pub(super) groups: usize,
-    pub(super) nodes: usize,
+    pub(super) group_count: usize,
+    pub(super) node_count: usize,
     pub(super) load_tolerance: f64,
     capacity: Vec<f64>,
     /// The nodes that count even in a load window in which they serve nothing.
-    sharing_load: Holdings,
+    sharing_load: RingOwnership,
     /// By slot, then by window. Unless regions are measured, a slot is a group.
     pub(super) tallies: Vec<Tally>,
     /// Operations that are not in `tallies` yet, with their windows and slot. In a batch the cache misses of their histograms
     /// overlap.
-    untallied: Vec<(u64, Slot, EndedOperation)>,
-    held_back: HeldBack,
+    untallied: Vec<(u64, TallySlot, EndedOperation)>,
+    held_back: DeferredEntries,
     pub(super) windows: Vec<WindowTotals>,
     /// A bit for each window that is open.
     open: u64,
     /// How long storage tasks waited that had to, by window, then by node.
-    pub(super) waits: Vec<DurationStats<9>>,
+    pub(super) queue_waits: Vec<DurationStats<9>>,
     pub(super) timeline: Timeline,
-    pub(super) detection: Detection,
-    pub(super) draining: Draining,
-    pub(super) suspicions: Suspicions,
-    pub(super) outages: Outages,
+    pub(super) detection: DetectionTracker,
+    pub(super) hint_drain: HintDrainTracker,
+    pub(super) suspicions: SuspicionCounter,
+    pub(super) fault_failures: FaultFailureTracker,
     /// By step: the one that stands for it in a [`Scope`].
-    pub(super) first_turns: Vec<u32>,
-    pub(super) refusals: Refusals,
-    pub(super) levels: Option<Box<LevelRecorder>>,
+    pub(super) first_iterations: Vec<u32>,
+    pub(super) hint_refusals: HintRefusals,
+    pub(super) gauges: Option<Box<GaugeRecorder>>,
     last_traffic: Traffic,
     last_links: Vec<Span>,
     load_before: Vec<Stats>,
-    trials: Option<Trials>,
-    pub(super) regions: Option<Box<Regions>>,
-    slots: Option<Box<Slots>>,
+    trials: Option<FreshnessTrials>,
+    pub(super) regions: Option<Box<RegionTimelines>>,
+    slots: Option<Box<TallySlots>>,
     series: Option<Box<SeriesRecorder>>,
     /// The ring at the end, if it is small. Building it again for its balance would be a large part of a short run.
     pub(super) last_ring: Option<crate::ring::Ring>,
@@ -85,31 +85,31 @@ impl Recorder {
         let windows = config.windows.len().max(1);
         let nodes = config.node_names.len() as u32;
         Recorder {
-            groups,
-            nodes: nodes as usize,
+            group_count: groups,
+            node_count: nodes as usize,
             load_tolerance: config.measure.load_tolerance,
             capacity: config.node.capacity.clone(),
-            sharing_load: Holdings::of_initial_members(config),
+            sharing_load: RingOwnership::from_initial_members(config),
             tallies: std::iter::repeat_with(Tally::default).take(windows * groups).collect(),
             untallied: Vec::new(),
-            held_back: HeldBack::new(config),
+            held_back: DeferredEntries::new(config),
             windows: vec![WindowTotals::default(); windows],
             open: 0,
-            waits: vec![DurationStats::default(); windows * nodes as usize],
+            queue_waits: vec![DurationStats::default(); windows * nodes as usize],
             timeline: Timeline::default(),
-            detection: Detection::new(nodes, &config.ring.initial_members),
-            draining: Draining::new(config),
-            suspicions: Suspicions::new(config),
-            outages: Outages::default(),
-            first_turns: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
-            refusals: Refusals::default(),
-            levels: None,
+            detection: DetectionTracker::new(nodes, &config.ring.initial_members),
+            hint_drain: HintDrainTracker::new(config),
+            suspicions: SuspicionCounter::new(config),
+            fault_failures: FaultFailureTracker::default(),
+            first_iterations: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
+            hint_refusals: HintRefusals::default(),
+            gauges: None,
             last_traffic: Traffic::default(),
             last_links: Vec::new(),
             load_before: Vec::new(),
-            trials: Trials::new(config),
-            regions: config.by_region.then(|| Box::new(Regions::new(config))),
-            slots: (config.by_region || config.region_totals).then(|| Box::new(Slots::new(config))),
+            trials: FreshnessTrials::new(config),
+            regions: config.by_region.then(|| Box::new(RegionTimelines::new(config))),
+            slots: (config.by_region || config.region_totals).then(|| Box::new(TallySlots::new(config))),
             series: None,
             last_ring: None,
         }
@@ -123,14 +123,14 @@ impl Recorder {
     /// Also measures these metrics of the whole run in each window and bucket.
     pub fn with_levels(self, wanted: &[Metric]) -> Recorder {
         let is_needed = wanted.iter().any(|metric| !metric.needs_judge());
-        Recorder { levels: is_needed.then(|| Box::new(LevelRecorder::new(self.windows.len(), wanted))), ..self }
+        Recorder { gauges: is_needed.then(|| Box::new(GaugeRecorder::new(self.windows.len(), wanted))), ..self }
     }
 
     #[inline(never)]
     fn follow_levels(&mut self, now: SimTime, observation: &Observation<'_>) {
-        match (&mut self.levels, observation) {
+        match (&mut self.gauges, observation) {
             (Some(recorded), Observation::Levels(levels)) => {
-                recorded.add(now, levels, &self.detection.take_recent(now))
+                recorded.record(now, levels, &self.detection.take_recent(now))
             }
             (Some(recorded), _) => recorded.intervals.observe(now, observation),
             (None, _) => {}
@@ -146,16 +146,16 @@ impl Recorder {
         for op in &end.unfinished {
             self.each_of(op.windows, op.group, op.session, |tally| tally.never_ended(op));
             if let Some(regions) = &mut self.regions {
-                regions.never_ended(op);
+                regions.record_unfinished(op);
             }
         }
         for window in &mut self.windows {
-            window.closes(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
+            window.on_close(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
         }
-        self.refusals.correct(&mut self.windows, config.sample.into());
+        self.hint_refusals.adjust_dropped_counts(&mut self.windows, config.sample.into());
         let cut_off = self.detection.finish(end.ended_at);
-        if let Some(levels) = &mut self.levels {
-            levels.add_at_the_end(end.ended_at, &cut_off);
+        if let Some(levels) = &mut self.gauges {
+            levels.record_unfinished(end.ended_at, &cut_off);
         }
         if let Some(trials) = self.trials.take() {
             for decided in trials.finish() {
@@ -163,9 +163,9 @@ impl Recorder {
             }
         }
         if let Some(slots) = &self.slots {
-            slots.sum(&mut self.tallies);
+            slots.aggregate(&mut self.tallies);
         }
-        self.timeline.count_bytes(self.last_traffic);
+        self.timeline.record_traffic(self.last_traffic);
         self.timeline.finish(end.ended_at, end.hints_pending);
 
         let series = self.series.take();
@@ -175,9 +175,9 @@ impl Recorder {
     }
 
     #[inline(always)]
-    fn slot(&mut self, group: GroupId, session: SessionId) -> Slot {
-        let slot = Slot { number: group.0.into(), second: None };
-        self.slots.as_mut().map_or(slot, |slots| slots.of(group, session, &mut self.tallies))
+    fn slot(&mut self, group: GroupId, session: SessionId) -> TallySlot {
+        let slot = TallySlot { index: group.0.into(), region_index: None };
+        self.slots.as_mut().map_or(slot, |slots| slots.get_or_insert(group, session, &mut self.tallies))
     }
 
     /// Visits the tallies of a session in some windows.
@@ -188,7 +188,12 @@ impl Recorder {
     }
 
     #[inline]
-    fn each_open(&mut self, windows: u64, Slot { mut number, mut second }: Slot, mut visit: impl FnMut(&mut Tally)) {
+    fn each_open(
+        &mut self,
+        windows: u64,
+        TallySlot { index: mut number, region_index: mut second }: TallySlot,
+        mut visit: impl FnMut(&mut Tally),
+    ) {
         loop {
             let tallies = &mut self.tallies[number as usize * self.windows.len()..];
             let mut rest = windows;
@@ -203,28 +208,33 @@ impl Recorder {
 
     /// Adds an entry to the tallies of a session in some windows. The entries of every operation take a shorter way.
     #[inline(never)]
-    fn count_of(&mut self, windows: u64, group: GroupId, session: SessionId, entry: Entry) {
+    fn count_of(&mut self, windows: u64, group: GroupId, session: SessionId, entry: TallyEvent) {
         let slot = self.slot(group, session);
         let windows = self.hold_back(windows, (slot, session), || entry);
-        self.each_open(windows, slot, |tally| entry.add_to(tally));
+        self.each_open(windows, slot, |tally| entry.apply(tally));
     }
 
     /// Keeps an entry for `before` if that is among these windows, and returns the others.
     #[inline(always)]
-    fn hold_back(&mut self, windows: u64, (slot, session): (Slot, SessionId), entry: impl FnOnce() -> Entry) -> u64 {
-        if windows & self.held_back.undecided == 0 {
+    fn hold_back(
+        &mut self,
+        windows: u64,
+        (slot, session): (TallySlot, SessionId),
+        entry: impl FnOnce() -> TallyEvent,
+    ) -> u64 {
+        if windows & self.held_back.undecided_mask == 0 {
             return windows;
         }
-        self.held_back.keep(slot, session, entry());
-        windows & !self.held_back.undecided
+        self.held_back.defer(slot, session, entry());
+        windows & !self.held_back.undecided_mask
     }
 
     /// Counts in `before` what was due before `until`.
     #[inline(never)]
     fn on_before_reaches(&mut self, until: SimTime) {
         let mut entries = std::mem::take(&mut self.held_back.entries);
-        for held in entries.extract_if(.., |held| held.due < until) {
-            self.each_open(self.held_back.before, held.slot, |tally| held.entry.add_to(tally));
+        for held in entries.extract_if(.., |held| held.due_at < until) {
+            self.each_open(self.held_back.before_mask, held.slot, |tally| held.entry.apply(tally));
         }
         self.held_back.entries = entries;
     }
@@ -232,14 +242,14 @@ impl Recorder {
     /// The first fault begins. Of the operations that `before` does not keep, the open ones count in `during`.
     #[cold]
     fn on_before_ends(&mut self, now: SimTime, until: SimTime) {
-        let HeldBack { before, during, .. } = self.held_back;
-        for (Held { slot, entry, .. }, is_open) in self.held_back.end(now) {
-            self.each_open(before, slot, |tally| entry.add_crossing_to(tally, 1));
+        let DeferredEntries { before_mask: before, during_mask: during, .. } = self.held_back;
+        for (DeferredEntry { slot, entry, .. }, is_open) in self.held_back.drain_at_first_fault(now) {
+            self.each_open(before, slot, |tally| entry.apply_crossing(tally, 1));
             self.each_open(if is_open { during } else { 0 }, slot, |tally| {
-                entry.add_to(tally);
-                entry.add_crossing_to(tally, -1);
-                if let Entry::Started { kind, part } = entry {
-                    tally.crossings.arrived_early(kind, part);
+                entry.apply(tally);
+                entry.apply_crossing(tally, -1);
+                if let TallyEvent::Started { kind, part } = entry {
+                    tally.crossings.record_early_arrival(kind, part);
                 }
             });
         }
@@ -256,13 +266,13 @@ impl Recorder {
         self.untallied = untallied;
     }
 
-    fn on_decided(&mut self, decided: &Decided) {
+    fn on_decided(&mut self, decided: &TrialOutcome) {
         let windows = self.series.as_mut().map_or(decided.windows, |series| {
             let (windows, bucket, _) = series.cohorts.get(decided.windows);
-            series.on_decided(bucket, decided);
+            series.on_trial_outcome(bucket, decided);
             windows
         });
-        let windows = self.held_back.windows_at_the_end(windows);
+        let windows = self.held_back.final_windows(windows);
         self.each_of(windows, GroupId(decided.group as u16), decided.session, |tally| {
             tally.freshness.tried(decided.threshold, 1)
         });
@@ -272,14 +282,14 @@ impl Recorder {
     fn finish_trial(&mut self, finished: &Finished<'_>) {
         let Some(trials) = &mut self.trials else { return };
         let is_unpaired = trials.is_unpaired(finished);
-        let decided = trials.finished(finished);
+        let decided = trials.on_finished(finished);
         if let Some(decided) = &decided {
             self.on_decided(decided);
         }
         if is_unpaired {
-            self.count_of(finished.windows, finished.group, finished.session, Entry::UnpairedRead);
+            self.count_of(finished.windows, finished.group, finished.session, TallyEvent::UnpairedRead);
             if let Some(series) = &mut self.series {
-                series.on_unpaired(finished.group, finished.session);
+                series.on_unpaired_read(finished.group, finished.session);
             }
         }
     }
@@ -288,18 +298,18 @@ impl Recorder {
         let kind = finished.kind as usize;
         let slot = self.slot(finished.group, finished.session);
         let ok = finished.outcome == Outcome::Ok;
-        let entry = EndedOperation::of(finished);
-        let windows = self.hold_back(finished.windows, (slot, finished.session), || Entry::Ended(entry));
+        let entry = EndedOperation::from_finished(finished);
+        let windows = self.hold_back(finished.windows, (slot, finished.session), || TallyEvent::Ended(entry));
         self.untallied.push((windows, slot, entry));
         if self.untallied.len() == BATCH {
             self.tally_up();
         }
         if kind < 2 {
-            self.timeline.ended(kind, ok, finished.ended_at.since(finished.intended_at).0);
+            self.timeline.record_ended(kind, ok, finished.ended_at.since(finished.intended_at).0);
         }
         if !ok {
             if !finished.part {
-                self.outages.failed(finished.intended_at);
+                self.fault_failures.on_operation_failed(finished.intended_at);
             }
             if let Some(next) = finished.never_tried {
                 self.never_tried(finished, EndedOperation { kind: next, ..entry });
@@ -312,16 +322,17 @@ impl Recorder {
         match finished.kind {
             OpKind::Get => {
                 let verdict = finished.verdict.expect("a read that succeeded has been judged");
-                self.timeline.read(verdict.is_stale());
-                let read = SuccessfulRead::of(finished, verdict);
-                let windows = self.hold_back(finished.windows, (slot, finished.session), || Entry::Read(read));
-                self.each_open(windows, slot, |tally| tally.count_read(&read));
+                self.timeline.record_read(verdict.is_stale());
+                let read = SuccessfulRead::from_finished(finished, verdict);
+                let windows = self.hold_back(finished.windows, (slot, finished.session), || TallyEvent::Read(read));
+                self.each_open(windows, slot, |tally| tally.record_read(&read));
             }
             OpKind::Put | OpKind::Delete => {
                 if let Some(version) = finished.written {
                     let clock_entries = version.clock().len() as u64;
-                    let windows =
-                        self.hold_back(finished.windows, (slot, finished.session), || Entry::Written { clock_entries });
+                    let windows = self.hold_back(finished.windows, (slot, finished.session), || TallyEvent::Written {
+                        clock_entries,
+                    });
                     self.each_open(windows, slot, |tally| tally.clock_entries.record(clock_entries));
                 }
             }
@@ -344,13 +355,13 @@ impl Recorder {
     /// An update whose get has failed never comes to its put, nor a `write_then_read` to its read if the write has failed.
     /// That counts as failed like the first part: left out, puts would seem the better the more gets fail before them.
     fn never_tried(&mut self, finished: &Finished<'_>, next: EndedOperation) {
-        for entry in [Entry::Started { kind: next.kind, part: next.part }, Entry::Ended(next)] {
+        for entry in [TallyEvent::Started { kind: next.kind, part: next.part }, TallyEvent::Ended(next)] {
             self.count_of(finished.windows, finished.group, finished.session, entry);
         }
-        self.timeline.ended(next.kind as usize, false, next.ended_at.since(next.intended_at).0);
+        self.timeline.record_ended(next.kind as usize, false, next.ended_at.since(next.intended_at).0);
         if !next.part {
-            self.timeline.started();
-            self.outages.failed(next.intended_at);
+            self.timeline.record_started();
+            self.fault_failures.on_operation_failed(next.intended_at);
         }
     }
 
@@ -358,13 +369,13 @@ impl Recorder {
     fn follow_trials(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent) {
         if let Some(trials) = &mut self.trials {
             let decided = match node_event {
-                NodeEvent::Applied { key, .. } => trials.stored(now, node, *key),
+                NodeEvent::Applied { key, .. } => trials.on_stored(now, node, *key),
                 NodeEvent::Removed { key } => {
-                    trials.lost(node, Some(*key));
+                    trials.on_data_lost(node, Some(*key));
                     None
                 }
                 NodeEvent::Served { op, key } => {
-                    trials.served(now, node, *op, *key);
+                    trials.on_read_served(now, node, *op, *key);
                     None
                 }
                 _ => None,
@@ -377,37 +388,41 @@ impl Recorder {
 
     fn on_node_event(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent, nodes: Inspector<'_>) {
         if let (Some(trials), NodeEvent::Gathered { op, key, from }) = (&mut self.trials, node_event) {
-            trials.gathered(*op, *key, from);
+            trials.on_read_quorum(*op, *key, from);
         }
         // Hidden coordinators of clients do not count as nodes.
-        if node.index() >= self.nodes {
+        if node.index() >= self.node_count {
             return;
         }
         self.follow_trials(now, node, node_event);
         match node_event {
             NodeEvent::Suspected { peer } => {
-                if self.detection.is_news(node, *peer) {
+                if self.detection.is_new_suspicion(node, *peer) {
                     self.suspicions.on_suspected(now, node, *peer, self.open & 1 == 1);
                 }
-                self.detection.suspects(now, node, *peer);
+                self.detection.on_suspected(now, node, *peer);
             }
-            NodeEvent::Trusted { peer } => self.detection.trusts(now, node, *peer),
+            NodeEvent::Trusted { peer } => self.detection.on_trusted(now, node, *peer),
             NodeEvent::HintStored { owner, version, .. } => {
-                self.draining.on_stored(now, node, *owner);
-                self.refusals.on_asked((version.write(), *owner));
+                self.hint_drain.on_hint_stored(now, node, *owner);
+                self.hint_refusals.on_hint_offered((version.write(), *owner));
             }
             NodeEvent::HintDelivered { owner, .. } | NodeEvent::HintDropped { owner, expired: true, .. } => {
-                self.draining.on_gone(now, nodes.of(node), *owner);
+                self.hint_drain.on_hint_removed(now, nodes.node(node), *owner);
             }
             // The store was full, so the hint was never stored.
             NodeEvent::HintDropped { owner, version, expired: false, .. } => {
                 let bucket = self.series.as_ref().and_then(|series| series.open_bucket());
-                self.refusals.on_refused(now, (version.write(), *owner), Refusal { node, windows: self.open, bucket });
+                self.hint_refusals.on_refused(
+                    now,
+                    (version.write(), *owner),
+                    HintRefusal { node, windows: self.open, bucket },
+                );
             }
             NodeEvent::Waited { waited } => {
                 let open = self.windows.iter().enumerate().filter(|(_, window)| window.is_open());
                 for (window, _) in open {
-                    self.waits[window * self.nodes + node.index()].record(waited.0);
+                    self.queue_waits[window * self.node_count + node.index()].record(waited.0);
                 }
             }
             NodeEvent::Applied { .. }
@@ -453,10 +468,10 @@ impl Recorder {
         let change = |node: usize| totals.nodes[node].since(&before.get(node).copied().unwrap_or_default());
         let changes: Vec<Stats> = (0..totals.nodes.len()).map(change).collect();
         let loads = [LoadKind::Load, LoadKind::LoadPerCapacity, LoadKind::Coordinator].map(|kind| {
-            let loads = all_loads(kind, &changes, &self.capacity, &[], &self.sharing_load);
-            imbalance(&Vec::from_iter(loads.iter().map(|(_, load)| *load)), self.load_tolerance)
+            let loads = node_loads(kind, &changes, &self.capacity, &[], &self.sharing_load);
+            imbalanced_fraction(&Vec::from_iter(loads.iter().map(|(_, load)| *load)), self.load_tolerance)
         });
-        let bucket = self.series.as_mut().and_then(|series| series.open_totals());
+        let bucket = self.series.as_mut().and_then(|series| series.open_totals_mut());
         for window in self.windows.iter_mut().filter(|window| window.is_open()).chain(bucket) {
             for (sum, share) in window.imbalance.iter_mut().zip(loads) {
                 sum.0 += share;
@@ -466,7 +481,7 @@ impl Recorder {
     }
 
     fn sees(&mut self, totals: &Totals<'_>) {
-        self.last_traffic = traffic(totals.network);
+        self.last_traffic = traffic_by_class(totals.network);
         self.last_links = totals.links.to_vec();
     }
 }
@@ -482,7 +497,7 @@ impl Observer for Recorder {
             totals: true,
             changes: pairs,
             reads: pairs,
-            levels: self.levels.is_some(),
+            levels: self.gauges.is_some(),
             ..Interest::default()
         }
     }
@@ -502,36 +517,36 @@ impl Observer for Recorder {
         match observation {
             &Observation::Started { op, kind, group, session, key, windows, part, intended_at } => {
                 if let Some(trials) = &mut self.trials {
-                    let mark = self.series.as_mut().map_or(windows, |series| series.cohorts.number(windows, None));
-                    trials.started(kind, op, group.index(), key, mark);
+                    let mark = self.series.as_mut().map_or(windows, |series| series.cohorts.intern(windows, None));
+                    trials.on_started(kind, op, group.index(), key, mark);
                 }
                 let slot = self.slot(group, session);
-                let windows = self.hold_back(windows, (slot, session), || Entry::Started { kind, part });
+                let windows = self.hold_back(windows, (slot, session), || TallyEvent::Started { kind, part });
                 self.each_open(windows, slot, |tally| tally.started(kind as usize, part));
                 // It has waited for a lock since before the fault.
-                if intended_at < self.held_back.ended_at {
-                    self.each_open(windows & self.held_back.during, slot, |tally| {
-                        tally.crossings.arrived_early(kind, part)
+                if intended_at < self.held_back.first_fault_at {
+                    self.each_open(windows & self.held_back.during_mask, slot, |tally| {
+                        tally.crossings.record_early_arrival(kind, part)
                     });
                 }
                 if !part {
-                    self.timeline.started();
+                    self.timeline.record_started();
                 }
             }
             &Observation::LevelChosen { op, group, windows, is_write, level, .. } => {
-                self.count_of(windows, group, op.session(), Entry::LevelChosen { is_write, level });
+                self.count_of(windows, group, op.session(), TallyEvent::LevelChosen { is_write, level });
             }
             &Observation::Resent { op, kind, part, group, windows, resend, .. } => {
-                self.count_of(windows, group, op.session(), Entry::Resent { kind, part, resend });
+                self.count_of(windows, group, op.session(), TallyEvent::Resent { kind, part, resend });
             }
             &Observation::UpdateRestarts { put, group, windows, .. } => {
-                self.count_of(windows, group, put.session(), Entry::UpdateRestarts);
+                self.count_of(windows, group, put.session(), TallyEvent::UpdateRestarted);
             }
             &Observation::MultiGetEnded(end) => {
-                self.count_of(end.windows, end.group, end.session, Entry::MultiGetEnded(*end));
+                self.count_of(end.windows, end.group, end.session, TallyEvent::MultiGetEnded(*end));
             }
             Observation::MissedOnlyRemoteWrites => {}
-            &Observation::Due { at } => self.held_back.due = at,
+            &Observation::Due { at } => self.held_back.current_due_at = at,
             &Observation::BeforeReaches { until, is_final } => {
                 self.on_before_reaches(until);
                 if is_final {
@@ -546,38 +561,38 @@ impl Observer for Recorder {
             }
             Observation::Node { node, note: node_event, nodes } => self.on_node_event(now, *node, node_event, *nodes),
             Observation::FaultBegins { step } => {
-                self.timeline.fault_begins(*step);
-                self.outages.begins(now, *step, self.first_turns[*step as usize]);
-                self.draining.on_fault_begins(*step);
-                self.suspicions.on_fault_begins(*step);
+                self.timeline.on_fault_start(*step);
+                self.fault_failures.on_fault_start(now, *step, self.first_iterations[*step as usize]);
+                self.hint_drain.on_fault_start(*step);
+                self.suspicions.on_fault_start(*step);
             }
             Observation::FaultEnds { step, had_effect } => {
-                self.timeline.fault_ends(*step);
-                self.outages.ends(now, *step);
-                self.draining.on_fault_ends(now, *step, *had_effect);
-                self.suspicions.on_fault_ends(now, *step);
+                self.timeline.on_fault_end(*step);
+                self.fault_failures.on_fault_end(now, *step);
+                self.hint_drain.on_fault_end(now, *step, *had_effect);
+                self.suspicions.on_fault_end(now, *step);
             }
             Observation::Down { node, crashed, .. } => {
-                self.detection.down(now, *node, *crashed);
-                self.draining.on_down(*node);
+                self.detection.on_down(now, *node, *crashed);
+                self.hint_drain.on_down(*node);
                 self.suspicions.on_down(*node, *crashed);
             }
             Observation::Up { node, .. } => {
-                self.detection.up(now, *node);
-                self.draining.on_up(now, *node);
+                self.detection.on_up(now, *node);
+                self.hint_drain.on_up(now, *node);
                 self.suspicions.on_up(now, *node);
             }
             Observation::MembersChanged(command) => {
                 for node in command.change().nodes() {
-                    self.detection.set_member(now, node, command.change().removes() != Some(node));
-                    self.sharing_load.holds[node.index()] = false;
+                    self.detection.set_member(now, node, command.change().removed_node() != Some(node));
+                    self.sharing_load.stores_data[node.index()] = false;
                 }
             }
             Observation::DataLost { node, nodes, .. } => {
                 if let Some(trials) = &mut self.trials {
-                    trials.lost(*node, None);
+                    trials.on_data_lost(*node, None);
                 }
-                self.draining.on_data_lost(now, nodes.of(*node));
+                self.hint_drain.on_data_lost(now, nodes.node(*node));
             }
             Observation::Over(ending) => {
                 const SEGMENTS_MAX: u32 = 4_096;
@@ -603,18 +618,18 @@ impl Observer for Recorder {
                 self.sees(totals);
                 self.open |= 1 << window;
                 self.detection.set_measured(now, self.open & 1 == 1);
-                self.windows[*window as usize].opens(now, totals);
+                self.windows[*window as usize].on_open(now, totals);
             }
             Observation::WindowCloses { window, totals } => {
                 self.follow_levels(now, observation);
                 self.sees(totals);
                 self.open &= !(1 << window);
                 self.detection.set_measured(now, self.open & 1 == 1);
-                self.windows[*window as usize].closes(now, totals.nodes, &self.last_traffic, totals.links);
+                self.windows[*window as usize].on_close(now, totals.nodes, &self.last_traffic, totals.links);
             }
             Observation::Bucket { totals } => {
                 self.sees(totals);
-                self.timeline.bucket(now, totals);
+                self.timeline.close_bucket(now, totals);
             }
             Observation::LoadWindow { totals } => {
                 self.sees(totals);

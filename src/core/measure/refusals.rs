@@ -15,26 +15,26 @@ const MEMORY: Span = Span::from_secs(30);
 
 /// Where a refusal was counted.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Refusal {
+pub(super) struct HintRefusal {
     pub node: NodeId,
     pub windows: u64,
     pub bucket: Option<u32>,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Refusals {
+pub(super) struct HintRefusals {
     /// The last refusal of each write for each owner: since `renewed_at`, and in the period before.
-    last: [BTreeMap<(WriteId, NodeId), Refusal>; 2],
+    last: [BTreeMap<(WriteId, NodeId), HintRefusal>; 2],
     renewed_at: SimTime,
     /// The refusals that were not the last, by the mask of their windows and by node.
     by_windows: BTreeMap<(u64, NodeId), u64>,
     by_bucket: BTreeMap<(u32, NodeId), u64>,
 }
 
-impl Refusals {
+impl HintRefusals {
     /// A node was asked to keep a write for an owner, so an earlier refusal of that hint has not dropped it.
-    pub fn on_asked(&mut self, hint: (WriteId, NodeId)) {
-        let Some(Refusal { node, windows, bucket }) = self.last.iter_mut().find_map(|all| all.remove(&hint)) else {
+    pub fn on_hint_offered(&mut self, hint: (WriteId, NodeId)) {
+        let Some(HintRefusal { node, windows, bucket }) = self.last.iter_mut().find_map(|all| all.remove(&hint)) else {
             return;
         };
         *self.by_windows.entry((windows, node)).or_default() += 1;
@@ -43,8 +43,8 @@ impl Refusals {
         }
     }
 
-    pub fn on_refused(&mut self, now: SimTime, hint: (WriteId, NodeId), refusal: Refusal) {
-        self.on_asked(hint);
+    pub fn on_refused(&mut self, now: SimTime, hint: (WriteId, NodeId), refusal: HintRefusal) {
+        self.on_hint_offered(hint);
         if now.since(self.renewed_at) > MEMORY {
             self.last[1] = std::mem::take(&mut self.last[0]);
             self.renewed_at = now;
@@ -53,7 +53,7 @@ impl Refusals {
     }
 
     /// Takes the hints that were passed on out of the nodes' counts. A write stands for `sample` real ones.
-    pub fn correct(&self, windows: &mut [WindowTotals], sample: u64) {
+    pub fn adjust_dropped_counts(&self, windows: &mut [WindowTotals], sample: u64) {
         for (&(mask, node), count) in &self.by_windows {
             for (_, window) in windows.iter_mut().enumerate().filter(|(number, _)| mask >> number & 1 == 1) {
                 let dropped = &mut window.nodes[node.index()].hints_dropped;
@@ -63,7 +63,7 @@ impl Refusals {
     }
 
     /// The hints that some nodes, or all, passed on in a bucket of the series.
-    pub fn passed_on(&self, bucket: u32, nodes: Option<&[NodeId]>) -> u64 {
+    pub fn redirected_count(&self, bucket: u32, nodes: Option<&[NodeId]>) -> u64 {
         let all = self.by_bucket.range((bucket, NodeId(0))..(bucket + 1, NodeId(0)));
         all.filter(|((_, node), _)| nodes.is_none_or(|nodes| nodes.contains(node))).map(|(_, count)| count).sum()
     }

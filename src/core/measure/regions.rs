@@ -32,8 +32,8 @@ pub struct RegionBucket {
 
 /// The timelines of the regions. Clients that are in none come last.
 #[derive(Clone, Debug)]
-pub(super) struct Regions {
-    places: Vec<crate::cluster::config::ClientPlace>,
+pub(super) struct RegionTimelines {
+    places: Vec<crate::cluster::config::ClientLocation>,
     count: usize,
     bucket: Span,
     /// By region, then by bucket.
@@ -53,11 +53,13 @@ struct Pool {
     earlier: DurationStats<9>,
 }
 
-impl Regions {
-    pub fn new(config: &RunConfig) -> Regions {
+impl RegionTimelines {
+    pub fn new(config: &RunConfig) -> RegionTimelines {
         let count = config.region_names.len() + 1;
-        Regions {
-            places: (0..config.groups.len() + config.scripted.len()).map(|group| config.place_of(group)).collect(),
+        RegionTimelines {
+            places: (0..config.groups.len() + config.scripted.len())
+                .map(|group| config.client_location(group))
+                .collect(),
             count,
             bucket: config.measure.bucket,
             timelines: vec![Vec::new(); count],
@@ -140,7 +142,7 @@ impl Regions {
     }
 
     /// An operation has not ended with the run. The timeline has it in its last bucket with any.
-    pub fn never_ended(&mut self, op: &UnfinishedOperation) {
+    pub fn record_unfinished(&mut self, op: &UnfinishedOperation) {
         let region = self.region(op.group, op.session);
         let last = self.timelines[region].len().saturating_sub(1) as u64;
         let bucket = self.at(region, SimTime(last * self.bucket.0));

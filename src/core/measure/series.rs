@@ -6,16 +6,16 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use super::cohorts::Cohorts;
-use super::formulas::At;
+use super::formulas::MetricContext;
 use super::freshness::Freshness;
 use super::measured::{Measured, MetricValue, Scope};
 use super::metrics::Metric;
 use super::metrics::{Distribution, HintCount};
-use super::samples::Weighted;
-use super::setup::Setup;
+use super::samples::WeightedValue;
+use super::setup::MetricConfig;
 use super::tally::{DurationStats, Tally};
-use super::trials::Decided;
-use super::window::{WindowTotals, traffic};
+use super::trials::TrialOutcome;
+use super::window::{WindowTotals, traffic_by_class};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Observation, Totals};
 use crate::cluster::outcome::RunEnd;
@@ -46,21 +46,21 @@ impl BucketValue {
         BucketValue { value, samples, weight: 0.0, failed: 0, with_failures_last: None }
     }
 
-    fn measured(metric: &Metric, at: &At<'_>) -> BucketValue {
+    fn measured(metric: &Metric, at: &MetricContext<'_>) -> BucketValue {
         let measured = at.value(metric);
         let distribution = metric.distribution();
-        let failed = distribution.and_then(Distribution::operations).map_or(0, |class| at.failed(class));
+        let failed = distribution.and_then(Distribution::op_class).map_or(0, |class| at.failed_count(class));
         let ranked = distribution.filter(|distribution| {
-            distribution.has_failures() && failed > 0 && measured.value != MetricValue::TooFewSamples
+            distribution.includes_failures() && failed > 0 && measured.value != MetricValue::TooFewSamples
         });
         let with_failures_last =
-            ranked.zip(metric.quantile()).and_then(|(of, q)| Some(at.samples_of(of)?.quantile(of, q)));
-        BucketValue { samples: at.samples(metric), failed, with_failures_last, ..measured.into() }
+            ranked.zip(metric.quantile()).and_then(|(of, q)| Some(at.distribution_samples(of)?.quantile(of, q)));
+        BucketValue { samples: at.sample_count(metric), failed, with_failures_last, ..measured.into() }
     }
 }
 
-impl From<Weighted> for BucketValue {
-    fn from(Weighted { value, weight }: Weighted) -> BucketValue {
+impl From<WeightedValue> for BucketValue {
+    fn from(WeightedValue { value, weight }: WeightedValue) -> BucketValue {
         BucketValue { weight, ..BucketValue::new(value, 0) }
     }
 }
@@ -96,7 +96,7 @@ pub(super) struct SeriesRecorder {
     /// The distinct clients of `wanted`.
     clients: Vec<Option<GroupId>>,
 
-    setup: Setup,
+    setup: MetricConfig,
     until: SimTime,
     has_trials: bool,
     pub cohorts: Cohorts,
@@ -116,7 +116,7 @@ impl SeriesRecorder {
             until: config.series_until()?,
             wanted,
             clients,
-            setup: Setup::of(config),
+            setup: MetricConfig::from_config(config),
             has_trials,
             cohorts: Cohorts::new(config.measure.bucket),
             live: BTreeMap::new(),
@@ -143,7 +143,7 @@ impl SeriesRecorder {
                 self.each(bucket, group, put.session(), |tally| tally.resends.record_restart());
             }
             Observation::MultiGetEnded(end) => {
-                self.each(bucket, end.group, end.session, |tally| tally.multi_get_ended(end))
+                self.each(bucket, end.group, end.session, |tally| tally.record_multi_get(end))
             }
             Observation::Finished(finished) => self.on_finished(bucket, finished),
             Observation::Node { node, note: NodeEvent::Waited { waited }, .. } => {
@@ -158,7 +158,7 @@ impl SeriesRecorder {
         }
     }
 
-    pub fn open_totals(&mut self) -> Option<&mut WindowTotals> {
+    pub fn open_totals_mut(&mut self) -> Option<&mut WindowTotals> {
         self.totals.last_mut().filter(|totals| totals.is_open())
     }
 
@@ -170,7 +170,7 @@ impl SeriesRecorder {
     fn each(&mut self, bucket: u32, group: GroupId, session: SessionId, mut visit: impl FnMut(&mut Tally)) {
         let Some(live) = self.live.get_mut(&bucket) else { return };
         for (clients, tally) in self.clients.iter().zip(&mut live.tallies) {
-            if self.setup.has_session(*clients, group, session) {
+            if self.setup.includes_session(*clients, group, session) {
                 visit(tally);
             }
         }
@@ -180,7 +180,7 @@ impl SeriesRecorder {
         let group = finished.group;
         let session = finished.session;
         let open = self.open_bucket();
-        self.each(bucket, group, session, |tally| tally.finished(finished));
+        self.each(bucket, group, session, |tally| tally.record_finished(finished));
         if finished.outcome == Outcome::Ok && open != Some(bucket) {
             self.each(bucket, group, session, |tally| tally.crossings.record(finished, -1));
             if let Some(open) = open {
@@ -190,13 +190,13 @@ impl SeriesRecorder {
     }
 
     /// The read that is being observed is of a group that makes no pairs.
-    pub fn on_unpaired(&mut self, group: GroupId, session: SessionId) {
-        self.each(self.cohorts.bucket(), group, session, |tally| tally.freshness.has_unpaired = true);
+    pub fn on_unpaired_read(&mut self, group: GroupId, session: SessionId) {
+        self.each(self.cohorts.bucket(), group, session, |tally| tally.freshness.has_unpaired_reads = true);
     }
 
     /// A pair of a write and a read is decided.
-    pub fn on_decided(&mut self, bucket: u32, &Decided { group, session, threshold, .. }: &Decided) {
-        let counts = |clients| self.setup.has_session(clients, GroupId(group as u16), session);
+    pub fn on_trial_outcome(&mut self, bucket: u32, &TrialOutcome { group, session, threshold, .. }: &TrialOutcome) {
+        let counts = |clients| self.setup.includes_session(clients, GroupId(group as u16), session);
         let tallies = self.live.get_mut(&bucket).into_iter().flat_map(|live| &mut live.tallies);
         for (tally, _) in tallies.zip(&self.clients).filter(|(_, clients)| counts(**clients)) {
             tally.freshness.tried(threshold, 1);
@@ -210,8 +210,8 @@ impl SeriesRecorder {
     }
 
     fn on_boundary(&mut self, now: SimTime, totals: &Totals<'_>) {
-        if let Some(open) = self.open_totals() {
-            open.closes(now, totals.nodes, &traffic(totals.network), totals.links);
+        if let Some(open) = self.open_totals_mut() {
+            open.on_close(now, totals.nodes, &traffic_by_class(totals.network), totals.links);
         }
         if now < self.until {
             let has_waits = self.wanted.iter().any(|(metric, _)| matches!(metric.row(), Metric::QueueWait(_)));
@@ -219,7 +219,7 @@ impl SeriesRecorder {
             let tallies = self.clients.iter().map(|_| Tally::default()).collect();
             self.live.insert(self.totals.len() as u32, LiveBucket { tallies, waits });
             let mut next = WindowTotals::default();
-            next.opens(now, totals);
+            next.on_open(now, totals);
             self.totals.push(next);
             self.remainders.push(Vec::new());
         }
@@ -231,8 +231,11 @@ impl SeriesRecorder {
         let remainder = |(metric, scope): &(Metric, Scope)| {
             let tally = &live.tallies[self.clients.binary_search(&scope.client).expect("its clients are listed")];
             let latencies = RefCell::default();
-            let at = At { waits: &live.waits, ..At::new(&self.setup, tally, window, scope, &latencies) };
-            match (metric.row(), at.events(metric)) {
+            let at = MetricContext {
+                queue_waits: &live.waits,
+                ..MetricContext::new(&self.setup, tally, window, scope, &latencies)
+            };
+            match (metric.row(), at.rate_event_count(metric)) {
                 (_, Some(events)) => Remainder::Events(events),
                 (Metric::FreshAt(_) | Metric::Visibility(_), _) if self.has_trials => {
                     Remainder::Freshness(Box::new(tally.freshness.clone()))
@@ -247,7 +250,7 @@ impl SeriesRecorder {
         };
         self.remainders[bucket as usize] = self.wanted.iter().map(remainder).collect();
         let window = &mut self.totals[bucket as usize];
-        window.links = Vec::new();
+        window.link_busy_time = Vec::new();
         if !self.wanted.iter().any(|(metric, _)| metric.is_of_balance() && !metric.has_windows_on_request()) {
             window.nodes = Vec::new();
         }
@@ -273,20 +276,25 @@ impl SeriesRecorder {
                     tally.freshness = std::mem::take(freshness);
                 }
                 let latencies = RefCell::default();
-                let at = At::new(&self.setup, &tally, window, scope, &latencies);
-                let at = At { run: Some(run), bucket: Some(bucket), loads: &loads, ..at };
+                let at = MetricContext::new(&self.setup, &tally, window, scope, &latencies);
+                let at = MetricContext { run: Some(run), bucket: Some(bucket), loads: &loads, ..at };
                 let rest = match remainder {
                     Remainder::Value(known) => known,
                     Remainder::Events(events) => at.rate(metric, events).into(),
-                    Remainder::AckedWrites(acked) => at.shadowed_share(acked).into(),
+                    Remainder::AckedWrites(acked) => at.shadowed_fraction(acked).into(),
                     Remainder::RefusedHints(refused) => {
-                        let passed_on = run.recorder.refusals.passed_on(bucket, scope.nodes.as_deref()) * run.sample();
+                        let passed_on =
+                            run.recorder.hint_refusals.redirected_count(bucket, scope.nodes.as_deref()) * run.sample();
                         BucketValue::new(MetricValue::Number(refused.saturating_sub(passed_on) as f64), 0)
                     }
                     Remainder::Freshness(_) | Remainder::AtTheEnd => BucketValue::measured(metric, &at),
                 };
                 let with_failures_last = if run.has_full_load() { rest.with_failures_last } else { None };
-                values.push(BucketValue { value: run.scaled(metric, rest.value), with_failures_last, ..rest });
+                values.push(BucketValue {
+                    value: run.scale_to_full_load(metric, rest.value),
+                    with_failures_last,
+                    ..rest
+                });
             }
         }
         all

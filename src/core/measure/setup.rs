@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::freshness::Freshness;
 use super::measured::Scope;
 use super::window::WindowTotals;
-use crate::cluster::config::{ClientPlace, RunConfig};
+use crate::cluster::config::{ClientLocation, RunConfig};
 use crate::kernel::ids::NodeId;
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::time::Span;
@@ -13,14 +13,14 @@ use crate::protocol::stats::Stats;
 use crate::version::Scheme;
 
 #[derive(Clone, Debug)]
-pub(super) struct Setup {
+pub(super) struct MetricConfig {
     /// The limited workers of each node's storage: their number, and the counter of their busy time.
     pools: Vec<(u32, BusyTime)>,
     /// Whether storage takes time, and has a limit that it can reach.
     has_limited_storage: bool,
     has_cpu: bool,
     pub admission_limit: Option<u32>,
-    pub sample: u32,
+    pub sample_factor: u32,
     /// Whether timestamps decide which write wins.
     pub has_timestamps: bool,
     pub has_hints: bool,
@@ -29,7 +29,7 @@ pub(super) struct Setup {
     /// Whether R + W > N for all operations.
     quorums_overlap: bool,
     /// By group, scripted clients included.
-    pub places: Vec<ClientPlace>,
+    pub client_locations: Vec<ClientLocation>,
 }
 
 type BusyTime = fn(&Stats) -> u64;
@@ -37,8 +37,8 @@ type BusyTime = fn(&Stats) -> u64;
 /// The node that uses most of a resource, and the share that it uses.
 type Busiest = Option<(NodeId, f64)>;
 
-impl Setup {
-    pub fn of(config: &RunConfig) -> Setup {
+impl MetricConfig {
+    pub fn from_config(config: &RunConfig) -> MetricConfig {
         let storage = &config.node.storage;
         let takes_time = storage.read.mean() > 0.0 || storage.write.mean() > 0.0;
         let pools: &[(Option<u32>, BusyTime)] = match storage.stages {
@@ -52,14 +52,16 @@ impl Setup {
         let profiles = || config.node.profiles.iter();
         let least_w = profiles().map(|profile| u32::from(profile.copies_at_ack())).min().unwrap_or(0);
         let greatest_n = profiles().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
-        Setup {
+        MetricConfig {
             quorums_overlap: profiles().all(|profile| u32::from(profile.r) + least_w > greatest_n),
             has_limited_storage: takes_time && !pools.is_empty() || storage.throughput.is_some(),
             pools,
             has_cpu: config.node.cpu > Span::ZERO,
             admission_limit: config.node.coordination.admission.limit,
-            sample: config.sample,
-            places: (0..config.groups.len() + config.scripted.len()).map(|group| config.place_of(group)).collect(),
+            sample_factor: config.sample,
+            client_locations: (0..config.groups.len() + config.scripted.len())
+                .map(|group| config.client_location(group))
+                .collect(),
             has_timestamps: config.node.versioning.scheme == Scheme::LastWriteWins,
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
@@ -68,30 +70,31 @@ impl Setup {
     }
 
     /// Whether no read was stale, and none would have been at another time after a write, since quorums overlap.
-    pub fn is_surely_fresh(&self, freshness: &Freshness) -> bool {
+    pub fn is_guaranteed_fresh(&self, freshness: &Freshness) -> bool {
         self.quorums_overlap && freshness.are_all_fresh()
     }
 
     /// Whether the clients of a scope include sessions of a group.
-    pub fn has_group(&self, clients: Option<GroupId>, group: usize) -> bool {
+    pub fn includes_group(&self, clients: Option<GroupId>, group: usize) -> bool {
         match clients.map(GroupId::index) {
-            Some(region) if region >= self.places.len() => {
-                self.places[group].is_in((region - self.places.len()) as u32)
+            Some(region) if region >= self.client_locations.len() => {
+                self.client_locations[group].is_in_region((region - self.client_locations.len()) as u32)
             }
             chosen => chosen.is_none_or(|chosen| chosen == group),
         }
     }
 
     /// Whether the clients of a scope include a session.
-    pub fn has_session(&self, clients: Option<GroupId>, group: GroupId, session: SessionId) -> bool {
-        let region = || Some(self.places.len() + self.places[group.index()].region_of(session)? as usize);
+    pub fn includes_session(&self, clients: Option<GroupId>, group: GroupId, session: SessionId) -> bool {
+        let region =
+            || Some(self.client_locations.len() + self.client_locations[group.index()].region_of(session)? as usize);
         clients.is_none_or(|clients| clients == group || Some(clients.index()) == region())
     }
 
     pub fn busiest_storage(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
         let workers = self.pools.iter().filter_map(|&(workers, busy)| busiest(window, scope, workers.into(), busy));
         let pipe = busiest(window, scope, 1.0, |stats| stats.pipe_busy);
-        if self.sample == 1 {
+        if self.sample_factor == 1 {
             pipe.into_iter().chain(workers).max_by(|left, right| left.1.total_cmp(&right.1))
         } else {
             None
@@ -99,20 +102,20 @@ impl Setup {
     }
 
     pub fn busiest_cpu(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
-        if self.sample == 1 { busiest(window, scope, 1.0, |stats| stats.cpu_busy) } else { None }
+        if self.sample_factor == 1 { busiest(window, scope, 1.0, |stats| stats.cpu_busy) } else { None }
     }
 
     pub fn busiest_coordinator(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
         let microseconds_per_ns = f64::from(self.admission_limit?) / 1e3;
-        busiest(window, scope, microseconds_per_ns / f64::from(self.sample), |stats| stats.admission_busy)
+        busiest(window, scope, microseconds_per_ns / f64::from(self.sample_factor), |stats| stats.admission_busy)
     }
 
     pub fn storage_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {
-        utilization(self.busiest_storage(window, scope), window, self.has_limited_storage && self.sample == 1)
+        utilization(self.busiest_storage(window, scope), window, self.has_limited_storage && self.sample_factor == 1)
     }
 
     pub fn cpu_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {
-        utilization(self.busiest_cpu(window, scope), window, self.has_cpu && self.sample == 1)
+        utilization(self.busiest_cpu(window, scope), window, self.has_cpu && self.sample_factor == 1)
     }
 
     pub fn admission_utilization(&self, window: &WindowTotals, scope: &Scope) -> Option<f64> {

@@ -37,7 +37,7 @@ pub fn design_effect(parts: &[[u64; 2]]) -> Option<f64> {
 /// The interval of a share of clustered samples, by their design effect, estimated from `parts` parts.
 pub fn of_clusters([part, whole]: [u64; 2], effect: f64, parts: usize) -> (f64, f64) {
     let tail = (1.0 - LEVEL) / 2.0;
-    let widened = -normal_quantile(tail) / student(tail, parts - 1);
+    let widened = -normal_quantile(tail) / student_t_critical(tail, parts - 1);
     let whole = whole as f64;
     let independent = (whole / effect * widened * widened).min(whole);
     exact(part as f64 / whole * independent, independent)
@@ -59,7 +59,7 @@ pub fn level_of_errors(times: f64, seeds: u32) -> f64 {
 }
 
 /// The value that Student's t with `freedom` degrees of freedom exceeds with the probability `tail`.
-pub fn student(tail: f64, freedom: usize) -> f64 {
+pub fn student_t_critical(tail: f64, freedom: usize) -> f64 {
     let freedom = freedom as f64;
     let x = beta_p_inverse(freedom / 2.0, 0.5, 2.0 * tail);
     sqrt(freedom * (1.0 - x) / x)
@@ -72,8 +72,8 @@ mod tests {
 
     #[test]
     fn far_tails_of_students_distribution_are_those_of_the_tables() {
-        assert!((student(0.05 / (13.0 * 12.0 * 4.0), 7) - 7.318).abs() < 1e-3);
-        assert!((student(0.05, 4) - 2.131_85).abs() < 1e-5);
+        assert!((student_t_critical(0.05 / (13.0 * 12.0 * 4.0), 7) - 7.318).abs() < 1e-3);
+        assert!((student_t_critical(0.05, 4) - 2.131_85).abs() < 1e-5);
     }
 
     #[test]
@@ -84,7 +84,11 @@ mod tests {
         let (low, high) = exact(50.0, 100.0);
         assert!((low - 0.398_32).abs() < 1e-5 && (high - 0.601_68).abs() < 1e-5, "{low} {high}");
         for (freedom, t) in [(1, 12.706_2), (7, 2.364_62), (15, 2.131_45)] {
-            assert!((student(0.025, freedom) - t).abs() < 1e-4, "{freedom}: {}", student(0.025, freedom));
+            assert!(
+                (student_t_critical(0.025, freedom) - t).abs() < 1e-4,
+                "{freedom}: {}",
+                student_t_critical(0.025, freedom)
+            );
             assert!((level_of_errors(t, freedom as u32 + 1) - LEVEL).abs() < 1e-5);
         }
     }

@@ -5,7 +5,7 @@
 //! take too much memory, so beyond a limit an operation counts twice: for its group, and for its region.
 
 use super::tally::Tally;
-use crate::cluster::config::{ClientPlace, RunConfig};
+use crate::cluster::config::{ClientLocation, RunConfig};
 use crate::kernel::ids::{GroupId, SessionId};
 use std::num::NonZeroU32;
 
@@ -14,47 +14,50 @@ const PAIRED_MAX: usize = 256;
 
 /// Where an operation counts.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Slot {
-    pub number: u32,
+pub(super) struct TallySlot {
+    pub index: u32,
     /// That of its region, if the first is that of its group.
-    pub second: Option<NonZeroU32>,
+    pub region_index: Option<NonZeroU32>,
 }
 
 /// The first slots are those of the groups, and the next those of the regions. One follows for each group and region
 /// that has had an operation.
 #[derive(Clone, Debug)]
-pub(super) struct Slots {
+pub(super) struct TallySlots {
     windows: usize,
     /// By group.
-    places: Vec<ClientPlace>,
+    places: Vec<ClientLocation>,
     /// With one more for clients in no region.
     regions: usize,
     /// By group, then by region; 0 before the first operation.
     numbers: Vec<usize>,
 }
 
-impl Slots {
-    pub fn new(config: &RunConfig) -> Slots {
+impl TallySlots {
+    pub fn new(config: &RunConfig) -> TallySlots {
         let groups = config.groups.len() + config.scripted.len();
         let regions = config.region_names.len() + 1;
-        let places = (0..groups).map(|group| config.place_of(group)).collect();
-        Slots { windows: config.windows.len().max(1), places, regions, numbers: vec![0; groups * regions] }
+        let places = (0..groups).map(|group| config.client_location(group)).collect();
+        TallySlots { windows: config.windows.len().max(1), places, regions, numbers: vec![0; groups * regions] }
     }
 
     /// `tallies` are by slot, then by window, and grow for a new slot.
     #[inline(never)]
-    pub fn of(&mut self, group: GroupId, session: SessionId, tallies: &mut Vec<Tally>) -> Slot {
+    pub fn get_or_insert(&mut self, group: GroupId, session: SessionId, tallies: &mut Vec<Tally>) -> TallySlot {
         let region = self.places[group.index()].region_of(session).map_or(self.regions - 1, |region| region as usize);
         let pair = group.index() * self.regions + region;
         if self.numbers[pair] == 0 {
             let whole = self.add_regions(tallies);
             if tallies.len() + self.windows > whole + PAIRED_MAX {
-                return Slot { number: group.0.into(), second: NonZeroU32::new((self.places.len() + region) as u32) };
+                return TallySlot {
+                    index: group.0.into(),
+                    region_index: NonZeroU32::new((self.places.len() + region) as u32),
+                };
             }
             self.numbers[pair] = tallies.len() / self.windows;
             extend(tallies, tallies.len() + self.windows);
         }
-        Slot { number: self.numbers[pair] as u32, second: None }
+        TallySlot { index: self.numbers[pair] as u32, region_index: None }
     }
 
     /// Returns the number of tallies of whole groups and regions.
@@ -65,7 +68,7 @@ impl Slots {
     }
 
     /// Leaves a slot for each group, and then one for each region.
-    pub fn sum(&self, tallies: &mut Vec<Tally>) {
+    pub fn aggregate(&self, tallies: &mut Vec<Tally>) {
         let whole = self.add_regions(tallies);
         let (sums, parts) = tallies.split_at_mut(whole);
         for (pair, number) in self.numbers.iter().enumerate().filter(|(_, number)| **number > 0) {

@@ -1,6 +1,6 @@
 //! Whether the owners have caught up with the acknowledged writes after the faults of a run.
 
-use super::formulas::recovery;
+use super::formulas::recovery_time;
 use super::judged::Recovery;
 use super::{Measured, MetricValue};
 use crate::cluster::outcome::FaultResult;
@@ -33,7 +33,7 @@ pub enum SyncState {
 
 impl SyncState {
     /// Returns the name that result files use.
-    pub const fn key(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             SyncState::CaughtUp => "caught_up",
             SyncState::CatchingUp => "catching_up",
@@ -46,8 +46,8 @@ impl Measured {
     /// Returns the state of the replicas, or `None` if no fault has ended or the run had no checker.
     pub fn sync_status(&self) -> Option<SyncStatus> {
         let judged = self.judged()?;
-        let Some(unfinished) = judged.syncs.iter().find(|sync| sync.took.is_none()) else {
-            let elapsed = judged.syncs.iter().filter_map(|sync| sync.took).max()?;
+        let Some(unfinished) = judged.sync_recoveries.iter().find(|sync| sync.took.is_none()) else {
+            let elapsed = judged.sync_recoveries.iter().filter_map(|sync| sync.took).max()?;
             return Some(SyncStatus { state: SyncState::CaughtUp, elapsed, keys_behind: judged.keys_behind });
         };
 
@@ -63,8 +63,8 @@ impl Measured {
     }
 
     /// Returns `sync.time` for one fault, or `None` if it did not end or the run had no checker.
-    pub fn sync_after(&self, fault: &FaultResult) -> Option<MetricValue> {
-        recovery_of(fault, &self.judged()?.syncs)
+    pub fn sync_time_after(&self, fault: &FaultResult) -> Option<MetricValue> {
+        recovery_of(fault, &self.judged()?.sync_recoveries)
     }
 }
 
@@ -73,5 +73,5 @@ fn recovery_of(fault: &FaultResult, recoveries: &[Recovery]) -> Option<MetricVal
     let end = fault.to?;
     let first = recoveries.partition_point(|span| span.from < end);
     let simultaneous = recoveries[first..].iter().take_while(|span| span.from == end);
-    simultaneous.copied().find(|span| span.step == fault.step).map(recovery)
+    simultaneous.copied().find(|span| span.step == fault.step).map(recovery_time)
 }

@@ -3,7 +3,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use super::tally::DurationStats;
-use super::window::{Traffic, traffic};
+use super::window::{Traffic, traffic_by_class};
 use crate::cluster::observation::Totals;
 use crate::kernel::time::SimTime;
 use crate::network::TrafficClass;
@@ -15,7 +15,7 @@ const LEAST_SUCCESSES: u64 = 100;
 
 /// A bucket of the timeline.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Row {
+pub struct TimelineRow {
     pub at: SimTime,
     pub to: SimTime,
     /// Operations that began, parts of updates apart.
@@ -39,9 +39,9 @@ pub struct Row {
 /// Counts and latencies by bucket of virtual time.
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
-    pub rows: Vec<Row>,
+    pub rows: Vec<TimelineRow>,
     /// The bucket that is not over yet.
-    current: Row,
+    current: TimelineRow,
     /// Coarser than the whole run's: half a percent is fine for a bucket, and a cache holds it. For gets and for puts,
     /// the failures and the successes.
     latency: [[DurationStats<9>; 2]; 2],
@@ -54,13 +54,13 @@ pub struct Timeline {
 impl Timeline {
     /// An operation begins.
     #[inline]
-    pub fn started(&mut self) {
+    pub fn record_started(&mut self) {
         self.current.started += 1;
     }
 
     /// A get (0) or a put (1) has ended.
     #[inline(always)]
-    pub fn ended(&mut self, kind: usize, ok: bool, ns: u64) {
+    pub fn record_ended(&mut self, kind: usize, ok: bool, ns: u64) {
         self.current.ended[kind][0] += 1;
         self.current.ended[kind][1] += u64::from(ok);
         self.latency[kind][usize::from(ok)].record(ns);
@@ -68,32 +68,32 @@ impl Timeline {
 
     /// A read has succeeded.
     #[inline]
-    pub fn read(&mut self, stale: bool) {
+    pub fn record_read(&mut self, stale: bool) {
         self.current.stale[0] += u64::from(stale);
         self.current.stale[1] += 1;
     }
 
     /// The fault of a step begins.
-    pub fn fault_begins(&mut self, step: u32) {
+    pub fn on_fault_start(&mut self, step: u32) {
         self.on.push(step);
         self.current.faults.push(step);
     }
 
     /// The fault of a step ends.
-    pub fn fault_ends(&mut self, step: u32) {
+    pub fn on_fault_end(&mut self, step: u32) {
         if let Some(at) = self.on.iter().position(|on| *on == step) {
             self.on.remove(at);
         }
     }
 
     /// A bucket is over.
-    pub fn bucket(&mut self, now: SimTime, totals: &Totals<'_>) {
-        self.count_bytes(traffic(totals.network));
+    pub fn close_bucket(&mut self, now: SimTime, totals: &Totals<'_>) {
+        self.record_traffic(traffic_by_class(totals.network));
         self.push(now, totals.nodes.iter().map(|stats| stats.hints_held).sum());
     }
 
     /// Gives the current bucket the bytes since the last one.
-    pub(super) fn count_bytes(&mut self, traffic: Traffic) {
+    pub(super) fn record_traffic(&mut self, traffic: Traffic) {
         for (sum, (now, before)) in self.current.bytes.iter_mut().zip(traffic.iter().zip(&self.before)) {
             *sum = now[1] - before[1];
         }
@@ -118,7 +118,7 @@ impl Timeline {
     }
 
     fn push(&mut self, now: SimTime, hints_pending: u64) {
-        let next = Row { at: now, faults: self.on.clone(), ..Row::default() };
+        let next = TimelineRow { at: now, faults: self.on.clone(), ..TimelineRow::default() };
         let mut row = std::mem::replace(&mut self.current, next);
         row.to = now;
         row.hints_pending = hints_pending;
@@ -156,14 +156,14 @@ mod tests {
     #[test]
     fn a_bucket_holds_what_came_in_it() {
         let mut timeline = Timeline::default();
-        timeline.started();
-        timeline.ended(0, true, 5);
-        timeline.fault_begins(4);
-        timeline.fault_ends(4);
+        timeline.record_started();
+        timeline.record_ended(0, true, 5);
+        timeline.on_fault_start(4);
+        timeline.on_fault_end(4);
         let stats = [Stats { hints_held: 2, ..Stats::default() }, Stats { hints_held: 1, ..Stats::default() }];
-        let network = network::Totals::default();
-        timeline.bucket(SimTime(1_000), &Totals { nodes: &stats, network: &network, links: &[], agreement: 1.0 });
-        timeline.started();
+        let network = network::TrafficTotals::default();
+        timeline.close_bucket(SimTime(1_000), &Totals { nodes: &stats, network: &network, links: &[], agreement: 1.0 });
+        timeline.record_started();
         timeline.finish(SimTime(1_500), 0);
         let rows = timeline.rows;
         assert_eq!((rows.len(), rows[0].started, rows[0].ended[0], rows[0].hints_pending), (2, 1, [1, 1], 3));
@@ -177,7 +177,7 @@ mod tests {
         let mut timeline = Timeline::default();
         for bucket in 0..5 {
             for _ in 0..400 {
-                timeline.ended(0, true, if bucket < 3 { 1_000 } else { 9_000 });
+                timeline.record_ended(0, true, if bucket < 3 { 1_000 } else { 9_000 });
             }
             timeline.push(SimTime(1_000 * (bucket + 1)), 0);
         }

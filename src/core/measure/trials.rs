@@ -82,7 +82,7 @@ impl Trial {
 
 /// A pair whose threshold is known.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Decided {
+pub struct TrialOutcome {
     pub group: usize,
     /// Windows that were open when the read began.
     pub windows: u64,
@@ -92,20 +92,20 @@ pub struct Decided {
 
 /// The pairs of all groups that write new keys and read them back.
 #[derive(Clone, Debug)]
-pub struct Trials {
+pub struct FreshnessTrials {
     groups: Vec<bool>,
     open: BTreeMap<KeyId, Trial>,
 }
 
-impl Trials {
+impl FreshnessTrials {
     /// Nothing yet; `None` if no group makes pairs whose thresholds the delays of messages alone decide: repairs bring
     /// writes that reads asked for, stand-ins answer from hints, and queues make one wait for the other.
-    pub fn new(config: &RunConfig) -> Option<Trials> {
+    pub fn new(config: &RunConfig) -> Option<FreshnessTrials> {
         let Config { read_repair, hints, storage, .. } = &config.node;
         let is_instant = storage.read.compile().is_zero() && storage.write.compile().is_zero();
         if read_repair.is_some()
             || hints.is_some()
-            || super::scene::outside_the_model(config).is_some()
+            || super::scene::unsupported_reason(config).is_some()
             || !is_instant
             || storage.throughput.is_some()
             || storage.cache.is_some()
@@ -114,11 +114,11 @@ impl Trials {
             return None;
         }
         let groups: Vec<bool> = config.groups.iter().map(writes_only_trials).collect();
-        groups.contains(&true).then(|| Trials { groups, open: BTreeMap::new() })
+        groups.contains(&true).then(|| FreshnessTrials { groups, open: BTreeMap::new() })
     }
 
     /// An operation begins, inside the windows of these bits.
-    pub fn started(&mut self, kind: OpKind, op: OpId, group: usize, key: KeyId, windows: u64) {
+    pub fn on_started(&mut self, kind: OpKind, op: OpId, group: usize, key: KeyId, windows: u64) {
         if !self.makes_pairs(group) {
             return;
         }
@@ -161,13 +161,13 @@ impl Trials {
     }
 
     /// A replica has got a version of a key.
-    pub fn stored(&mut self, now: SimTime, node: NodeId, key: KeyId) -> Option<Decided> {
+    pub fn on_stored(&mut self, now: SimTime, node: NodeId, key: KeyId) -> Option<TrialOutcome> {
         record_first(&mut self.open.get_mut(&key)?.stored, node, now);
         self.close_if_decided(key)
     }
 
     /// A node has lost what it held: of one key, or of all.
-    pub fn lost(&mut self, node: NodeId, key: Option<KeyId>) {
+    pub fn on_data_lost(&mut self, node: NodeId, key: Option<KeyId>) {
         let forget = |trial: &mut Trial| trial.stored.retain(|(other, _)| *other != node);
         match key {
             Some(key) => self.open.get_mut(&key).into_iter().for_each(forget),
@@ -176,21 +176,21 @@ impl Trials {
     }
 
     /// A replica answers a read.
-    pub fn served(&mut self, now: SimTime, node: NodeId, op: OpId, key: KeyId) {
+    pub fn on_read_served(&mut self, now: SimTime, node: NodeId, op: OpId, key: KeyId) {
         if let Some(trial) = self.of_read(op, key) {
             record_first(&mut trial.served, node, now);
         }
     }
 
     /// These replicas' answers are what a read shows.
-    pub fn gathered(&mut self, op: OpId, key: KeyId, from: &[NodeId]) {
+    pub fn on_read_quorum(&mut self, op: OpId, key: KeyId, from: &[NodeId]) {
         if let Some(trial) = self.of_read(op, key) {
             trial.counted = from.into();
         }
     }
 
     /// An operation is over.
-    pub fn finished(&mut self, finished: &Finished<'_>) -> Option<Decided> {
+    pub fn on_finished(&mut self, finished: &Finished<'_>) -> Option<TrialOutcome> {
         let key = finished.key;
         let trial = self.open.get_mut(&key)?;
         let ok = finished.outcome == Outcome::Ok;
@@ -207,7 +207,7 @@ impl Trials {
         None
     }
 
-    fn close_if_decided(&mut self, key: KeyId) -> Option<Decided> {
+    fn close_if_decided(&mut self, key: KeyId) -> Option<TrialOutcome> {
         if !self.open.get(&key)?.is_decided() {
             return None;
         }
@@ -215,7 +215,7 @@ impl Trials {
     }
 
     /// The run is over. A replica that has not got the write by now counts as one that never does.
-    pub fn finish(self) -> impl Iterator<Item = Decided> {
+    pub fn finish(self) -> impl Iterator<Item = TrialOutcome> {
         self.open.into_values().filter_map(|trial| decided(&trial))
     }
 }
@@ -229,9 +229,14 @@ fn writes_only_trials(group: &GroupConfig) -> bool {
         && !group.driver.paces_requests()
 }
 
-fn decided(trial: &Trial) -> Option<Decided> {
+fn decided(trial: &Trial) -> Option<TrialOutcome> {
     let threshold = trial.threshold()?;
-    Some(Decided { group: usize::from(trial.group), windows: trial.windows, threshold, session: trial.write.session() })
+    Some(TrialOutcome {
+        group: usize::from(trial.group),
+        windows: trial.windows,
+        threshold,
+        session: trial.write.session(),
+    })
 }
 
 #[cfg(test)]
@@ -278,10 +283,10 @@ mod tests {
 
     #[test]
     fn a_pair_waits_until_all_who_count_have_the_write() {
-        let mut trials = Trials { groups: vec![true], open: BTreeMap::new() };
+        let mut trials = FreshnessTrials { groups: vec![true], open: BTreeMap::new() };
         trials.open.insert(KEY, pair([Some(40), None]));
-        assert_eq!(trials.stored(ms(80), NodeId(2), KEY), None, "its answer did not count");
-        let decided = trials.stored(ms(90), NodeId(1), KEY).expect("all who count have it");
+        assert_eq!(trials.on_stored(ms(80), NodeId(2), KEY), None, "its answer did not count");
+        let decided = trials.on_stored(ms(90), NodeId(1), KEY).expect("all who count have it");
         assert_eq!((decided.group, decided.windows, decided.threshold), (0, 1, Threshold::From(Span::from_ms(27))));
         assert!(trials.open.is_empty());
         trials.open.insert(KEY, pair([None, None]));
@@ -290,23 +295,23 @@ mod tests {
 
     #[test]
     fn what_a_node_has_lost_it_does_not_have() {
-        let mut trials = Trials { groups: vec![true], open: BTreeMap::new() };
+        let mut trials = FreshnessTrials { groups: vec![true], open: BTreeMap::new() };
         trials.open.insert(KEY, pair([Some(14), None]));
-        trials.lost(NodeId(0), Some(KeyId(1)));
+        trials.on_data_lost(NodeId(0), Some(KeyId(1)));
         assert_eq!(trials.open[&KEY].threshold(), Some(Threshold::From(Span::from_ms(1))));
-        trials.lost(NodeId(0), None);
+        trials.on_data_lost(NodeId(0), None);
         assert_eq!(trials.open[&KEY].threshold(), Some(Threshold::Never));
     }
 
     #[test]
     fn only_the_read_of_its_own_write_counts() {
-        let mut trials = Trials { groups: vec![true, false], open: BTreeMap::new() };
-        trials.started(OpKind::Put, WRITE, 0, KEY, 1);
-        trials.started(OpKind::Put, OpId(8), 1, KeyId(10), 1);
+        let mut trials = FreshnessTrials { groups: vec![true, false], open: BTreeMap::new() };
+        trials.on_started(OpKind::Put, WRITE, 0, KEY, 1);
+        trials.on_started(OpKind::Put, OpId(8), 1, KeyId(10), 1);
         assert_eq!(trials.open.len(), 1, "the other group makes no pairs");
-        trials.gathered(OpId(7), KEY, &[NodeId(2)]);
+        trials.on_read_quorum(OpId(7), KEY, &[NodeId(2)]);
         assert!(trials.open[&KEY].counted.is_empty());
-        trials.gathered(READ, KEY, &[NodeId(2)]);
+        trials.on_read_quorum(READ, KEY, &[NodeId(2)]);
         assert_eq!(trials.open[&KEY].counted.as_slice(), [NodeId(2)]);
     }
 }

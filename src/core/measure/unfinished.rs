@@ -13,11 +13,11 @@ impl Measured {
     }
 
     fn start_of_unfinished(&self, metric: &Metric, scope: &Scope) -> Option<SimTime> {
-        let covers = |step: u32| scope.step.is_none_or(|first| first == self.recorder.first_turns[step as usize]);
+        let covers = |step: u32| scope.step.is_none_or(|first| first == self.recorder.first_iterations[step as usize]);
         match metric {
             Metric::RecoveryTime | Metric::SyncTime => {
                 let judged = self.judged()?;
-                let recoveries = if *metric == Metric::SyncTime { &judged.syncs } else { &judged.recoveries };
+                let recoveries = if *metric == Metric::SyncTime { &judged.sync_recoveries } else { &judged.recoveries };
                 let open = recoveries.iter().filter(|recovery| recovery.took.is_none());
                 open.filter(|recovery| covers(recovery.step)).map(|recovery| recovery.from).min()
             }
@@ -30,7 +30,7 @@ impl Measured {
             }
             Metric::GossipConvergenceTime => self.end.moves.iter().map(|change| change.from).max(),
             Metric::ConvergenceTime => Some(self.judged()?.quiet_since),
-            Metric::HintsDrainTime => self.recorder.draining.waiting_since(),
+            Metric::HintsDrainTime => self.recorder.hint_drain.waiting_since(),
             _ => None,
         }
     }

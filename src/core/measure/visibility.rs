@@ -17,16 +17,16 @@ impl Freshness {
             return MetricValue::TooFewSamples;
         }
         let Some(ns) = self.visibility(chance) else {
-            return self.latest_read().map_or(MetricValue::Never, |ns| MetricValue::AtLeast(ns / 1e6));
+            return self.max_read_delay().map_or(MetricValue::Never, |ns| MetricValue::AtLeast(ns / 1e6));
         };
-        let [_, near] = self.between(ns, ns + ns.max(NEAR_NS_MIN));
+        let [_, near] = self.counts_between(ns, ns + ns.max(NEAR_NS_MIN));
         if self.pairs() > 0 || near >= needed {
             return MetricValue::Number(ns / 1e6);
         }
 
         // Many late stale reads still violate a limit far below their time.
         let half = ns / 2.0;
-        let [fresh, reads] = self.between(half, f64::INFINITY);
+        let [fresh, reads] = self.counts_between(half, f64::INFINITY);
         if reads - fresh >= STALE_READS_MIN && (fresh as f64) < chance * reads as f64 {
             MetricValue::AtLeast(half / 1e6)
         } else {

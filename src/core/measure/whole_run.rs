@@ -1,22 +1,22 @@
 //! Formulas of whole-run metrics that combine, or choose among, the values of several windows.
 
-use super::formulas::At;
+use super::formulas::MetricContext;
 use super::metrics::{LoadKind, MetricOp};
 use super::{Metric, MetricValue, Scope};
 
 /// With fewer operations before a membership change, their imbalance is only noise.
 const OPERATIONS_MIN: f64 = 20.0;
 
-impl At<'_> {
+impl MetricContext<'_> {
     /// Sums the count of a total over the windows `all` and `settle`.
     pub(super) fn total(&self, total: &Metric) -> f64 {
         let count = total.summed_count().expect("the metric is a total");
         let run = self.run();
         let under_load = match self.scope.window {
             0 => self.value(&count).value,
-            _ => run.value_in(Some(0), &count, self.scope),
+            _ => run.unscaled_value_in_window(Some(0), &count, self.scope),
         };
-        let in_settle = run.value_in(run.settle_window, &count, self.scope);
+        let in_settle = run.unscaled_value_in_window(run.settle_window, &count, self.scope);
         under_load.number().unwrap_or(0.0) + in_settle.number().unwrap_or(0.0)
     }
 
@@ -32,12 +32,12 @@ impl At<'_> {
     pub(super) fn request_imbalance(&self, kind: LoadKind) -> MetricValue {
         let run = self.run();
         let imbalance = Metric::MaxOverMean(kind);
-        if !run.has_moves() {
-            return run.value_in(Some(0), &imbalance, self.scope);
+        if !run.has_membership_changes() {
+            return run.unscaled_value_in_window(Some(0), &imbalance, self.scope);
         }
-        match run.value_in(run.before_window, &Metric::Count(MetricOp::Ops), &Scope::default()) {
+        match run.unscaled_value_in_window(run.before_window, &Metric::Count(MetricOp::Ops), &Scope::default()) {
             MetricValue::Number(count) if count >= OPERATIONS_MIN => {
-                run.value_in(run.before_window, &imbalance, self.scope)
+                run.unscaled_value_in_window(run.before_window, &imbalance, self.scope)
             }
             _ => MetricValue::NothingToMeasure,
         }

@@ -14,7 +14,7 @@ use crate::protocol::stats::Stats;
 pub type Traffic = [[u64; 2]; TrafficClass::COUNT];
 
 /// Messages and bytes of each class so far.
-pub fn traffic(totals: &network::Totals) -> Traffic {
+pub fn traffic_by_class(totals: &network::TrafficTotals) -> Traffic {
     TrafficClass::ALL.map(|class| {
         let counts = totals.class(class);
         [counts.messages, counts.bytes]
@@ -34,7 +34,7 @@ pub struct WindowTotals {
     pub nodes: Vec<Stats>,
     pub traffic: Traffic,
     /// How long each bandwidth limit was used.
-    pub links: Vec<Span>,
+    pub link_busy_time: Vec<Span>,
     /// Whether it ever opened.
     pub was_open: bool,
     /// Imbalance in each window of the load's balance that ended in it: their sum and number, for the loads of
@@ -44,9 +44,9 @@ pub struct WindowTotals {
 
 impl WindowTotals {
     /// The window opens: what was counted until now is not its own.
-    pub fn opens(&mut self, now: SimTime, totals: &Totals<'_>) {
+    pub fn on_open(&mut self, now: SimTime, totals: &Totals<'_>) {
         self.was_open = true;
-        self.open = Some((now, totals.nodes.to_vec(), traffic(totals.network), totals.links.to_vec()));
+        self.open = Some((now, totals.nodes.to_vec(), traffic_by_class(totals.network), totals.links.to_vec()));
     }
 
     /// The totals of some nodes, or of all.
@@ -63,7 +63,7 @@ impl WindowTotals {
     }
 
     /// The window's times, as far as its operations were due in them.
-    pub(super) fn of_its_operations(&self) -> Cow<'_, WindowTotals> {
+    pub(super) fn clipped_to_due_time(&self) -> Cow<'_, WindowTotals> {
         let ([open], Some(until)) = (&self.intervals[..], self.due_until) else {
             return Cow::Borrowed(self);
         };
@@ -81,7 +81,7 @@ impl WindowTotals {
     }
 
     /// How long it was open during any of these times, which may overlap.
-    pub(super) fn length_during(&self, mut times: Vec<Range<SimTime>>) -> Span {
+    pub(super) fn overlap_with(&self, mut times: Vec<Range<SimTime>>) -> Span {
         times.sort_unstable_by_key(|time| time.start);
         let mut length = 0;
         let mut counted_to = SimTime::ZERO;
@@ -95,7 +95,7 @@ impl WindowTotals {
     }
 
     /// Closes the window, if it is open.
-    pub fn closes(&mut self, now: SimTime, nodes: &[Stats], traffic: &Traffic, links: &[Span]) {
+    pub fn on_close(&mut self, now: SimTime, nodes: &[Stats], traffic: &Traffic, links: &[Span]) {
         let Some((opened_at, before, traffic_before, links_before)) = self.open.take() else { return };
         self.length = self.length + now.since(opened_at);
         self.intervals.push(opened_at..now);
@@ -110,8 +110,8 @@ impl WindowTotals {
             sum[0] += after[0] - before[0];
             sum[1] += after[1] - before[1];
         }
-        self.links.resize(links.len(), Span::ZERO);
-        for (sum, (after, before)) in self.links.iter_mut().zip(links.iter().zip(&links_before)) {
+        self.link_busy_time.resize(links.len(), Span::ZERO);
+        for (sum, (after, before)) in self.link_busy_time.iter_mut().zip(links.iter().zip(&links_before)) {
             *sum = *sum + Span(after.0.saturating_sub(before.0));
         }
     }
@@ -119,7 +119,7 @@ impl WindowTotals {
 
 /// The share of these loads that are off their mean by the tolerance or more (Dynamo §6.2); 0 where there is
 /// no load.
-pub fn imbalance(loads: &[f64], tolerance: f64) -> f64 {
+pub fn imbalanced_fraction(loads: &[f64], tolerance: f64) -> f64 {
     let mean = loads.iter().sum::<f64>() / loads.len().max(1) as f64;
     if mean == 0.0 {
         return 0.0;
@@ -134,16 +134,16 @@ mod tests {
 
     #[test]
     fn a_window_holds_the_difference_of_two_totals() {
-        let network = network::Totals::default();
+        let network = network::TrafficTotals::default();
         let stats = |reads, held| Stats { reads, hints_held: held, ..Stats::default() };
         let mut window = WindowTotals::default();
         let first = [stats(10, 1)];
-        window.opens(SimTime(100), &Totals { nodes: &first, network: &network, links: &[], agreement: 1.0 });
-        window.closes(SimTime(150), &[stats(17, 3)], &traffic(&network), &[]);
+        window.on_open(SimTime(100), &Totals { nodes: &first, network: &network, links: &[], agreement: 1.0 });
+        window.on_close(SimTime(150), &[stats(17, 3)], &traffic_by_class(&network), &[]);
         // It opens again, with a node more.
         let second = [stats(20, 3)];
-        window.opens(SimTime(200), &Totals { nodes: &second, network: &network, links: &[], agreement: 1.0 });
-        window.closes(SimTime(210), &[stats(21, 2), stats(5, 0)], &traffic(&network), &[]);
+        window.on_open(SimTime(200), &Totals { nodes: &second, network: &network, links: &[], agreement: 1.0 });
+        window.on_close(SimTime(210), &[stats(21, 2), stats(5, 0)], &traffic_by_class(&network), &[]);
         assert_eq!(window.length, Span(60));
         assert_eq!((window.nodes[0].reads, window.nodes[1].reads), (8, 5));
         assert_eq!(window.nodes[0].hints_held, 2, "a gauge is that of the end");
@@ -151,8 +151,8 @@ mod tests {
 
     #[test]
     fn imbalance_counts_nodes_off_the_mean() {
-        assert_eq!(imbalance(&[100.0, 100.0, 120.0, 80.0], 0.15), 0.5);
-        assert_eq!(imbalance(&[0.0, 0.0], 0.15), 0.0);
-        assert_eq!(imbalance(&[], 0.15), 0.0);
+        assert_eq!(imbalanced_fraction(&[100.0, 100.0, 120.0, 80.0], 0.15), 0.5);
+        assert_eq!(imbalanced_fraction(&[0.0, 0.0], 0.15), 0.0);
+        assert_eq!(imbalanced_fraction(&[], 0.15), 0.0);
     }
 }

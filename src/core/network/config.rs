@@ -27,7 +27,7 @@ impl Delay {
 
     /// This delay, with another distribution for one leg.
     #[cfg(test)]
-    pub fn with(mut self, leg: Leg, dist: Dist) -> Delay {
+    pub fn with_leg(mut self, leg: Leg, dist: Dist) -> Delay {
         self.legs[leg.index()] = dist;
         self
     }
@@ -87,7 +87,7 @@ impl EndpointSet {
     }
 
     /// Whether the set names a node or its region.
-    pub(crate) fn has_node(&self, node: NodeId, region: u32) -> bool {
+    pub(crate) fn contains_node(&self, node: NodeId, region: u32) -> bool {
         self.nodes.contains(&node) || self.regions.contains(&region)
     }
 
@@ -170,25 +170,25 @@ pub struct Connections {
 
 impl Connections {
     /// Linux's least and greatest retransmission timeout, `TCP_RTO_MIN` and `TCP_RTO_MAX`.
-    pub(crate) const WAITS: [Span; 2] = [Span::from_ms(200), Span::from_secs(120)];
+    pub(crate) const RTO_BOUNDS: [Span; 2] = [Span::from_ms(200), Span::from_secs(120)];
     /// A longer round trip counts as this one, because the mean of a heavy-tailed delay may be infinite.
-    pub(crate) const ROUND_TRIP_MAX: Span = Span::from_secs(2);
+    pub(crate) const MAX_ROUND_TRIP: Span = Span::from_secs(2);
 
     /// The time until a connection that has stalled for so long retransmits, or is given up. Each wait doubles the stall.
-    pub(crate) fn next_wait(self, stalled_for: Span, round_trip: Span) -> Span {
+    pub(crate) fn next_retransmit_delay(self, stalled_for: Span, round_trip: Span) -> Span {
         self.timeout(stalled_for, round_trip).min(Span(self.give_up_after.0.saturating_sub(stalled_for.0)))
     }
 
     /// How long after the heal a connection may still be stalled, if it has been for at most so long.
-    pub fn longest_wait(self, stalled_for: Span) -> Span {
+    pub fn max_recovery_delay(self, stalled_for: Span) -> Span {
         // What has waited behind a lost packet follows it a round trip later.
-        let rest = if self.recovers_losses { Connections::ROUND_TRIP_MAX } else { Span::ZERO };
-        self.timeout(stalled_for, Connections::ROUND_TRIP_MAX).min(self.give_up_after) + rest
+        let rest = if self.recovers_losses { Connections::MAX_ROUND_TRIP } else { Span::ZERO };
+        self.timeout(stalled_for, Connections::MAX_ROUND_TRIP).min(self.give_up_after) + rest
     }
 
     fn timeout(self, stalled_for: Span, round_trip: Span) -> Span {
-        let first = Connections::WAITS[0] + if self.adds_round_trip { round_trip } else { Span::ZERO };
-        stalled_for.clamp(first, Connections::WAITS[1])
+        let first = Connections::RTO_BOUNDS[0] + if self.adds_round_trip { round_trip } else { Span::ZERO };
+        stalled_for.clamp(first, Connections::RTO_BOUNDS[1])
     }
 }
 
@@ -385,7 +385,7 @@ mod tests {
             ),
             (linked(LinkRule { loss: Some(-0.1), ..link.clone() }), "link 0, loss: -0.1 is not a fraction from 0 to 1"),
             (
-                Config { client: Some(Delay::same(Dist::Constant(1)).with(Leg::Hint, backwards)), ..good.clone() },
+                Config { client: Some(Delay::same(Dist::Constant(1)).with_leg(Leg::Hint, backwards)), ..good.clone() },
                 "client, hint: min is 2, above max, which is 1",
             ),
         ];

@@ -4,8 +4,8 @@ use smallvec::SmallVec;
 
 use super::Network;
 use super::leg::Leg;
-use super::links::PathTerms;
-use super::map::sum_of_draws;
+use super::links::PathProperties;
+use super::map::sample_sum;
 use crate::kernel::dist::{Dist, Sampler};
 use crate::kernel::ids::{Endpoint, GroupId};
 
@@ -31,7 +31,7 @@ impl DelaySampler {
     /// A delay in nanoseconds from 64 random bits.
     #[inline]
     pub fn sample(&self, bits: u64) -> u64 {
-        sum_of_draws(self.0.iter(), bits)
+        sample_sum(self.0.iter(), bits)
     }
 
     /// Whether every delay is zero.
@@ -44,7 +44,7 @@ impl Network {
     /// The path between two endpoints; `group` is that of the client. The path of a node to itself is that to another
     /// node in its rack.
     pub fn path(&self, from: Endpoint, to: Endpoint, group: GroupId) -> Path {
-        Path { hops: self.terms_of(from, to, group).hops.iter().map(|&hop| self.map.first_like(hop)).collect() }
+        Path { hops: self.terms_of(from, to, group).hops.iter().map(|&hop| self.map.canonical_hop(hop)).collect() }
     }
 
     /// The loss of the path between two endpoints.
@@ -57,9 +57,9 @@ impl Network {
         DelaySampler(self.map.samplers(&way.hops, leg).cloned().collect())
     }
 
-    fn terms_of(&self, from: Endpoint, to: Endpoint, group: GroupId) -> PathTerms<'_> {
+    fn terms_of(&self, from: Endpoint, to: Endpoint, group: GroupId) -> PathProperties<'_> {
         let (from, to) = self.spots(from, to, group);
-        PathTerms::of(&self.map, &self.overrides, from, to)
+        PathProperties::resolve(&self.map, &self.overrides, from, to)
     }
 }
 

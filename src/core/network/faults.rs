@@ -13,7 +13,7 @@ use crate::kernel::sampler::Sampler;
 use crate::kernel::time::{SimTime, Span};
 
 use super::config::EndpointSet;
-use super::map::{Map, Spots};
+use super::map::{LocationSet, PathTable};
 
 /// A fault, numbered from 0 by the caller that injects it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -83,20 +83,20 @@ enum Directions {
     /// The group of each spot, from 1; 0 for none.
     Between(Vec<u16>),
     OneWay {
-        from: Spots,
-        to: Spots,
+        from: LocationSet,
+        to: LocationSet,
     },
 }
 
 impl Directions {
-    fn new(map: &Map, spec: &CutSpec) -> Directions {
+    fn new(map: &PathTable, spec: &CutSpec) -> Directions {
         match spec {
-            CutSpec::OneWay { from, to } => Directions::OneWay { from: map.spots(from), to: map.spots(to) },
+            CutSpec::OneWay { from, to } => Directions::OneWay { from: map.locations(from), to: map.locations(to) },
             CutSpec::Between(groups) => {
-                let mut group_of = vec![0; map.spot_count()];
+                let mut group_of = vec![0; map.location_count()];
                 for (number, group) in groups.iter().enumerate() {
-                    let members = map.spots(group);
-                    for spot in (0..group_of.len()).filter(|spot| members.has(*spot as u32)) {
+                    let members = map.locations(group);
+                    for spot in (0..group_of.len()).filter(|spot| members.contains(*spot as u32)) {
                         assert!(group_of[spot] == 0, "an end is in one group of a cut at most");
                         group_of[spot] = number as u16 + 1;
                     }
@@ -109,8 +109,8 @@ impl Directions {
     fn affect(&self, from: u32, to: u32) -> bool {
         match self {
             Directions::OneWay { from: senders, to: receivers } => {
-                let back = mutant::is(Mutant::CUTS_BOTH_DIRECTIONS) && senders.has(to) && receivers.has(from);
-                back || senders.has(from) && receivers.has(to)
+                let back = mutant::is(Mutant::CUTS_BOTH_DIRECTIONS) && senders.contains(to) && receivers.contains(from);
+                back || senders.contains(from) && receivers.contains(to)
             }
             Directions::Between(group_of) => {
                 let (from, to) = (group_of[from as usize], group_of[to as usize]);
@@ -171,12 +171,12 @@ pub(super) struct NetworkFaults {
 }
 
 impl NetworkFaults {
-    pub fn cut(&mut self, map: &Map, id: FaultId, spec: &CutSpec) {
+    pub fn add_cut(&mut self, map: &PathTable, id: FaultId, spec: &CutSpec) {
         let directions = Directions::new(map, spec);
         self.cuts.push(Cut { id, directions, ended_at: SimTime::MAX, forgotten_after: SimTime::MAX });
     }
 
-    pub fn degrade(&mut self, map: &Map, id: FaultId, spec: &CutSpec, degrade: Degrade) {
+    pub fn add_link_fault(&mut self, map: &PathTable, id: FaultId, spec: &CutSpec, degrade: Degrade) {
         assert!(
             (0.0..=1.0).contains(&degrade.loss)
                 && (0.0..=1.0).contains(&degrade.duplicate)
@@ -188,7 +188,7 @@ impl NetworkFaults {
         self.links.push(LinkFault { id, directions: Directions::new(map, spec), degrade, extra });
     }
 
-    pub fn slow(&mut self, node_count: usize, id: FaultId, nodes: &[NodeId], factor: f64) {
+    pub fn add_slow_nodes(&mut self, node_count: usize, id: FaultId, nodes: &[NodeId], factor: f64) {
         assert!(factor >= 0.0 && factor.is_finite(), "a slow node's delays are multiplied by a number: {factor}");
         let mut is_slow = vec![false; node_count];
         for node in nodes {
@@ -257,12 +257,12 @@ impl NetworkFaults {
     ///
     /// The losses combine: the path's own comes first, and each fault takes its share of the rest. So a higher loss
     /// drops the same messages and additional ones.
-    pub fn loses(&mut self, base_chance: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
+    pub fn should_drop(&mut self, base_chance: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
         self.claims(base_chance, draw, from, to, |degrade| degrade.loss)
     }
 
-    /// Whether a message arrives twice; as [`NetworkFaults::loses`].
-    pub fn doubles(&mut self, base_chance: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
+    /// Whether a message arrives twice; as [`NetworkFaults::should_drop`].
+    pub fn should_duplicate(&mut self, base_chance: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
         self.claims(base_chance, draw, from, to, |degrade| degrade.duplicate)
     }
 

@@ -6,15 +6,15 @@
 use std::slice;
 
 use super::config::Config;
-use super::map::{Map, Spots};
-use super::topology::is_wire;
-use crate::kernel::sampler::Samplers;
+use super::map::{LocationSet, PathTable};
+use super::topology::is_region_link;
+use crate::kernel::sampler::SamplerCache;
 
 /// One direction of a link.
 #[derive(Clone, Debug)]
-pub(super) struct Override {
-    from: Spots,
-    to: Spots,
+pub(super) struct LinkOverride {
+    from: LocationSet,
+    to: LocationSet,
     delay: Option<u16>,
     loss: Option<f64>,
     duplicate: Option<f64>,
@@ -23,18 +23,18 @@ pub(super) struct Override {
 }
 
 /// Compiles the links of a configuration that are not wires, in their order.
-pub(super) fn overrides(config: &Config, map: &mut Map, shared: &Samplers) -> Vec<Override> {
+pub(super) fn compile_overrides(config: &Config, map: &mut PathTable, shared: &SamplerCache) -> Vec<LinkOverride> {
     let mut overrides = Vec::new();
-    for rule in config.links.iter().filter(|rule| !is_wire(rule)) {
+    for rule in config.links.iter().filter(|rule| !is_region_link(rule)) {
         let delay = rule.delay.as_ref().map(|delay| map.add_delay(delay, shared));
         let mut lay = |from, to| {
             let pipe = rule.bandwidth.map(|bandwidth| {
                 map.pipes.push(bandwidth);
                 map.pipes.len() as u32 - 1
             });
-            overrides.push(Override {
-                from: map.spots(from),
-                to: map.spots(to),
+            overrides.push(LinkOverride {
+                from: map.locations(from),
+                to: map.locations(to),
                 delay,
                 loss: rule.loss,
                 duplicate: rule.duplicate,
@@ -52,7 +52,7 @@ pub(super) fn overrides(config: &Config, map: &mut Map, shared: &Samplers) -> Ve
 
 /// Delays, losses and bandwidth between two spots, without faults.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct PathTerms<'a> {
+pub(super) struct PathProperties<'a> {
     pub hops: &'a [u16],
     pub loss: f64,
     pub duplicate: f64,
@@ -61,19 +61,19 @@ pub(super) struct PathTerms<'a> {
     pub fifo: bool,
 }
 
-impl<'a> PathTerms<'a> {
+impl<'a> PathProperties<'a> {
     #[inline(always)]
-    pub fn of(map: &'a Map, overrides: &'a [Override], from: u32, to: u32) -> PathTerms<'a> {
-        let class = map.class(from, to);
-        let general = map.terms(class);
-        let mut terms = PathTerms {
+    pub fn resolve(map: &'a PathTable, overrides: &'a [LinkOverride], from: u32, to: u32) -> PathProperties<'a> {
+        let class = map.path_class(from, to);
+        let general = map.properties(class);
+        let mut terms = PathProperties {
             hops: map.hops(class),
             loss: general.loss,
             duplicate: general.duplicate,
             pipes: &general.pipes,
             fifo: general.fifo,
         };
-        for link in overrides.iter().filter(|link| link.from.has(from) && link.to.has(to)) {
+        for link in overrides.iter().filter(|link| link.from.contains(from) && link.to.contains(to)) {
             terms.hops = link.delay.as_ref().map_or(terms.hops, slice::from_ref);
             terms.pipes = link.pipe.as_ref().map_or(terms.pipes, slice::from_ref);
             terms.loss = link.loss.unwrap_or(terms.loss);

@@ -99,7 +99,7 @@ fn a_message_arrives_after_its_delay_and_is_counted() {
     assert!(network.passes_at_delivery(ms(12), ms(10), (node(0), node(1), NOBODY), Leg::WriteRequest));
     assert_eq!(network.send(ms(10), &write(0, 0, 7)), MessageFate::Deliver(ms(10)), "a node reaches itself at once");
     let counts = network.totals().leg(Leg::WriteRequest);
-    assert_eq!((counts.messages, counts.bytes, counts.to_itself, counts.lost()), (1, 1_000, 1, 0));
+    assert_eq!((counts.messages, counts.bytes, counts.loopback, counts.lost()), (1, 1_000, 1, 0));
     assert_eq!(network.totals().class(TrafficClass::Foreground).messages, 1);
     assert_eq!(network.totals().class(TrafficClass::Gossip).messages, 0);
 }
@@ -181,7 +181,7 @@ fn the_parts_of_a_route_are_drawn_independently() {
 #[test]
 fn each_leg_may_have_a_delay_of_its_own() {
     let mut config = Config::simple(2, Dist::Constant(MS));
-    config.within_region = constant(1).with(Leg::WriteRequest, Dist::Constant(20 * MS));
+    config.within_region = constant(1).with_leg(Leg::WriteRequest, Dist::Constant(20 * MS));
     let mut network = Network::new(&config, 1);
     assert_eq!(network.send(SimTime::ZERO, &write(0, 1, 1)), MessageFate::Deliver(ms(20)));
     for leg in Leg::ALL.into_iter().filter(|leg| *leg != Leg::WriteRequest) {
@@ -304,7 +304,7 @@ fn no_copy_is_unaccounted_for() {
         delivered += u64::from(network.passes_at_delivery(at, sent_at, (from, to, NOBODY), leg));
     }
     let counts = network.totals().all();
-    assert_eq!(counts.messages + counts.to_itself, 10_000);
+    assert_eq!(counts.messages + counts.loopback, 10_000);
     assert_eq!(counts.messages + counts.duplicated, delivered + counts.lost());
     assert!(delivered <= copies && counts.lost_by_cut > 0 && counts.lost_by_chance > 0 && counts.duplicated > 0);
     assert!(network.hits(FaultId(0)) == counts.lost_by_cut && network.hits(FaultId(1)) > 0);

@@ -47,11 +47,11 @@ pub enum Edge {
 
 /// The settings of the connection between two regions, or within one.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Wire {
+pub(super) struct RegionLink {
     /// Number of the delay; `None` if the regions are not connected directly.
     pub delay: Option<usize>,
     /// Whether the delay comes from a link.
-    pub linked: bool,
+    pub has_explicit_delay: bool,
     pub loss: Option<f64>,
     pub duplicate: Option<f64>,
     pub bandwidth: Option<f64>,
@@ -67,15 +67,15 @@ pub struct Topology {
     /// Of each delay over all legs, in nanoseconds.
     means: Vec<u64>,
     regions: usize,
-    wires: Vec<Wire>,
+    wires: Vec<RegionLink>,
     /// The regions on the route of each ordered pair, both ends included; empty if there is no route.
     routes: Vec<Vec<u32>>,
 }
 
 /// Numbers of the general delays in [`Topology::delays`].
-pub(super) const WITHIN_REGION: usize = 0;
-pub(super) const WITHIN_RACK: usize = 1;
-pub(super) const CLIENT: usize = 2;
+pub(super) const WITHIN_REGION_DELAY: usize = 0;
+pub(super) const WITHIN_RACK_DELAY: usize = 1;
+pub(super) const CLIENT_DELAY: usize = 2;
 
 impl Topology {
     /// Builds the graph of a configuration and finds the shortest routes.
@@ -124,13 +124,13 @@ impl Topology {
         all.filter(|&(from, to)| self.route(from, to).is_empty()).collect()
     }
 
-    pub(super) fn wire(&self, from: u32, to: u32) -> &Wire {
+    pub(super) fn region_link(&self, from: u32, to: u32) -> &RegionLink {
         &self.wires[from as usize * self.regions + to as usize]
     }
 
     /// The mean time from one region to another in nanoseconds.
     pub fn mean_ns(&self, from: u32, to: u32) -> u64 {
-        let wires = self.route(from, to).windows(2).map(|pair| self.wire(pair[0], pair[1]));
+        let wires = self.route(from, to).windows(2).map(|pair| self.region_link(pair[0], pair[1]));
         wires.filter_map(|wire| Some(self.means[wire.delay?])).sum()
     }
 
@@ -142,21 +142,22 @@ impl Topology {
         let racks = BTreeSet::from_iter(config.nodes.iter().map(|place| (place.region, place.rack)));
         let mut all = Vec::new();
         if racks.len() > regions.len() {
-            all.push(quantiles[WITHIN_REGION]);
+            all.push(quantiles[WITHIN_REGION_DELAY]);
         }
         if config.nodes.len() > racks.len() {
-            all.push(quantiles[WITHIN_RACK]);
+            all.push(quantiles[WITHIN_RACK_DELAY]);
         }
         for &from in &regions {
-            all.extend(self.wire(from, from).delay.map(|delay| quantiles[delay]));
+            all.extend(self.region_link(from, from).delay.map(|delay| quantiles[delay]));
             for &to in &regions {
-                let wires = self.route(from, to).windows(2).filter_map(|pair| self.wire(pair[0], pair[1]).delay);
+                let wires = self.route(from, to).windows(2).filter_map(|pair| self.region_link(pair[0], pair[1]).delay);
                 all.push(wires.map(|delay| quantiles[delay]).sum());
             }
         }
         let has_nodes =
             |end: &EndpointSet| !end.nodes.is_empty() || end.regions.iter().any(|region| regions.contains(region));
-        let links = config.links.iter().filter(|link| !is_wire(link) && has_nodes(&link.from) && has_nodes(&link.to));
+        let links =
+            config.links.iter().filter(|link| !is_region_link(link) && has_nodes(&link.from) && has_nodes(&link.to));
         links
             .filter_map(|link| link.delay.as_ref())
             .map(|delay| slowest_leg_between_nodes(quantile, delay))
@@ -168,7 +169,7 @@ impl Topology {
     pub fn detours(&self) -> Vec<[u32; 3]> {
         let regions = 0..self.regions as u32;
         let pairs = regions.clone().flat_map(|from| regions.clone().map(move |to| (from, to)));
-        let linked = pairs.filter(|&(from, to)| from != to && self.wire(from, to).linked);
+        let linked = pairs.filter(|&(from, to)| from != to && self.region_link(from, to).has_explicit_delay);
         let shorter = |(from, to)| {
             let others = regions.clone().filter(|over| *over != from && *over != to);
             let (time, over) = others.map(|over| (self.mean_ns(from, over) + self.mean_ns(over, to), over)).min()?;
@@ -187,7 +188,7 @@ impl Topology {
             for from in 0..regions {
                 routes[(from * regions + to) as usize] = if from == to {
                     vec![from]
-                } else if self.wire(from, to).delay.is_some() {
+                } else if self.region_link(from, to).delay.is_some() {
                     vec![from, to]
                 } else {
                     self.cheapest(from, to, costs.get_or_insert_with(|| self.costs_to(to)))
@@ -285,20 +286,20 @@ fn add_members(config: &Config, graph: &mut Graph<Vertex, Edge>) {
 }
 
 /// The table of wires: the general settings, overridden by the links between whole regions in their order.
-fn wires(config: &Config, delays: &mut Vec<Delay>) -> Vec<Wire> {
+fn wires(config: &Config, delays: &mut Vec<Delay>) -> Vec<RegionLink> {
     let regions = config.regions as usize;
     let between = config.between_regions.as_ref().map(|delay| add(delays, delay));
-    let mut wires = vec![Wire { delay: between, ..Wire::default() }; regions * regions];
+    let mut wires = vec![RegionLink { delay: between, ..RegionLink::default() }; regions * regions];
     for region in 0..regions {
         wires[region * regions + region].delay = None;
     }
-    for rule in config.links.iter().filter(|rule| is_wire(rule)) {
+    for rule in config.links.iter().filter(|rule| is_region_link(rule)) {
         let delay = rule.delay.as_ref().map(|delay| add(delays, delay));
         let mut lay = |from: &EndpointSet, to: &EndpointSet| {
             for &from in &from.regions {
                 for &to in &to.regions {
                     let wire = &mut wires[from as usize * regions + to as usize];
-                    wire.linked |= delay.is_some();
+                    wire.has_explicit_delay |= delay.is_some();
                     wire.delay = delay.or(wire.delay);
                     wire.loss = rule.loss.or(wire.loss);
                     wire.duplicate = rule.duplicate.or(wire.duplicate);
@@ -316,7 +317,7 @@ fn wires(config: &Config, delays: &mut Vec<Delay>) -> Vec<Wire> {
 }
 
 /// Whether a link is a wire of the map: both its ends are whole regions.
-pub(super) fn is_wire(rule: &LinkRule) -> bool {
+pub(super) fn is_region_link(rule: &LinkRule) -> bool {
     rule.from.is_regional() && rule.to.is_regional()
 }
 

@@ -41,7 +41,7 @@ use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::message::{HEADER_BYTES, KEY_BYTES};
 use crate::node::outputs::BackgroundTimer;
-use crate::protocol::node_event::{NodeEvent, QuietWork};
+use crate::protocol::node_event::{NodeEvent, TraceDetail};
 use crate::ring::Ring;
 
 use exchange::Exchange;
@@ -52,7 +52,7 @@ pub use timers::PEER_TIMEOUT;
 pub use message::ExchangeMessage;
 pub use ownership::OwnedRanges;
 pub use ranges::merkle_tree;
-pub use repairs::Order;
+pub use repairs::RepairRequest;
 
 /// The maximum number of concurrent exchanges begun by peers. Further exchanges are declined, unless they belong to a
 /// repair.
@@ -71,7 +71,7 @@ pub(crate) struct Exchanges {
     rounds: u32,
     /// The earliest time at which the throttle, which all exchanges of the node share, allows the next batch.
     free_at: SimTime,
-    repairs: repairs::Repairs,
+    repairs: repairs::RepairQueue,
 }
 
 /// Which of the two nodes of an exchange has begun it.
@@ -89,7 +89,7 @@ impl Exchanges {
             return;
         }
         let placement = cx.placement();
-        let mut owned = ownership::owned(cx, &placement)[cx.id.index()].clone();
+        let mut owned = ownership::owned_ranges(cx, &placement)[cx.id.index()].clone();
         if !self.exchanges.is_empty() {
             owned.retain(|&range| !self.is_comparing(range));
         }
@@ -109,8 +109,8 @@ impl Exchanges {
         let mut roots = Vec::with_capacity(shared.len());
         let all_roots = cx.disk.roots(cx.shared);
         for range in shared {
-            ranges::each_segment(ring, range, |segment| keys += cx.shared.keys.keys_of(segment).len() as u64);
-            roots.push(RangeRoot { is_ordered: is_repair, ..ranges::root_in(all_roots, ring, range) });
+            ranges::for_each_segment(ring, range, |segment| keys += cx.shared.keys.keys_of(segment).len() as u64);
+            roots.push(RangeRoot { is_full_repair: is_repair, ..ranges::range_root(all_roots, ring, range) });
         }
         cx.stats.exchanges += 1;
         // The baseline for the statistics: without Merkle trees, every key and the hash of its versions would be sent.
@@ -124,11 +124,11 @@ impl Exchanges {
     /// Handles the opening message of an exchange: compares the peer's roots with this node's, and descends into the
     /// trees whose roots differ.
     fn on_roots(&mut self, cx: &mut Context, from: NodeId, op: OpId, roots: &[RangeRoot]) {
-        let answered = self.exchanges.values().filter(|exchange| !exchange.is_begun_here).count();
+        let answered = self.exchanges.values().filter(|exchange| !exchange.is_initiator).count();
         // Two nodes that begin an exchange with each other simultaneously would send everything twice, so only the
         // exchange begun by the node with the smaller id continues.
         let has_crossed = self.has_begun_with(from) && cx.id < from;
-        let is_repair = roots.iter().any(|root| root.is_ordered);
+        let is_repair = roots.iter().any(|root| root.is_full_repair);
         let number = self.open_exchange(cx, op, from, Initiator::Peer, is_repair);
         if !is_repair && (answered >= ANSWERED_MAX || has_crossed) {
             self.end(cx, number);
@@ -142,7 +142,7 @@ impl Exchanges {
             if !ring.is_range_end(range) {
                 continue;
             }
-            let mine = ranges::root_in(cx.disk.roots(cx.shared), &ring, range);
+            let mine = ranges::range_root(cx.disk.roots(cx.shared), &ring, range);
             let differs = mine.segments == theirs.segments && mine.root != theirs.root;
             let is_shared = || ring.holds(cx.id, range) && ring.holds(from, range);
             if differs && is_shared() && (is_repair || !self.is_comparing(range)) {
@@ -162,7 +162,7 @@ impl Exchanges {
             return;
         }
         let exchange = self.get_mut(number).expect("the caller found it");
-        if level < ranges::depth(cx) {
+        if level < ranges::tree_depth(cx) {
             let message = exchange.descend(step, level, differing);
             exchange.send(cx, message);
             return;
@@ -175,7 +175,7 @@ impl Exchanges {
 
     /// Compares the peer's hashes of one tree level with this node's, and descends into the children that differ.
     fn on_children(&mut self, cx: &mut Context, number: u32, step: u32, level: u32, branches: &[Branches]) {
-        if !self.exchanges[&number].awaits(step) {
+        if !self.exchanges[&number].is_awaiting_step(step) {
             return;
         }
         self.build_trees(cx, number, branches.iter().map(|branch| branch.range));
@@ -183,7 +183,7 @@ impl Exchanges {
         let mut hashes = 0;
         for theirs in branches {
             // A range has no tree if `build_trees` has skipped it.
-            if let Some(nodes) = self.exchanges[&number].differing(level, theirs) {
+            if let Some(nodes) = self.exchanges[&number].differing_children(level, theirs) {
                 hashes += theirs.hashes.len() as u64;
                 if !nodes.is_empty() {
                     differing.push((theirs.range, nodes));
@@ -191,13 +191,13 @@ impl Exchanges {
             }
         }
         cx.stats.hashes += hashes;
-        cx.out.record_quiet_work(QuietWork::HashesCompared { with: self.exchanges[&number].peer, hashes });
+        cx.out.record_trace_detail(TraceDetail::HashesCompared { with: self.exchanges[&number].peer, hashes });
         self.descend(cx, number, step + 1, level + 1, differing);
     }
 
     /// Compares the peer's key lists of the differing leaves with this node's, and starts to send the keys that differ.
     fn on_leaves(&mut self, cx: &mut Context, number: u32, step: u32, leaves: &[LeafKeys]) {
-        if self.exchanges[&number].awaits(step) {
+        if self.exchanges[&number].is_awaiting_step(step) {
             self.build_trees(cx, number, leaves.iter().map(|leaf| leaf.range));
             self.get_mut(number).expect("the caller found it").compare_leaves(leaves);
             self.send_keys(cx, number);
@@ -211,7 +211,7 @@ impl Exchanges {
         if let Some(number) = found {
             let exchange = self.get_mut(number).expect("it was found just now");
             exchange.last_heard_at = cx.now;
-            exchange.has_answer = true;
+            exchange.peer_responded = true;
         }
         match (message, found) {
             (ExchangeMessage::Roots(roots), None) => self.on_roots(cx, from, op, &roots),
@@ -252,7 +252,7 @@ impl Exchanges {
     /// Takes a snapshot of the Merkle tree of a differing range, and claims the range for the exchange.
     fn add_tree(&mut self, cx: &mut Context, ring: &Ring, number: u32, range: SegmentId) {
         let exchange = self.get_mut(number).expect("the caller found it");
-        exchange.trees.insert(range, ranges::tree_of(cx, ring, range));
+        exchange.trees.insert(range, ranges::build_tree(cx, ring, range));
         exchange.ranges.insert(range);
     }
 
@@ -289,8 +289,8 @@ impl Exchanges {
     /// Removes an exchange. If a repair at this node began the exchange, that repair continues.
     fn remove(&mut self, cx: &mut Context, number: u32, is_complete: bool) -> Exchange {
         let exchange = self.exchanges.remove(&number).expect("the caller found it");
-        if exchange.is_repair && exchange.is_begun_here {
-            self.repairs.on_exchange_over(cx, exchange.peer, is_complete);
+        if exchange.is_repair && exchange.is_initiator {
+            self.repairs.on_exchange_finished(cx, exchange.peer, is_complete);
         }
         exchange
     }
@@ -321,6 +321,6 @@ impl Exchanges {
     }
 
     fn has_begun_with(&self, peer: NodeId) -> bool {
-        self.exchanges.values().any(|exchange| exchange.is_begun_here && exchange.peer == peer)
+        self.exchanges.values().any(|exchange| exchange.is_initiator && exchange.peer == peer)
     }
 }

@@ -28,7 +28,7 @@ pub(crate) struct Context<'a> {
 
 /// The periodic tasks of a node. Their numbers key random draws, so a changed number changes every run.
 #[derive(Clone, Copy)]
-pub(crate) enum Periodic {
+pub(crate) enum PeriodicTask {
     HintScan = 1,
     Heartbeat = 2,
     Gossip = 3,
@@ -42,7 +42,7 @@ pub(crate) enum Periodic {
 impl Context<'_> {
     /// The delay before the first round of a periodic task, above 0 and at most `period`. It is drawn for each node,
     /// incarnation and task, so that nodes do not run their rounds in step.
-    pub fn initial_offset(&self, task: Periodic, period: Span) -> Span {
+    pub fn initial_offset(&self, task: PeriodicTask, period: Span) -> Span {
         let bits =
             self.shared.draws.bits(Purpose::Phase, u64::from(self.id.0), tag(task as u8, self.disk.incarnation, 0));
         Span(((u128::from(bits) * u128::from(period.0)) >> 64) as u64 + 1)
@@ -63,13 +63,13 @@ impl Context<'_> {
     }
 
     /// Whether this node is a coordinator inside a client library, and not a storage node (Dynamo §6.4).
-    pub fn is_within_client(&self) -> bool {
+    pub fn is_client_coordinator(&self) -> bool {
         self.id.index() >= self.shared.config.capacity.len()
     }
 
     /// Adds one to the `passed_over` count of each suspected node among the first `n` of the preference list.
     #[inline]
-    pub fn count_passed_over(&mut self, list: &[NodeId], n: u8) {
+    pub fn count_skipped_owners(&mut self, list: &[NodeId], n: u8) {
         if !self.memory.detector.is_quiescent() {
             for &node in list.iter().take(usize::from(n)) {
                 if !self.trusts(node) {
@@ -80,7 +80,7 @@ impl Context<'_> {
     }
 
     /// Whether storage neither takes time nor fails, so that no job has to go through its queue.
-    pub fn stores_at_once(&self) -> bool {
+    pub fn has_instant_storage(&self) -> bool {
         self.shared.instant_storage && self.hardware.disk_error.is_none()
     }
 
@@ -93,13 +93,14 @@ impl Context<'_> {
     /// The nodes that are about to own `segment`, except joining nodes that have been silent for too long.
     pub fn pending_replicas(&self, placement: &Placement, segment: SegmentId) -> SmallVec<[NodeId; 2]> {
         let Some(gaining) = placement.gaining.get(&segment) else { return SmallVec::new() };
-        let is_forgotten =
-            |node| !placement.ring.is_member(node) && self.memory.has_forgotten(&self.shared.config, self.now, node);
+        let is_forgotten = |node| {
+            !placement.ring.is_member(node) && self.memory.has_given_up_on_joiner(&self.shared.config, self.now, node)
+        };
         gaining.iter().copied().filter(|&node| !is_forgotten(node)).collect()
     }
 
     /// The time on this node's clock, including its skew, in nanoseconds.
-    pub fn clock_reading(&self) -> u64 {
+    pub fn local_clock_ns(&self) -> u64 {
         self.now.0.saturating_add_signed(self.hardware.skew)
     }
 

@@ -5,14 +5,14 @@ use std::rc::Rc;
 use crate::kernel::ids::KeyId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::SimTime;
-use crate::kernel::weights::Weights;
-use crate::node::machines::Machines;
+use crate::kernel::weights::KeyWeights;
+use crate::node::machines::StateMachines;
 use crate::node::members::detector::Detector;
 use crate::node::shared::Shared;
 use crate::node::{Memory, Node};
 use crate::protocol::disk::DiskFate;
 use crate::ring::View;
-use crate::store::{InitialValues, Share, Table};
+use crate::store::{InitialValues, NodeInitialValues, Table};
 use crate::version::{ClockScope, Siblings, Version};
 
 impl Node {
@@ -22,20 +22,20 @@ impl Node {
     }
 
     /// Gives the node its share of the initial values, which has `keys` keys.
-    pub(crate) fn begin_with(&mut self, values: &Rc<InitialValues>, keys: u32) {
-        self.disk.table = Table::with_initial(Share { values: Rc::clone(values), node: self.id }, keys);
+    pub(crate) fn set_initial_values(&mut self, values: &Rc<InitialValues>, keys: u32) {
+        self.disk.table = Table::with_initial(NodeInitialValues { values: Rc::clone(values), node: self.id }, keys);
     }
 
     /// Makes the node's hints count as those of a sample with these keys.
-    pub(crate) fn weigh_hints(&mut self, keys: &Weights) {
-        self.disk.hints.weigh(keys);
+    pub(crate) fn set_hint_weights(&mut self, keys: &KeyWeights) {
+        self.disk.hints.set_weights(keys);
     }
 
     /// Stores a version without any event, as data that existed before the run began.
     #[inline]
     pub fn preload(&mut self, shared: &Shared, key: KeyId, version: &Version) {
         let change = self.disk.table.apply(key, version, self.disk.scheme, ClockScope::Write);
-        self.disk.change_root(shared, key, change.old, change.new);
+        self.disk.update_root(shared, key, change.old, change.new);
     }
 
     /// Crashes the node's process. Its memory is lost, and `fate` says how much of the disk survives. Returns the
@@ -64,20 +64,20 @@ impl Node {
         if undone > 0 {
             // Other nodes may hold writes that this node coordinated and has now lost. If it kept counting under the
             // same actor id, it would give their clocks to different values, which no replica could distinguish.
-            self.disk.new_actor(shared);
+            self.disk.renew_actor_id(shared);
         }
         self.disk.unflushed.clear();
         self.hardware.cpu_free_at = SimTime::ZERO;
         self.disk.incarnation += 1;
         self.memory = Memory::new(shared, self.disk.incarnation);
         let peers = self.machines.gossip.peers.take();
-        self.machines = Machines::new(self.disk.incarnation);
+        self.machines = StateMachines::new(self.disk.incarnation);
         self.machines.gossip.peers = peers;
         if !mutant::is(Mutant::RESETS_INCARNATION) {
-            self.memory.detector = Detector::after(self.id, self.disk.denied);
+            self.memory.detector = Detector::new(self.id, self.disk.refuted_incarnation);
         }
         if mutant::is(Mutant::RESTARTS_WITH_INITIAL_VIEW) {
-            self.disk.view = View::below(shared.changes.initial());
+            self.disk.view = View::below(shared.changes.initial_count());
         }
         hints_lost
     }
@@ -85,7 +85,7 @@ impl Node {
     /// Erases all data on the node's disk. Returns the number of hints that were lost.
     pub fn wipe(&mut self, shared: &mut Shared) -> u64 {
         let hints = self.disk.hints.len();
-        self.stats.hints_lost += self.disk.hints.real_len();
+        self.stats.hints_lost += self.disk.hints.weighted_len();
         self.stats.hints_held = 0;
         self.stats.hints_bytes = 0;
         self.disk.table.clear();
@@ -94,9 +94,9 @@ impl Node {
         self.disk.unflushed.clear();
         self.disk.buffered.clear();
         self.disk.tombstones.clear();
-        self.disk.issued.clear();
+        self.disk.issued_counters.clear();
         self.disk.last_stamp = 0;
-        self.disk.new_actor(shared);
+        self.disk.renew_actor_id(shared);
         hints
     }
 
@@ -105,15 +105,15 @@ impl Node {
     pub fn wipe_keys(&mut self, shared: &mut Shared, keys: &[KeyId]) {
         for &key in keys {
             if shared.config.versioning.new_id_after_wipe {
-                self.disk.keep_only(shared, key, Siblings::new());
+                self.disk.retain_versions(shared, key, Siblings::new());
             } else {
                 // The node also forgets its counters, and will use the same dots again.
                 self.disk.set_key(shared, key, Siblings::new());
-                self.disk.issued.remove(&key);
+                self.disk.issued_counters.remove(&key);
             }
             self.disk.unflushed.remove(&key);
             self.disk.buffered.remove(&key);
         }
-        self.disk.new_actor(shared);
+        self.disk.renew_actor_id(shared);
     }
 }

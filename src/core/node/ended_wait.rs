@@ -9,7 +9,7 @@ use crate::protocol::operation::RequestId;
 
 /// A wait inside a node that ends when a timer fires.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct EndedWait {
+pub(crate) struct CompletedWait {
     pub op: OpId,
     pub attempt: u16,
     pub kind: WaitKind,
@@ -40,16 +40,16 @@ impl BackgroundTimer {
 impl Node {
     /// Returns the wait that `input` will end. Call this before the node handles the input.
     #[inline]
-    pub(crate) fn wait_ended_by(&mut self, input: &Input) -> Option<EndedWait> {
+    pub(crate) fn wait_completed_by(&mut self, input: &Input) -> Option<CompletedWait> {
         match *input {
             Input::Wake(BackgroundTimer::Storage(slot)) => {
                 let (job, _) = self.memory.storage.in_service(slot);
                 let kind = WaitKind::Disk(self.memory.storage.access_times(slot));
-                Some(EndedWait { op: job.op, attempt: job.attempt, kind })
+                Some(CompletedWait { op: job.op, attempt: job.attempt, kind })
             }
             Input::Wake(BackgroundTimer::NextRequest) => {
                 let (queued_at, header) = self.memory.admission.oldest_waiting()?;
-                Some(EndedWait { op: header.op, attempt: header.attempt, kind: WaitKind::Admission { queued_at } })
+                Some(CompletedWait { op: header.op, attempt: header.attempt, kind: WaitKind::Admission { queued_at } })
             }
             Input::Wake(timer) => self.timer_wait(timer.request()?),
             Input::Timer(timer) => self.timer_wait(timer.request()),
@@ -57,8 +57,8 @@ impl Node {
         }
     }
 
-    fn timer_wait(&mut self, id: RequestId) -> Option<EndedWait> {
+    fn timer_wait(&mut self, id: RequestId) -> Option<CompletedWait> {
         let (header, silent_peer) = self.machines.requests.header_and_silent_peer(id)?;
-        Some(EndedWait { op: header.op, attempt: header.attempt, kind: WaitKind::Timer { silent_peer } })
+        Some(CompletedWait { op: header.op, attempt: header.attempt, kind: WaitKind::Timer { silent_peer } })
     }
 }

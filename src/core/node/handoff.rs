@@ -37,7 +37,7 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
-use crate::node::context::Periodic;
+use crate::node::context::PeriodicTask;
 use crate::node::members::heartbeat;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::Deliver;
@@ -98,7 +98,7 @@ pub(super) struct Handoff {
 impl Context<'_> {
     /// Stores a version as a hint for `owner`, unless the hint window has passed or the hint store is full.
     pub(super) fn store_hint(&mut self, owner: NodeId, key: KeyId, version: &Version, source: HintSource) -> Added {
-        if self.is_past_window(owner) {
+        if self.is_past_hint_window(owner) {
             self.count_hint_past_window(owner, key, version, source);
             return Added::Dropped;
         }
@@ -119,7 +119,7 @@ impl Handoff {
         }
         if let Some(period) = config.scan_every {
             // Cassandra's first scan is one period after the start (`HintsService.startDispatch`).
-            let delay = if restarts_dispatcher { period } else { cx.initial_offset(Periodic::HintScan, period) };
+            let delay = if restarts_dispatcher { period } else { cx.initial_offset(PeriodicTask::HintScan, period) };
             cx.out.set_background_timer(delay, BackgroundTimer::HintScan);
         }
     }
@@ -185,7 +185,7 @@ impl Handoff {
             for &hint in &sent {
                 cx.disk.hints.remove(hint);
             }
-            cx.gauge_hints();
+            cx.update_hint_gauges();
         }
         let hints = Box::new(hints);
         // A new batch supersedes the route's timed-out batch, so at most one late batch per route is remembered.
@@ -210,10 +210,10 @@ impl Handoff {
         let placement = cx.placement();
         // An owner that has asked for its hints gets all of them, without the delays of Cassandra and Riak.
         let is_requested = self.callers.contains_key(&route.owner);
-        let sendable_below = if is_requested { u64::MAX } else { self.sendable_below(cx, route.owner) };
+        let sendable_below = if is_requested { u64::MAX } else { self.sendable_watermark(cx, route.owner) };
         let mut batch = cx.disk.hints.batch(route.owner, after, BATCH_HINTS_MAX, |at| {
-            let is_due = at.seq < sendable_below && (is_requested || cx.is_idle(cx.shared.keys.segment(at.key)));
-            is_due && (route.to == route.owner || self.is_owed_to(cx, &placement.ring, at, route.to))
+            let is_due = at.seq < sendable_below && (is_requested || cx.is_range_idle(cx.shared.keys.segment(at.key)));
+            is_due && (route.to == route.owner || self.needs_delivery_to(cx, &placement.ring, at, route.to))
         });
         throttle::limit_batch(cx, &mut batch);
         batch
@@ -231,14 +231,14 @@ impl Handoff {
         for at in hints {
             self.delete_if_delivered(cx, at, Some(route.to));
         }
-        cx.gauge_hints();
+        cx.update_hint_gauges();
         if route.to == cx.id {
             // Local storage may acknowledge synchronously, so the next batch is queued to avoid recursion.
             self.queue(cx, route, Some(last));
         } else {
             self.deliver(cx, route, Some(last));
         }
-        self.answer_call(cx, route.owner);
+        self.notify_if_drained(cx, route.owner);
     }
 
     /// Deletes a hint if its owner has stored it or, after the owner has left, if all new owners have. `by` is the node
@@ -251,7 +251,7 @@ impl Handoff {
         // The hint may have expired, or been replaced or wiped, since it was sent.
         if let Some(hint) = cx.disk.hints.get(at) {
             let version = hint.version.clone();
-            cx.stats.gauge_hint_age(Some(hint.created_at), cx.now);
+            cx.stats.record_hint_age(Some(hint.created_at), cx.now);
             cx.disk.hints.remove(at);
             cx.stats.hints_delivered += cx.disk.hints.weight(at.key);
             let redirected = by != Some(at.owner);
@@ -298,8 +298,8 @@ mod tests {
         let key = world.add_keys(1)[0];
         let version = world.version(1, &[], Value::Blob(1));
         let mut handoff = Handoff::default();
-        world.step(2, |cx| cx.store_hint(NodeId(0), key, &version, HintSource::Write));
-        let sent = world.outputs(2, |cx| handoff.on_call(cx, NodeId(0), OpId(7), 5));
+        world.with_context(2, |cx| cx.store_hint(NodeId(0), key, &version, HintSource::Write));
+        let sent = world.outputs(2, |cx| handoff.on_hint_request(cx, NodeId(0), OpId(7), 5));
         let [Output::Send { message: Message::Hints { batch, hints }, .. }, ..] = &sent[..] else { panic!("{sent:?}") };
         assert_eq!((hints.len(), world.nodes[2].hints().len()), (1, 1));
         assert!(world.outputs(2, |cx| handoff.on_ack(cx, batch + 1)).is_empty(), "that is another batch");

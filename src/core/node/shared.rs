@@ -3,7 +3,7 @@
 //!
 //! Each real node would hold or compute its own copy. The copies would be equal, so the simulator keeps only one.
 
-use crate::protocol::picks::Picks;
+use crate::protocol::picks::ScriptedChoices;
 use std::rc::Rc;
 
 use crate::kernel::dist::Dist;
@@ -14,12 +14,12 @@ use crate::kernel::sampler::Sampler;
 use crate::node::anti_entropy::OwnedRanges;
 use crate::node::geography::Geography;
 use crate::node::members::quiescence::QuiescentLinks;
-use crate::node::request::slow_reads::SlowReads;
+use crate::node::request::slow_reads::TailLatencyEstimates;
 use crate::protocol::config::{
-    Config, Deletes, Detector, KeptFrom, OwnCopy, Pending, Reads, RemoteWrites, RepairMode, ReplacedNodes,
-    RequestAdmission, Suspects,
+    Config, Deletes, Detector, LocalWriteOrder, PendingReplicaPolicy, ReadConfig, RemoteWriteMode, RepairMode,
+    ReplacedNodePolicy, RequestAdmission, SuspectPolicy, TombstoneTtlStart,
 };
-use crate::ring::{ChangeLog, Differences, Directory, Layout, Placement, Rings, View};
+use crate::ring::{ChangeLog, Directory, Layout, OwnershipDiffCache, Placement, PlacementCache, View};
 use crate::version::Scheme;
 
 #[doc(hidden)]
@@ -41,7 +41,7 @@ pub struct Shared {
     /// Maps a scripted operation to another operation whose random draws it reuses.
     pub borrowed_luck: Map<OpId, OpId>,
     /// What the script prescribes for its operations in the place of chance.
-    pub(crate) picks: Map<OpId, Picks>,
+    pub(crate) picks: Map<OpId, ScriptedChoices>,
     /// Service time of a read.
     pub read_time: Sampler,
     /// Service time of a write.
@@ -70,10 +70,10 @@ pub struct Shared {
     pub passed_over: Vec<u64>,
     pub(crate) quiescent_links: QuiescentLinks,
     /// If speculative retries have a warm start.
-    pub(crate) slow_reads: Option<SlowReads>,
+    pub(crate) slow_reads: Option<TailLatencyEstimates>,
     /// A cache of the ring that follows from each view of the membership.
-    pub rings: Rings,
-    pub(crate) differences: Differences,
+    pub rings: PlacementCache,
+    pub(crate) differences: OwnershipDiffCache,
     /// A cache of the ranges that each node owns on those rings, for anti-entropy.
     pub owned: OwnedRanges,
 }
@@ -89,23 +89,23 @@ impl Shared {
             && config.storage.throughput.is_none()
             && config.storage.cache.is_none()
             && config.storage.buffer.is_none();
-        let asks_first_n = config.coordination.suspects == Suspects::Asked && !layout.config().has_vnodes();
-        let waits_for_all = matches!(config.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. });
-        let reads_as_dynamo = asks_first_n && config.reads == Reads::OF_ALL;
+        let asks_first_n = config.coordination.suspects == SuspectPolicy::Asked && !layout.config().has_vnodes();
+        let waits_for_all = matches!(config.deletes, Deletes::Tombstone { from: TombstoneTtlStart::AllHaveIt, .. });
+        let reads_as_dynamo = asks_first_n && config.reads == ReadConfig::ALL_REPLICAS;
         Shared {
             reads_as_dynamo,
             has_plain_reads: reads_as_dynamo && !waits_for_all,
             has_plain_answers: reads_as_dynamo
                 && config.read_repair.is_none_or(|repair| repair.mode != RepairMode::Blocking),
             has_plain_writes: asks_first_n
-                && config.pending == Pending::Ignore
-                && config.coordination.remote_writes == RemoteWrites::Direct
-                && config.coordination.own_copy == OwnCopy::Together
+                && config.pending == PendingReplicaPolicy::Ignore
+                && config.coordination.remote_writes == RemoteWriteMode::Direct
+                && config.coordination.own_copy == LocalWriteOrder::Together
                 && !config.coordinators_hint()
                 && !waits_for_all,
             limits_requests: config.coordination.admission != RequestAdmission::default()
                 || config.coordination.propagates_deadline,
-            geography: Geography::of(&layout.config().nodes),
+            geography: Geography::from_nodes(&layout.config().nodes),
             draws: Keyed::new(config.seed),
             borrowed_luck: Map::default(),
             picks: Map::default(),
@@ -121,8 +121,8 @@ impl Shared {
             instant_storage,
             quiescent_links: QuiescentLinks::default(),
             slow_reads: None,
-            rings: Rings::default(),
-            differences: Differences::default(),
+            rings: PlacementCache::default(),
+            differences: OwnershipDiffCache::default(),
             owned: OwnedRanges::default(),
             config,
         }
@@ -136,14 +136,14 @@ impl Shared {
 
     /// What the script prescribes for an operation in the place of chance.
     #[inline(always)]
-    pub(crate) fn picks_of(&self, op: OpId) -> Option<&Picks> {
+    pub(crate) fn scripted_choices(&self, op: OpId) -> Option<&ScriptedChoices> {
         if op.is_scripted() { self.picks.get(&op) } else { None }
     }
 
     /// Whether some node may be banned: the configuration bans replaced nodes, and a replacement has been announced.
-    pub(crate) fn bans_anybody(&self) -> bool {
-        self.config.membership.replaced_nodes == ReplacedNodes::Banned
-            && self.changes.structural().iter().any(|&number| self.changes.get(number).kind.replaces())
+    pub(crate) fn has_banned_nodes(&self) -> bool {
+        self.config.membership.replaced_nodes == ReplacedNodePolicy::Banned
+            && self.changes.topology_changes().iter().any(|&number| self.changes.get(number).kind.is_replacement())
     }
 
     /// The placement of replicas that follows from a membership view. The result is cached for each view.

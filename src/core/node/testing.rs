@@ -27,9 +27,9 @@ pub const TRANSFER: Transfer = Transfer {
     confirm: true,
     batch: 1_000_000,
     throttle: None,
-    joins: Joins::WithData,
-    leftovers: Leftovers::HandedOver,
-    sources: Sources::One,
+    joins: JoinMode::WithData,
+    leftovers: LeftoverPolicy::HandedOver,
+    sources: StreamSources::One,
     wait: Span::ZERO,
     give_up_after: None,
     source_crash_fails_join: false,
@@ -42,8 +42,8 @@ pub fn config(n: u8) -> Config {
         seed: 1,
         n,
         per_region: Vec::new(),
-        pending: Pending::Ignore,
-        reads: Reads::OF_ALL,
+        pending: PendingReplicaPolicy::Ignore,
+        reads: ReadConfig::ALL_REPLICAS,
         selection: None,
         detection: None,
         profiles: vec![QuorumSettings::new((n, n.min(2), n.min(2)), Quorum::Sloppy, Some(Span::from_secs(1)))],
@@ -61,10 +61,10 @@ pub fn config(n: u8) -> Config {
             peer_timeout: Some(Span::from_ms(100)),
             conflicts: Conflicts::Kept,
             unavailable: Unavailable::Tried,
-            suspects: Suspects::Asked,
-            remote_writes: RemoteWrites::Direct,
-            crashed_peers: CrashedPeers::Silent,
-            own_copy: OwnCopy::Together,
+            suspects: SuspectPolicy::Asked,
+            remote_writes: RemoteWriteMode::Direct,
+            crashed_peers: CrashVisibility::Silent,
+            own_copy: LocalWriteOrder::Together,
             admission: Default::default(),
             propagates_deadline: false,
             writes_fail_fast: false,
@@ -79,9 +79,9 @@ pub fn config(n: u8) -> Config {
             fan_out: 1,
             rounds: Rounds::Spread,
             seeds: Vec::new(),
-            replaced_nodes: ReplacedNodes::Admitted,
-            commands: Commands::Forced,
-            after_restart: AfterRestart::Trusts,
+            replaced_nodes: ReplacedNodePolicy::Admitted,
+            commands: AdminCommandPolicy::Forced,
+            after_restart: RestartPeerState::Trusts,
             admits_clients_after: Span::ZERO,
             drain_timeout: Span::ZERO,
             replacement_wait: Span::ZERO,
@@ -134,7 +134,7 @@ pub fn ring(seed: u64, n: u8, kind: RingKind, nodes: u32, initial_members: Vec<N
 
 /// The setup of a membership test. Members gossip every second, spare nodes begin with an empty view, and range
 /// transfer is the only other background work.
-pub struct Plan {
+pub struct MembershipSetup {
     pub members: u32,
     pub spares: u32,
     pub kind: RingKind,
@@ -142,12 +142,12 @@ pub struct Plan {
     pub transfer: Transfer,
     pub seed: u64,
     /// The service time of a storage access, in nanoseconds.
-    pub service: u64,
+    pub service_time_ns: u64,
 }
 
-impl Plan {
-    pub fn new(members: u32, spares: u32) -> Plan {
-        Plan {
+impl MembershipSetup {
+    pub fn new(members: u32, spares: u32) -> MembershipSetup {
+        MembershipSetup {
             members,
             spares,
             kind: RingKind::EqualPartitions { by: PartitionCount::PerNode(8), assignment: ring::Assignment::Random },
@@ -158,11 +158,11 @@ impl Plan {
             },
             transfer: Transfer { batch: 2_000, ..TRANSFER },
             seed: 1,
-            service: 0,
+            service_time_ns: 0,
         }
     }
 
-    pub fn world(self) -> TestCluster {
+    pub fn build(self) -> TestCluster {
         let mut config = Config {
             seed: self.seed,
             versioning: Versioning { scheme: Scheme::Dotted, ..config(3).versioning },
@@ -174,8 +174,9 @@ impl Plan {
             ..config(3)
         };
         config.profiles[0].timeout = None;
-        (config.storage.read, config.storage.write) = (Dist::Constant(self.service), Dist::Constant(self.service));
-        TestCluster::on_ring(config, self.kind, self.members, self.spares)
+        (config.storage.read, config.storage.write) =
+            (Dist::Constant(self.service_time_ns), Dist::Constant(self.service_time_ns));
+        TestCluster::with_ring(config, self.kind, self.members, self.spares)
     }
 }
 
@@ -188,13 +189,13 @@ enum Event {
 
 /// A network fault that a test injects for one message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Fate {
+pub enum MessageFault {
     /// The message is dropped.
-    Lost,
+    Drop,
     /// The message arrives on time, and a duplicate arrives after this extra delay.
-    Twice(Span),
+    Duplicate(Span),
     /// The message arrives after this extra delay.
-    Late(Span),
+    Delay(Span),
 }
 
 /// A test cluster: a few nodes, with their messages in flight and their timers.
@@ -203,18 +204,18 @@ pub struct TestCluster {
     pub nodes: Vec<Node>,
     pub now: SimTime,
     /// The faults to inject, keyed by the message's number in the order of sending, from 0.
-    pub fates: BTreeMap<u64, Fate>,
-    /// Decides whether to drop a message that has no entry in `fates`.
-    pub is_lost: Box<dyn FnMut(&Message) -> bool>,
+    pub faults: BTreeMap<u64, MessageFault>,
+    /// Decides whether to drop a message that has no entry in `faults`.
+    pub should_drop: Box<dyn FnMut(&Message) -> bool>,
     /// The test fails if a node drops a key and some key is then stored on fewer nodes than this.
-    pub holders_min: usize,
+    pub min_replicas: usize,
     /// The number of messages sent between nodes.
     pub sent: u64,
     /// The total size on the wire of the messages sent between nodes.
     pub bytes: u64,
     /// The replies to clients, each with the time at which it was sent.
     pub replies: Vec<(SimTime, OpId, Message)>,
-    pub notes: Vec<(SimTime, NodeId, NodeEvent)>,
+    pub node_events: Vec<(SimTime, NodeId, NodeEvent)>,
     pub down: Vec<bool>,
     incarnations: Vec<u32>,
     events: BTreeMap<(SimTime, u64), Event>,
@@ -228,10 +229,10 @@ impl TestCluster {
     /// Creates a cluster of `nodes` members, on a ring of `partitions` equal partitions.
     pub fn new(config: Config, nodes: u32, partitions: u32) -> TestCluster {
         let (by, assignment) = (PartitionCount::Partitions(partitions), ring::Assignment::Striped);
-        TestCluster::on_ring(config, RingKind::EqualPartitions { by, assignment }, nodes, 0)
+        TestCluster::with_ring(config, RingKind::EqualPartitions { by, assignment }, nodes, 0)
     }
 
-    pub fn on_ring(config: Config, kind: RingKind, members: u32, spares: u32) -> TestCluster {
+    pub fn with_ring(config: Config, kind: RingKind, members: u32, spares: u32) -> TestCluster {
         let initial_members: Vec<NodeId> = (0..members).map(NodeId).collect();
         let layout = Layout::new(ring(config.seed, config.n, kind, members + spares, initial_members.clone()));
         TestCluster::with_layout(config, layout, &initial_members)
@@ -241,20 +242,20 @@ impl TestCluster {
     pub fn with_layout(config: Config, layout: Layout, members: &[NodeId]) -> TestCluster {
         let all = layout.config().nodes.len() as u32;
         let shared = Shared::new(config, layout, members);
-        let initial = View::below(shared.changes.initial());
+        let initial = View::below(shared.changes.initial_count());
         let view = |id| if members.contains(&id) { initial.clone() } else { View::empty() };
         let nodes = (0..all).map(NodeId).map(|id| Node::new(&shared, id, view(id))).collect();
         let mut world = TestCluster {
             shared,
             nodes,
             now: SimTime::ZERO,
-            fates: BTreeMap::new(),
-            is_lost: Box::new(|_| false),
-            holders_min: 0,
+            faults: BTreeMap::new(),
+            should_drop: Box::new(|_| false),
+            min_replicas: 0,
             sent: 0,
             bytes: 0,
             replies: Vec::new(),
-            notes: Vec::new(),
+            node_events: Vec::new(),
             down: vec![false; all as usize],
             incarnations: vec![0; all as usize],
             events: BTreeMap::new(),
@@ -264,7 +265,7 @@ impl TestCluster {
             next_name: 0,
         };
         for id in 0..all {
-            world.give(NodeId(id), Input::Start);
+            world.deliver(NodeId(id), Input::Start);
         }
         world
     }
@@ -308,7 +309,7 @@ impl TestCluster {
     }
 
     /// Lets a node handle an input, unless the node is down, and schedules its outputs.
-    pub fn give(&mut self, to: NodeId, input: Input) {
+    pub fn deliver(&mut self, to: NodeId, input: Input) {
         if self.down[to.index()] {
             return;
         }
@@ -327,19 +328,19 @@ impl TestCluster {
                 Output::Wake { after, wake: timer } => {
                     self.schedule(self.now + after, Event::BackgroundTimer(to, incarnation, timer))
                 }
-                Output::Note(node_event) => self.notes.push((self.now, to, node_event)),
+                Output::Note(node_event) => self.node_events.push((self.now, to, node_event)),
             }
         }
-        if self.holders_min > 0 && self.nodes[to.index()].table().len() < keys_before {
+        if self.min_replicas > 0 && self.nodes[to.index()].table().len() < keys_before {
             for key in (0..self.shared.keys.len()).map(KeyId) {
                 let holders = self.holders(key);
-                assert!(holders.len() >= self.holders_min, "at {}: key {key} is at {holders:?} only", self.now);
+                assert!(holders.len() >= self.min_replicas, "at {}: key {key} is at {holders:?} only", self.now);
             }
         }
     }
 
     /// Calls `step` with the context of `node`, so that a test can reach internals. The outputs are dropped.
-    pub fn step<T>(&mut self, node: u32, step: impl FnOnce(&mut Context) -> T) -> T {
+    pub fn with_context<T>(&mut self, node: u32, step: impl FnOnce(&mut Context) -> T) -> T {
         let mut out = Outputs::default();
         let (_, mut cx) = self.nodes[node as usize].parts(&mut self.shared, self.now, &mut out);
         step(&mut cx)
@@ -348,7 +349,7 @@ impl TestCluster {
     /// Calls `step` with the context of `node`, to drive a state machine that the test owns. Returns the outputs other
     /// than timers, without delivering them.
     pub fn outputs(&mut self, node: u32, step: impl FnOnce(&mut Context)) -> Vec<Output> {
-        self.step(node, |cx| {
+        self.with_context(node, |cx| {
             step(cx);
             cx.out.drain().filter(|output| !matches!(output, Output::Wake { .. } | Output::Timer { .. })).collect()
         })
@@ -359,17 +360,17 @@ impl TestCluster {
             self.replies.push((self.now, op, message));
             return;
         };
-        let fate = self.fates.get(&self.sent).copied();
+        let fate = self.faults.get(&self.sent).copied();
         self.sent += 1;
         self.bytes += message.bytes();
         let event = |message| Event::Message { to, from, op, attempt, message };
         let due = self.now + DELAY;
         match fate {
-            None if (self.is_lost)(&message) => {}
+            None if (self.should_drop)(&message) => {}
             None => self.schedule(due, event(message)),
-            Some(Fate::Lost) => {}
-            Some(Fate::Late(by)) => self.schedule(due + by, event(message)),
-            Some(Fate::Twice(by)) => {
+            Some(MessageFault::Drop) => {}
+            Some(MessageFault::Delay(by)) => self.schedule(due + by, event(message)),
+            Some(MessageFault::Duplicate(by)) => {
                 self.schedule(due, event(message.clone()));
                 self.schedule(due + by, event(message));
             }
@@ -382,10 +383,10 @@ impl TestCluster {
     }
 
     /// Delivers a client's request to `node`, and returns the id of the new operation.
-    pub fn ask(&mut self, node: u32, message: Message) -> OpId {
+    pub fn send_request(&mut self, node: u32, message: Message) -> OpId {
         let op = OpId::of_session(SessionId(0), self.next_op);
         self.next_op += 1;
-        self.give(NodeId(node), Input::Message { from: Endpoint::client(SessionId(0)), op, attempt: 0, message });
+        self.deliver(NodeId(node), Input::Message { from: Endpoint::client(SessionId(0)), op, attempt: 0, message });
         op
     }
 
@@ -393,7 +394,7 @@ impl TestCluster {
     pub fn put(&mut self, node: u32, key: KeyId, value: u64, context: Siblings) -> OpId {
         let put = Put { value: Value::Blob(value), size: 10, context, client_stamp: 0, preferred: None };
         let (profile, forwarded) = (QuorumSettingsId(0), RequestId::NONE);
-        self.ask(node, Message::Put { key, profile, forwarded, again: false, put: put.into() })
+        self.send_request(node, Message::Put { key, profile, forwarded, again: false, put: put.into() })
     }
 
     /// Simulates all events up to and including the time `end`.
@@ -406,16 +407,16 @@ impl TestCluster {
             self.now = at;
             match event {
                 Event::Message { to, from, op, attempt, message } => {
-                    self.give(to, Input::Message { from, op, attempt, message })
+                    self.deliver(to, Input::Message { from, op, attempt, message })
                 }
                 Event::Timer(node, incarnation, timer)
                     if self.incarnations[node.index()] == incarnation
                         && self.nodes[node.index()].timer_is_live(timer) =>
                 {
-                    self.give(node, Input::Timer(timer));
+                    self.deliver(node, Input::Timer(timer));
                 }
                 Event::BackgroundTimer(node, incarnation, timer) if self.incarnations[node.index()] == incarnation => {
-                    self.give(node, Input::Wake(timer))
+                    self.deliver(node, Input::Wake(timer))
                 }
                 Event::Timer(..) | Event::BackgroundTimer(..) => {}
             }
@@ -436,15 +437,15 @@ impl TestCluster {
 
     pub fn restart(&mut self, node: u32) {
         self.down[node as usize] = false;
-        self.give(NodeId(node), Input::Start);
+        self.deliver(NodeId(node), Input::Start);
     }
 
     pub fn admin(&mut self, at: u32, admin: Admin) {
-        self.give(NodeId(at), Input::Admin(admin));
+        self.deliver(NodeId(at), Input::Admin(admin));
     }
 
     /// Adds `keys` keys, and stores an initial version of each on its owners.
-    pub fn fill(&mut self, keys: u32) {
+    pub fn preload_keys(&mut self, keys: u32) {
         for key in self.add_keys(keys) {
             // The author is a node that does not exist, so that no write of a test reuses one of these dots.
             let version = self.version(999, &[], Value::Blob(u64::from(key.0)));
@@ -471,7 +472,7 @@ impl TestCluster {
     }
 
     /// Asserts that each key is stored on exactly its owners, in the view of node `of`.
-    pub fn assert_in_place(&mut self, of: u32) {
+    pub fn assert_keys_on_owners(&mut self, of: u32) {
         for key in (0..self.shared.keys.len()).map(KeyId) {
             let mut owners = self.owners(of, key);
             owners.sort_unstable();
@@ -485,12 +486,14 @@ impl TestCluster {
     }
 
     /// The versions of `key` in the table of `node`.
-    pub fn held(&self, node: u32, key: KeyId) -> Siblings {
+    pub fn versions(&self, node: u32, key: KeyId) -> Siblings {
         Siblings::from(self.nodes[node as usize].versions(key))
     }
 
     /// Whether two nodes hold the same versions of all keys.
-    pub fn agree(&self, a: u32, b: u32) -> bool {
-        (0..self.shared.keys.len()).map(KeyId).all(|key| self.held(a, key).same(self.nodes[b as usize].versions(key)))
+    pub fn are_in_sync(&self, a: u32, b: u32) -> bool {
+        (0..self.shared.keys.len())
+            .map(KeyId)
+            .all(|key| self.versions(a, key).same(self.nodes[b as usize].versions(key)))
     }
 }

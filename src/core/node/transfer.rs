@@ -29,13 +29,13 @@ use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::storage::queue::{BackgroundTask, Job, JobWork};
 use crate::protocol::node_event::NodeEvent;
-use crate::ring::{Placement, Step};
+use crate::ring::{Placement, RingTransition};
 use crate::version::Siblings;
 
 pub use message::{LeftoverMessage, TransferMessage};
-pub(crate) use ranges::Ranges;
+pub(crate) use ranges::RangeOwnership;
 
-use message::answer;
+use message::reply;
 use receiver::{Batch, Receiver};
 use source::{BatchPlan, Source};
 
@@ -73,12 +73,12 @@ pub(crate) struct Transfers {
     in_force: Vec<u32>,
     name: Option<u128>,
     /// The membership change for which ranges are currently being transferred.
-    step: Option<Rc<Step>>,
+    step: Option<Rc<RingTransition>>,
     /// The latest membership step, identified by its `from` and `to`, and the time at which streaming for it may begin.
     awaited: Option<((u128, u128), SimTime)>,
     /// The membership change for which this node has received all its new ranges, and has yet to announce that it is
     /// ready.
-    pub ready: Option<Rc<Step>>,
+    pub ready: Option<Rc<RingTransition>>,
     source: Source,
     receiver: Receiver,
     tasks: BTreeMap<u32, Task>,
@@ -91,13 +91,13 @@ impl Transfers {
     }
 
     /// When streaming begins or began for the latest membership step.
-    pub fn streams_at(&self) -> Option<SimTime> {
+    pub fn streaming_starts_at(&self) -> Option<SimTime> {
         self.awaited.map(|(_, at)| at)
     }
 
     /// The nodes from which this node, `me`, still needs ranges for `step`: the confirmed source of each range, or else,
     /// if `is_strict`, the nodes that lose it. There are none before streaming is due.
-    pub fn awaited_sources(&self, now: SimTime, me: NodeId, step: &Step, is_strict: bool) -> Vec<NodeId> {
+    pub fn awaited_sources(&self, now: SimTime, me: NodeId, step: &RingTransition, is_strict: bool) -> Vec<NodeId> {
         if self.awaited.is_none_or(|(ends, at)| ends != (step.from, step.to) || now < at) {
             return Vec::new();
         }
@@ -128,7 +128,7 @@ impl Transfers {
         let has_just_restarted = self.name.is_none() && cx.disk.incarnation > 0;
         let before = std::mem::replace(&mut self.in_force, in_force.to_vec());
         for &change in in_force.iter().filter(|change| !has_just_restarted && before.binary_search(change).is_err()) {
-            if !cx.shared.changes.get(change).moves_nothing {
+            if !cx.shared.changes.get(change).skips_transfer {
                 cx.out.notify(NodeEvent::ChangeInPlace { change });
             }
         }
@@ -138,7 +138,7 @@ impl Transfers {
     /// one.
     pub fn check_step(&mut self, cx: &mut Context, placement: &Placement) {
         // Two concurrent changes lead to the same ring in either order, by different steps.
-        let ends = |step: &Rc<Step>| (step.from, step.to);
+        let ends = |step: &Rc<RingTransition>| (step.from, step.to);
         let step = placement.step.as_ref().filter(|step| self.has_waited(cx, ends(step)));
         if self.step.as_ref().map(ends) != step.map(ends) {
             self.begin_step(cx, step.cloned());
@@ -170,15 +170,15 @@ impl Transfers {
     }
 
     /// Abandons the transfers of the previous membership change, and starts those of `step`, if there is one.
-    fn begin_step(&mut self, cx: &mut Context, step: Option<Rc<Step>>) {
+    fn begin_step(&mut self, cx: &mut Context, step: Option<Rc<RingTransition>>) {
         // Data that was received for a change that did not come into force is a leftover, and must go to its owners.
         for &segment in self.receiver.incoming.keys() {
-            if cx.memory.ranges.belongs_to_others(cx.id, segment) {
+            if cx.memory.ranges.is_owned_elsewhere(cx.id, segment) {
                 cx.memory.ranges.leftovers.add(segment, cx.now);
             }
         }
-        self.receiver.forget(cx.now);
-        self.source.forget_streams();
+        self.receiver.reset(cx.now);
+        self.source.abort_streams();
         self.source.handed_over.retain(|segment| cx.memory.ranges.leftovers.segments.contains_key(segment));
         self.step.clone_from(&step);
         let Some(step) = step else { return };
@@ -195,7 +195,7 @@ impl Transfers {
         } else {
             for (receiver, segments) in source::offers(cx, &step) {
                 let segments = segments.into_iter().map(|(segment, _)| segment).collect();
-                let task = self.source.begin(cx, &step, (receiver, 0), segments);
+                let task = self.source.open_stream(cx, &step, (receiver, 0), segments);
                 self.submit(cx, task);
             }
         }
@@ -212,17 +212,17 @@ impl Transfers {
             }
             TransferMessage::Confirm { to, request, segments } => {
                 if let Some(step) = step_to(to) {
-                    let task = self.source.begin(cx, &step, (from, request), segments);
+                    let task = self.source.open_stream(cx, &step, (from, request), segments);
                     self.submit(cx, task);
                 }
             }
             TransferMessage::OnTheWay { to, segments } => {
                 if let Some(step) = step_to(to) {
-                    self.receiver.on_the_way(cx, &step, from, &segments);
+                    self.receiver.on_still_streaming(cx, &step, from, &segments);
                 }
             }
             TransferMessage::Batch { to, stream, index, keys, done } => {
-                self.on_batch(cx, Batch { from, op, to, stream, index, keys, done });
+                self.on_batch(cx, Batch { from, op, target_ring: to, stream, index, keys, completed_segments: done });
             }
             TransferMessage::Ack { stream, index } => {
                 // The acknowledgement may arrive after its membership change is over.
@@ -236,9 +236,9 @@ impl Transfers {
     }
 
     fn on_batch(&mut self, cx: &mut Context, batch: Batch) {
-        let Batch { from, op, to, stream, index, .. } = batch;
+        let Batch { from, op, target_ring: to, stream, index, .. } = batch;
         let is_known = self.name == Some(to) || self.step.as_ref().is_some_and(|step| step.to == to);
-        let expected = self.receiver.expected(from, stream);
+        let expected = self.receiver.next_batch_index(from, stream);
         // Either this node does not know the change yet, or an earlier incarnation received the start of the stream.
         // The batch can be ignored: the source resends it, or this node requests a new stream.
         if !is_known || index > expected {
@@ -247,7 +247,7 @@ impl Transfers {
         if index < expected {
             let is_this_batch = |batch: &Batch| (batch.from, batch.stream, batch.index) == (from, stream, index);
             if !self.tasks.values().any(|task| matches!(task, Task::Store(batch) if is_this_batch(batch))) {
-                answer(cx, from, op, TransferMessage::Ack { stream, index });
+                reply(cx, from, op, TransferMessage::Ack { stream, index });
             }
             return;
         }
@@ -272,15 +272,15 @@ impl Transfers {
                 if !is_busy_with(segment, round) {
                     let lacking = keys.iter().filter(|(key, hash)| cx.disk.table.hash(*key) != *hash);
                     let keys = lacking.map(|&(key, _)| key).collect();
-                    answer(cx, from, op, TransferMessage::Leftover(LeftoverMessage::Want { segment, round, keys }));
+                    reply(cx, from, op, TransferMessage::Leftover(LeftoverMessage::Want { segment, round, keys }));
                 }
             }
             LeftoverMessage::Want { segment, round, keys } if keys.is_empty() => {
-                self.source.on_owner_has(cx, from, segment, round);
+                self.source.on_owner_confirmed(cx, from, segment, round);
             }
             LeftoverMessage::Want { segment, round, keys } => {
                 if !is_busy_with(segment, round) {
-                    self.source.wanted.insert((segment, from), (round, keys));
+                    self.source.requested_leftovers.insert((segment, from), (round, keys));
                     self.give_wanted(cx);
                 }
             }
@@ -302,14 +302,14 @@ impl Transfers {
     }
 
     fn give_wanted(&mut self, cx: &mut Context) {
-        while let Some(task) = self.source.next_wanted(cx) {
+        while let Some(task) = self.source.next_leftover_task(cx) {
             self.submit(cx, Some(task));
         }
     }
 
     /// Resumes sending when a throttle timer fires. `stream` identifies either a stream or the timer for leftovers.
     pub fn resume(&mut self, cx: &mut Context, stream: u32) {
-        if self.source.wanted_timer.take_if(|timer| *timer == stream).is_some() {
+        if self.source.leftover_timer.take_if(|timer| *timer == stream).is_some() {
             return self.give_wanted(cx);
         }
         let task = self.source.resume(cx, stream);
@@ -341,9 +341,9 @@ impl Transfers {
             Task::Read { stream, plan, .. } => self.source.on_read(cx, stream, plan),
             Task::Store(batch) => {
                 receiver::store_keys(cx, &batch.keys);
-                answer(cx, batch.from, batch.op, TransferMessage::Ack { stream: batch.stream, index: batch.index });
+                reply(cx, batch.from, batch.op, TransferMessage::Ack { stream: batch.stream, index: batch.index });
                 // The membership change may have ended, or given way to another, while the batch was stored.
-                if let Some(step) = self.step.as_ref().filter(|step| step.to == batch.to)
+                if let Some(step) = self.step.as_ref().filter(|step| step.to == batch.target_ring)
                     && self.receiver.on_stored(cx, step, &batch)
                 {
                     self.ready = Some(Rc::clone(step));
@@ -352,9 +352,11 @@ impl Transfers {
             Task::StoreLeftovers { from, op, segment, round, keys } => {
                 receiver::store_keys(cx, &keys);
                 let keys = Vec::new();
-                answer(cx, from, op, TransferMessage::Leftover(LeftoverMessage::Want { segment, round, keys }));
+                reply(cx, from, op, TransferMessage::Leftover(LeftoverMessage::Want { segment, round, keys }));
             }
-            Task::ReadLeftovers { owner, segment, round, keys } => leftovers::give(cx, owner, (segment, round), keys),
+            Task::ReadLeftovers { owner, segment, round, keys } => {
+                leftovers::send_leftovers(cx, owner, (segment, round), keys)
+            }
         }
     }
 
@@ -368,7 +370,7 @@ impl Transfers {
         {
             self.source.offer(cx, step);
         } else {
-            self.source.report_waits(cx);
+            self.source.report_throttled_streams(cx);
         }
         self.source.resend(cx);
         if let Some(step) = step {
@@ -377,7 +379,7 @@ impl Transfers {
                 _ => None,
             });
             self.receiver.replace_sources(cx, &step, being_stored.collect());
-            if self.receiver.give_up_on_silent(cx, &step) || self.receiver.passes_last_tick(cx.now) {
+            if self.receiver.abandon_silent_sources(cx, &step) || self.receiver.complete_on_last_tick(cx.now) {
                 self.ready = Some(step);
             }
         }

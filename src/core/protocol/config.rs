@@ -10,7 +10,7 @@ mod storage;
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
-use crate::protocol::level::{Copies, Level};
+use crate::protocol::level::{Level, ReplicaCounts};
 use crate::protocol::plugin::Plugin;
 use crate::protocol::policy::{FailureDetector, ReplicaSelection};
 
@@ -27,8 +27,8 @@ pub struct Config {
     pub n: u8,
     /// The number of replicas in each region, which add up to `n`. Empty if replicas are not configured by region.
     pub per_region: Vec<u32>,
-    pub pending: Pending,
-    pub reads: Reads,
+    pub pending: PendingReplicaPolicy,
+    pub reads: ReadConfig,
     /// The user's policy that ranks replicas when the read order is [`ReadOrder::Policy`].
     pub selection: Option<Plugin<dyn ReplicaSelection>>,
     /// The quorum settings of each class of operations. The first entry is the cluster's default.
@@ -60,22 +60,22 @@ pub struct Config {
 impl Config {
     /// Whether replicas drop requests that arrive too late or wait too long.
     pub(crate) fn requests_expire(&self) -> bool {
-        self.storage.queue.expires() || self.coordination.propagates_deadline
+        self.storage.queue.has_expiry() || self.coordination.propagates_deadline
     }
 
     /// The replica counts against which the consistency levels in `profile` are evaluated.
-    pub fn copies(&self, profile: &QuorumSettings) -> Copies<'_> {
+    pub fn copies(&self, profile: &QuorumSettings) -> ReplicaCounts<'_> {
         let n = if self.per_region.is_empty() { profile.n } else { self.n };
-        Copies { n: n.into(), per_region: &self.per_region }
+        ReplicaCounts { n: n.into(), per_region: &self.per_region }
     }
 
     /// Changes the replication factor. Classes of operations that used the cluster's old N take the new one, and an R
     /// or W that comes from a consistency level is recomputed.
-    pub(crate) fn replicate(&mut self, n: u8, per_region: &[u32]) {
+    pub(crate) fn set_replication_factor(&mut self, n: u8, per_region: &[u32]) {
         let before = std::mem::replace(&mut self.n, n);
         self.per_region = per_region.to_vec();
         for profile in self.profiles.iter_mut().filter(|profile| profile.n == before) {
-            let answers = |level: Level| level.fewest_answers(Copies { n: n.into(), per_region }).min(255) as u8;
+            let answers = |level: Level| level.min_responses(ReplicaCounts { n: n.into(), per_region }).min(255) as u8;
             profile.n = n;
             profile.r = profile.read_level.map_or(profile.r, answers);
             profile.w = profile.write_level.map_or(profile.w, answers);
@@ -90,12 +90,12 @@ impl Config {
 
     /// Whether heartbeats and pings also monitor joining nodes. That is needed if writes wait for pending replicas, or
     /// if writes to a silent joining node stop after a timeout.
-    pub(crate) fn watches_joiners(&self) -> bool {
-        self.pending == Pending::Add || self.transfer.give_up_after.is_some()
+    pub(crate) fn monitors_joiners(&self) -> bool {
+        self.pending == PendingReplicaPolicy::Add || self.transfer.give_up_after.is_some()
     }
 
     pub(crate) fn gossips_heartbeats(&self) -> bool {
-        matches!(self.detector, Detector::Phi { heartbeats: Heartbeats::Gossiped, .. })
+        matches!(self.detector, Detector::Phi { heartbeats: HeartbeatMode::Gossiped, .. })
     }
 
     /// Whether coordinators keep the hints.

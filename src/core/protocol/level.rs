@@ -39,11 +39,11 @@ pub struct Need {
 
 /// A consistency level of reads or writes: a list of requirements that must all be met.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Level([Option<Need>; Level::NEEDS_MAX]);
+pub struct Level([Option<Need>; Level::MAX_REQUIREMENTS]);
 
 /// The replication factor: how many replicas a key has, in total and by region.
 #[derive(Clone, Copy, Debug)]
-pub struct Copies<'a> {
+pub struct ReplicaCounts<'a> {
     /// The total number of replicas.
     pub n: u32,
     /// The number of replicas in each region. Empty if the ring does not place replicas by region.
@@ -57,12 +57,12 @@ pub struct Quota {
     pub count: u32,
     /// The region from which the replies must come. `None` means any region.
     pub region: Option<u32>,
-    pub of: Scope,
+    pub scope: Scope,
 }
 
 impl Count {
     /// The number of replies required when there are `copies` replicas. `Quorum` and `All` require at least 1.
-    pub fn among(self, copies: u32) -> u32 {
+    pub fn resolve(self, copies: u32) -> u32 {
         match self {
             Count::Number(count) => count.into(),
             Count::Quorum => copies / 2 + 1,
@@ -73,33 +73,35 @@ impl Count {
 
 impl Level {
     /// The maximum number of requirements in one consistency level.
-    pub const NEEDS_MAX: usize = 4;
+    pub const MAX_REQUIREMENTS: usize = 4;
 
     /// Creates a level that requires all of `needs`. Returns `None` if `needs` is empty or longer than
-    /// [`Level::NEEDS_MAX`].
+    /// [`Level::MAX_REQUIREMENTS`].
     pub fn new(needs: &[Need]) -> Option<Level> {
-        (1..=Level::NEEDS_MAX).contains(&needs.len()).then(|| Level(std::array::from_fn(|at| needs.get(at).copied())))
+        (1..=Level::MAX_REQUIREMENTS)
+            .contains(&needs.len())
+            .then(|| Level(std::array::from_fn(|at| needs.get(at).copied())))
     }
 
     /// Creates a level with a single requirement.
-    pub fn of(count: Count, of: Scope) -> Level {
+    pub fn single(count: Count, of: Scope) -> Level {
         Level(std::array::from_fn(|at| (at == 0).then_some(Need { count, of })))
     }
 
-    pub fn needs(&self) -> impl Iterator<Item = Need> + '_ {
+    pub fn requirements(&self) -> impl Iterator<Item = Need> + '_ {
         self.0.iter().flatten().copied()
     }
 
     /// Whether any requirement of this level has the given scope.
-    pub fn has(&self, scope: Scope) -> bool {
-        self.needs().any(|need| need.of == scope)
+    pub fn has_scope(&self, scope: Scope) -> bool {
+        self.requirements().any(|need| need.of == scope)
     }
 
     /// Resolves this level to the numbers of replies that a coordinator in the region `local` must collect.
-    pub fn quotas(&self, copies: Copies<'_>, local: u32) -> SmallVec<[Quota; 2]> {
+    pub fn quotas(&self, copies: ReplicaCounts<'_>, local: u32) -> SmallVec<[Quota; 2]> {
         let mut quotas = SmallVec::new();
-        for Need { count, of } in self.needs() {
-            let quota = |copies, region| Quota { count: count.among(copies), region, of };
+        for Need { count, of } in self.requirements() {
+            let quota = |copies, region| Quota { count: count.resolve(copies), region, scope: of };
             match of {
                 Scope::Local if copies.per_region.is_empty() => quotas.push(quota(copies.n, Some(local))),
                 Scope::Local => {
@@ -116,23 +118,23 @@ impl Level {
     }
 
     /// The fewest replies that can meet this level, over all coordinators whose region has replicas.
-    pub fn fewest_answers(&self, copies: Copies<'_>) -> u32 {
+    pub fn min_responses(&self, copies: ReplicaCounts<'_>) -> u32 {
         let regions = copies.per_region.iter().zip(0..).filter(|(copies, _)| **copies > 0).map(|(_, region)| region);
-        let answers = |local| answers_for(&self.quotas(copies, local));
+        let answers = |local| required_responses(&self.quotas(copies, local));
         regions.map(answers).min().unwrap_or_else(|| answers(0))
     }
 }
 
 /// The number of replies that `quotas` require from `region` in particular.
-pub fn answers_in(quotas: &[Quota], region: u32) -> u32 {
+pub fn required_in_region(quotas: &[Quota], region: u32) -> u32 {
     quotas.iter().filter(|quota| quota.region == Some(region)).map(|quota| quota.count).max().unwrap_or(0)
 }
 
 /// The fewest replies that meet all `quotas`. One reply may count towards several quotas.
-pub fn answers_for(quotas: &[Quota]) -> u32 {
+pub fn required_responses(quotas: &[Quota]) -> u32 {
     let is_first = |at: usize| quotas[..at].iter().all(|earlier| earlier.region != quotas[at].region);
     let regions = (0..quotas.len()).filter(|&at| is_first(at)).filter_map(|at| quotas[at].region);
-    let by_region = regions.map(|region| answers_in(quotas, region)).sum();
+    let by_region = regions.map(|region| required_in_region(quotas, region)).sum();
     quotas.iter().map(|quota| quota.count).fold(by_region, u32::max)
 }
 
@@ -140,7 +142,7 @@ pub fn answers_for(quotas: &[Quota]) -> u32 {
 mod tests {
     use super::*;
 
-    const UNEVEN: Copies = Copies { n: 8, per_region: &[3, 0, 5] };
+    const UNEVEN: ReplicaCounts = ReplicaCounts { n: 8, per_region: &[3, 0, 5] };
 
     fn counts(level: Level, local: u32) -> Vec<(u32, Option<u32>)> {
         level.quotas(UNEVEN, local).iter().map(|quota| (quota.count, quota.region)).collect()
@@ -148,21 +150,21 @@ mod tests {
 
     #[test]
     fn a_quorum_is_of_the_copies_in_its_scope() {
-        assert_eq!(counts(Level::of(Count::Quorum, Scope::Any), 0), [(5, None)]);
-        assert_eq!(counts(Level::of(Count::Quorum, Scope::Local), 2), [(3, Some(2))]);
-        assert_eq!(counts(Level::of(Count::Quorum, Scope::EachRegion), 1), [(2, Some(0)), (3, Some(2))]);
+        assert_eq!(counts(Level::single(Count::Quorum, Scope::Any), 0), [(5, None)]);
+        assert_eq!(counts(Level::single(Count::Quorum, Scope::Local), 2), [(3, Some(2))]);
+        assert_eq!(counts(Level::single(Count::Quorum, Scope::EachRegion), 1), [(2, Some(0)), (3, Some(2))]);
     }
 
     #[test]
     fn a_region_without_copies_cannot_meet_a_local_need() {
-        assert_eq!(counts(Level::of(Count::All, Scope::Local), 1), [(1, Some(1))]);
+        assert_eq!(counts(Level::single(Count::All, Scope::Local), 1), [(1, Some(1))]);
     }
 
     #[test]
     fn one_answer_serves_several_needs() {
         let (local, each) = (Need { count: Count::All, of: Scope::Local }, Count::Number(1));
         let level = Level::new(&[local, Need { count: each, of: Scope::EachRegion }]).unwrap();
-        assert_eq!(answers_for(&level.quotas(UNEVEN, 2)), 6);
-        assert_eq!(level.fewest_answers(UNEVEN), 4);
+        assert_eq!(required_responses(&level.quotas(UNEVEN, 2)), 6);
+        assert_eq!(level.min_responses(UNEVEN), 4);
     }
 }

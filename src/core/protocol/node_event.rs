@@ -171,15 +171,15 @@ pub enum NodeEvent {
     /// The node has reached a coverage point.
     Reached(CoveragePoint),
     /// A request has not found a free place at its coordinator at once.
-    Admission { op: OpId, key: KeyId, step: AdmissionStep },
+    Admission { op: OpId, key: KeyId, step: AdmissionEvent },
     /// Work that metrics count, and that no message shows.
-    QuietWork(QuietWork),
+    QuietWork(TraceDetail),
 }
 
 /// A step of a mechanism that only a trace reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum QuietWork {
+pub enum TraceDetail {
     /// A coordinator asks a stand-in in the place of an owner.
     StandInAsked { op: OpId, key: KeyId, stand_in: NodeId, owner: NodeId, is_write: bool },
     /// A round of anti-entropy was due, and began no exchange.
@@ -187,13 +187,13 @@ pub enum QuietWork {
     /// The node has compared one level of its Merkle trees with a peer's.
     HashesCompared { with: NodeId, hashes: u64 },
     /// Anti-entropy has brought a key whose versions the node had already.
-    KeyWasEqual { key: KeyId },
+    KeyAlreadyInSync { key: KeyId },
 }
 
 /// What happens to a request that a coordinator cannot admit at once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum AdmissionStep {
+pub enum AdmissionEvent {
     /// It joins the queue behind so many others.
     Queued {
         ahead: u32,

@@ -28,35 +28,36 @@ impl<T: ?Sized> Plugin<T> {
     }
 
     /// Calls `question` on a temporary instance of the policy, to read one of its properties before the run.
-    pub fn ask<R>(&self, question: impl FnOnce(&T) -> R) -> R {
+    pub fn inspect<R>(&self, question: impl FnOnce(&T) -> R) -> R {
         guarded(&self.name, || question(&(self.make)()))
     }
 
-    pub(crate) fn start(&self, draws: Stream) -> Instance<T> {
-        Instance::new(&self.name, guarded(&self.name, || (self.make)()), draws)
+    pub(crate) fn instantiate(&self, draws: Stream) -> PolicyInstance<T> {
+        PolicyInstance::new(&self.name, guarded(&self.name, || (self.make)()), draws)
     }
 }
 
 /// An instance of a user's policy during a run, with its own random stream.
-pub(crate) struct Instance<T: ?Sized> {
+pub(crate) struct PolicyInstance<T: ?Sized> {
     name: Box<str>,
     policy: Box<T>,
     context: PolicyContext,
 }
 
-impl<T: ?Sized> Instance<T> {
-    pub fn new(name: &str, policy: Box<T>, draws: Stream) -> Instance<T> {
-        Instance { name: name.into(), policy, context: PolicyContext { now: SimTime::ZERO, draws } }
+impl<T: ?Sized> PolicyInstance<T> {
+    pub fn new(name: &str, policy: Box<T>, draws: Stream) -> PolicyInstance<T> {
+        PolicyInstance { name: name.into(), policy, context: PolicyContext { now: SimTime::ZERO, draws } }
     }
 
     pub fn call<R>(&mut self, now: SimTime, call: impl FnOnce(&mut T, &mut PolicyContext) -> R) -> R {
         self.context.now = now;
-        attempt(&self.name, || call(&mut self.policy, &mut self.context)).unwrap_or_else(|message| self.end(&message))
+        catch_policy_panic(&self.name, || call(&mut self.policy, &mut self.context))
+            .unwrap_or_else(|message| self.end(&message))
     }
 
     /// Ends the run because the policy has returned an invalid result, which `what` describes.
     pub fn fail(&self, what: &str) -> ! {
-        self.end(&failure(&self.name, what))
+        self.end(&failure_message(&self.name, what))
     }
 
     #[cold]
@@ -75,12 +76,12 @@ pub fn fail_policy(what: &str) -> ! {
 }
 
 /// Formats an error message that blames the policy `name` for `what`.
-pub fn failure(name: &str, what: &str) -> String {
+pub fn failure_message(name: &str, what: &str) -> String {
     format!("{FAILURE}{name}` {what}")
 }
 
 /// Whether the message of a panic blames a policy, and not the simulator.
-pub fn is_failure(message: &str) -> bool {
+pub fn is_policy_failure(message: &str) -> bool {
     message.starts_with(FAILURE)
 }
 
@@ -88,17 +89,17 @@ pub fn is_failure(message: &str) -> bool {
 ///
 /// # Errors
 /// If `work` panics, returns the panic's message, prefixed with the name of the policy.
-pub fn attempt<R>(name: &str, work: impl FnOnce() -> R) -> Result<R, String> {
+pub fn catch_policy_panic<R>(name: &str, work: impl FnOnce() -> R) -> Result<R, String> {
     // Asserting unwind safety is sound, because an instance is never used again after it has panicked.
     catch_unwind(AssertUnwindSafe(work)).map_err(|payload| match payload.downcast_ref() {
-        Some(Reason(what)) => failure(name, what),
-        None => failure(name, &format!("panicked: {}", message(&*payload))),
+        Some(Reason(what)) => failure_message(name, what),
+        None => failure_message(name, &format!("panicked: {}", message(&*payload))),
     })
 }
 
 fn guarded<R>(name: &str, work: impl FnOnce() -> R) -> R {
     // The panic hook has already reported the policy's panic with its location. `resume_unwind` skips the hook.
-    attempt(name, work).unwrap_or_else(|message| resume_unwind(Box::new(message)))
+    catch_policy_panic(name, work).unwrap_or_else(|message| resume_unwind(Box::new(message)))
 }
 
 fn message(payload: &(dyn Any + Send)) -> &str {
@@ -131,7 +132,7 @@ impl<T: ?Sized> fmt::Debug for Plugin<T> {
     }
 }
 
-impl<T: ?Sized> fmt::Debug for Instance<T> {
+impl<T: ?Sized> fmt::Debug for PolicyInstance<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Instance").field(&self.name).finish()
     }

@@ -228,7 +228,7 @@ impl Stats {
     }
 
     #[inline(always)]
-    pub(crate) fn gauge_queue(&mut self, length: u64) {
+    pub(crate) fn record_queue_length(&mut self, length: u64) {
         if length > self.queue_length_peak {
             self.queue_length_peak = length;
             self.queue_length_max = self.queue_length_max.max(length);
@@ -236,13 +236,13 @@ impl Stats {
     }
 
     /// To be called before hints are removed, with the time at which the oldest was stored.
-    pub(crate) fn gauge_hint_age(&mut self, oldest_at: Option<SimTime>, now: SimTime) {
+    pub(crate) fn record_hint_age(&mut self, oldest_at: Option<SimTime>, now: SimTime) {
         self.hints_age_max = self.hints_age_max.max(oldest_at.map_or(0, |at| now.since(at).0));
     }
 
     /// Changes the busy time of storage, and that of a stage if it has workers of its own.
     #[inline(always)]
-    pub(crate) fn change_busy_time(&mut self, stage: Option<Stage>, change: impl Fn(u64) -> u64) {
+    pub(crate) fn update_busy_time(&mut self, stage: Option<Stage>, change: impl Fn(u64) -> u64) {
         self.storage_busy = change(self.storage_busy);
         match stage {
             Some(Stage::Reads) => self.read_stage_busy = change(self.read_stage_busy),

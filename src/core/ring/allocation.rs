@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::layout::{Config, RingKind, drawn_counts};
+use super::layout::{Config, RingKind, generated_token_counts};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::sort;
@@ -26,7 +26,7 @@ pub fn with_allocated_tokens(config: Config) -> Config {
         RingKind::Tokens(given) => given.clone(),
         _ => return config,
     };
-    let counts = drawn_counts(&config);
+    let counts = generated_token_counts(&config);
     let is_member = |node: NodeId| config.initial_members.contains(&node);
     let mut regions: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
     for (node, spec) in (0..).map(NodeId).zip(&config.nodes).filter(|(_, spec)| spec.capacity > 0.0) {

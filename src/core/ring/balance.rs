@@ -48,7 +48,7 @@ pub fn cv(loads: &[f64]) -> f64 {
 }
 
 /// Jain's fairness index, (Σx)² / (n Σx²). It is 1 for equal loads or no load, and 1/n if one node has all the load.
-pub fn jain(loads: &[f64]) -> f64 {
+pub fn jain_index(loads: &[f64]) -> f64 {
     let (sum, squares) = loads.iter().fold((0.0, 0.0), |(sum, squares), load| (sum + load, squares + load * load));
     if squares > 0.0 { sum * sum / (loads.len() as f64 * squares) } else { 1.0 }
 }
@@ -95,7 +95,7 @@ struct Length {
 
 impl Length {
     fn of(layout: &Layout, segment: SegmentId) -> Length {
-        match layout.length_of(segment) {
+        match layout.segment_len(segment) {
             0 => Length { circles: 1, rest: 0 },
             rest => Length { circles: 0, rest },
         }
@@ -136,10 +136,10 @@ mod tests {
         assert_eq!(efficiency(&loads), 2.0 / 3.0);
         assert_eq!(max_over_mean(&loads), 1.5);
         assert!((cv(&loads) * cv(&loads) - 1.0 / 6.0).abs() < 1e-15);
-        assert_eq!(jain(&loads), 36.0 / 42.0);
-        assert_eq!(jain(&[0.0, 0.0, 0.0, 8.0]), 0.25);
+        assert_eq!(jain_index(&loads), 36.0 / 42.0);
+        assert_eq!(jain_index(&[0.0, 0.0, 0.0, 8.0]), 0.25);
         for none in [&[][..], &[0.0, 0.0]] {
-            assert_eq!((efficiency(none), max_over_mean(none), cv(none), jain(none)), (1.0, 1.0, 0.0, 1.0));
+            assert_eq!((efficiency(none), max_over_mean(none), cv(none), jain_index(none)), (1.0, 1.0, 0.0, 1.0));
         }
     }
 

@@ -15,8 +15,8 @@ use crate::kernel::rng::{Purpose, Stream};
 use super::Ring;
 use super::claim;
 use super::layout::{Assignment, Layout, RingKind};
-use super::levelling::{Change, Levelling};
-use super::trial::Trial;
+use super::levelling::{Change, Rebalancer};
+use super::trial::ReassignmentPlanner;
 
 /// The ids of the random streams for the initial assignment and for reassignments. They lie above all node ids, which
 /// name the streams for tokens.
@@ -36,13 +36,13 @@ impl Layout {
         members.push(node);
         members.sort_unstable();
         let owners = if let Some(nodes) = self.claimants(&members) {
-            claim::balance(&nodes, ring.owners.clone())
+            claim::rebalance(&nodes, ring.owners.clone())
         } else if self.has_partitions() && self.holds_data(node) {
             self.steal(ring, &members, node)
         } else {
             ring.owners.clone()
         };
-        self.ring(members, ring.token_source.clone(), owners)
+        self.build_ring(members, ring.token_source.clone(), owners)
     }
 
     /// The ring after a node leaves.
@@ -55,13 +55,13 @@ impl Layout {
         members.retain(|&member| member != node);
         let owners = if let Some(nodes) = self.claimants(&members) {
             let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
-            claim::after_leave(&nodes, ring.owners.clone(), &mut stream)
+            claim::reassign_after_leave(&nodes, ring.owners.clone(), &mut stream)
         } else if self.has_partitions() {
             self.give_back(ring, &members, node)
         } else {
             ring.owners.clone()
         };
-        self.ring(members, ring.token_source.clone(), owners)
+        self.build_ring(members, ring.token_source.clone(), owners)
     }
 
     /// The ring after `new` has taken over exactly the tokens or partitions of `old`. If only one of
@@ -81,13 +81,13 @@ impl Layout {
         let mut token_source = ring.token_source.clone();
         if mutant::is(Mutant::REPLACEMENT_IGNORES_RACKS) {
             token_source.swap(old.index(), new.index());
-            let mut after = self.ring(members, token_source, substitute(&ring.owners));
+            let mut after = self.build_ring(members, token_source, substitute(&ring.owners));
             after.preference_lists = substitute(&ring.preference_lists);
             return after;
         }
         // The tokens are swapped, not copied, so that `old` has unused tokens if it joins again.
         token_source.swap(old.index(), new.index());
-        self.ring(members, token_source, substitute(&ring.owners))
+        self.build_ring(members, token_source, substitute(&ring.owners))
     }
 
     /// The members that store data, if Riak's claim algorithm assigns their partitions. Returns `None` if another
@@ -105,19 +105,19 @@ impl Layout {
     fn steal(&self, ring: &Ring, members: &[NodeId], node: NodeId) -> Vec<NodeId> {
         let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
         let fair = self.fair_shares(members, ring.owners.len());
-        let mut held = partitions_of(&ring.owners, fair.len());
+        let mut held = partitions_by_node(&ring.owners, fair.len());
         let sources = choose_sources(members, node, &held, &fair, &mut stream);
         for list in &mut held {
             stream.shuffle(list);
         }
 
-        let Some(fair_copies) = self.fair_copies(members) else {
+        let Some(fair_copies) = self.target_ownership(members) else {
             let fair_lists = f64::from(self.config.replicas) * fair[node.index()];
             return self.take_partitions(ring, node, &sources, held, fair_lists);
         };
         let fair_lists = fair_copies[node.index()] * ring.owners.len() as f64;
         let owners = self.take_partitions(ring, node, &sources, held, fair_lists);
-        Levelling::new(self, ring, Change::Join(node), owners, &fair_copies).run(&mut stream)
+        Rebalancer::new(self, ring, Change::Join(node), owners, &fair_copies).run(&mut stream)
     }
 
     /// Gives the joining `node` one partition for each entry of `sources`. The best cause no transfers between existing
@@ -131,22 +131,22 @@ impl Layout {
         fair_lists: f64,
     ) -> Vec<NodeId> {
         let lists_per_partition = fair_lists / sources.len().max(1) as f64;
-        let mut trial = Trial::new(self, ring, None);
+        let mut trial = ReassignmentPlanner::new(self, ring, None);
         let mut lists = 0.0;
         for (i, source) in sources.iter().enumerate() {
             let due = (i + 1) as f64 * lists_per_partition;
             let offered = &mut held[source.index()];
             let mut rank = |&at: &usize| {
-                let effect = trial.effect(offered[at], node);
-                (effect.needless_replicas, (lists + effect.lists - due).abs())
+                let effect = trial.evaluate(offered[at], node);
+                (effect.extra_replicas, (lists + effect.partitions_gained - due).abs())
             };
             let ranked = (0..offered.len().min(CANDIDATES)).map(|at| (rank(&at), at));
             let (_, best) = ranked
                 .min_by(|(a, _), (b, _)| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)))
                 .expect("a source has a partition left");
             let partition = offered.swap_remove(best);
-            lists += trial.effect(partition, node).lists;
-            trial.give(partition, node);
+            lists += trial.evaluate(partition, node).partitions_gained;
+            trial.assign(partition, node);
         }
         trial.into_owners()
     }
@@ -154,13 +154,13 @@ impl Layout {
     fn give_back(&self, ring: &Ring, members: &[NodeId], node: NodeId) -> Vec<NodeId> {
         let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
         let fair = self.fair_shares(members, ring.owners.len());
-        let held = partitions_of(&ring.owners, fair.len());
+        let held = partitions_by_node(&ring.owners, fair.len());
         let mut new_owners = self.choose_new_owners(members, node, &held, &fair, &mut stream);
         stream.shuffle(&mut new_owners);
 
         let owners = self.hand_over(ring, node, &held[node.index()], new_owners);
-        let Some(fair_copies) = self.fair_copies(members) else { return owners };
-        Levelling::new(self, ring, Change::Leave(node), owners, &fair_copies).run(&mut stream)
+        let Some(fair_copies) = self.target_ownership(members) else { return owners };
+        Rebalancer::new(self, ring, Change::Leave(node), owners, &fair_copies).run(&mut stream)
     }
 
     /// Names a member for each partition of the leaving `node`: each time one that is furthest below its fair share.
@@ -192,24 +192,24 @@ impl Layout {
 
     /// Matches the leaving node's partitions to new owners, so that if possible only its own replicas must be restored.
     fn hand_over(&self, ring: &Ring, node: NodeId, partitions: &[u32], mut new_owners: Vec<NodeId>) -> Vec<NodeId> {
-        let mut trial = Trial::new(self, ring, Some(node));
+        let mut trial = ReassignmentPlanner::new(self, ring, Some(node));
         for &partition in partitions {
-            let mut rank = |at: usize| trial.effect(partition, new_owners[at]).needless_replicas;
+            let mut rank = |at: usize| trial.evaluate(partition, new_owners[at]).extra_replicas;
             let best = (0..new_owners.len().min(CANDIDATES))
                 .min_by_key(|&at| rank(at))
                 .expect("as many new owners as partitions");
-            trial.give(partition, new_owners.swap_remove(best));
+            trial.assign(partition, new_owners.swap_remove(best));
         }
         // The last partitions had few new owners to choose from, so swap owners wherever that saves transfers.
         for &partition in partitions {
             for &other in partitions {
-                let needless_replicas = trial.needless_replicas_at(partition);
+                let needless_replicas = trial.extra_replicas_at(partition);
                 if needless_replicas == 0 {
                     break;
                 }
-                let together = needless_replicas + trial.needless_replicas_at(other);
+                let together = needless_replicas + trial.extra_replicas_at(other);
                 trial.swap(partition, other);
-                if trial.needless_replicas_at(partition) + trial.needless_replicas_at(other) >= together {
+                if trial.extra_replicas_at(partition) + trial.extra_replicas_at(other) >= together {
                     trial.swap(partition, other);
                 }
             }
@@ -262,10 +262,10 @@ fn one_of(stream: &mut Stream, nodes: impl Iterator<Item = NodeId>) -> NodeId {
 
 /// Chooses the initial owner of each partition. Each node gets its fair share, rounded so that the shares add up, and
 /// at least one partition if there are enough.
-pub(super) fn assign(layout: &Layout, members: &[NodeId], assignment: Assignment) -> Vec<NodeId> {
+pub(super) fn assign_initial_owners(layout: &Layout, members: &[NodeId], assignment: Assignment) -> Vec<NodeId> {
     let partitions = layout.segments();
     if let Some(nodes) = layout.claimants(members) {
-        return claim::initial(&nodes, partitions as usize);
+        return claim::initial_owners(&nodes, partitions as usize);
     }
     let counts = partition_counts(layout, members);
     // The j-th of a node's c partitions belongs at (j + 1/2)/c of the circle, so nodes with equal counts take turns.
@@ -310,7 +310,7 @@ fn partition_counts(layout: &Layout, members: &[NodeId]) -> Vec<u32> {
 }
 
 /// The partitions of each node, ascending.
-pub(super) fn partitions_of(owners: &[NodeId], nodes: usize) -> Vec<Vec<u32>> {
+pub(super) fn partitions_by_node(owners: &[NodeId], nodes: usize) -> Vec<Vec<u32>> {
     let mut held = vec![Vec::new(); nodes];
     for (partition, owner) in owners.iter().enumerate() {
         held[owner.index()].push(partition as u32);
@@ -331,7 +331,7 @@ mod tests {
 
     /// How many partitions each node of the run owns.
     fn counts(layout: &Layout, ring: &Ring) -> Vec<usize> {
-        partitions_of(&ring.owners, layout.config().nodes.len()).iter().map(Vec::len).collect()
+        partitions_by_node(&ring.owners, layout.config().nodes.len()).iter().map(Vec::len).collect()
     }
 
     #[test]

@@ -9,7 +9,7 @@ use crate::kernel::ids::{NodeId, SegmentId};
 use super::Ring;
 use super::layout::Layout;
 use super::preference_list::ListBuilder;
-use super::walk::Limits;
+use super::walk::WalkLimits;
 
 /// The minimum length of a preference list, given enough members. The nodes beyond the first N serve as stand-ins.
 const LIST_LENGTH: u32 = 16;
@@ -19,7 +19,7 @@ pub(super) struct Circle {
     /// The owner of each point, clockwise.
     pub owners: Vec<NodeId>,
     /// For each segment, the index of the point at which the walk for its preference list starts.
-    pub starts: Vec<u32>,
+    pub walk_starts: Vec<u32>,
     /// The last segment of each key range.
     pub range_ends: Vec<SegmentId>,
 }
@@ -27,7 +27,7 @@ pub(super) struct Circle {
 impl Circle {
     /// Places the members' tokens. `token_users` has for each node the member that uses the tokens drawn for it: the node
     /// itself, its replacement, or none.
-    pub fn of_tokens(layout: &Layout, token_users: &[Option<NodeId>]) -> Circle {
+    pub fn from_tokens(layout: &Layout, token_users: &[Option<NodeId>]) -> Circle {
         let in_use = layout.tokens.iter().filter_map(|&(at, drawn_for)| Some((at, token_users[drawn_for.index()]?)));
         let (tokens, owners): (Vec<u128>, Vec<NodeId>) = in_use.unzip();
 
@@ -42,36 +42,37 @@ impl Circle {
                 range_ends.push(segment);
             }
         }
-        Circle { owners, range_ends, starts }
+        Circle { owners, range_ends, walk_starts: starts }
     }
 }
 
 impl Layout {
     /// Builds the preference list of every segment. `token_source` has for each node the node whose tokens it uses, and
     /// `owners` the owner of each partition, if the ring has such.
-    pub(super) fn ring(&self, members: Vec<NodeId>, token_source: Vec<NodeId>, owners: Vec<NodeId>) -> Ring {
-        let circle = Circle::of_kind(self, &members, &token_source, &owners);
+    pub(super) fn build_ring(&self, members: Vec<NodeId>, token_source: Vec<NodeId>, owners: Vec<NodeId>) -> Ring {
+        let circle = Circle::from_strategy(self, &members, &token_source, &owners);
         assert!(!circle.owners.is_empty(), "some member that holds data owns a part of the circle");
         let replicas = self.config.replicas;
         let spread = self.config.spread;
-        let mut builder = ListBuilder::new(circle.owners.clone(), Limits::NONE, &self.config.nodes, spread, replicas)
-            .per_region(self.per_region(), spread);
+        let mut builder =
+            ListBuilder::new(circle.owners.clone(), WalkLimits::NONE, &self.config.nodes, spread, replicas)
+                .with_region_replicas(self.per_region(), spread);
         let list_length = builder.node_count().min(LIST_LENGTH.max(replicas + 8) as usize);
 
         // Walk clockwise from each segment's point. Neighbours that start at the same point have the same list.
-        let mut preference_lists = Vec::with_capacity(circle.starts.len() * list_length);
+        let mut preference_lists = Vec::with_capacity(circle.walk_starts.len() * list_length);
         let mut previous_start = None;
-        for &start in &circle.starts {
+        for &start in &circle.walk_starts {
             if previous_start == Some(start) {
                 preference_lists.extend_from_within(preference_lists.len() - list_length..);
             } else {
-                builder.list_from(start as usize, list_length, &mut preference_lists);
+                builder.append_list(start as usize, list_length, &mut preference_lists);
             }
             previous_start = Some(start);
         }
         assert_eq!(
             preference_lists.len(),
-            circle.starts.len() * list_length,
+            circle.walk_starts.len() * list_length,
             "a walk all the way round meets every node"
         );
 
@@ -85,7 +86,7 @@ impl Layout {
             owners,
             replicas,
             list_length: list_length as u32,
-            owners_max: builder.regional_owners().unwrap_or(list_length) as u32,
+            owners_max: builder.regional_replica_count().unwrap_or(list_length) as u32,
             has_vnodes: self.config.has_vnodes() && self.per_region().is_empty(),
             preference_lists,
             range_ends: circle.range_ends,

@@ -14,12 +14,12 @@ use crate::kernel::rng::Stream;
 const SPACING: usize = 4;
 
 /// The owner of each partition in a new cluster, where all other nodes have joined the first node in one cluster plan.
-pub(super) fn initial(nodes: &[NodeId], partitions: usize) -> Vec<NodeId> {
-    if nodes.len() >= SPACING { stripes(nodes, partitions) } else { balance(nodes, vec![nodes[0]; partitions]) }
+pub(super) fn initial_owners(nodes: &[NodeId], partitions: usize) -> Vec<NodeId> {
+    if nodes.len() >= SPACING { stripes(nodes, partitions) } else { rebalance(nodes, vec![nodes[0]; partitions]) }
 }
 
 /// Lets each node that has less than its share claim partitions, as Riak does after a join. Returns the new owners.
-pub(super) fn balance(nodes: &[NodeId], mut owners: Vec<NodeId>) -> Vec<NodeId> {
+pub(super) fn rebalance(nodes: &[NodeId], mut owners: Vec<NodeId>) -> Vec<NodeId> {
     let can_be_spaced = nodes.len() > SPACING || nodes.len() == SPACING && owners.len().is_multiple_of(SPACING);
     for &node in nodes {
         while count(&owners, node) < owners.len() / nodes.len() {
@@ -40,7 +40,7 @@ pub(super) fn balance(nodes: &[NodeId], mut owners: Vec<NodeId>) -> Vec<NodeId> 
 
 /// Gives each partition of a departed node to the node with the fewest partitions that can take it without violating
 /// the spacing.
-pub(super) fn after_leave(nodes: &[NodeId], mut owners: Vec<NodeId>, stream: &mut Stream) -> Vec<NodeId> {
+pub(super) fn reassign_after_leave(nodes: &[NodeId], mut owners: Vec<NodeId>, stream: &mut Stream) -> Vec<NodeId> {
     let mut counts = counts(nodes, &owners);
     for at in 0..owners.len() {
         if counts.contains_key(&owners[at]) {
@@ -52,7 +52,7 @@ pub(super) fn after_leave(nodes: &[NodeId], mut owners: Vec<NodeId>, stream: &mu
         owners[at] = able[stream.below(able.len() as u64) as usize];
         counts.insert(owners[at], fewest + 1);
     }
-    balance(nodes, owners)
+    rebalance(nodes, owners)
 }
 
 /// Deals the partitions to the nodes round robin. If the last round is too short to keep the spacing at the

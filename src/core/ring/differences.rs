@@ -15,21 +15,21 @@ const PAIRS_MAX: usize = 16;
 
 /// How a new ring differs from an earlier one for one node.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Difference {
+pub(crate) struct OwnershipDiff {
     pub lost: Vec<SegmentId>,
     pub gained: Vec<SegmentId>,
     /// See [`trees_rebuilt`](super::trees_rebuilt).
     pub trees_rebuilt: u32,
 }
 
-type ByNode = Map<NodeId, Difference>;
+type ByNode = Map<NodeId, OwnershipDiff>;
 
 /// A cache of differences. A weak reference keeps the address of a ring from being reused, but not its lists.
 #[derive(Debug, Default)]
-pub(crate) struct Differences(VecDeque<([Weak<Ring>; 2], ByNode)>);
+pub(crate) struct OwnershipDiffCache(VecDeque<([Weak<Ring>; 2], ByNode)>);
 
-impl Differences {
-    pub fn of(&mut self, node: NodeId, layout: &Layout, old: &Rc<Ring>, new: &Rc<Ring>) -> Difference {
+impl OwnershipDiffCache {
+    pub fn get_or_compute(&mut self, node: NodeId, layout: &Layout, old: &Rc<Ring>, new: &Rc<Ring>) -> OwnershipDiff {
         let pair = [old, new].map(Rc::downgrade);
         let known = self.0.iter().position(|(rings, _)| rings[0].ptr_eq(&pair[0]) && rings[1].ptr_eq(&pair[1]));
         if known.is_none() {

@@ -6,7 +6,7 @@ use std::cell::OnceCell;
 
 use crate::kernel::ids::{KeyId, SegmentId};
 use crate::kernel::prefetch::prefetch_entry;
-use crate::kernel::weights::Weights;
+use crate::kernel::weights::KeyWeights;
 
 use super::layout::Layout;
 
@@ -18,7 +18,7 @@ pub struct Directory {
     /// The keys of each segment, sorted by position and then by id. The index is built on first use, because many runs
     /// never need it.
     by_segment: OnceCell<Vec<Vec<KeyId>>>,
-    pub(crate) weights: Weights,
+    pub(crate) weights: KeyWeights,
 }
 
 impl Directory {
@@ -26,7 +26,7 @@ impl Directory {
     pub fn new(layout: &Layout, positions: Vec<u128>) -> Directory {
         let segments: Vec<SegmentId> = positions.iter().map(|&position| layout.segment_of(position)).collect();
         assert!(u32::try_from(segments.len()).is_ok(), "fewer than 2^32 keys");
-        Directory { segments, positions, by_segment: OnceCell::new(), weights: Weights::default() }
+        Directory { segments, positions, by_segment: OnceCell::new(), weights: KeyWeights::default() }
     }
 
     /// Registers a new key at a position of the ring, and returns the key's id.

@@ -6,18 +6,18 @@
 use crate::kernel::ids::NodeId;
 
 use super::layout::{NodeSpec, Spread};
-use super::walk::Walk;
+use super::walk::RingWalker;
 
 /// How much the replicas picked so far use a node's failure domains: whether its region has a replica, the replicas in
 /// its rack, and the replicas in its region. The node with the smallest tuple is preferred.
-pub(super) type Usage = (bool, u32, u32);
+pub(super) type DomainUsage = (bool, u32, u32);
 
 /// Counts how many replicas of the current preference list lie in each rack and region.
 pub(super) struct FailureDomains<'a> {
     nodes: &'a [NodeSpec],
     by_region: bool,
     /// The number of racks that have a node on the circle.
-    pub(super) racks: usize,
+    pub(super) rack_count: usize,
     /// The number of regions that have a node on the circle.
     regions: usize,
     /// For each rack, the number of its nodes on the circle.
@@ -38,7 +38,7 @@ pub(super) struct FailureDomains<'a> {
 impl<'a> FailureDomains<'a> {
     /// Picks up to `count` replicas from the walk, and appends them to the empty list `picked`.
     #[inline]
-    pub(super) fn pick_replicas(&mut self, walk: &mut Walk, count: usize, picked: &mut Vec<NodeId>) {
+    pub(super) fn pick_replicas(&mut self, walk: &mut RingWalker, count: usize, picked: &mut Vec<NodeId>) {
         for _ in 0..count {
             let Some(node) = self.next_replica(walk, picked) else { break };
             self.count_replica(node);
@@ -50,9 +50,9 @@ impl<'a> FailureDomains<'a> {
     }
 
     /// Returns the first node in clockwise order that is not picked yet and lies in the least used region and rack.
-    fn next_replica(&self, walk: &mut Walk, picked: &[NodeId]) -> Option<NodeId> {
+    fn next_replica(&self, walk: &mut RingWalker, picked: &[NodeId]) -> Option<NodeId> {
         let least = self.least_usage();
-        let mut best: Option<(Usage, NodeId)> = None;
+        let mut best: Option<(DomainUsage, NodeId)> = None;
         let mut index = 0;
         // The search stops at a node of the least used rack, because no later node can be better.
         while best.is_none_or(|(used, _)| Some(used) > least)
@@ -84,7 +84,7 @@ impl<'a> FailureDomains<'a> {
         FailureDomains {
             nodes,
             by_region: spread == Spread::Regions,
-            racks: rack_size.iter().filter(|&&size| size > 0).count(),
+            rack_count: rack_size.iter().filter(|&&size| size > 0).count(),
             regions: region_racks.iter().filter(|&&count| count > 0).count(),
             rack_size,
             rack_used: vec![0; racks],
@@ -97,18 +97,18 @@ impl<'a> FailureDomains<'a> {
         }
     }
 
-    fn usage_of(&self, node: NodeId) -> Usage {
+    fn usage_of(&self, node: NodeId) -> DomainUsage {
         let spec = self.nodes[node.index()];
         let region = if self.by_region { self.region_used[spec.region as usize] } else { 0 };
         (region > 0, self.rack_used[spec.rack as usize], region)
     }
 
     /// The lowest usage among the racks that still have a node to pick, or `None` if all nodes are picked.
-    fn least_usage(&self) -> Option<Usage> {
+    fn least_usage(&self) -> Option<DomainUsage> {
         if self.by_region && self.regions_in_use < self.regions {
             return Some((false, 0, 0));
         }
-        if self.racks_in_use < self.racks {
+        if self.racks_in_use < self.rack_count {
             let regions = 0..self.region_racks.len();
             let region = regions
                 .filter(|&r| self.region_racks_used[r] < self.region_racks[r])

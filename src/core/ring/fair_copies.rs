@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use crate::kernel::ids::NodeId;
 
-use super::failure_domains::Usage;
+use super::failure_domains::DomainUsage;
 use super::layout::{Layout, NodeSpec, Spread};
 
 /// A region, rack or node that competes with its peers for the copies of a key.
@@ -20,7 +20,7 @@ struct Domain<Turn> {
 
 impl Layout {
     /// For each node id, the fair fraction of the keys. Returns `None` unless replicas are spread over several racks.
-    pub(super) fn fair_copies(&self, members: &[NodeId]) -> Option<Vec<f64>> {
+    pub(super) fn target_ownership(&self, members: &[NodeId]) -> Option<Vec<f64>> {
         if !self.config.spread.minds_racks() {
             return None;
         }
@@ -59,7 +59,7 @@ impl Layout {
         copies
     }
 
-    fn region_domain(&self, region: &[NodeId]) -> Domain<Usage> {
+    fn region_domain(&self, region: &[NodeId]) -> Domain<DomainUsage> {
         let racks = self.group_by(region, |node| node.rack);
         let mut rack_turns: Vec<u32> = racks.iter().flat_map(|rack| self.rack_domain(rack).turns).collect();
         rack_turns.sort_unstable();
@@ -144,7 +144,7 @@ mod tests {
     }
 
     fn percentages(layout: Layout) -> Vec<u32> {
-        let fair = layout.fair_copies(&layout.config.initial_members).expect("there are several racks");
+        let fair = layout.target_ownership(&layout.config.initial_members).expect("there are several racks");
         fair.iter().map(|share| (100.0 * share).round() as u32).collect()
     }
 
@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn one_rack_or_no_spread_leaves_shares_to_the_weights() {
         for layout in [layout(&[0, 0, 0], Spread::Regions, 2), layout(&[0, 1, 10], Spread::Nodes, 2)] {
-            assert_eq!(layout.fair_copies(&layout.config.initial_members), None);
+            assert_eq!(layout.target_ownership(&layout.config.initial_members), None);
         }
     }
 }

@@ -171,12 +171,12 @@ pub struct Layout {
     pub(super) tokens: Vec<(u128, NodeId)>,
     /// One copy of this layout (an era) for each change of the replication factor during the run. Rings that were built
     /// earlier keep their factor.
-    pub(super) eras: Vec<Layout>,
+    pub(super) replication_epochs: Vec<Layout>,
 }
 
 impl Layout {
     /// Whether it was made from this configuration, with these copies in each region.
-    pub(crate) fn is_of(&self, config: &Config, per_region: &[u32]) -> bool {
+    pub(crate) fn matches_config(&self, config: &Config, per_region: &[u32]) -> bool {
         self.config == *config && self.per_region == per_region
     }
 
@@ -206,7 +206,7 @@ impl Layout {
                 config.nodes.iter().filter(|n| n.capacity > 0.0).count() as u32,
             )),
         };
-        let layout = Layout { config, per_region: Vec::new(), segmentation, tokens, eras: Vec::new() };
+        let layout = Layout { config, per_region: Vec::new(), segmentation, tokens, replication_epochs: Vec::new() };
         assert!(layout.segments() > 0, "a ring has at least one segment");
         layout
     }
@@ -222,17 +222,23 @@ impl Layout {
     }
 
     /// Records a change of the replication factor as a new copy of the layout (an era), and returns the era's index.
-    pub(crate) fn add_era(&mut self, replicas: u32, per_region: &[u32]) -> u32 {
+    pub(crate) fn add_replication_epoch(&mut self, replicas: u32, per_region: &[u32]) -> u32 {
         let config = Config { replicas, ..self.config.clone() };
         let segmentation = self.segmentation.clone();
         let tokens = self.tokens.clone();
-        self.eras.push(Layout { config, per_region: per_region.to_vec(), segmentation, tokens, eras: Vec::new() });
-        self.eras.len() as u32 - 1
+        self.replication_epochs.push(Layout {
+            config,
+            per_region: per_region.to_vec(),
+            segmentation,
+            tokens,
+            replication_epochs: Vec::new(),
+        });
+        self.replication_epochs.len() as u32 - 1
     }
 
     /// The layout with the most recently set replication factor.
     pub(crate) fn latest(&self) -> &Layout {
-        self.eras.last().unwrap_or(self)
+        self.replication_epochs.last().unwrap_or(self)
     }
 
     /// The replication factor of each region. Empty if one factor applies to the whole cluster.
@@ -310,7 +316,7 @@ impl Layout {
 
     /// The number of positions in a segment, except that the whole circle, 2^128, is written 0.
     /// For [`RingKind::Modulo`] it is exact to one position in each 2^128/segments.
-    pub(super) fn length_of(&self, segment: SegmentId) -> u128 {
+    pub(super) fn segment_len(&self, segment: SegmentId) -> u128 {
         match self.segmentation {
             Segmentation::Residues(count) => {
                 partition_start((segment.0 + 1) % count, count).wrapping_sub(partition_start(segment.0, count))
@@ -324,7 +330,7 @@ impl Layout {
 
     /// The fraction of the key space that a segment covers. The fractions of all segments add up to 1.
     pub fn share_of(&self, segment: SegmentId) -> f64 {
-        match self.length_of(segment) {
+        match self.segment_len(segment) {
             0 => 1.0,
             length => length as f64 / 2.0 / (1u128 << 127) as f64,
         }
@@ -362,7 +368,7 @@ fn draw_tokens(config: &Config) -> Vec<(u128, NodeId)> {
             tokens.push((high << 64 | u128::from(stream.bits()), node));
         }
     };
-    for (node, count) in nodes().zip(drawn_counts(config)).filter(|(_, count)| *count > 0) {
+    for (node, count) in nodes().zip(generated_token_counts(config)).filter(|(_, count)| *count > 0) {
         draw(node, count);
     }
     if let RingKind::Tokens(given) = &config.kind {
@@ -373,7 +379,7 @@ fn draw_tokens(config: &Config) -> Vec<(u128, NodeId)> {
 }
 
 /// For each node, the number of tokens that must be generated because the configuration does not list them.
-pub(super) fn drawn_counts(config: &Config) -> Vec<u32> {
+pub(super) fn generated_token_counts(config: &Config) -> Vec<u32> {
     let nodes = (0..).map(NodeId).zip(&config.nodes);
     match &config.kind {
         RingKind::RandomTokens { per_node } | RingKind::RandomTokensOverPartitions { per_node, .. } => {

@@ -10,11 +10,11 @@ use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::rng::Stream;
 
 use super::Ring;
-use super::change::partitions_of;
+use super::change::partitions_by_node;
 use super::layout::Layout;
 use super::movement::Owners;
 use super::preference_list::ListBuilder;
-use super::walk::Limits;
+use super::walk::WalkLimits;
 
 /// How many swaps are tried for each partition that moves.
 const ROUNDS: usize = 32;
@@ -39,7 +39,7 @@ struct Replicas {
     reach: usize,
 }
 
-pub(super) struct Levelling<'a> {
+pub(super) struct Rebalancer<'a> {
     before: &'a Ring,
     change: Change,
     builder: ListBuilder<'a>,
@@ -53,7 +53,7 @@ pub(super) struct Levelling<'a> {
     list_buffer: Vec<NodeId>,
 }
 
-impl<'a> Levelling<'a> {
+impl<'a> Rebalancer<'a> {
     /// Starts from `owners`, a valid outcome of applying `change` to the ring `before`.
     pub(super) fn new(
         layout: &'a Layout,
@@ -61,15 +61,15 @@ impl<'a> Levelling<'a> {
         change: Change,
         owners: Vec<NodeId>,
         fair_copies: &'a [f64],
-    ) -> Levelling<'a> {
+    ) -> Rebalancer<'a> {
         let config = layout.config();
         let partitions = owners.len();
-        let builder = ListBuilder::new(owners, Limits::NONE, &config.nodes, config.spread, config.replicas)
-            .per_region(layout.per_region(), config.spread);
-        let mut levelling = Levelling {
+        let builder = ListBuilder::new(owners, WalkLimits::NONE, &config.nodes, config.spread, config.replicas)
+            .with_region_replicas(layout.per_region(), config.spread);
+        let mut levelling = Rebalancer {
             before,
             change,
-            replication_factor: builder.regional_owners().unwrap_or(config.replicas as usize),
+            replication_factor: builder.regional_replica_count().unwrap_or(config.replicas as usize),
             builder,
             replicas: Vec::with_capacity(partitions),
             copies: vec![0; config.nodes.len()],
@@ -90,7 +90,7 @@ impl<'a> Levelling<'a> {
     /// Tries random swaps, and returns the owner of each partition after those that helped.
     pub(super) fn run(mut self, stream: &mut Stream) -> Vec<NodeId> {
         let former_owners = &self.before.owners;
-        let formerly_held = partitions_of(former_owners, self.copies.len());
+        let formerly_held = partitions_by_node(former_owners, self.copies.len());
         let has_moved = |&partition: &usize| self.builder.circle()[partition] != former_owners[partition];
         let mut moved: Vec<usize> = (0..former_owners.len()).filter(has_moved).collect();
 
@@ -152,7 +152,7 @@ impl<'a> Levelling<'a> {
 
     fn walk_from(&mut self, partition: usize) -> Replicas {
         self.list_buffer.clear();
-        self.builder.list_from(partition, self.replication_factor, &mut self.list_buffer);
+        self.builder.append_list(partition, self.replication_factor, &mut self.list_buffer);
         Replicas { nodes: Owners::from_slice(&self.list_buffer), reach: self.builder.points_visited() }
     }
 

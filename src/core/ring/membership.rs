@@ -29,7 +29,7 @@ pub enum ChangeKind {
         new: NodeId,
     },
     /// The replication factor changes. The number is the index of the layout's era that has the new factor.
-    Replicate(u32),
+    SetReplication(u32),
     /// A node has received all the ranges that a change assigns to it.
     Ready {
         /// The number of the membership change whose data the node has received.
@@ -48,14 +48,14 @@ pub struct Change {
     pub kind: ChangeKind,
     /// Whether the change takes effect without a data transfer, because no key existed when it was announced or a node
     /// joins without data.
-    pub moves_nothing: bool,
+    pub skips_transfer: bool,
 }
 
 /// A node's membership status according to one view.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MemberStatus {
     /// The node has never been a member, as far as the view knows.
-    Stranger,
+    Unknown,
     /// The node is a member, or its join is pending.
     Member,
     /// The node has left or is leaving. The time is that of the announcement.
@@ -108,7 +108,7 @@ impl ChangeLog {
             ChangeKind::Ready { by, to, .. } => {
                 self.ready.entry((to, by)).or_insert(number);
             }
-            ChangeKind::Join(_) | ChangeKind::Leave(_) | ChangeKind::Replace { .. } | ChangeKind::Replicate(_) => {
+            ChangeKind::Join(_) | ChangeKind::Leave(_) | ChangeKind::Replace { .. } | ChangeKind::SetReplication(_) => {
                 self.structural.push(number);
                 for node in kind.nodes() {
                     if self.by_node.len() <= node.index() {
@@ -118,7 +118,7 @@ impl ChangeLog {
                 }
             }
         }
-        self.changes.push(Change { issued_at: at, kind, moves_nothing });
+        self.changes.push(Change { issued_at: at, kind, skips_transfer: moves_nothing });
         number
     }
 
@@ -128,7 +128,7 @@ impl ChangeLog {
     }
 
     /// The number of initial joins.
-    pub fn initial(&self) -> u32 {
+    pub fn initial_count(&self) -> u32 {
         self.initial
     }
 
@@ -144,17 +144,17 @@ impl ChangeLog {
     }
 
     /// The number of the log entry in which the node `by` announced that it has all data for the step with the id `to`.
-    pub fn ready(&self, to: u128, by: NodeId) -> Option<u32> {
+    pub fn ready_entry(&self, to: u128, by: NodeId) -> Option<u32> {
         self.ready.get(&(to, by)).copied()
     }
 
     /// Whether `view` contains the announcement that `node` has all data for the step with the id `to`.
     pub fn is_ready(&self, view: &View, to: u128, node: NodeId) -> bool {
-        self.ready(to, node).is_some_and(|number| view.contains(number))
+        self.ready_entry(to, node).is_some_and(|number| view.contains(number))
     }
 
     /// Whether any node has announced that it has all data for the step with the id `to`.
-    pub fn anybody_ready(&self, to: u128) -> bool {
+    pub fn is_any_ready(&self, to: u128) -> bool {
         self.ready.range((to, NodeId(0))..=(to, NodeId(u32::MAX))).next().is_some()
     }
 
@@ -174,17 +174,17 @@ impl ChangeLog {
 
     /// Whether a view knows that a node has left or was replaced, or is about to.
     pub fn is_removed(&self, view: &View, node: NodeId) -> bool {
-        matches!(self.standing(view, node), MemberStatus::Left(_) | MemberStatus::Replaced(_))
+        matches!(self.member_status(view, node), MemberStatus::Left(_) | MemberStatus::Replaced(_))
     }
 
     /// The numbers of the joins, leaves, replacements and changes of the replication factor after the initial joins,
     /// oldest first.
-    pub fn structural(&self) -> &[u32] {
+    pub fn topology_changes(&self) -> &[u32] {
         &self.structural
     }
 
     /// A node's membership status, according to the latest change about that node which `view` contains.
-    pub fn standing(&self, view: &View, node: NodeId) -> MemberStatus {
+    pub fn member_status(&self, view: &View, node: NodeId) -> MemberStatus {
         let by_node = self.by_node.get(node.index()).map_or(&[][..], |list| list);
         for &number in by_node.iter().rev() {
             if view.contains(number) {
@@ -194,31 +194,33 @@ impl ChangeLog {
                     ChangeKind::Replace { new, .. } if new == node => MemberStatus::Member,
                     ChangeKind::Leave(_) => MemberStatus::Left(change.issued_at),
                     ChangeKind::Replace { .. } => MemberStatus::Replaced(change.issued_at),
-                    ChangeKind::Ready { .. } | ChangeKind::Replicate(_) => unreachable!("it makes nobody come or go"),
+                    ChangeKind::Ready { .. } | ChangeKind::SetReplication(_) => {
+                        unreachable!("it makes nobody come or go")
+                    }
                 };
             }
         }
-        MemberStatus::Stranger
+        MemberStatus::Unknown
     }
 
     /// The members according to `view` once its pending changes are complete, sorted by id.
     pub fn members(&self, view: &View) -> Vec<NodeId> {
         let nodes = (0..self.by_node.len() as u32).map(NodeId);
-        nodes.filter(|&node| self.standing(view, node) == MemberStatus::Member).collect()
+        nodes.filter(|&node| self.member_status(view, node) == MemberStatus::Member).collect()
     }
 }
 
 impl ChangeKind {
     /// The node that this change removes from the ring, if any.
-    pub fn removes(self) -> Option<NodeId> {
+    pub fn removed_node(self) -> Option<NodeId> {
         match self {
             ChangeKind::Leave(node) | ChangeKind::Replace { old: node, .. } => Some(node),
-            ChangeKind::Join(_) | ChangeKind::Ready { .. } | ChangeKind::Replicate(_) => None,
+            ChangeKind::Join(_) | ChangeKind::Ready { .. } | ChangeKind::SetReplication(_) => None,
         }
     }
 
     /// Whether this change replaces one node by another.
-    pub fn replaces(self) -> bool {
+    pub fn is_replacement(self) -> bool {
         matches!(self, ChangeKind::Replace { .. })
     }
 
@@ -227,7 +229,7 @@ impl ChangeKind {
         match self {
             ChangeKind::Join(node) | ChangeKind::Leave(node) => SmallVec::from_slice(&[node]),
             ChangeKind::Replace { old, new } => SmallVec::from_slice(&[old, new]),
-            ChangeKind::Ready { .. } | ChangeKind::Replicate(_) => SmallVec::new(),
+            ChangeKind::Ready { .. } | ChangeKind::SetReplication(_) => SmallVec::new(),
         }
     }
 }
@@ -254,16 +256,16 @@ mod tests {
     #[test]
     fn a_view_says_who_is_a_member() {
         let mut log = ChangeLog::new(&[NodeId(0), NodeId(1)]);
-        let mut view = View::below(log.initial());
+        let mut view = View::below(log.initial_count());
         let join = log.announce(AT, ChangeKind::Join(NodeId(3)), true);
         let replace = log.announce(AT, ChangeKind::Replace { old: NodeId(0), new: NodeId(2) }, true);
         assert_eq!(log.members(&view), [NodeId(0), NodeId(1)], "the log has news that the view has not");
         view.insert(replace);
         assert_eq!(log.members(&view), [NodeId(1), NodeId(2)]);
-        assert_eq!(log.standing(&view, NodeId(0)), MemberStatus::Replaced(AT));
-        assert_eq!(log.standing(&view, NodeId(3)), MemberStatus::Stranger);
+        assert_eq!(log.member_status(&view, NodeId(0)), MemberStatus::Replaced(AT));
+        assert_eq!(log.member_status(&view, NodeId(3)), MemberStatus::Unknown);
         view.insert(join);
-        assert_eq!(log.standing(&view, NodeId(3)), MemberStatus::Member);
+        assert_eq!(log.member_status(&view, NodeId(3)), MemberStatus::Member);
         assert_eq!(log.members(&View::empty()), []);
     }
 

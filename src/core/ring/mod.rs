@@ -42,9 +42,9 @@ mod walk;
 use crate::kernel::ids::{NodeId, SegmentId};
 
 pub use allocation::with_allocated_tokens;
-pub(crate) use balance::jain;
+pub(crate) use balance::jain_index;
 pub use balance::{cv, efficiency, max_over_mean, shares_any, shares_primary, spread_violations};
-pub(crate) use differences::Differences;
+pub(crate) use differences::OwnershipDiffCache;
 pub use directory::Directory;
 pub use hash::{HashKind, position_from_degrees};
 pub use layout::{Assignment, Boundary, Config, Layout, NodeSpec, PartitionCount, RingKind, Spread};
@@ -52,7 +52,7 @@ pub use membership::agreement;
 pub(crate) use membership::{ChangeKind, ChangeLog, MemberStatus};
 pub use movement::{Owners, movement, trees_rebuilt};
 pub use placement::Placement;
-pub(crate) use placement::{Rings, Step};
+pub(crate) use placement::{PlacementCache, RingTransition};
 pub(crate) use view::Difference;
 pub use view::View;
 
@@ -96,12 +96,12 @@ impl Ring {
     /// [`Spread::Partitions`].
     #[inline]
     pub fn replicas_of(&self, segment: SegmentId, n: u32) -> &[NodeId] {
-        let n = if self.has_vnodes { self.nodes_among(segment, n) } else { n };
+        let n = if self.has_vnodes { self.distinct_owner_count(segment, n) } else { n };
         &self.list(segment)[..n.min(self.owners_max) as usize]
     }
 
     /// How many nodes [`Ring::replicas_of`] returns at most.
-    pub(crate) fn owners_max(&self) -> u32 {
+    pub(crate) fn max_replicas(&self) -> u32 {
         self.owners_max
     }
 

@@ -29,7 +29,7 @@ use super::directory::Directory;
 use super::layout::{Layout, RingKind};
 use super::membership::{ChangeKind, ChangeLog};
 use super::movement::{Move, movement};
-use super::view::{View, hash_of};
+use super::view::{View, change_hash};
 
 /// The maximum number of preference list entries in all cached rings together. They take 64 MB.
 const RING_ENTRIES_MAX: usize = 1 << 24;
@@ -41,7 +41,7 @@ const PLACEMENTS_MAX: usize = 64;
 /// A transition from one ring to the next, with the data that must move. It applies one membership change, or several
 /// changes that come into force together (a joint step).
 #[derive(Debug)]
-pub struct Step {
+pub struct RingTransition {
     /// The number, in the change log, of the step's first membership change.
     pub change: u32,
     /// The numbers of all membership changes of the step, in ascending order.
@@ -66,22 +66,22 @@ pub struct Step {
     pub copies: u64,
 }
 
-impl Step {
-    fn size(&self) -> StepSize {
-        StepSize { copies: self.copies, nodes_affected: [&self.gainers[..], &self.losers].concat() }
+impl RingTransition {
+    fn size(&self) -> TransitionSize {
+        TransitionSize { copies: self.copies, nodes_affected: [&self.gainers[..], &self.losers].concat() }
     }
 
-    pub fn move_of(&self, segment: SegmentId) -> Option<&Move> {
+    pub fn segment_move(&self, segment: SegmentId) -> Option<&Move> {
         self.moves.binary_search_by_key(&segment, |m| m.segment).ok().map(|place| &self.moves[place])
     }
 
     /// Whether `node` ceases to be a replica of `segment` in this step.
-    pub fn gives_up(&self, node: NodeId, segment: SegmentId) -> bool {
-        self.move_of(segment).is_some_and(|m| m.losers.contains(&node))
+    pub fn loses_segment(&self, node: NodeId, segment: SegmentId) -> bool {
+        self.segment_move(segment).is_some_and(|m| m.losers.contains(&node))
     }
 
     /// Counts the key copies that the step must transfer, given the keys that exist now.
-    pub fn copies_of(&self, keys: &Directory) -> u64 {
+    pub fn count_transfers(&self, keys: &Directory) -> u64 {
         self.moves.iter().map(|m| (keys.keys_of(m.segment).len() * m.gainers.len()) as u64).sum()
     }
 }
@@ -102,7 +102,7 @@ pub struct Placement {
     /// A hash that identifies the set of membership changes in force.
     pub name: u128,
     /// The pending membership change whose data is being transferred now, if any.
-    pub step: Option<Rc<Step>>,
+    pub step: Option<Rc<RingTransition>>,
     /// The numbers of the membership changes that are announced but not yet in force, oldest first.
     pub pending: Vec<u32>,
     /// The nodes that pending changes remove.
@@ -112,7 +112,7 @@ pub struct Placement {
 impl Placement {
     /// The nodes that failure detection monitors, sorted by id: the members and, if `with_joiners` is set, the pending
     /// replicas of the change in progress.
-    pub(crate) fn watched(&self, with_joiners: bool) -> Cow<'_, [NodeId]> {
+    pub(crate) fn monitored_nodes(&self, with_joiners: bool) -> Cow<'_, [NodeId]> {
         let step = match &self.step {
             Some(step) if with_joiners => step,
             _ => return self.ring.members().into(),
@@ -131,20 +131,20 @@ impl Placement {
 
 /// Computes placements, and caches them with their rings and steps, so that nodes with equal views share the work.
 #[derive(Debug, Default)]
-pub struct Rings {
+pub struct PlacementCache {
     rings: VecDeque<(u128, Option<Rc<Ring>>)>,
-    steps: VecDeque<Rc<Step>>,
+    steps: VecDeque<Rc<RingTransition>>,
     placements: VecDeque<(u128, Rc<Placement>)>,
     /// The size of each membership change, by its number. It is kept for measurement only.
-    by_change: Map<u32, StepSize>,
+    by_change: Map<u32, TransitionSize>,
     /// The ring of the initial members, if it is known beforehand.
-    pub(crate) initial: Option<Rc<Ring>>,
+    pub(crate) initial_ring: Option<Rc<Ring>>,
 }
 
 /// How much data a membership change moves, and between which nodes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct StepSize {
-    /// The number of key copies to transfer, see [`Step::copies`].
+pub struct TransitionSize {
+    /// The number of key copies to transfer, see [`RingTransition::copies`].
     pub copies: u64,
     /// The nodes that receive a range, followed by the nodes that give up a range.
     pub nodes_affected: Vec<NodeId>,
@@ -160,12 +160,12 @@ struct Inputs<'a> {
 }
 
 impl Inputs<'_> {
-    fn is_complete(self, step: &Step) -> bool {
+    fn is_complete(self, step: &RingTransition) -> bool {
         step.gainers.iter().all(|&node| self.changes.is_ready(self.view, step.to, node))
     }
 }
 
-impl Rings {
+impl PlacementCache {
     /// Returns the placement that follows from a membership view, from the cache if possible.
     pub fn placement(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, view: &View) -> Rc<Placement> {
         if let Some((_, found)) = self.placements.iter().rev().find(|(hash, _)| *hash == view.hash()) {
@@ -181,14 +181,14 @@ impl Rings {
 
     /// How much data a membership change moves, according to the step that completed it, or else to the first step that
     /// attempted it. The whole size of a joint step is attributed to its first change.
-    pub fn size_of(&self, change: u32) -> Option<&StepSize> {
+    pub fn transition_size(&self, change: u32) -> Option<&TransitionSize> {
         self.by_change.get(&change)
     }
 
     fn resolve(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, view: &View) -> Placement {
         let mut in_force = ChangesInForce::new(layout, changes, view);
         let mut pending: Vec<u32> =
-            changes.structural().iter().copied().filter(|&number| view.contains(number)).collect();
+            changes.topology_changes().iter().copied().filter(|&number| view.contains(number)).collect();
         let inputs = Inputs { layout, changes, keys, view };
         let in_progress = loop {
             match self.next_step(inputs, &mut in_force, &mut pending) {
@@ -198,7 +198,9 @@ impl Rings {
                     }
                     pending.retain(|number| !step.changes.contains(number));
                     self.by_change.insert(step.change, step.size());
-                    step.changes[1..].iter().for_each(|&number| _ = self.by_change.insert(number, StepSize::default()));
+                    step.changes[1..]
+                        .iter()
+                        .for_each(|&number| _ = self.by_change.insert(number, TransitionSize::default()));
                 }
                 step => break step,
             }
@@ -223,7 +225,7 @@ impl Rings {
             in_force: in_force.numbers,
             name: in_force.name,
             step: in_progress,
-            leaving: pending.iter().filter_map(|&number| changes.get(number).kind.removes()).collect(),
+            leaving: pending.iter().filter_map(|&number| changes.get(number).kind.removed_node()).collect(),
             pending,
         }
     }
@@ -235,7 +237,7 @@ impl Rings {
         inputs: Inputs<'_>,
         in_force: &mut ChangesInForce,
         pending: &mut Vec<u32>,
-    ) -> Option<Rc<Step>> {
+    ) -> Option<Rc<RingTransition>> {
         let changes = inputs.changes;
         let mut in_progress = None;
         let mut at = 0;
@@ -256,14 +258,14 @@ impl Rings {
                 pending.remove(at);
                 continue;
             }
-            if changes.get(number).moves_nothing {
+            if changes.get(number).skips_transfer {
                 in_force.add(changes, number);
                 pending.remove(at);
                 in_progress = None;
                 at = 0;
                 continue;
             }
-            if in_progress.is_none() || changes.anybody_ready(in_force.name ^ hash_of(number)) {
+            if in_progress.is_none() || changes.is_any_ready(in_force.name ^ change_hash(number)) {
                 let step = self.step(inputs, in_force, &[number]);
                 if inputs.is_complete(&step) {
                     return Some(step);
@@ -290,7 +292,7 @@ impl Rings {
         inputs: Inputs<'_>,
         in_force: &ChangesInForce,
         pending: &[u32],
-    ) -> Option<Rc<Step>> {
+    ) -> Option<Rc<RingTransition>> {
         let candidates = inputs.changes.joint_steps(in_force.name);
         let candidates = candidates.filter(|numbers| numbers.iter().all(|number| pending.contains(number)));
         candidates.map(|numbers| self.step(inputs, in_force, numbers)).find(|step| inputs.is_complete(step))
@@ -303,8 +305,8 @@ impl Rings {
         inputs: Inputs<'_>,
         in_force: &ChangesInForce,
         pending: &[u32],
-        mut step: Rc<Step>,
-    ) -> Rc<Step> {
+        mut step: Rc<RingTransition>,
+    ) -> Rc<RingTransition> {
         let changes = inputs.changes;
         while !inputs.is_complete(&step) {
             let others = || pending.iter().copied().filter(|number| !step.changes.contains(number));
@@ -314,7 +316,7 @@ impl Rings {
             }
             let removes_a_receiver = |&number: &u32| {
                 let kind = changes.get(number).kind;
-                kind.removes().is_some_and(|node| step.gainers.contains(&node))
+                kind.removed_node().is_some_and(|node| step.gainers.contains(&node))
                     && after.is_possible(kind)
                     && !waits_for_any(changes, number, others().take_while(|&other| other < number))
             };
@@ -345,7 +347,7 @@ impl Rings {
         Inputs { layout, changes, keys, .. }: Inputs<'_>,
         from: &ChangesInForce,
         numbers: &[u32],
-    ) -> Rc<Step> {
+    ) -> Rc<RingTransition> {
         if let Some(step) = self.steps.iter().rev().find(|step| step.from == from.name && step.changes == numbers) {
             return Rc::clone(step);
         }
@@ -359,7 +361,7 @@ impl Rings {
             (Some(before), Some(after)) => movement(before, after, before.replicas()),
             _ => Vec::new(),
         };
-        let mut step = Step {
+        let mut step = RingTransition {
             change: numbers[0],
             changes: numbers.to_vec(),
             from: from.name,
@@ -372,7 +374,7 @@ impl Rings {
             moves,
             copies: 0,
         };
-        step.copies = step.copies_of(keys);
+        step.copies = step.count_transfers(keys);
         let step = Rc::new(step);
         if self.steps.len() == STEPS_MAX {
             self.steps.pop_front();
@@ -391,7 +393,7 @@ impl Rings {
                 break ring.clone();
             }
             if from == 0 {
-                let known = self.initial.clone().filter(|ring| ring.members() == &in_force.initial[..]);
+                let known = self.initial_ring.clone().filter(|ring| ring.members() == &in_force.initial[..]);
                 let ring = known.or_else(|| {
                     if in_force.initial.is_empty() {
                         return None;
@@ -402,7 +404,7 @@ impl Rings {
                 break ring;
             }
             from -= 1;
-            name ^= hash_of(in_force.numbers[from]);
+            name ^= change_hash(in_force.numbers[from]);
         };
         if in_force.numbers.len() - from > 1
             && let Some(direct) = in_force.ring_from_members(layout_after(layout, changes, &in_force.numbers))
@@ -413,7 +415,7 @@ impl Rings {
         }
         for (place, &number) in in_force.numbers.iter().enumerate().skip(from) {
             ring = apply(layout_after(layout, changes, &in_force.numbers[..=place]), ring, changes.get(number).kind);
-            name ^= hash_of(number);
+            name ^= change_hash(number);
             self.cache_ring(name, &ring);
         }
         ring
@@ -439,10 +441,10 @@ fn sorted_distinct(nodes: &mut dyn Iterator<Item = NodeId>) -> Vec<NodeId> {
 /// The layout with the replication factor that applies after the changes `numbers`.
 fn layout_after<'a>(layout: &'a Layout, changes: &ChangeLog, numbers: &[u32]) -> &'a Layout {
     let era = |&number: &u32| match changes.get(number).kind {
-        ChangeKind::Replicate(era) => Some(&layout.eras[era as usize]),
+        ChangeKind::SetReplication(era) => Some(&layout.replication_epochs[era as usize]),
         _ => None,
     };
-    if layout.eras.is_empty() { layout } else { numbers.iter().rev().find_map(era).unwrap_or(layout) }
+    if layout.replication_epochs.is_empty() { layout } else { numbers.iter().rev().find_map(era).unwrap_or(layout) }
 }
 
 /// Whether the change `number` must wait because one of the `earlier` changes concerns a node that it also concerns.
@@ -493,8 +495,8 @@ fn apply(layout: &Layout, ring: Option<Rc<Ring>>, kind: ChangeKind) -> Option<Rc
         ChangeKind::Replace { old, new } if ring.is_member(old) && !ring.is_member(new) => {
             Some(Rc::new(layout.after_replace(&ring, old, new)))
         }
-        ChangeKind::Replicate(_) => {
-            Some(Rc::new(layout.ring(ring.members.clone(), ring.token_source.clone(), ring.owners.clone())))
+        ChangeKind::SetReplication(_) => {
+            Some(Rc::new(layout.build_ring(ring.members.clone(), ring.token_source.clone(), ring.owners.clone())))
         }
         ChangeKind::Join(_) | ChangeKind::Leave(_) | ChangeKind::Replace { .. } | ChangeKind::Ready { .. } => {
             Some(ring)
@@ -527,12 +529,12 @@ impl ChangesInForce {
             capacity,
             replaced: false,
         };
-        for number in (0..changes.initial()).filter(|&number| view.contains(number)) {
+        for number in (0..changes.initial_count()).filter(|&number| view.contains(number)) {
             let ChangeKind::Join(node) = changes.get(number).kind else {
                 unreachable!("the initial changes are joins")
             };
             in_force.initial.push(node);
-            in_force.name ^= hash_of(number);
+            in_force.name ^= change_hash(number);
             in_force.set(node, true);
         }
         if in_force.holders == 0 {
@@ -560,7 +562,7 @@ impl ChangesInForce {
             ChangeKind::Replace { old, new } => {
                 is_member(old) && !is_member(new) && (others(old) || self.capacity[new.index()])
             }
-            ChangeKind::Replicate(_) => true,
+            ChangeKind::SetReplication(_) => true,
             ChangeKind::Ready { .. } => false,
         }
     }
@@ -574,10 +576,10 @@ impl ChangesInForce {
                 self.set(old, false);
                 self.replaced = true;
             }
-            ChangeKind::Replicate(_) => {}
+            ChangeKind::SetReplication(_) => {}
             ChangeKind::Ready { .. } => unreachable!("readiness is not a step"),
         }
-        self.name ^= hash_of(number);
+        self.name ^= change_hash(number);
         let at = self.numbers.partition_point(|&other| other < number);
         self.numbers.insert(at, number);
     }
@@ -615,7 +617,7 @@ mod tests {
         layout: Layout,
         changes: ChangeLog,
         keys: Directory,
-        rings: Rings,
+        rings: PlacementCache,
     }
 
     impl Fixture {
@@ -636,7 +638,7 @@ mod tests {
             for key in 0..100u32 {
                 keys.add(&layout, layout.position(&key.to_le_bytes()));
             }
-            Fixture { layout, changes: ChangeLog::new(&members), keys, rings: Rings::default() }
+            Fixture { layout, changes: ChangeLog::new(&members), keys, rings: PlacementCache::default() }
         }
 
         fn placement(&mut self, view: &View) -> Rc<Placement> {
@@ -711,7 +713,7 @@ mod tests {
             view.insert(fixture.changes.announce(SimTime(1), kind, true));
         }
         let at_once = fixture.placement(&view);
-        let mut step_by_step = Rings::default();
+        let mut step_by_step = PlacementCache::default();
         for count in 6..=8 {
             let placement =
                 step_by_step.placement(&fixture.layout, &fixture.changes, &fixture.keys, &View::below(count));

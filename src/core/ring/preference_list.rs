@@ -8,12 +8,12 @@ use crate::kernel::ids::NodeId;
 
 use super::failure_domains::FailureDomains;
 use super::layout::{NodeSpec, Spread};
-use super::regional::RegionalPicks;
-use super::walk::{Limits, Walk};
+use super::regional::RegionalPicker;
+use super::walk::{RingWalker, WalkLimits};
 
 /// Builds the preference lists of one circle, one list after another.
 pub(super) struct ListBuilder<'a> {
-    walk: Walk,
+    walk: RingWalker,
     rule: ReplicaRule<'a>,
     nodes: &'a [NodeSpec],
     /// The replicas that the rule has moved to the front of the current list.
@@ -27,12 +27,12 @@ enum ReplicaRule<'a> {
     /// The replicas lie in as many failure domains as possible (Dynamo §4.6).
     AcrossDomains { domains: FailureDomains<'a>, replicas: usize },
     /// Each region has its own replication factor, as with Cassandra's `NetworkTopologyStrategy`.
-    PerRegion(RegionalPicks),
+    PerRegion(RegionalPicker),
 }
 
 impl<'a> ListBuilder<'a> {
     /// Appends to `lists` the preference list of up to `length` nodes whose walk begins at the point `start`.
-    pub fn list_from(&mut self, start: usize, length: usize, lists: &mut Vec<NodeId>) {
+    pub fn append_list(&mut self, start: usize, length: usize, lists: &mut Vec<NodeId>) {
         let ListBuilder { walk, rule, nodes, picked } = self;
         walk.restart_at(start);
         picked.clear();
@@ -64,36 +64,41 @@ impl<'a> ListBuilder<'a> {
     ///
     /// # Panics
     /// If the circle is empty.
-    pub fn new(circle: Vec<NodeId>, limits: Limits, nodes: &'a [NodeSpec], spread: Spread, replicas: u32) -> Self {
+    pub fn new(circle: Vec<NodeId>, limits: WalkLimits, nodes: &'a [NodeSpec], spread: Spread, replicas: u32) -> Self {
         assert!(!circle.is_empty(), "a circle has an owner");
         let mut is_present = vec![false; nodes.len()];
-        for node in circle.iter().filter(|&&node| Some(node) != limits.skipped) {
+        for node in circle.iter().filter(|&&node| Some(node) != limits.excluded_node) {
             is_present[node.index()] = true;
         }
         let present: Vec<&NodeSpec> =
             nodes.iter().zip(is_present).filter(|(_, is_present)| *is_present).map(|(node, _)| node).collect();
         let domains = FailureDomains::new(nodes, &present, spread);
-        let rule = if spread.minds_racks() && domains.racks > 1 {
+        let rule = if spread.minds_racks() && domains.rack_count > 1 {
             ReplicaRule::AcrossDomains { domains, replicas: replicas as usize }
         } else {
             ReplicaRule::Clockwise
         };
-        ListBuilder { walk: Walk::new(circle, limits, present.len(), nodes.len()), rule, nodes, picked: Vec::new() }
+        ListBuilder {
+            walk: RingWalker::new(circle, limits, present.len(), nodes.len()),
+            rule,
+            nodes,
+            picked: Vec::new(),
+        }
     }
 
     /// Places `copies[region]` replicas in each region. An empty slice changes nothing.
-    pub fn per_region(mut self, copies: &[u32], spread: Spread) -> Self {
+    pub fn with_region_replicas(mut self, copies: &[u32], spread: Spread) -> Self {
         if !copies.is_empty() {
             let present: Vec<&NodeSpec> = self.walk.all_nodes().iter().map(|node| &self.nodes[node.index()]).collect();
-            self.rule = ReplicaRule::PerRegion(RegionalPicks::new(copies, &present, spread));
+            self.rule = ReplicaRule::PerRegion(RegionalPicker::new(copies, &present, spread));
         }
         self
     }
 
     /// The number of replicas in each list if regions have their own replication factors, and `None` otherwise.
-    pub fn regional_owners(&self) -> Option<usize> {
+    pub fn regional_replica_count(&self) -> Option<usize> {
         match &self.rule {
-            ReplicaRule::PerRegion(regional) => Some(regional.owners()),
+            ReplicaRule::PerRegion(regional) => Some(regional.replica_count()),
             ReplicaRule::Clockwise | ReplicaRule::AcrossDomains { .. } => None,
         }
     }
@@ -135,7 +140,7 @@ mod tests {
             places.iter().map(|&(rack, region)| NodeSpec { capacity: 1.0, rack, region }).collect();
         let circle: Vec<NodeId> = (0..nodes.len() as u32).map(NodeId).collect();
         let mut rows = Vec::new();
-        ListBuilder::new(circle, Limits::NONE, &nodes, spread, n).list_from(0, nodes.len(), &mut rows);
+        ListBuilder::new(circle, WalkLimits::NONE, &nodes, spread, n).append_list(0, nodes.len(), &mut rows);
         rows.iter().map(|node| node.0).collect()
     }
 

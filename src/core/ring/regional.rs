@@ -8,7 +8,7 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 
 use super::layout::{NodeSpec, Spread};
-use super::walk::Walk;
+use super::walk::RingWalker;
 
 /// How many more replicas a region needs in the current preference list, and how many of them may lie in a rack that is
 /// already used.
@@ -19,16 +19,16 @@ struct Vacancies {
 }
 
 /// Picks the replicas of each region, for one preference list after another.
-pub(super) struct RegionalPicks {
+pub(super) struct RegionalPicker {
     /// The vacancies of each region before any replica is picked.
     initial: Vec<Vacancies>,
     remaining: Vec<Vacancies>,
     racks_used: Vec<u32>,
 }
 
-impl RegionalPicks {
+impl RegionalPicker {
     /// Prepares to pick `copies[region]` replicas in each region, among the nodes `present` on the circle.
-    pub fn new(copies: &[u32], present: &[&NodeSpec], spread: Spread) -> RegionalPicks {
+    pub fn new(copies: &[u32], present: &[&NodeSpec], spread: Spread) -> RegionalPicker {
         let vacancies = |(&copies, region): (&u32, u32)| {
             let mut racks: Vec<u32> = present.iter().filter(|n| n.region == region).map(|node| node.rack).collect();
             let replicas = copies.min(racks.len() as u32);
@@ -38,20 +38,20 @@ impl RegionalPicks {
             Vacancies { replicas, rack_repeats }
         };
         let initial: Vec<Vacancies> = copies.iter().zip(0..).map(vacancies).collect();
-        RegionalPicks { remaining: initial.clone(), initial, racks_used: Vec::new() }
+        RegionalPicker { remaining: initial.clone(), initial, racks_used: Vec::new() }
     }
 
     /// The number of replicas in each preference list, summed over all regions.
-    pub fn owners(&self) -> usize {
+    pub fn replica_count(&self) -> usize {
         self.initial.iter().map(|region| region.replicas as usize).sum()
     }
 
     /// Picks the replicas of all regions from the walk, at most `max`, and appends them to the empty list `picked`.
     #[inline]
-    pub fn pick_replicas(&mut self, walk: &mut Walk, nodes: &[NodeSpec], max: usize, picked: &mut Vec<NodeId>) {
+    pub fn pick_replicas(&mut self, walk: &mut RingWalker, nodes: &[NodeSpec], max: usize, picked: &mut Vec<NodeId>) {
         self.remaining.clone_from(&self.initial);
         self.racks_used.clear();
-        let count = self.owners().min(max);
+        let count = self.replica_count().min(max);
         let mut index = 0;
         while picked.len() < count
             && let Some(node) = walk.nth_node(index)

@@ -9,7 +9,12 @@ use super::{Ring, change};
 
 impl Circle {
     /// `partitions` has the owner of each partition under strategy 3.
-    pub fn of_kind(layout: &Layout, members: &[NodeId], token_source: &[NodeId], partitions: &[NodeId]) -> Circle {
+    pub fn from_strategy(
+        layout: &Layout,
+        members: &[NodeId],
+        token_source: &[NodeId],
+        partitions: &[NodeId],
+    ) -> Circle {
         let mut token_users: Vec<Option<NodeId>> = vec![None; token_source.len()];
         for &member in members.iter().filter(|&&member| layout.holds_data(member)) {
             token_users[token_source[member.index()].index()] = Some(member);
@@ -18,22 +23,22 @@ impl Circle {
         let one_range_each = || segments().map(SegmentId).collect();
         match layout.config.kind {
             // Strategy 1: the tokens bound the ranges.
-            RingKind::RandomTokens { .. } | RingKind::Tokens(_) => Circle::of_tokens(layout, &token_users),
+            RingKind::RandomTokens { .. } | RingKind::Tokens(_) => Circle::from_tokens(layout, &token_users),
             // Strategy 2: equal partitions are the ranges, and the walk starts at a partition's end.
             RingKind::RandomTokensOverPartitions { .. } => {
-                let mut circle = Circle { range_ends: one_range_each(), ..Circle::of_tokens(layout, &token_users) };
+                let mut circle = Circle { range_ends: one_range_each(), ..Circle::from_tokens(layout, &token_users) };
                 // The last end closes the circle: every token lies before it.
-                *circle.starts.last_mut().expect("there is a partition") = 0;
+                *circle.walk_starts.last_mut().expect("there is a partition") = 0;
                 circle
             }
             // Strategy 3: each partition is a point.
             RingKind::EqualPartitions { .. } | RingKind::Owners(_) => {
-                Circle { owners: partitions.to_vec(), starts: segments().collect(), range_ends: one_range_each() }
+                Circle { owners: partitions.to_vec(), walk_starts: segments().collect(), range_ends: one_range_each() }
             }
             RingKind::Modulo => {
                 let owners: Vec<NodeId> = token_users.into_iter().flatten().collect();
                 let starts = segments().map(|residue| residue % owners.len().max(1) as u32).collect();
-                Circle { owners, starts, range_ends: one_range_each() }
+                Circle { owners, walk_starts: starts, range_ends: one_range_each() }
             }
         }
     }
@@ -51,7 +56,7 @@ impl Layout {
         members.dedup();
         let owners = match &self.config.kind {
             RingKind::Owners(owners) => owners.clone(),
-            RingKind::EqualPartitions { assignment, .. } => change::assign(self, &members, *assignment),
+            RingKind::EqualPartitions { assignment, .. } => change::assign_initial_owners(self, &members, *assignment),
             RingKind::RandomTokens { .. }
             | RingKind::RandomTokensOverPartitions { .. }
             | RingKind::Tokens(_)
@@ -60,7 +65,7 @@ impl Layout {
         let may_own = |owner: &NodeId| members.binary_search(owner).is_ok() && self.holds_data(*owner);
         assert!(owners.iter().all(may_own), "owners of partitions are members that hold data");
         let token_source = (0..self.config.nodes.len() as u32).map(NodeId).collect();
-        self.ring(members, token_source, owners)
+        self.build_ring(members, token_source, owners)
     }
 
     /// Returns a position whose preference list begins with `node`: the middle of the first such segment. Returns

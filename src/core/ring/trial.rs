@@ -8,7 +8,7 @@ use crate::kernel::ids::{NodeId, SegmentId};
 use super::Ring;
 use super::layout::Layout;
 use super::preference_list::ListBuilder;
-use super::walk::Limits;
+use super::walk::WalkLimits;
 
 /// Bounds on the cost of evaluating a reassignment: the partitions that one walk visits, and the preference lists that
 /// are examined. Lists that begin further away are rarely affected, and a choice that ignores them is still valid.
@@ -16,15 +16,15 @@ const POINTS_MAX: usize = 256;
 const LISTS_MAX: usize = 64;
 
 /// How giving a partition to a new owner would change the replicas of that partition and the partitions before it.
-pub(super) struct Effect {
+pub(super) struct ReassignmentEffect {
     /// How often a node would become a replica although the join or leave does not require it. Each case costs a
     /// needless transfer.
-    pub(super) needless_replicas: usize,
+    pub(super) extra_replicas: usize,
     /// The increase in the number of partitions of which the new owner is a replica.
-    pub(super) lists: f64,
+    pub(super) partitions_gained: f64,
 }
 
-pub(super) struct Trial<'a> {
+pub(super) struct ReassignmentPlanner<'a> {
     layout: &'a Layout,
     before: &'a Ring,
     leaving: Option<NodeId>,
@@ -33,17 +33,17 @@ pub(super) struct Trial<'a> {
     proposed_list: Vec<NodeId>,
 }
 
-impl<'a> Trial<'a> {
+impl<'a> ReassignmentPlanner<'a> {
     /// Starts from the partition owners of `before`. If a node is `leaving`, preference lists skip it, and one new
     /// replica is expected wherever it was a replica. Otherwise only a partition's new owner is expected as a new
     /// replica.
-    pub(super) fn new(layout: &'a Layout, before: &'a Ring, leaving: Option<NodeId>) -> Trial<'a> {
+    pub(super) fn new(layout: &'a Layout, before: &'a Ring, leaving: Option<NodeId>) -> ReassignmentPlanner<'a> {
         let builder = builder(layout, before.owners.clone(), leaving);
-        Trial { layout, before, leaving, builder, current_list: Vec::new(), proposed_list: Vec::new() }
+        ReassignmentPlanner { layout, before, leaving, builder, current_list: Vec::new(), proposed_list: Vec::new() }
     }
 
     /// Assigns a partition to a node permanently.
-    pub(super) fn give(&mut self, partition: u32, node: NodeId) {
+    pub(super) fn assign(&mut self, partition: u32, node: NodeId) {
         let newcomer = !self.builder.circle().contains(&node);
         self.builder.set_owner(partition as usize, node);
         if newcomer {
@@ -63,7 +63,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Evaluates how replicas would change if `node` owned `partition`, without making the assignment.
-    pub(super) fn effect(&mut self, partition: u32, node: NodeId) -> Effect {
+    pub(super) fn evaluate(&mut self, partition: u32, node: NodeId) -> ReassignmentEffect {
         let copies = self.before.replicas();
         let at = partition as usize;
         let count = self.builder.circle().len();
@@ -72,14 +72,14 @@ impl<'a> Trial<'a> {
         for back in 0..count.min(LISTS_MAX) {
             let start = (at + count - back) % count;
             self.current_list.clear();
-            self.builder.list_from(start, copies as usize, &mut self.current_list);
+            self.builder.append_list(start, copies as usize, &mut self.current_list);
             // This walk ended before the partition, so walks that begin even earlier do not reach the partition either.
             if self.builder.points_visited() <= back {
                 break;
             }
             let owner = self.builder.set_owner(at, node);
             self.proposed_list.clear();
-            self.builder.list_from(start, copies as usize, &mut self.proposed_list);
+            self.builder.append_list(start, copies as usize, &mut self.proposed_list);
             self.builder.set_owner(at, owner);
             let before = self.before.replicas_of(SegmentId(start as u32), copies);
             let new = self.proposed_list.iter().filter(|n| !before.contains(n));
@@ -91,18 +91,18 @@ impl<'a> Trial<'a> {
             lists += f64::from(u8::from(self.proposed_list.contains(&node)))
                 - f64::from(u8::from(self.current_list.contains(&node)));
         }
-        Effect { needless_replicas, lists }
+        ReassignmentEffect { extra_replicas: needless_replicas, partitions_gained: lists }
     }
 
     /// Counts the needless new replicas around a partition that already has its new owner.
-    pub(super) fn needless_replicas_at(&mut self, partition: u32) -> usize {
-        self.effect(partition, self.builder.circle()[partition as usize]).needless_replicas
+    pub(super) fn extra_replicas_at(&mut self, partition: u32) -> usize {
+        self.evaluate(partition, self.builder.circle()[partition as usize]).extra_replicas
     }
 }
 
 fn builder(layout: &Layout, owners: Vec<NodeId>, leaving: Option<NodeId>) -> ListBuilder<'_> {
     let config = layout.config();
-    let limits = Limits { skipped: leaving, points_max: POINTS_MAX };
+    let limits = WalkLimits { excluded_node: leaving, max_points: POINTS_MAX };
     ListBuilder::new(owners, limits, &config.nodes, config.spread, config.replicas)
-        .per_region(layout.per_region(), config.spread)
+        .with_region_replicas(layout.per_region(), config.spread)
 }

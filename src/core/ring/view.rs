@@ -42,7 +42,7 @@ pub struct Difference {
 }
 
 /// The hash of one membership change. The hash of a set of changes is the XOR of these hashes.
-pub(super) fn hash_of(number: u32) -> u128 {
+pub(super) fn change_hash(number: u32) -> u128 {
     xxhash_rust::xxh3::xxh3_128(&number.to_le_bytes())
 }
 
@@ -58,7 +58,7 @@ impl View {
         let mut chunks = vec![Chunk::default(); count.div_ceil(CHUNK) as usize];
         let mut hash = 0;
         for number in 0..count {
-            let part = hash_of(number);
+            let part = change_hash(number);
             chunks[(number / CHUNK) as usize].add(number % CHUNK, part);
             hash ^= part;
         }
@@ -85,7 +85,7 @@ impl View {
         while chunks.len() <= index {
             chunks.push(Rc::default());
         }
-        let part = hash_of(number);
+        let part = change_hash(number);
         Rc::make_mut(&mut chunks[index]).add(number % CHUNK, part);
         self.hash ^= part;
         self.chunks = chunks.into();
@@ -182,7 +182,7 @@ impl Chunk {
         for (index, &theirs) in other.words.iter().enumerate() {
             for bit in bits(theirs & !self.words[index]) {
                 let bit = index as u32 * 64 + bit;
-                both.add(bit, hash_of(first + bit));
+                both.add(bit, change_hash(first + bit));
             }
         }
         match both.hash {

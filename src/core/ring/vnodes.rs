@@ -13,7 +13,7 @@ impl Ring {
 
     /// The owner of every partition, clockwise from `segment`, with repetitions. Meant for rings where
     /// [`Ring::has_vnodes`] is true.
-    pub(crate) fn vnodes(&self, segment: SegmentId) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn vnode_owners(&self, segment: SegmentId) -> impl Iterator<Item = NodeId> {
         let (before, onward) = self.owners.split_at(segment.index());
         onward.iter().chain(before).copied()
     }
@@ -22,7 +22,7 @@ impl Ring {
     /// [`Ring::replicas_of`] only where one node owns several of the `n` partitions.
     pub fn votes_of(&self, segment: SegmentId, n: u32) -> Vec<NodeId> {
         if self.has_vnodes {
-            self.vnodes(segment).take(n as usize).collect()
+            self.vnode_owners(segment).take(n as usize).collect()
         } else {
             self.replicas_of(segment, n).to_vec()
         }
@@ -31,9 +31,9 @@ impl Ring {
     /// Counts the distinct owners of the `n` partitions that begin at `segment`. This relies on the preference list
     /// having those owners in clockwise order.
     #[inline(never)]
-    pub(super) fn nodes_among(&self, segment: SegmentId, n: u32) -> u32 {
+    pub(super) fn distinct_owner_count(&self, segment: SegmentId, n: u32) -> u32 {
         let list = self.list(segment);
-        self.vnodes(segment)
+        self.vnode_owners(segment)
             .take(n as usize)
             .fold(0, |found, node| found + u32::from(list.get(found as usize) == Some(&node)))
     }

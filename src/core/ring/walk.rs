@@ -8,10 +8,10 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 
 /// Finds the distinct physical nodes clockwise from a point. One value serves many walks, to reuse its buffers.
-pub(super) struct Walk {
+pub(super) struct RingWalker {
     /// The owner of each point, in clockwise order.
     pub circle: Vec<NodeId>,
-    limits: Limits,
+    limits: WalkLimits,
     /// The number of distinct nodes that a full turn finds. A walk stops early once it has found them all.
     pub node_count: usize,
     found: FoundNodes,
@@ -21,21 +21,21 @@ pub(super) struct Walk {
     pub points_visited: usize,
 }
 
-impl Walk {
+impl RingWalker {
     /// Returns the distinct node with this index (from 0) in clockwise order, walking only as far as necessary.
     /// Returns `None` if the walk ends before it finds that many nodes.
     #[inline(always)]
     pub fn nth_node(&mut self, index: usize) -> Option<NodeId> {
         while self.found.in_order.len() <= index {
             let found_all = self.found.in_order.len() == self.node_count && !mutant::is(Mutant::LIST_REPEATS_NODE);
-            if self.points_visited == self.limits.points_max || found_all {
+            if self.points_visited == self.limits.max_points || found_all {
                 return None;
             }
             let point = self.start + self.points_visited;
             let node = self.circle[if point < self.circle.len() { point } else { point - self.circle.len() }];
             self.points_visited += 1;
             let is_new = !self.found.contains(node) || mutant::is(Mutant::LIST_REPEATS_NODE);
-            if is_new && Some(node) != self.limits.skipped {
+            if is_new && Some(node) != self.limits.excluded_node {
                 self.found.push(node);
             }
         }
@@ -52,16 +52,16 @@ impl Walk {
 
     /// Prepares walks over `circle`. It has `node_count` distinct owners besides the skipped node, and all node ids are
     /// below `id_count`.
-    pub fn new(circle: Vec<NodeId>, limits: Limits, node_count: usize, id_count: usize) -> Walk {
-        let limits = Limits { points_max: limits.points_max.min(circle.len()), ..limits };
+    pub fn new(circle: Vec<NodeId>, limits: WalkLimits, node_count: usize, id_count: usize) -> RingWalker {
+        let limits = WalkLimits { max_points: limits.max_points.min(circle.len()), ..limits };
         let found = FoundNodes { in_order: Vec::new(), last_found_in: vec![0; id_count], walk_number: 0 };
-        Walk { circle, limits, node_count, found, start: 0, points_visited: 0 }
+        RingWalker { circle, limits, node_count, found, start: 0, points_visited: 0 }
     }
 
     /// The nodes that a full turn finds, sorted by id.
     pub fn all_nodes(&self) -> Vec<NodeId> {
         let mut nodes: Vec<NodeId> =
-            self.circle.iter().copied().filter(|&node| Some(node) != self.limits.skipped).collect();
+            self.circle.iter().copied().filter(|&node| Some(node) != self.limits.excluded_node).collect();
         nodes.sort_unstable();
         nodes.dedup();
         nodes
@@ -70,16 +70,16 @@ impl Walk {
 
 /// Restrictions on a walk, with which `trial` estimates cheaply what a join or leave would do to preference lists.
 #[derive(Clone, Copy)]
-pub(super) struct Limits {
+pub(super) struct WalkLimits {
     /// A leaving node, whose points the walk ignores.
-    pub skipped: Option<NodeId>,
+    pub excluded_node: Option<NodeId>,
     /// The maximum number of points that one walk visits.
-    pub points_max: usize,
+    pub max_points: usize,
 }
 
-impl Limits {
+impl WalkLimits {
     /// The paper's walk, which ignores no node and may go once around the whole circle.
-    pub const NONE: Limits = Limits { skipped: None, points_max: usize::MAX };
+    pub const NONE: WalkLimits = WalkLimits { excluded_node: None, max_points: usize::MAX };
 }
 
 /// The nodes that the current walk has found: an ordered set that is searched and cleared in constant time.

@@ -3,9 +3,9 @@
 
 use super::Ack;
 use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::per_key::PerKey;
+use crate::kernel::per_key::KeyMap;
 use crate::kernel::time::{SimTime, Span};
-use crate::version::{Past, Scheme, Version};
+use crate::version::{CausalContext, Scheme, Version};
 
 /// The deletes that are remembered of each key.
 const REMEMBERED: usize = 32;
@@ -17,22 +17,22 @@ struct Delete {
     /// Without an acknowledgement it may take effect at any time.
     acked_at: Option<SimTime>,
     /// `None` under last write wins, where a delete removes whatever is there.
-    seen: Option<Past>,
+    seen: Option<CausalContext>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SentDeletes {
     /// The shortest life of a tombstone; `None` if they stay.
     gone_after: Option<Span>,
-    by_key: PerKey<Vec<Delete>>,
+    by_key: KeyMap<Vec<Delete>>,
 }
 
 impl SentDeletes {
-    pub fn gone_after(gone_after: Option<Span>) -> SentDeletes {
-        SentDeletes { gone_after, by_key: PerKey::default() }
+    pub fn with_tombstone_lifetime(gone_after: Option<Span>) -> SentDeletes {
+        SentDeletes { gone_after, by_key: KeyMap::default() }
     }
 
-    pub fn sent(&mut self, now: SimTime, key: KeyId, op: OpId, context: &[Version], scheme: Scheme) {
+    pub fn record_sent(&mut self, now: SimTime, key: KeyId, op: OpId, context: &[Version], scheme: Scheme) {
         if self.gone_after.is_none() {
             return;
         }
@@ -40,11 +40,12 @@ impl SentDeletes {
         if deletes.len() == REMEMBERED {
             deletes.remove(0);
         }
-        let seen = if scheme != Scheme::LastWriteWins { Some(Past::of(context, scheme)) } else { None };
+        let seen =
+            if scheme != Scheme::LastWriteWins { Some(CausalContext::from_versions(context, scheme)) } else { None };
         deletes.push(Delete { op, sent_at: now, acked_at: None, seen });
     }
 
-    pub(super) fn acked(&mut self, now: SimTime, key: KeyId, op: OpId) {
+    pub(super) fn record_ack(&mut self, now: SimTime, key: KeyId, op: OpId) {
         let deletes = self.by_key.get_mut(key).into_iter().flatten();
         for delete in deletes.filter(|delete| delete.op == op) {
             delete.acked_at = Some(now);
@@ -53,7 +54,7 @@ impl SentDeletes {
 
     /// Whether a read that ends now may lack an acknowledged write because one of these has removed it.
     #[cold]
-    pub(super) fn explain(&self, now: SimTime, key: KeyId, read: &[Version], missed: &Ack) -> bool {
+    pub(super) fn explains_missing_write(&self, now: SimTime, key: KeyId, read: &[Version], missed: &Ack) -> bool {
         let may_be_gone = |delete: &&Delete| {
             self.gone_after.is_some_and(|after| delete.sent_at <= now && now.since(delete.sent_at) >= after)
         };

@@ -13,7 +13,7 @@ const TIPS_PER_ACK: usize = 8;
 
 /// The tips of the keys that have several.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tips(Map<KeyId, OfKey>);
+pub(super) struct AckFrontiers(Map<KeyId, OfKey>);
 
 #[derive(Clone, Debug)]
 struct OfKey {
@@ -21,7 +21,7 @@ struct OfKey {
     acks_since_list: usize,
 }
 
-impl Tips {
+impl AckFrontiers {
     /// Adds an acknowledged version that does not replace all earlier ones, the last of which was `previous`.
     pub fn add(&mut self, key: KeyId, version: &Version, previous: Dot) {
         let tips = self.0.entry(key).or_insert_with(|| OfKey { dots: vec![previous], acks_since_list: 0 });
@@ -31,12 +31,12 @@ impl Tips {
     }
 
     /// A version has replaced all earlier ones.
-    pub fn forget(&mut self, key: KeyId) {
+    pub fn remove(&mut self, key: KeyId) {
         self.0.remove(&key);
     }
 
     /// The tips of a key, unless they were listed too recently.
-    pub fn list(&mut self, key: KeyId) -> Option<Box<[Dot]>> {
+    pub fn snapshot_if_due(&mut self, key: KeyId) -> Option<Box<[Dot]>> {
         let tips = self.0.get_mut(&key).filter(|tips| tips.acks_since_list * TIPS_PER_ACK >= tips.dots.len())?;
         tips.acks_since_list = 0;
         Some(tips.dots.as_slice().into())
@@ -44,7 +44,7 @@ impl Tips {
 }
 
 /// Whether each tip is one of these versions, which are sorted by dot, or in the past of one.
-pub(super) fn are_seen(tips: &[Dot], versions: &[Version]) -> bool {
+pub(super) fn is_covered_by(tips: &[Dot], versions: &[Version]) -> bool {
     tips.iter().all(|&tip| {
         versions.binary_search_by_key(&tip, Version::dot).is_ok()
             || versions.iter().any(|version| version.has_seen(tip))

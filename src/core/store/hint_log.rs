@@ -36,7 +36,7 @@ impl HintLog {
     }
 
     /// All hints from one on, which need not exist.
-    pub fn from(&self, first: HintKey) -> impl Iterator<Item = (&HintKey, &Hint)> {
+    pub fn iter_from(&self, first: HintKey) -> impl Iterator<Item = (&HintKey, &Hint)> {
         let queues = self.0.range((first.owner, first.key)..).map(|(_, queue)| queue);
         queues
             .flat_map(move |queue| queue.range(place(queue, first).unwrap_or_else(|next| next)..))

@@ -14,9 +14,9 @@ use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
-use crate::kernel::weights::Weights;
+use crate::kernel::weights::KeyWeights;
 use crate::version::Siblings;
-use crate::version::siblings::{Effect, effect};
+use crate::version::siblings::{MergeEffect, merge_effect};
 use crate::version::{ClockScope, Scheme, Version};
 
 /// Identifies a stored hint. Hints sort by the replica that they are meant for (the owner), then by key, then by
@@ -69,7 +69,7 @@ pub struct Hints {
     /// Whether the store acts as a log, which keeps a hint even after a newer hint supersedes it.
     is_log: bool,
     /// The real hints that a hint stands for, by its key, and their sum over the store.
-    weights: Weights,
+    weights: KeyWeights,
     real_len: u64,
 }
 
@@ -80,22 +80,26 @@ impl Hints {
     }
 
     /// Sets whether the store acts as a log, which keeps a hint even after a newer hint supersedes it.
-    pub(crate) fn logging(self, is_log: bool) -> Hints {
+    pub(crate) fn with_log_mode(self, is_log: bool) -> Hints {
         Hints { is_log, ..self }
     }
 
     /// Gives an empty store the weights of a sample. A log has a hint for each write, and any other store for each key.
-    pub(crate) fn weigh(&mut self, keys: &Weights) {
-        self.weights = if self.is_log { Weights { strata: Vec::new(), sample: keys.sample } } else { keys.clone() };
+    pub(crate) fn set_weights(&mut self, keys: &KeyWeights) {
+        self.weights = if self.is_log {
+            KeyWeights { strata: Vec::new(), default_weight: keys.default_weight }
+        } else {
+            keys.clone()
+        };
     }
 
     /// The number of real hints that a hint of this key stands for.
     pub(crate) fn weight(&self, key: KeyId) -> u64 {
-        self.weights.of(key)
+        self.weights.weight(key)
     }
 
     /// The number of real hints that the stored ones stand for.
-    pub(crate) fn real_len(&self) -> u64 {
+    pub(crate) fn weighted_len(&self) -> u64 {
         self.real_len
     }
 
@@ -105,11 +109,11 @@ impl Hints {
         let mut covered = SmallVec::<[HintKey; 2]>::new();
         let mut is_obsolete = false;
         for (&at, hint) in self.iter_key(key).filter(|(at, _)| at.owner == owner) {
-            match effect(&hint.version, version, scheme, ClockScope::Write) {
-                Effect::Obsolete if self.is_log => is_obsolete = true,
-                Effect::AlreadyThere | Effect::Obsolete => return Added::AlreadyThere,
-                Effect::Replaces => covered.push(at),
-                Effect::Joins => {}
+            match merge_effect(&hint.version, version, scheme, ClockScope::Write) {
+                MergeEffect::Obsolete if self.is_log => is_obsolete = true,
+                MergeEffect::Duplicate | MergeEffect::Obsolete => return Added::AlreadyThere,
+                MergeEffect::Replaces => covered.push(at),
+                MergeEffect::Concurrent => {}
             }
         }
         let replaced = if self.is_log { 0 } else { covered.len() as u32 };
@@ -175,7 +179,7 @@ impl Hints {
         let mut owners = Vec::new();
         let mut from = NodeId(0);
         // Skips from owner to owner instead of iterating over their hints.
-        while let Some((at, _)) = self.hints.from(first_of(from)).next() {
+        while let Some((at, _)) = self.hints.iter_from(first_of(from)).next() {
             owners.push(at.owner);
             from = NodeId(at.owner.0 + 1);
         }
@@ -205,12 +209,12 @@ impl Hints {
 
     /// The hints in order of owner, key and arrival.
     pub fn iter(&self) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        self.hints.from(first_of(NodeId(0)))
+        self.hints.iter_from(first_of(NodeId(0)))
     }
 
     /// An owner's hints in order of key and arrival.
     pub fn of_owner(&self, owner: NodeId) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        self.hints.from(first_of(owner)).take_while(move |(at, _)| at.owner == owner)
+        self.hints.iter_from(first_of(owner)).take_while(move |(at, _)| at.owner == owner)
     }
 
     /// The next batch to hand off to `owner`: up to `max` hints that satisfy `is_due`, in key order, following the hint
@@ -224,7 +228,7 @@ impl Hints {
         is_due: impl Fn(&HintKey) -> bool,
     ) -> Vec<(HintKey, Version)> {
         let first = after.map_or(first_of(owner), |after| HintKey { seq: after.seq + 1, ..after });
-        let next = self.hints.from(first).take_while(|(at, _)| at.owner == owner);
+        let next = self.hints.iter_from(first).take_while(|(at, _)| at.owner == owner);
         next.filter(|(at, _)| is_due(at)).take(max as usize).map(|(at, hint)| (*at, hint.version.clone())).collect()
     }
 

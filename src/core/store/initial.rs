@@ -11,20 +11,20 @@ use crate::version::Version;
 use crate::version::siblings::versions_hash;
 
 /// A function that creates the preloaded version of a key, as if the given node had coordinated the write.
-pub(crate) type Make = Box<dyn Fn(KeyId, NodeId) -> Version>;
+pub(crate) type VersionFactory = Box<dyn Fn(KeyId, NodeId) -> Version>;
 
 /// A sentinel that is stored instead of the segment for a key without a preloaded value.
-pub(crate) const NO_VALUE: SegmentId = SegmentId(u32::MAX);
+pub(crate) const NOT_PRELOADED: SegmentId = SegmentId(u32::MAX);
 
 /// The values that are preloaded before a run, and the ring that decides which nodes store them.
 pub(crate) struct InitialValues {
-    /// The ring segment of each key, indexed by key id, or [`NO_VALUE`] if the key is not preloaded.
+    /// The ring segment of each key, indexed by key id, or [`NOT_PRELOADED`] if the key is not preloaded.
     segments: Vec<SegmentId>,
     /// The copies of each key. Empty if no operation has a larger N than the ring.
     copies: Vec<u8>,
     versions: Vec<OnceCell<Version>>,
     ring: Rc<Ring>,
-    make: Make,
+    make: VersionFactory,
     /// The hash of each key's preloaded version, computed when a Merkle tree first needs any of them.
     hashes: OnceCell<Vec<u64>>,
     /// The sorted preloaded keys of each node, computed when a table is first scanned.
@@ -33,7 +33,7 @@ pub(crate) struct InitialValues {
 
 impl InitialValues {
     /// Preloads each key onto its replicas in `ring`. `segments` has the segment of each key, indexed by key id.
-    pub fn new(segments: Vec<SegmentId>, copies: Vec<u8>, ring: Rc<Ring>, make: Make) -> InitialValues {
+    pub fn new(segments: Vec<SegmentId>, copies: Vec<u8>, ring: Rc<Ring>, make: VersionFactory) -> InitialValues {
         let versions = vec![OnceCell::new(); segments.len()];
         InitialValues { segments, copies, versions, ring, make, hashes: OnceCell::new(), by_node: OnceCell::new() }
     }
@@ -49,7 +49,7 @@ impl InitialValues {
     }
 
     fn segment(&self, key: KeyId) -> Option<SegmentId> {
-        self.segments.get(key.index()).copied().filter(|&segment| segment != NO_VALUE)
+        self.segments.get(key.index()).copied().filter(|&segment| segment != NOT_PRELOADED)
     }
 
     /// The nodes that store all preloaded keys of a segment when the run starts.
@@ -66,14 +66,14 @@ impl InitialValues {
     }
 
     /// The preloaded version of a key, if it has any. The version is created on first access.
-    pub fn of(&self, key: KeyId) -> Option<&Version> {
+    pub fn get(&self, key: KeyId) -> Option<&Version> {
         self.segment(key)?;
         Some(self.versions[key.index()].get_or_init(|| self.create_version(key)))
     }
 
     /// The preloaded version of a key, if `node` stores the key when the run starts.
     #[inline]
-    pub fn at(&self, node: NodeId, key: KeyId) -> Option<&Version> {
+    pub fn get_on_node(&self, node: NodeId, key: KeyId) -> Option<&Version> {
         let is_held = self.holders(key).contains(&node);
         is_held.then(|| self.versions[key.index()].get_or_init(|| self.create_version(key)))
     }
@@ -85,7 +85,7 @@ impl InitialValues {
 
     /// The hash of a key's preloaded version at `node`, or 0 if the node does not start with the key. Versions that are
     /// created only for hashing are not kept in memory.
-    pub fn hash_at(&self, node: NodeId, key: KeyId) -> u64 {
+    pub fn hash_on_node(&self, node: NodeId, key: KeyId) -> u64 {
         if !self.holders(key).contains(&node) {
             return 0;
         }
@@ -94,7 +94,7 @@ impl InitialValues {
     }
 
     /// The keys that `node` stores when the run starts, in ascending order.
-    pub fn keys_at(&self, node: NodeId) -> &[KeyId] {
+    pub fn keys_on_node(&self, node: NodeId) -> &[KeyId] {
         let by_node = self.by_node.get_or_init(|| {
             let mut lists =
                 vec![Vec::new(); self.ring.members().iter().map(|node| node.index() + 1).max().unwrap_or(0)];
@@ -110,16 +110,17 @@ impl InitialValues {
 
     /// The sorted keys whose replicas on `ring` may disagree: keys that were touched in some node's table, and keys
     /// that have a new replica. All other keys are still in their initial state at every replica.
-    pub fn may_differ<'a>(
+    pub fn possibly_divergent_keys<'a>(
         self: &Rc<Self>,
         tables: impl Iterator<Item = (NodeId, &'a Table)>,
         ring: &Ring,
         keys: &Directory,
     ) -> Vec<KeyId> {
-        let changed =
-            tables.flat_map(|(node, table)| table.changed_since(Some(&Share { values: Rc::clone(self), node })));
+        let changed = tables.flat_map(|(node, table)| {
+            table.keys_changed_since(Some(&NodeInitialValues { values: Rc::clone(self), node }))
+        });
         let mut is_found = vec![false; keys.len() as usize];
-        let found = changed.chain(self.moved(ring).flat_map(|segment| keys.keys_of(segment)).copied());
+        let found = changed.chain(self.moved_segments(ring).flat_map(|segment| keys.keys_of(segment)).copied());
         for key in found {
             is_found[key.index()] = true;
         }
@@ -127,7 +128,7 @@ impl InitialValues {
     }
 
     /// The segments that have a replica on `ring` which was not their replica when the run started.
-    pub fn moved(&self, ring: &Ring) -> impl Iterator<Item = SegmentId> {
+    pub fn moved_segments(&self, ring: &Ring) -> impl Iterator<Item = SegmentId> {
         let is_new = |segment, owner: &NodeId| !self.holders_of(segment).contains(owner);
         let segments = (0..if std::ptr::eq(ring, &*self.ring) { 0 } else { ring.segments() }).map(SegmentId);
         segments.filter(move |&segment| {
@@ -136,7 +137,7 @@ impl InitialValues {
     }
 
     /// The number of preloaded keys at each node, for the node ids below `nodes`.
-    pub fn counts(&self, nodes: usize) -> Vec<u32> {
+    pub fn key_counts_by_node(&self, nodes: usize) -> Vec<u32> {
         let mut counts = vec![0; nodes];
         if !self.copies.is_empty() {
             for node in self.keys().flat_map(|key| self.holders(key)) {
@@ -159,18 +160,18 @@ impl InitialValues {
 
 /// The preloaded values that one node stores when the run starts.
 #[derive(Clone)]
-pub(crate) struct Share {
+pub(crate) struct NodeInitialValues {
     pub values: Rc<InitialValues>,
     pub node: NodeId,
 }
 
-impl Share {
+impl NodeInitialValues {
     #[inline(never)]
     pub fn get(&self, key: KeyId) -> Option<&Version> {
-        self.values.at(self.node, key)
+        self.values.get_on_node(self.node, key)
     }
 
     pub fn keys(&self) -> &[KeyId] {
-        self.values.keys_at(self.node)
+        self.values.keys_on_node(self.node)
     }
 }

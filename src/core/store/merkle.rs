@@ -16,7 +16,7 @@ use crate::kernel::mutant::{self, Mutant};
 
 /// A snapshot of the Merkle tree of a key range. Level 0 is the root, and level `depth` has the leaves.
 #[derive(Clone, Debug)]
-pub struct Tree {
+pub struct MerkleTree {
     depth: u32,
     /// All keys of the tree, sorted by leaf and then by key.
     entries: Vec<LeafEntry>,
@@ -34,12 +34,12 @@ pub struct LeafEntry {
     pub hash: u64,
 }
 
-impl Tree {
+impl MerkleTree {
     /// Builds a tree with 2^depth leaves from keys in any order.
     ///
     /// # Panics
     /// If `depth` is above 31 or a leaf is not below 2^depth.
-    pub fn from_leaves(depth: u32, entries: impl IntoIterator<Item = LeafEntry>) -> Tree {
+    pub fn from_leaves(depth: u32, entries: impl IntoIterator<Item = LeafEntry>) -> MerkleTree {
         assert!(depth <= 31, "a tree has at most 2^31 leaves");
         let mut entries: Vec<LeafEntry> = entries.into_iter().collect();
         entries.sort_unstable();
@@ -51,10 +51,10 @@ impl Tree {
             sum = sum.wrapping_add(entry.hash);
             prefix_sums.push(sum);
         }
-        Tree { depth, entries, prefix_sums }
+        MerkleTree { depth, entries, prefix_sums }
     }
 
-    /// The root hash, which equals the hash that [`Roots`](super::Roots) keeps for the range.
+    /// The root hash, which equals the hash that [`MerkleRoots`](super::Roots) keeps for the range.
     #[cfg(test)]
     pub fn root(&self) -> u64 {
         self.hash(0, 0)
@@ -67,18 +67,18 @@ impl Tree {
     }
 
     /// The hashes of the two children of a node.
-    pub fn children(&self, level: u32, index: u32) -> [u64; 2] {
+    pub fn child_hashes(&self, level: u32, index: u32) -> [u64; 2] {
         [self.hash(level + 1, 2 * index), self.hash(level + 1, 2 * index + 1)]
     }
 
     /// The two child hashes of each tree node in `indexes` at `level`. A replica sends them when these nodes differ
     /// from its peer's.
-    pub fn children_of(&self, level: u32, indexes: &[u32]) -> Vec<u64> {
-        indexes.iter().flat_map(|&index| self.children(level, index)).collect()
+    pub fn collect_child_hashes(&self, level: u32, indexes: &[u32]) -> Vec<u64> {
+        indexes.iter().flat_map(|&index| self.child_hashes(level, index)).collect()
     }
 
     /// The keys of a leaf with their hashes, sorted by key.
-    pub fn leaf_keys(&self, leaf: u32) -> &[LeafEntry] {
+    pub fn leaf_entries(&self, leaf: u32) -> &[LeafEntry] {
         &self.entries[self.below(self.depth, leaf)]
     }
 
@@ -99,11 +99,11 @@ impl Tree {
 ///
 /// # Panics
 /// If `theirs` is not twice as long as `indexes`.
-pub fn differing_children(mine: &Tree, theirs: &[u64], level: u32, indexes: &[u32]) -> Vec<u32> {
+pub fn differing_children(mine: &MerkleTree, theirs: &[u64], level: u32, indexes: &[u32]) -> Vec<u32> {
     assert!(theirs.len() == 2 * indexes.len(), "every differing node has two children");
     let mut differing = Vec::new();
     for (&index, theirs) in indexes.iter().zip(theirs.chunks_exact(2)) {
-        let mine = mine.children(level, index);
+        let mine = mine.child_hashes(level, index);
         for side in 0..2 {
             if mine[side] != theirs[side] {
                 differing.push(2 * index + side as u32);
@@ -115,17 +115,17 @@ pub fn differing_children(mine: &Tree, theirs: &[u64], level: u32, indexes: &[u3
 
 /// How two replicas disagree about one key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Difference {
+pub enum KeyDiff {
     /// Only the other replica has the key.
-    Missing(KeyId),
+    MissingLocally(KeyId),
     /// Only this replica has the key.
-    RemoteMissing(KeyId),
+    MissingRemotely(KeyId),
     /// Both replicas have the key, but with different versions.
-    Different(KeyId),
+    Mismatch(KeyId),
 }
 
 /// The differences between the keys of a leaf at two replicas. All lists are sorted by key.
-pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<Difference> {
+pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<KeyDiff> {
     let mut differences = Vec::new();
     let mut i = 0;
     let mut j = 0;
@@ -133,17 +133,17 @@ pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<Differenc
         match (mine.get(i), theirs.get(j)) {
             (Some(x), Some(y)) if x.key == y.key => {
                 if x.hash != y.hash {
-                    differences.push(Difference::Different(x.key));
+                    differences.push(KeyDiff::Mismatch(x.key));
                 }
                 i += 1;
                 j += 1;
             }
             (Some(x), y) if y.is_none_or(|y| x.key < y.key) => {
-                differences.push(Difference::RemoteMissing(x.key));
+                differences.push(KeyDiff::MissingRemotely(x.key));
                 i += 1;
             }
             (_, Some(y)) => {
-                differences.push(Difference::Missing(y.key));
+                differences.push(KeyDiff::MissingLocally(y.key));
                 j += 1;
             }
             (_, None) => unreachable!("one of the lists has a key left"),
@@ -157,7 +157,7 @@ pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<Differenc
 ///
 /// # Panics
 /// If `depth` is above 31.
-pub fn leaf_of(offset: u128, length: u128, depth: u32) -> u32 {
+pub fn leaf_index(offset: u128, length: u128, depth: u32) -> u32 {
     assert!(depth <= 31, "a tree has at most 2^31 leaves");
     let part = match (length, depth) {
         (0, 0) => return 0,
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
     use crate::kernel::ids::SegmentId;
     use crate::kernel::rng::{Purpose, Stream};
-    use crate::store::Roots;
+    use crate::store::MerkleRoots;
 
     fn entry(leaf: u32, key: u32, hash: u64) -> LeafEntry {
         LeafEntry { leaf, key: KeyId(key), hash }
@@ -193,14 +193,14 @@ mod tests {
 
     /// Walks two trees down from the root as two replicas would. Returns how many child hashes were compared
     /// and which leaves differ.
-    fn compare(mine: &Tree, theirs: &Tree) -> (u64, Vec<u32>) {
+    fn compare(mine: &MerkleTree, theirs: &MerkleTree) -> (u64, Vec<u32>) {
         if mine.root() == theirs.root() {
             return (0, Vec::new());
         }
         let mut indexes = vec![0];
         let mut compared = 0;
         for level in 0..mine.depth {
-            let hashes = theirs.children_of(level, &indexes);
+            let hashes = theirs.collect_child_hashes(level, &indexes);
             compared += hashes.len() as u64;
             indexes = differing_children(mine, &hashes, level, &indexes);
         }
@@ -210,13 +210,14 @@ mod tests {
     #[test]
     fn only_the_differing_keys_are_found() {
         let common = [entry(0, 1, 11), entry(2, 2, 22), entry(3, 3, 33)];
-        let mine = Tree::from_leaves(2, common.into_iter().chain([entry(2, 4, 44), entry(3, 6, 66)]));
-        let theirs = Tree::from_leaves(2, common.into_iter().chain([entry(2, 5, 55), entry(3, 6, 67)]));
+        let mine = MerkleTree::from_leaves(2, common.into_iter().chain([entry(2, 4, 44), entry(3, 6, 66)]));
+        let theirs = MerkleTree::from_leaves(2, common.into_iter().chain([entry(2, 5, 55), entry(3, 6, 67)]));
         let (compared, leaves) = compare(&mine, &theirs);
         assert_eq!((compared, &leaves[..]), (4, &[2, 3][..]));
-        let differences = leaves.iter().flat_map(|&leaf| differing_keys(mine.leaf_keys(leaf), theirs.leaf_keys(leaf)));
+        let differences =
+            leaves.iter().flat_map(|&leaf| differing_keys(mine.leaf_entries(leaf), theirs.leaf_entries(leaf)));
         let expected =
-            [Difference::RemoteMissing(KeyId(4)), Difference::Missing(KeyId(5)), Difference::Different(KeyId(6))];
+            [KeyDiff::MissingRemotely(KeyId(4)), KeyDiff::MissingLocally(KeyId(5)), KeyDiff::Mismatch(KeyId(6))];
         assert_eq!(differences.collect::<Vec<_>>(), expected);
     }
 
@@ -224,8 +225,8 @@ mod tests {
     #[test]
     fn riak_differences() {
         let single = |key: u32, hash: u64| [entry(0, key, hash)];
-        assert_eq!(differing_keys(&single(10, 42), &single(10, 52)), [Difference::Different(KeyId(10))]);
-        let (missing, remote) = (Difference::Missing, Difference::RemoteMissing);
+        assert_eq!(differing_keys(&single(10, 42), &single(10, 52)), [KeyDiff::Mismatch(KeyId(10))]);
+        let (missing, remote) = (KeyDiff::MissingLocally, KeyDiff::MissingRemotely);
         assert_eq!(differing_keys(&single(1, 1), &single(2, 2)), [remote(KeyId(1)), missing(KeyId(2))]);
         assert_eq!(differing_keys(&single(2, 2), &single(1, 1)), [missing(KeyId(1)), remote(KeyId(2))]);
         assert_eq!(differing_keys(&single(1, 1), &single(1, 1)), []);
@@ -234,19 +235,19 @@ mod tests {
 
     #[test]
     fn roots_kept_with_every_write_equal_those_of_trees() {
-        let mut roots = Roots::new();
+        let mut roots = MerkleRoots::new();
         let mut chance = Stream::new(1, Purpose::Placement, 0);
         let mut hashes = vec![[0u64; 50]; 40];
         for _ in 0..5_000 {
             let (segment, key) = (chance.below(40) as usize, chance.below(50) as usize);
             let new = if chance.chance(0.2) { 0 } else { entry_hash(KeyId(key as u32), chance.bits() | 1) };
-            roots.change(SegmentId(segment as u32), hashes[segment][key], new);
+            roots.update(SegmentId(segment as u32), hashes[segment][key], new);
             hashes[segment][key] = new;
         }
         for (segment, keys) in hashes.iter().enumerate() {
             let held = keys.iter().enumerate().filter(|(_, hash)| **hash != 0);
             let entries = held.map(|(key, &hash)| entry(key as u32 % 16, key as u32, hash));
-            let tree = Tree::from_leaves(4, entries);
+            let tree = MerkleTree::from_leaves(4, entries);
             assert_eq!(roots.root(SegmentId(segment as u32)), tree.root());
         }
         assert_eq!(roots.root(SegmentId(99)), 0);
@@ -257,24 +258,24 @@ mod tests {
         let mut chance = Stream::new(2, Purpose::Placement, 0);
         let entries: Vec<LeafEntry> =
             (0..500).map(|key| entry(chance.below(1 << 6) as u32, key, chance.bits())).collect();
-        let tree = Tree::from_leaves(6, entries.iter().copied());
+        let tree = MerkleTree::from_leaves(6, entries.iter().copied());
         for level in 0..6 {
             for index in 0..1 << level {
-                let [left, right] = tree.children(level, index);
+                let [left, right] = tree.child_hashes(level, index);
                 assert_eq!(tree.hash(level, index), left.wrapping_add(right));
             }
         }
         // As in Cassandra, two trees over the same keys have equal roots even if they split the range differently.
-        let shallow = Tree::from_leaves(2, entries.iter().rev().map(|&e| LeafEntry { leaf: e.leaf >> 4, ..e }));
+        let shallow = MerkleTree::from_leaves(2, entries.iter().rev().map(|&e| LeafEntry { leaf: e.leaf >> 4, ..e }));
         assert_eq!(shallow.root(), tree.root());
         assert_eq!(shallow.hash(2, 3), tree.hash(2, 3));
     }
 
     #[test]
     fn one_differing_leaf_of_65536_costs_32_comparisons_and_244_keys() {
-        let empty = Tree::from_leaves(16, []);
+        let empty = MerkleTree::from_leaves(16, []);
         for leaf in [0, 1, 40_000, 65_535] {
-            let other = Tree::from_leaves(16, [entry(leaf, 1, 77)]);
+            let other = MerkleTree::from_leaves(16, [entry(leaf, 1, 77)]);
             assert_eq!(compare(&empty, &other), (32, vec![leaf]));
         }
         assert_eq!(compare(&empty, &empty.clone()), (0, vec![]), "equal trees compare their roots only");
@@ -308,7 +309,8 @@ mod tests {
             let (mut sum, mut squares, mut leaf_sum) = (0.0, 0.0, 0.0);
             for _ in 0..runs {
                 let keys = (0..d).map(|key| entry(chance.below(1 << 16) as u32, key, chance.bits() | 1));
-                let (compared, differing) = compare(&Tree::from_leaves(16, []), &Tree::from_leaves(16, keys));
+                let (compared, differing) =
+                    compare(&MerkleTree::from_leaves(16, []), &MerkleTree::from_leaves(16, keys));
                 sum += compared as f64;
                 squares += (compared * compared) as f64;
                 leaf_sum += differing.len() as f64;
@@ -335,12 +337,12 @@ mod tests {
 
     #[test]
     fn leaves_cut_a_range_into_equal_parts() {
-        assert_eq!([0, 24, 25, 50, 99].map(|offset| leaf_of(offset, 100, 2)), [0, 0, 1, 2, 3]);
-        assert_eq!([0, 1, 2].map(|offset| leaf_of(offset, 3, 10)), [0, 1, 2], "shorter than the tree is wide");
-        assert_eq!([0, u128::MAX / 2, u128::MAX].map(|offset| leaf_of(offset, 0, 16)), [0, 32_767, 65_535]);
-        assert_eq!(leaf_of(u128::MAX, 0, 0), 0);
-        assert_eq!(leaf_of((1 << 120) - 1, 1 << 120, 31), (1 << 31) - 1);
-        let leaves: Vec<u32> = (0..1_000).map(|offset| leaf_of(offset, 1_000, 3)).collect();
+        assert_eq!([0, 24, 25, 50, 99].map(|offset| leaf_index(offset, 100, 2)), [0, 0, 1, 2, 3]);
+        assert_eq!([0, 1, 2].map(|offset| leaf_index(offset, 3, 10)), [0, 1, 2], "shorter than the tree is wide");
+        assert_eq!([0, u128::MAX / 2, u128::MAX].map(|offset| leaf_index(offset, 0, 16)), [0, 32_767, 65_535]);
+        assert_eq!(leaf_index(u128::MAX, 0, 0), 0);
+        assert_eq!(leaf_index((1 << 120) - 1, 1 << 120, 31), (1 << 31) - 1);
+        let leaves: Vec<u32> = (0..1_000).map(|offset| leaf_index(offset, 1_000, 3)).collect();
         assert!(leaves.is_sorted() && leaves[999] == 7);
     }
 }

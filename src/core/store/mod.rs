@@ -10,7 +10,7 @@ mod roots;
 pub(crate) mod table;
 
 pub use hints::{Added, HintKey, Hints};
-pub(crate) use initial::{InitialValues, Share};
-pub(crate) use merkle::Tree;
-pub(crate) use roots::Roots;
+pub(crate) use initial::{InitialValues, NodeInitialValues};
+pub(crate) use merkle::MerkleTree;
+pub(crate) use roots::MerkleRoots;
 pub use table::Table;

@@ -7,20 +7,20 @@ use crate::kernel::prefetch::prefetch_entry;
 /// The Merkle root hash of each ring segment at one node. Once a root has first been needed, every write keeps the
 /// roots up to date.
 #[derive(Clone, Debug, Default)]
-pub struct Roots {
+pub struct MerkleRoots {
     /// A hash table of (segment, root hash) pairs with linear probing. `None` is a free slot.
     slots: Vec<Option<(SegmentId, u64)>>,
     len: u32,
 }
 
-impl Roots {
+impl MerkleRoots {
     /// Creates the roots of a node that stores no keys, so every root hash is 0.
-    pub fn new() -> Roots {
-        Roots::default()
+    pub fn new() -> MerkleRoots {
+        MerkleRoots::default()
     }
 
     /// Updates the root hash of `segment` after the hash of one of its keys has changed from `old` to `new`.
-    pub fn change(&mut self, segment: SegmentId, old: u64, new: u64) {
+    pub fn update(&mut self, segment: SegmentId, old: u64, new: u64) {
         if (u64::from(self.len) + 1) * 4 > self.slots.len() as u64 * 3 {
             self.grow();
         }

@@ -9,9 +9,9 @@
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::prefetch::prefetch_entry;
-use crate::store::Share;
+use crate::store::NodeInitialValues;
 use crate::store::merkle::entry_hash;
-use crate::version::siblings::{Effect, effect, versions_hash};
+use crate::version::siblings::{MergeEffect, merge_effect, versions_hash};
 use crate::version::{Applied, ClockScope, Scheme, Siblings, Version};
 
 /// One slot of the hash table, which is free if `key_plus_1` is 0. A slot with a key but no version records that the
@@ -37,12 +37,12 @@ pub struct Table {
     keys: u32,
     /// The number of occupied slots.
     occupied: u32,
-    initial: Option<Share>,
+    initial: Option<NodeInitialValues>,
 }
 
 /// The result of [`Table::apply`], with the hashes that are needed to update a Merkle tree.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Change {
+pub struct ApplyResult {
     pub applied: Applied,
     /// The hash of the key's versions before the call, or 0 if it had none. It equals `new` if nothing changed.
     pub old: u64,
@@ -56,13 +56,13 @@ impl Table {
     }
 
     /// Creates a table that starts with the preloaded values of `share`. `keys` is their number.
-    pub(crate) fn with_initial(share: Share, keys: u32) -> Table {
+    pub(crate) fn with_initial(share: NodeInitialValues, keys: u32) -> Table {
         Table { keys, initial: Some(share), ..Table::default() }
     }
 
     /// The preloaded values that the table started with. Returns `None` if there were none or the table has been
     /// cleared.
-    pub(crate) fn initial(&self) -> Option<&Share> {
+    pub(crate) fn initial(&self) -> Option<&NodeInitialValues> {
         self.initial.as_ref()
     }
 
@@ -72,7 +72,7 @@ impl Table {
 
     /// The keys whose versions may differ from `share`, the preloaded values that the table started with. The list is
     /// unsorted and may have duplicates.
-    pub(crate) fn changed_since(&self, share: Option<&Share>) -> Vec<KeyId> {
+    pub(crate) fn keys_changed_since(&self, share: Option<&NodeInitialValues>) -> Vec<KeyId> {
         let cleared = match share {
             Some(share) if self.initial.is_none() => share.keys(),
             _ => &[],
@@ -118,18 +118,18 @@ impl Table {
 
     /// Whether applying `incoming` would replace at least one stored version of `key`.
     pub fn replaces_any(&self, key: KeyId, incoming: &Version, scheme: Scheme, scope: ClockScope) -> bool {
-        self.get(key).iter().any(|held| effect(held, incoming, scheme, scope) == Effect::Replaces)
+        self.get(key).iter().any(|held| merge_effect(held, incoming, scheme, scope) == MergeEffect::Replaces)
     }
 
     /// The hash that a key with its versions contributes to a Merkle tree, or 0 if the key has no version.
     pub fn hash(&self, key: KeyId) -> u64 {
-        let initial = || self.initial.as_ref().map_or(0, |share| share.values.hash_at(share.node, key));
+        let initial = || self.initial.as_ref().map_or(0, |share| share.values.hash_on_node(share.node, key));
         entry_hash(key, self.find(key).map_or_else(initial, |at| versions_hash(self.held(at))))
     }
 
     /// Merges an incoming version into the stored versions of `key`, by the rule of [`Siblings::apply`].
     #[inline(always)]
-    pub fn apply(&mut self, key: KeyId, incoming: &Version, scheme: Scheme, scope: ClockScope) -> Change {
+    pub fn apply(&mut self, key: KeyId, incoming: &Version, scheme: Scheme, scope: ClockScope) -> ApplyResult {
         let at = self.find_or_insert(key);
         let old = versions_hash(self.held(at));
         let slot = &mut self.slots[at];
@@ -139,14 +139,14 @@ impl Table {
                 self.keys += 1;
                 Applied::Stored { dropped: 0 }
             }
-            (Some(held), _) => match effect(held, incoming, scheme, scope) {
-                Effect::AlreadyThere => Applied::AlreadyThere,
-                Effect::Obsolete => Applied::Obsolete,
-                Effect::Replaces => {
+            (Some(held), _) => match merge_effect(held, incoming, scheme, scope) {
+                MergeEffect::Duplicate => Applied::AlreadyThere,
+                MergeEffect::Obsolete => Applied::Obsolete,
+                MergeEffect::Replaces => {
                     *held = incoming.clone();
                     Applied::Stored { dropped: 1 }
                 }
-                Effect::Joins => {
+                MergeEffect::Concurrent => {
                     let mut siblings = Siblings::one(held.clone());
                     let applied = siblings.apply(incoming, scheme, scope);
                     self.set_many(at, siblings);
@@ -168,7 +168,7 @@ impl Table {
             Applied::Stored { .. } => versions_hash(self.held(at)),
             Applied::AlreadyThere | Applied::Obsolete => old,
         };
-        Change { applied, old, new }
+        ApplyResult { applied, old, new }
     }
 
     /// Overwrites the versions of a key regardless of their causal order, and returns the former versions.
@@ -215,7 +215,7 @@ impl Table {
         let mut keys: Vec<KeyId> =
             occupied.map(|slot| KeyId(slot.key_plus_1 - 1)).filter(|key| is_wanted(*key)).collect();
         keys.sort_unstable();
-        let initial = self.initial.as_ref().map_or(&[][..], Share::keys).iter();
+        let initial = self.initial.as_ref().map_or(&[][..], NodeInitialValues::keys).iter();
         keys.extend(initial.filter(|key| is_wanted(**key) && self.find(**key).is_none()));
         // The list consists of two sorted runs, which the stable sort only has to merge.
         keys.sort();

@@ -6,14 +6,14 @@
 //! the key.
 
 use super::write::merged_clock;
-use super::{Clock, Dot, Entry, NextCounter, Past, Scheme, Version};
+use super::{CausalContext, Clock, Dot, Entry, NextCounter, Scheme, Version};
 use crate::kernel::ids::ActorId;
 use crate::kernel::mutant::{self, Mutant};
 
 /// Advances `new`, the clock of the client's context, by the coordinator's own state as `next` prescribes. Returns the
 /// dots of the stored siblings that the write must not replace, which only [`NextCounter::Merged`] has.
 #[inline(always)]
-pub(super) fn catch_up(
+pub(super) fn advance_clock(
     new: &mut Clock,
     next: NextCounter,
     local: &[Version],
@@ -47,7 +47,7 @@ pub(super) fn catch_up(
 /// Raises the coordinator's counter to its time in milliseconds. Truncation may have dropped the coordinator's latest
 /// entry, and the jump avoids the counters that it has forgotten.
 #[inline(always)]
-pub(super) fn skip_forgotten(new: &mut Clock, next: NextCounter, actor: ActorId, now_ms: u32) {
+pub(super) fn skip_truncated_counters(new: &mut Clock, next: NextCounter, actor: ActorId, now_ms: u32) {
     if next != NextCounter::Context && new.get(actor) < now_ms {
         new.raise(Entry { actor, counter: now_ms, at_ms: now_ms });
     }
@@ -56,18 +56,18 @@ pub(super) fn skip_forgotten(new: &mut Clock, next: NextCounter, actor: ActorId,
 /// Returns the dot and the causal past of a write under dotted version vectors (Riak). The past is exactly the client's
 /// context, so the write replaces no version that the client has not seen.
 #[inline(always)]
-pub(super) fn next_dotted(local: &[Version], context: &[Version], actor: ActorId, issued: u32) -> (Dot, Past) {
-    let mut past = Past::of(context, Scheme::Dotted);
+pub(super) fn next_dotted(local: &[Version], context: &[Version], actor: ActorId, issued: u32) -> (Dot, CausalContext) {
+    let mut past = CausalContext::from_versions(context, Scheme::Dotted);
     let mine = local.iter().map(|version| greatest_dot_counter(version, actor)).max().unwrap_or(0);
-    let counter = next_counter(mine.max(past.greatest(actor)).max(issued));
+    let counter = next_counter(mine.max(past.max_counter(actor)).max(issued));
     let dot = Dot { actor, counter };
     if mutant::is(Mutant::DROPS_UNSEEN_SIBLINGS) {
         for version in local {
-            past.see(version, Scheme::Dotted);
+            past.observe(version, Scheme::Dotted);
         }
     }
     if mutant::is(Mutant::KEEPS_SEEN_SIBLINGS) {
-        past = Past::default();
+        past = CausalContext::default();
     }
     (dot, past)
 }
@@ -80,7 +80,7 @@ pub(super) fn next_timestamped(local: &[Version], context: &[Version], actor: Ac
 }
 
 /// The greatest counter of an actor in these versions.
-pub fn last_counter(versions: &[Version], actor: ActorId) -> u32 {
+pub fn max_counter(versions: &[Version], actor: ActorId) -> u32 {
     versions
         .iter()
         .map(|version| greatest_dot_counter(version, actor).max(untruncated_counter(version, actor)))
@@ -89,7 +89,7 @@ pub fn last_counter(versions: &[Version], actor: ActorId) -> u32 {
 }
 
 /// The greatest timestamp among the stored versions and the client's context. A Lamport clock continues from it.
-pub fn newest_stamp(local: &[Version], context: &[Version]) -> u64 {
+pub fn max_timestamp(local: &[Version], context: &[Version]) -> u64 {
     local.iter().chain(context).map(Version::stamp).max().unwrap_or(0)
 }
 
@@ -106,7 +106,7 @@ fn untruncated_counter(version: &Version, actor: ActorId) -> u32 {
 /// The greatest counter of `actor` in a version's own dot and causal past.
 fn greatest_dot_counter(version: &Version, actor: ActorId) -> u32 {
     let of_dot = if version.0.dot.actor == actor { version.0.dot.counter } else { 0 };
-    let beyond = version.scattered_set().map_or(0, |dots| dots.greatest_counter(actor));
+    let beyond = version.extra_dot_set().map_or(0, |dots| dots.max_counter(actor));
     of_dot.max(beyond).max(version.clock().get(actor))
 }
 

@@ -49,7 +49,7 @@ fn dot_of(key: u64) -> Dot {
 
 impl DotSet {
     /// The set of these dots. It is built fastest if they are sorted.
-    pub fn of(dots: &[Dot]) -> DotSet {
+    pub fn from_dots(dots: &[Dot]) -> DotSet {
         let leaves = dots.chunk_by(|dot, next| key_of(*dot) >> LEAF_BITS == key_of(*next) >> LEAF_BITS);
         leaves.fold(DotSet::default(), |all, dots| {
             let bitmap = dots.iter().fold(0, |bitmap, dot| bitmap | 1 << (key_of(*dot) & IN_LEAF));
@@ -86,7 +86,7 @@ impl DotSet {
 
     /// The greatest counter of an actor; 0 if it has no dot.
     #[inline(never)]
-    pub fn greatest_counter(&self, actor: ActorId) -> u32 {
+    pub fn max_counter(&self, actor: ActorId) -> u32 {
         let mut set = self;
         while let Some(node) = &set.0 {
             let (first, last) = (dot_of(node.first), dot_of(node.last));
@@ -156,7 +156,7 @@ impl DotSet {
     }
 
     /// Advances the clock over the dots that continue it without a gap, and returns those that it then does not cover.
-    pub fn beyond(&self, clock: &mut Clock) -> DotSet {
+    pub fn compact_into(&self, clock: &mut Clock) -> DotSet {
         let Some(node) = &self.0 else { return DotSet::default() };
         let actor = dot_of(node.first).actor;
         let covered = key_of(Dot { actor, counter: clock.get(actor) });
@@ -164,8 +164,8 @@ impl DotSet {
             _ if node.last <= covered => DotSet::default(),
             _ if node.first > covered + 1 && dot_of(node.last).actor == actor => self.clone(),
             Halves([lower, upper]) => {
-                let lower = lower.beyond(clock);
-                let upper = upper.beyond(clock);
+                let lower = lower.compact_into(clock);
+                let upper = upper.compact_into(clock);
                 if lower.len() + upper.len() == node.len { self.clone() } else { DotSet::joined(lower, upper) }
             }
             Bitmap(bitmap) => {
@@ -241,11 +241,11 @@ mod tests {
     #[test]
     fn a_set_answers_as_a_sorted_list_does() {
         for list in drawn() {
-            let set = DotSet::of(&list);
+            let set = DotSet::from_dots(&list);
             assert_eq!((set.to_vec(), set.len()), (list.clone(), list.len() as u64));
             for actor in ACTORS.into_iter().chain([3, 7]) {
                 let last = list.iter().rfind(|dot| dot.actor.0 == actor);
-                assert_eq!(set.greatest_counter(ActorId(actor)), last.map_or(0, |dot| dot.counter));
+                assert_eq!(set.max_counter(ActorId(actor)), last.map_or(0, |dot| dot.counter));
                 for dot in (0..320).chain([u32::MAX]).map(|counter| dot(actor, counter)) {
                     assert_eq!(set.contains(dot), list.binary_search(&dot).is_ok(), "{dot}");
                 }
@@ -263,9 +263,9 @@ mod tests {
         let lists = drawn();
         for (left, right) in lists.iter().flat_map(|list| lists.iter().step_by(5).map(move |other| (list, other))) {
             let both = Vec::from_iter(BTreeSet::from_iter(left.iter().chain(right).copied()));
-            let union = DotSet::of(left).union(&DotSet::of(right));
-            assert!(union.to_vec() == both && union == DotSet::of(&both));
-            assert_eq!(union.hash() == DotSet::of(left).hash(), both == *left);
+            let union = DotSet::from_dots(left).union(&DotSet::from_dots(right));
+            assert!(union.to_vec() == both && union == DotSet::from_dots(&both));
+            assert_eq!(union.hash() == DotSet::from_dots(left).hash(), both == *left);
         }
     }
 
@@ -279,7 +279,10 @@ mod tests {
                 for &dot in list.iter().filter(|dot| !clock.covers(**dot)) {
                     if dot.counter == wanted.get(dot.actor) + 1 { wanted.set(entry(dot)) } else { left.push(dot) }
                 }
-                assert_eq!((DotSet::of(&list).beyond(&mut clock), clock), (DotSet::of(&left), wanted));
+                assert_eq!(
+                    (DotSet::from_dots(&list).compact_into(&mut clock), clock),
+                    (DotSet::from_dots(&left), wanted)
+                );
             }
         }
     }

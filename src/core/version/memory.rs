@@ -14,18 +14,18 @@ impl Version {
 
     #[inline]
     pub(crate) fn prefetch(&self) {
-        Address::of(Some(self)).prefetch();
+        PrefetchAddress::new(Some(self)).prefetch();
     }
 
     /// The index at which this version was last found in a list. The index only saves a search, and the caller must
     /// verify it, because it may refer to another list.
     #[inline(always)]
-    pub(crate) fn bookmark(&self) -> usize {
+    pub(crate) fn index_hint(&self) -> usize {
         self.0.bookmark.get() as usize
     }
 
     #[inline(always)]
-    pub(crate) fn set_bookmark(&self, at: usize) {
+    pub(crate) fn set_index_hint(&self, at: usize) {
         self.0.bookmark.set(at as u32);
     }
 }
@@ -45,8 +45,8 @@ impl WeakVersion {
     }
 
     /// The address with which to prefetch the whole version, not only its reference counts.
-    pub(crate) fn address(&self) -> Address {
-        Address(counts_of(self.0.as_ptr()).cast())
+    pub(crate) fn address(&self) -> PrefetchAddress {
+        PrefetchAddress(counts_of(self.0.as_ptr()).cast())
     }
 
     /// Returns the version if a strong reference to it still exists.
@@ -64,15 +64,15 @@ impl WeakVersion {
 /// The memory address of a version. It is never dereferenced, and serves only to prefetch the version into the CPU
 /// cache.
 #[derive(Clone, Copy)]
-pub(crate) struct Address(*const ([usize; 2], Body));
+pub(crate) struct PrefetchAddress(*const ([usize; 2], Body));
 
-impl Address {
+impl PrefetchAddress {
     /// Returns the address of a version. For `None` it returns a dummy address that stays in the CPU cache, because
     /// prefetching an invalid address would cost a page table walk.
     #[inline(always)]
-    pub fn of(version: Option<&Version>) -> Address {
+    pub fn new(version: Option<&Version>) -> PrefetchAddress {
         static NOTHING: [u8; 256] = [0; 256];
-        Address(version.map_or(NOTHING.as_ptr().cast(), |version| counts_of(Rc::as_ptr(&version.0)).cast()))
+        PrefetchAddress(version.map_or(NOTHING.as_ptr().cast(), |version| counts_of(Rc::as_ptr(&version.0)).cast()))
     }
 
     #[inline(always)]

@@ -3,7 +3,7 @@
 //! The result is that of [`Siblings::apply`] for one version after the other, which would compare all pairs. A version
 //! that both sets have is concurrent with all others, so only the rest is compared.
 
-use super::siblings::not_among;
+use super::siblings::difference_by_ptr;
 use super::write::merged_clock;
 use super::{ClockScope, Dot, NextCounter, Scheme, Siblings, Version, equals_or_supersedes};
 
@@ -49,7 +49,7 @@ fn seen_between(first: Dot, last: Dot, versions: &[&Version]) -> Vec<bool> {
     for version in versions {
         counted = version.clock().get(first.actor).max(counted);
         see(version.dot());
-        if let Some(dots) = version.scattered_set() {
+        if let Some(dots) = version.extra_dot_set() {
             dots.for_each_in(&(first..=last), &mut see);
         }
     }
@@ -68,11 +68,11 @@ impl Siblings {
 
     /// Returns `None` if the result depends on the order, as it can once a dot was issued twice.
     fn merged_in_one_pass(&self, other: &Siblings, scheme: Scheme) -> Option<Siblings> {
-        let theirs: Selection = not_among(other, self).collect();
+        let theirs: Selection = difference_by_ptr(other, self).collect();
         if theirs.is_empty() {
             return Some(self.clone());
         }
-        let mine: Selection = not_among(self, other).collect();
+        let mine: Selection = difference_by_ptr(self, other).collect();
         let (new, refused) = split(&theirs, &mine, scheme);
         if new.is_empty() {
             return Some(self.clone());
@@ -90,8 +90,8 @@ impl Siblings {
     }
 
     /// Those of another replica's versions that none of these equals or supersedes.
-    pub(crate) fn lacks<'a>(&self, other: &'a [Version], scheme: Scheme) -> Selection<'a> {
-        let theirs: Selection = not_among(other, self).collect();
+    pub(crate) fn unseen_in<'a>(&self, other: &'a [Version], scheme: Scheme) -> Selection<'a> {
+        let theirs: Selection = difference_by_ptr(other, self).collect();
         let mine: Selection = if theirs.is_empty() { Vec::new() } else { self.iter().collect() };
         split(&theirs, &mine, scheme).0
     }
@@ -105,7 +105,7 @@ impl Siblings {
                 Scheme::VectorClock { next: NextCounter::Merged, .. } => {
                     !merged_clock(context).descends(&merged_clock(self))
                 }
-                _ => context.lacks(self, scheme).len() >= most as usize,
+                _ => context.unseen_in(self, scheme).len() >= most as usize,
             }
     }
 
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
     use crate::kernel::ids::ActorId;
     use crate::kernel::rng::derive;
-    use crate::version::{Value, Write, WriteId, coordinate, missing, reconcile};
+    use crate::version::{Value, Write, WriteId, coordinate, missing_versions, reconcile};
 
     #[test]
     fn merging_a_set_equals_applying_its_versions_one_by_one() {
@@ -145,7 +145,7 @@ mod tests {
                     1..=7 => {
                         let expected = reconcile(scheme, [&held[..], read]);
                         let lacks = |version: &&Version| held.iter().all(|held| held.hash() != version.hash());
-                        assert!(missing(&expected, held).iter().eq(expected.iter().filter(lacks)));
+                        assert!(missing_versions(&expected, held).iter().eq(expected.iter().filter(lacks)));
                         by_order += usize::from(held.merged_in_one_pass(read, scheme).is_none());
                         held.merge(read, scheme);
                         assert_eq!(*held, expected, "seed {seed}, step {step}");

@@ -11,32 +11,32 @@ use crate::kernel::ids::ActorId;
 /// The set of writes that a reader has seen: every write up to the counters of a clock, plus single dots that follow a
 /// missing counter.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Past {
+pub struct CausalContext {
     clock: Clock,
     scattered: DotSet,
 }
 
-impl Past {
+impl CausalContext {
     /// The causal past of a client that has read `versions`.
-    pub fn of(versions: &[Version], scheme: Scheme) -> Past {
+    pub fn from_versions(versions: &[Version], scheme: Scheme) -> CausalContext {
         if versions.len() > 1 && scheme == Scheme::Dotted {
-            return Past::of_dotted(versions);
+            return CausalContext::of_dotted(versions);
         }
-        let mut past = Past::default();
+        let mut past = CausalContext::default();
         for version in versions {
-            past.see(version, scheme);
+            past.observe(version, scheme);
         }
         past
     }
 
     /// The causal past of several dotted versions. The clocks come first, since one of them often covers most dots of
     /// the others.
-    fn of_dotted(versions: &[Version]) -> Past {
+    fn of_dotted(versions: &[Version]) -> CausalContext {
         let mut clock = merged_clock(versions);
         let dots = Vec::from_iter(versions.iter().map(Version::dot));
-        let sets = versions.iter().filter_map(Version::scattered_set);
-        let all = sets.fold(DotSet::of(&dots), |all, set| all.union(&set.beyond(&mut clock)));
-        Past { scattered: all.beyond(&mut clock), clock }
+        let sets = versions.iter().filter_map(Version::extra_dot_set);
+        let all = sets.fold(DotSet::from_dots(&dots), |all, set| all.union(&set.compact_into(&mut clock)));
+        CausalContext { scattered: all.compact_into(&mut clock), clock }
     }
 
     /// The clock that covers each actor's writes up to the first missing counter.
@@ -47,7 +47,7 @@ impl Past {
 
     /// The sorted dots that follow a missing counter. Only dotted version vectors have any.
     #[cfg(test)]
-    pub fn scattered(&self) -> Vec<Dot> {
+    pub fn extra_dots(&self) -> Vec<Dot> {
         self.scattered.to_vec()
     }
 
@@ -56,8 +56,8 @@ impl Past {
     }
 
     /// The greatest counter of `actor` in this causal past, even if smaller counters are missing.
-    pub fn greatest(&self, actor: ActorId) -> u32 {
-        self.scattered.greatest_counter(actor).max(self.clock.get(actor))
+    pub fn max_counter(&self, actor: ActorId) -> u32 {
+        self.scattered.max_counter(actor).max(self.clock.get(actor))
     }
 
     /// The context's size on the wire: 12 bytes for each clock entry and 8 for each separate dot.
@@ -67,17 +67,17 @@ impl Past {
     }
 
     /// Adds a version's own write, and all writes that the version has seen, to this causal past.
-    pub fn see(&mut self, version: &Version, scheme: Scheme) {
+    pub fn observe(&mut self, version: &Version, scheme: Scheme) {
         self.clock.merge(version.clock());
         if let Scheme::Dotted = scheme {
             let Dot { actor, counter } = version.dot();
-            if self.scattered.is_empty() && version.scattered_set().is_none() && counter == self.clock.get(actor) + 1 {
+            if self.scattered.is_empty() && version.extra_dot_set().is_none() && counter == self.clock.get(actor) + 1 {
                 self.clock.set(Entry { actor, counter, at_ms: 0 });
                 return;
             }
-            let with_dot = self.scattered.union(&DotSet::of(&[version.dot()]));
-            let all = version.scattered_set().map(|dots| dots.union(&with_dot)).unwrap_or(with_dot);
-            self.scattered = all.beyond(&mut self.clock);
+            let with_dot = self.scattered.union(&DotSet::from_dots(&[version.dot()]));
+            let all = version.extra_dot_set().map(|dots| dots.union(&with_dot)).unwrap_or(with_dot);
+            self.scattered = all.compact_into(&mut self.clock);
         }
     }
 
@@ -106,21 +106,24 @@ mod tests {
     #[test]
     fn a_gap_stays_until_it_is_filled() {
         let (first, second, third) = (version(1, 1, &[]), version(1, 2, &[]), version(1, 3, &[]));
-        let mut past = Past::of(&[third.clone(), second.clone()], Scheme::Dotted);
-        assert_eq!((past.clock().len(), past.scattered()), (0, vec![second.dot(), third.dot()]));
+        let mut past = CausalContext::from_versions(&[third.clone(), second.clone()], Scheme::Dotted);
+        assert_eq!((past.clock().len(), past.extra_dots()), (0, vec![second.dot(), third.dot()]));
         assert!(past.covers(third.dot()) && !past.covers(first.dot()));
-        assert_eq!((past.greatest(ActorId(1)), past.wire_bytes()), (3, 16));
-        past.see(&first, Scheme::Dotted);
-        assert_eq!((past.clock().to_string(), past.scattered()), ("[1:3]".into(), vec![]));
+        assert_eq!((past.max_counter(ActorId(1)), past.wire_bytes()), (3, 16));
+        past.observe(&first, Scheme::Dotted);
+        assert_eq!((past.clock().to_string(), past.extra_dots()), ("[1:3]".into(), vec![]));
         assert_eq!(past.wire_bytes(), 12);
     }
 
     #[test]
     fn gaps_of_several_actors_do_not_mix() {
-        let past = Past::of(&[version(1, 2, &[]), version(2, 1, &[]), version(3, 5, &[(3, 3)])], Scheme::Dotted);
+        let past = CausalContext::from_versions(
+            &[version(1, 2, &[]), version(2, 1, &[]), version(3, 5, &[(3, 3)])],
+            Scheme::Dotted,
+        );
         let [a, b, c] = [(1, 2), (2, 1), (3, 5)].map(|(actor, counter)| Dot { actor: ActorId(actor), counter });
         assert_eq!(past.clock().to_string(), "[2:1, 3:3]");
-        assert_eq!(past.scattered(), [a, c]);
+        assert_eq!(past.extra_dots(), [a, c]);
         assert!([a, b, c].into_iter().all(|dot| past.covers(dot)));
         assert!(!past.covers(Dot { actor: ActorId(3), counter: 4 }));
     }

@@ -1,26 +1,26 @@
 //! The versions that each replica lacks after a read (Dynamo §5, read repair).
 
-use super::siblings::not_among;
+use super::siblings::difference_by_ptr;
 use super::{Scheme, Siblings, Version};
 use crate::kernel::ids::NodeId;
 use smallvec::SmallVec;
 
 /// The versions of `reconciled` that a replica holding `held` lacks.
-pub fn missing(reconciled: &[Version], held: &[Version]) -> Siblings {
+pub fn missing_versions(reconciled: &[Version], held: &[Version]) -> Siblings {
     if let [only] = reconciled {
         let has_it = held.iter().any(|mine| mine.same(only) || mine.hash() == only.hash());
         return if has_it { Siblings::new() } else { Siblings::one(only.clone()) };
     }
-    let mut hashes: SmallVec<[u64; 4]> = not_among(held, reconciled).map(Version::hash).collect();
+    let mut hashes: SmallVec<[u64; 4]> = difference_by_ptr(held, reconciled).map(Version::hash).collect();
     hashes.sort_unstable();
-    let lacking = not_among(reconciled, held).filter(|version| hashes.binary_search(&version.hash()).is_err());
+    let lacking = difference_by_ptr(reconciled, held).filter(|version| hashes.binary_search(&version.hash()).is_err());
     Siblings::from_unsorted(lacking.cloned().collect())
 }
 
 /// Plans read repair. For each stale replica, returns the index of its reply and the versions that it lacks.
 pub fn read_repair_plan(scheme: Scheme, replies: &[(NodeId, Siblings)]) -> Vec<(usize, Siblings)> {
     let reconciled = Siblings::merged(scheme, replies.iter().map(|(_, held)| held));
-    let plan = replies.iter().map(|(_, held)| missing(&reconciled, held)).enumerate();
+    let plan = replies.iter().map(|(_, held)| missing_versions(&reconciled, held)).enumerate();
     plan.filter(|(_, lacking)| !lacking.is_empty()).collect()
 }
 

@@ -16,7 +16,7 @@ const LEAF_MAX: usize = 40;
 
 /// A persistent sorted set. Each element packs an item into its upper 64 bits and a tag into its lower 64 bits.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct SharedSet(Option<Node>);
+pub struct PersistentSet(Option<Node>);
 
 /// A reference-counted subtree of the trie.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,23 +39,23 @@ struct Fork {
 }
 
 /// Extracts the item from an element that packs an item and a tag.
-pub(super) fn item_of(element: u128) -> u64 {
+pub(super) fn unpack_item(element: u128) -> u64 {
     (element >> 64) as u64
 }
 
 /// Packs `item` with the tag 0, which gives the smallest possible element of that item.
-pub(super) fn first_of(item: u64) -> u128 {
+pub(super) fn min_element(item: u64) -> u128 {
     u128::from(item) << 64
 }
 
-impl SharedSet {
+impl PersistentSet {
     /// The number of elements. An item counts once for each of its tags.
     pub fn len(&self) -> usize {
         self.0.as_ref().map_or(0, |root| root.len())
     }
 
     /// The number of distinct items, ignoring tags.
-    pub fn items(&self) -> usize {
+    pub fn item_count(&self) -> usize {
         self.0.as_ref().map_or(0, |root| root.items())
     }
 
@@ -70,15 +70,16 @@ impl SharedSet {
             nth -= if nth >= before { before } else { 0 };
         }
         match at {
-            Leaf(leaf) => {
-                leaf.chunk_by(|element, next| item_of(*element) == item_of(*next)).nth(nth).map(|same| item_of(same[0]))
-            }
-            Branch(fork) => Some(item_of(fork.first)),
+            Leaf(leaf) => leaf
+                .chunk_by(|element, next| unpack_item(*element) == unpack_item(*next))
+                .nth(nth)
+                .map(|same| unpack_item(same[0])),
+            Branch(fork) => Some(unpack_item(fork.first)),
         }
     }
 
     /// Whether the set contains `element`.
-    pub fn has(&self, element: u128) -> bool {
+    pub fn contains(&self, element: u128) -> bool {
         let Some(mut at) = self.0.as_ref() else { return false };
         loop {
             match at {
@@ -89,7 +90,7 @@ impl SharedSet {
     }
 
     /// The smallest element of the set that is at least `element`.
-    pub fn from(&self, element: u128) -> Option<u128> {
+    pub fn lower_bound(&self, element: u128) -> Option<u128> {
         let mut at = self.0.as_ref()?;
         let mut behind = None;
         loop {
@@ -106,14 +107,14 @@ impl SharedSet {
     }
 
     /// The elements that pair `item` with any tag, in ascending order.
-    pub fn of_item(&self, item: u64) -> impl Iterator<Item = u128> {
-        let of_item = move |found: &u128| item_of(*found) == item;
-        let next = move |last: &u128| self.from(last.checked_add(1)?).filter(of_item);
-        std::iter::successors(self.from(first_of(item)).filter(of_item), next)
+    pub fn item_elements(&self, item: u64) -> impl Iterator<Item = u128> {
+        let of_item = move |found: &u128| unpack_item(*found) == item;
+        let next = move |last: &u128| self.lower_bound(last.checked_add(1)?).filter(of_item);
+        std::iter::successors(self.lower_bound(min_element(item)).filter(of_item), next)
     }
 
     /// Adds an element.
-    pub fn add(&mut self, element: u128) {
+    pub fn insert(&mut self, element: u128) {
         self.0 = Some(self.0.as_ref().map_or_else(|| Node::of(&[element]), |root| with(root, element)));
     }
 
@@ -123,7 +124,7 @@ impl SharedSet {
     }
 
     /// Adds all elements of another set.
-    pub fn merge(&mut self, other: &SharedSet) {
+    pub fn merge(&mut self, other: &PersistentSet) {
         self.0 = match (&self.0, &other.0) {
             (Some(mine), Some(theirs)) => Some(union(mine, theirs)),
             (mine, theirs) => mine.as_ref().or(theirs.as_ref()).cloned(),
@@ -132,7 +133,7 @@ impl SharedSet {
 
     /// Calls `visit` for each element that only one of the two sets has, with `true` if that set is `self`. The
     /// elements of each set are visited in ascending order.
-    pub fn differences(&self, other: &SharedSet, mut visit: impl FnMut(u128, bool)) {
+    pub fn for_each_difference(&self, other: &PersistentSet, mut visit: impl FnMut(u128, bool)) {
         match (&self.0, &other.0) {
             (Some(mine), Some(theirs)) => differences(mine, theirs, &mut visit),
             (Some(mine), None) => mine.each(&mut |element| visit(element, true)),
@@ -147,15 +148,15 @@ impl SharedSet {
     }
 }
 
-impl Ord for SharedSet {
+impl Ord for PersistentSet {
     /// Compares the sets lexicographically, as sorted lists.
-    fn cmp(&self, other: &SharedSet) -> Ordering {
+    fn cmp(&self, other: &PersistentSet) -> Ordering {
         if self == other { Ordering::Equal } else { self.elements().cmp(&other.elements()) }
     }
 }
 
-impl PartialOrd for SharedSet {
-    fn partial_cmp(&self, other: &SharedSet) -> Option<Ordering> {
+impl PartialOrd for PersistentSet {
+    fn partial_cmp(&self, other: &PersistentSet) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
@@ -170,7 +171,7 @@ impl Node {
 
     fn items(&self) -> usize {
         match self {
-            Leaf(leaf) => leaf.chunk_by(|element, next| item_of(*element) == item_of(*next)).count(),
+            Leaf(leaf) => leaf.chunk_by(|element, next| unpack_item(*element) == unpack_item(*next)).count(),
             Branch(fork) if fork.bit < 64 => 1,
             Branch(fork) => (fork.items[0] + fork.items[1]) as usize,
         }
@@ -417,10 +418,10 @@ mod tests {
 
     use super::*;
 
-    fn shared(elements: &BTreeSet<u128>) -> SharedSet {
-        let mut set = SharedSet::default();
+    fn shared(elements: &BTreeSet<u128>) -> PersistentSet {
+        let mut set = PersistentSet::default();
         for &element in elements.iter() {
-            set.add(element);
+            set.insert(element);
         }
         set
     }
@@ -444,26 +445,26 @@ mod tests {
         fn it_is_a_sorted_set(common in elements(), one in elements(), other in elements()) {
             let grown = |own: &BTreeSet<u128>| {
                 let mut set = shared(&common);
-                own.iter().for_each(|&element| set.add(element));
+                own.iter().for_each(|&element| set.insert(element));
                 (set, &common | own)
             };
             let ((mut mine, my_own), (theirs, their_own)) = (grown(&one), grown(&other));
             prop_assert_eq!(mine.cmp(&theirs), my_own.iter().cmp(&their_own));
             let mut apart = [BTreeSet::new(), BTreeSet::new()];
-            mine.differences(&theirs, |element, is_mine| assert!(apart[usize::from(is_mine)].insert(element)));
+            mine.for_each_difference(&theirs, |element, is_mine| assert!(apart[usize::from(is_mine)].insert(element)));
             prop_assert_eq!(&apart, &[&their_own - &my_own, &my_own - &their_own]);
             mine.merge(&theirs);
             let all = &my_own | &their_own;
             prop_assert_eq!(mine.elements(), Vec::from_iter(all.iter().copied()));
             prop_assert_eq!((mine.len(), &mine), (all.len(), &shared(&all)), "its shape depends on its elements alone");
-            let items: BTreeSet<u64> = all.iter().map(|element| item_of(*element)).collect();
-            let by_place = (0..=mine.items()).filter_map(|nth| mine.nth_item(nth));
+            let items: BTreeSet<u64> = all.iter().map(|element| unpack_item(*element)).collect();
+            let by_place = (0..=mine.item_count()).filter_map(|nth| mine.nth_item(nth));
             prop_assert_eq!(by_place.collect::<Vec<_>>(), Vec::from_iter(items.iter().copied()));
             for element in (0..16).chain(all.iter().flat_map(|element| [*element, element ^ 1 << 64])) {
-                prop_assert_eq!(mine.has(element), all.contains(&element));
-                prop_assert_eq!(mine.from(element), all.range(element..).next().copied());
-                let of_item = all.iter().copied().filter(|other| item_of(*other) == item_of(element));
-                prop_assert_eq!(mine.of_item(item_of(element)).collect::<Vec<_>>(), of_item.collect::<Vec<_>>());
+                prop_assert_eq!(mine.contains(element), all.contains(&element));
+                prop_assert_eq!(mine.lower_bound(element), all.range(element..).next().copied());
+                let of_item = all.iter().copied().filter(|other| unpack_item(*other) == unpack_item(element));
+                prop_assert_eq!(mine.item_elements(unpack_item(element)).collect::<Vec<_>>(), of_item.collect::<Vec<_>>());
             }
             other.iter().for_each(|&element| mine.remove(element));
             prop_assert_eq!(&mine, &shared(&(&all - &other)), "nor on what it once had");
@@ -475,7 +476,7 @@ mod tests {
         for (len, new) in [(1_000, 5_000), (1_000, 1_000), (20, 21), (60, 61)] {
             let less = shared(&BTreeSet::from_iter(0..len));
             let mut more = less.clone();
-            more.add(new);
+            more.insert(new);
             for [mut merged, other] in [[less.clone(), more.clone()], [more.clone(), less]] {
                 merged.merge(&other);
                 assert!(merged.0.expect("it has elements").same(more.0.as_ref().expect("it has elements")));
@@ -486,12 +487,12 @@ mod tests {
     #[test]
     fn the_next_element_is_found_from_before_between_and_behind_all_others() {
         let all: Vec<u128> = [70..170, 300..305, 600..800].into_iter().flatten().step_by(2).collect();
-        let mut set = SharedSet::default();
+        let mut set = PersistentSet::default();
         for &element in all.iter() {
-            set.add(element);
+            set.insert(element);
         }
         for from in 0..1_100 {
-            assert_eq!(set.from(from), all.iter().copied().find(|&element| element >= from), "from {from}");
+            assert_eq!(set.lower_bound(from), all.iter().copied().find(|&element| element >= from), "from {from}");
         }
     }
 }

@@ -56,23 +56,23 @@ pub enum Applied {
 
 /// The relation of an incoming version to a stored one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Effect {
+pub(crate) enum MergeEffect {
     Replaces,
-    Joins,
-    AlreadyThere,
+    Concurrent,
+    Duplicate,
     Obsolete,
 }
 
 #[inline(always)]
-pub(crate) fn effect(held: &Version, incoming: &Version, scheme: Scheme, scope: ClockScope) -> Effect {
+pub(crate) fn merge_effect(held: &Version, incoming: &Version, scheme: Scheme, scope: ClockScope) -> MergeEffect {
     match order(held, incoming, scheme) {
-        Order::Equal => Effect::AlreadyThere,
-        Order::After => Effect::Obsolete,
-        Order::Before => Effect::Replaces,
+        Order::Equal => MergeEffect::Duplicate,
+        Order::After => MergeEffect::Obsolete,
+        Order::Before => MergeEffect::Replaces,
         Order::Concurrent => {
             let truncated = scope == ClockScope::Write && !incoming.evicted().is_empty();
             let covered = truncated && !incoming.keeps(held) && incoming.whole_clock_covers(held.clock());
-            if covered { Effect::Replaces } else { Effect::Joins }
+            if covered { MergeEffect::Replaces } else { MergeEffect::Concurrent }
         }
     }
 }
@@ -115,14 +115,14 @@ impl Siblings {
                 self.0 = Repr::One(incoming.clone());
                 Applied::Stored { dropped: 0 }
             }
-            Repr::One(held) => match effect(held, incoming, scheme, scope) {
-                Effect::AlreadyThere => Applied::AlreadyThere,
-                Effect::Obsolete => Applied::Obsolete,
-                Effect::Replaces => {
+            Repr::One(held) => match merge_effect(held, incoming, scheme, scope) {
+                MergeEffect::Duplicate => Applied::AlreadyThere,
+                MergeEffect::Obsolete => Applied::Obsolete,
+                MergeEffect::Replaces => {
                     *held = incoming.clone();
                     Applied::Stored { dropped: 1 }
                 }
-                Effect::Joins => {
+                MergeEffect::Concurrent => {
                     *self = Siblings::from_unsorted(vec![held.clone(), incoming.clone()]);
                     Applied::Stored { dropped: 0 }
                 }
@@ -140,17 +140,18 @@ impl Siblings {
                         && !incoming.has_seen(held.dot())
                 };
                 for version in held.iter().filter(|held| !is_concurrent(held)) {
-                    match effect(version, incoming, scheme, scope) {
-                        Effect::AlreadyThere => return Applied::AlreadyThere,
-                        Effect::Obsolete => return Applied::Obsolete,
-                        Effect::Joins => {}
-                        Effect::Replaces => dropped += 1,
+                    match merge_effect(version, incoming, scheme, scope) {
+                        MergeEffect::Duplicate => return Applied::AlreadyThere,
+                        MergeEffect::Obsolete => return Applied::Obsolete,
+                        MergeEffect::Concurrent => {}
+                        MergeEffect::Replaces => dropped += 1,
                     }
                 }
                 let mut left = [&held[..place], std::slice::from_ref(incoming), &held[place..]].concat();
                 if dropped > 0 {
                     left.retain(|version| {
-                        is_concurrent(version) || effect(version, incoming, scheme, scope) != Effect::Replaces
+                        is_concurrent(version)
+                            || merge_effect(version, incoming, scheme, scope) != MergeEffect::Replaces
                     });
                 }
                 *self = Siblings::from_sorted(left);
@@ -161,7 +162,7 @@ impl Siblings {
 
     /// Removes the versions whose dot is in `past`, and returns their number. This is meant for dotted version vectors.
     #[cfg(test)]
-    pub fn discard(&mut self, past: &super::Past) -> u32 {
+    pub fn remove_covered(&mut self, past: &super::CausalContext) -> u32 {
         let kept: Vec<Version> = self.iter().filter(|version| !past.covers(version.dot())).cloned().collect();
         let dropped = (self.len() - kept.len()) as u32;
         if dropped > 0 {
@@ -172,13 +173,13 @@ impl Siblings {
 
     /// The causal context that a client gets by reading these versions.
     #[cfg(test)]
-    pub fn context(&self, scheme: Scheme) -> super::Past {
-        super::Past::of(self, scheme)
+    pub fn context(&self, scheme: Scheme) -> super::CausalContext {
+        super::CausalContext::from_versions(self, scheme)
     }
 
     /// Whether each of `others` is among these versions, or replaced by one of them.
     pub fn covers(&self, others: &[Version], scheme: Scheme) -> bool {
-        not_among(others, self)
+        difference_by_ptr(others, self)
             .all(|other| self.iter().any(|held| matches!(order(held, other, scheme), Order::Equal | Order::After)))
     }
 
@@ -264,7 +265,10 @@ pub fn reconcile<'a>(scheme: Scheme, replies: impl IntoIterator<Item = &'a [Vers
 
 /// Yields the `versions` that are not among `others` by pointer. Both lists are sorted as siblings are.
 #[inline]
-pub(crate) fn not_among<'v>(versions: &'v [Version], mut others: &[Version]) -> impl Iterator<Item = &'v Version> {
+pub(crate) fn difference_by_ptr<'v>(
+    versions: &'v [Version],
+    mut others: &[Version],
+) -> impl Iterator<Item = &'v Version> {
     versions.iter().filter(move |version| {
         while let [other, rest @ ..] = others {
             let is_same = other.same(version);

@@ -55,7 +55,7 @@ impl Replica {
 /// first.
 fn summary(held: &Siblings) -> Vec<(u32, u32, Vec<u64>)> {
     let past = held.context(DOTTED);
-    assert!(past.scattered().is_empty(), "contexts of whole reads leave no gap");
+    assert!(past.extra_dots().is_empty(), "contexts of whole reads leave no gap");
     let line = |entry: &Entry| {
         let of_actor = held.iter().rev().filter(|version| version.dot().actor == entry.actor);
         (entry.actor.0, entry.counter, of_actor.map(|version| version.write().0).collect())
@@ -164,7 +164,7 @@ fn dvvset_syncs_and_events() {
     blind_b.put(&[], 2);
     assert_eq!(summary(&blind_b.held), [(1, 1, vec![1]), (2, 1, vec![2])]);
     let mut discarded = blind_a.held.clone();
-    assert_eq!(discarded.discard(&a.held.context(DOTTED)), 1);
+    assert_eq!(discarded.remove_covered(&a.held.context(DOTTED)), 1);
     assert_eq!(discarded.iter().map(|version| version.write().0).collect::<Vec<_>>(), [2]);
 
     a.put(&[v1], 2);
@@ -321,7 +321,7 @@ fn a_skewed_clock_loses_a_later_write_under_last_write_wins() {
     let v2 = a.put(from_ref(&v1), 1_000);
     assert_eq!(b.held.apply(&v2, Scheme::LastWriteWins, ClockScope::Write), crate::version::Applied::Obsolete);
     assert_eq!(b.values(), [5_000]);
-    assert_eq!(newest_stamp(&b.held, &[v2]), 5_000);
+    assert_eq!(max_timestamp(&b.held, &[v2]), 5_000);
     assert_eq!(merge_values(MergeRule::BlobNewest, &b.held), Value::Blob(5_000));
 }
 

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use smallvec::SmallVec;
 
 use super::Version;
-use super::shared_set::{SharedSet, first_of, item_of};
+use super::shared_set::{PersistentSet, min_element, unpack_item};
 
 /// The value stored under a key. The order of values breaks ties between equal timestamps: the larger value wins, and a
 /// tombstone is the largest.
@@ -44,7 +44,7 @@ impl Value {
 
     /// The number of items in a set, or 0 if the value is not a set.
     pub fn count(&self) -> usize {
-        self.as_set().map_or(0, |set| set.elements().items())
+        self.as_set().map_or(0, |set| set.elements().item_count())
     }
 
     /// The item of a set with the index `nth` in ascending order. Returns `None` if the set is too small or the value
@@ -55,7 +55,7 @@ impl Value {
 
     /// Whether the value is a set that contains `item`.
     pub fn has_item(&self, item: u32) -> bool {
-        self.as_set().is_some_and(|set| set.elements().of_item(item.into()).next().is_some())
+        self.as_set().is_some_and(|set| set.elements().item_elements(item.into()).next().is_some())
     }
 
     /// Whether both values are sets that point to one allocation.
@@ -65,10 +65,10 @@ impl Value {
 
     /// Calls `visit` with the item of each addition that only one of two sets has, and `true` if that set is `self`. If
     /// one set was derived from the other, the cost depends on the differences rather than on the sizes.
-    pub(crate) fn differences(&self, other: &Value, visit: &mut dyn FnMut(u32, bool)) {
-        let none = SharedSet::default();
+    pub(crate) fn for_each_difference(&self, other: &Value, visit: &mut dyn FnMut(u32, bool)) {
+        let none = PersistentSet::default();
         let [mine, theirs] = [self, other].map(|value| value.as_set().map_or(&none, SetValue::elements));
-        mine.differences(theirs, |element, is_mine| visit(item_of(element) as u32, is_mine));
+        mine.for_each_difference(theirs, |element, is_mine| visit(unpack_item(element) as u32, is_mine));
     }
 
     fn as_set(&self) -> Option<&SetValue> {
@@ -76,8 +76,8 @@ impl Value {
     }
 
     /// The totals of each writer of a counter, sorted by writer. Empty if this value is not a counter.
-    pub(crate) fn parts(&self) -> &[Part] {
-        if let Value::Counter(counter) = self { counter.parts() } else { &[] }
+    pub(crate) fn writer_totals(&self) -> &[WriterTotals] {
+        if let Value::Counter(counter) = self { counter.writer_totals() } else { &[] }
     }
 
     /// The value of a counter, or 0 if this value is not a counter.
@@ -117,8 +117,8 @@ impl Value {
         match self {
             Value::Set(set) if rule == MergeRule::SetOrSet => set.tagged(),
             Value::Set(set) => (**set).clone(),
-            _ if rule == MergeRule::SetOrSet => SetValue::Tagged(Tags::default()),
-            _ => SetValue::Plain(SharedSet::default()),
+            _ if rule == MergeRule::SetOrSet => SetValue::Tagged(ObservedRemoveSet::default()),
+            _ => SetValue::Plain(PersistentSet::default()),
         }
     }
 }
@@ -127,9 +127,9 @@ impl Value {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum SetValue {
     /// A set that keeps no record of removals. Every item has the tag 0.
-    Plain(SharedSet),
+    Plain(PersistentSet),
     /// An observed-remove set, which gives each addition a unique tag and remembers the removed additions.
-    Tagged(Tags),
+    Tagged(ObservedRemoveSet),
 }
 
 /// An observed-remove set (Shapiro et al. 2011).
@@ -137,11 +137,11 @@ pub enum SetValue {
 /// A removal refers to the additions that it has seen. A concurrent addition survives it, and a removed item does not
 /// return in a merge with an older sibling.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct Tags {
+pub struct ObservedRemoveSet {
     /// The additions, as pairs of item and tag, that have not been removed.
-    added: SharedSet,
+    added: PersistentSet,
     /// The additions that have been removed. These tombstones are kept forever.
-    removed: SharedSet,
+    removed: PersistentSet,
 }
 
 impl SetValue {
@@ -159,21 +159,23 @@ impl SetValue {
     /// value, all have tag 0, so a removal in one sibling removes the item in all siblings.
     fn tagged(&self) -> SetValue {
         match self {
-            SetValue::Plain(items) => SetValue::Tagged(Tags { added: items.clone(), ..Tags::default() }),
+            SetValue::Plain(items) => {
+                SetValue::Tagged(ObservedRemoveSet { added: items.clone(), ..ObservedRemoveSet::default() })
+            }
             SetValue::Tagged(_) => self.clone(),
         }
     }
 
-    fn elements(&self) -> &SharedSet {
+    fn elements(&self) -> &PersistentSet {
         match self {
-            SetValue::Plain(elements) | SetValue::Tagged(Tags { added: elements, .. }) => elements,
+            SetValue::Plain(elements) | SetValue::Tagged(ObservedRemoveSet { added: elements, .. }) => elements,
         }
     }
 
     /// The items, sorted.
     pub fn items(&self) -> Vec<u32> {
         let mut items: Vec<u32> =
-            self.elements().elements().into_iter().map(|element| item_of(element) as u32).collect();
+            self.elements().elements().into_iter().map(|element| unpack_item(element) as u32).collect();
         items.dedup();
         items
     }
@@ -181,20 +183,20 @@ impl SetValue {
     /// Adds an item. `tag` identifies the write, and must differ from the tag of every other addition of the item.
     pub fn add(&mut self, item: u32, tag: u64) {
         match self {
-            SetValue::Plain(items) => items.add(first_of(item.into())),
-            SetValue::Tagged(tags) => tags.added.add(first_of(item.into()) | u128::from(tag)),
+            SetValue::Plain(items) => items.insert(min_element(item.into())),
+            SetValue::Tagged(tags) => tags.added.insert(min_element(item.into()) | u128::from(tag)),
         }
     }
 
     /// Removes an item. An observed-remove set records all additions of the item that it has seen as removed.
     pub fn remove(&mut self, item: u32) {
         match self {
-            SetValue::Plain(items) => items.remove(first_of(item.into())),
+            SetValue::Plain(items) => items.remove(min_element(item.into())),
             SetValue::Tagged(tags) => {
-                let gone: SmallVec<[u128; 2]> = tags.added.of_item(item.into()).collect();
+                let gone: SmallVec<[u128; 2]> = tags.added.item_elements(item.into()).collect();
                 for element in gone {
                     tags.added.remove(element);
-                    tags.removed.add(element);
+                    tags.removed.insert(element);
                 }
             }
         }
@@ -213,10 +215,10 @@ impl SetValue {
                 }
                 // Only the differences need a check, because an addition that both sets still have was removed by
                 // neither.
-                mine.added.clone().differences(&other, |element, is_there| {
-                    match (is_there, mine.removed.has(element)) {
+                mine.added.clone().for_each_difference(&other, |element, is_there| {
+                    match (is_there, mine.removed.contains(element)) {
                         (true, true) => mine.added.remove(element),
-                        (false, false) => mine.added.add(element),
+                        (false, false) => mine.added.insert(element),
                         _ => {}
                     }
                 });
@@ -243,14 +245,14 @@ impl SetValue {
 /// every writer continues from its own last totals, see [`CounterValue::set_part`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct CounterValue {
-    parts: SmallVec<[Part; 2]>,
+    parts: SmallVec<[WriterTotals; 2]>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Part {
+pub struct WriterTotals {
     pub writer: u64,
     pub added: u64,
-    pub taken: u64,
+    pub subtracted: u64,
 }
 
 impl CounterValue {
@@ -262,7 +264,7 @@ impl CounterValue {
     }
 
     /// The totals of each writer, sorted by writer.
-    pub(crate) fn parts(&self) -> &[Part] {
+    pub(crate) fn writer_totals(&self) -> &[WriterTotals] {
         &self.parts
     }
 
@@ -270,7 +272,7 @@ impl CounterValue {
     pub fn total(&self) -> i64 {
         self.parts
             .iter()
-            .fold(0i64, |sum, part| sum.wrapping_add_unsigned(part.added).wrapping_sub_unsigned(part.taken))
+            .fold(0i64, |sum, part| sum.wrapping_add_unsigned(part.added).wrapping_sub_unsigned(part.subtracted))
     }
 
     /// Adds `amount`, which may be negative, to the totals of `writer`. If this counter is stale and lacks the writer's
@@ -279,15 +281,15 @@ impl CounterValue {
         let part = self.part(writer);
         match amount {
             0.. => part.added += amount.unsigned_abs(),
-            _ => part.taken += amount.unsigned_abs(),
+            _ => part.subtracted += amount.unsigned_abs(),
         }
     }
 
     /// Raises a writer's totals to the totals that the writer has kept itself. Smaller totals have no effect.
-    pub fn set_part(&mut self, totals: Part) {
+    pub fn set_part(&mut self, totals: WriterTotals) {
         let part = self.part(totals.writer);
         part.added = part.added.max(totals.added);
-        part.taken = part.taken.max(totals.taken);
+        part.subtracted = part.subtracted.max(totals.subtracted);
     }
 
     /// Merges another counter into this counter by taking the greater totals of each writer.
@@ -297,11 +299,11 @@ impl CounterValue {
         }
     }
 
-    fn part(&mut self, writer: u64) -> &mut Part {
+    fn part(&mut self, writer: u64) -> &mut WriterTotals {
         let at = match self.parts.binary_search_by_key(&writer, |part| part.writer) {
             Ok(at) => at,
             Err(at) => {
-                self.parts.insert(at, Part { writer, added: 0, taken: 0 });
+                self.parts.insert(at, WriterTotals { writer, added: 0, subtracted: 0 });
                 at
             }
         };
@@ -371,14 +373,15 @@ pub fn merge_values(rule: MergeRule, versions: &[Version]) -> Value {
 
 /// Whether merging `versions` by [`MergeRule::SetUnion`] would give a set with `item`. For speed, the merged set is
 /// built only if plain and observed-remove sets are mixed.
-pub(crate) fn union_has(versions: &[Version], item: u32) -> bool {
+pub(crate) fn union_contains(versions: &[Version], item: u32) -> bool {
     let sets = || versions.iter().filter_map(|version| version.value().as_set());
     let tagged = || sets().filter_map(|set| if let SetValue::Tagged(tags) = set { Some(tags) } else { None });
     if tagged().next().is_some() && tagged().count() < sets().count() {
         return merge_values(MergeRule::SetUnion, versions).has_item(item);
     }
-    let is_removed = |element| tagged().any(|tags| !tags.added.has(element) && tags.removed.has(element));
-    sets().any(|set| set.elements().of_item(item.into()).any(|element| versions.len() == 1 || !is_removed(element)))
+    let is_removed = |element| tagged().any(|tags| !tags.added.contains(element) && tags.removed.contains(element));
+    sets()
+        .any(|set| set.elements().item_elements(item.into()).any(|element| versions.len() == 1 || !is_removed(element)))
 }
 
 #[cfg(test)]
@@ -409,7 +412,7 @@ mod tests {
                 .filter(|at| chosen >> at & 1 == 1)
                 .map(|at| sibling(at as u64, values[at].clone()))
                 .collect();
-            let items: Vec<u32> = (0..5).filter(|&item| union_has(&siblings, item)).collect();
+            let items: Vec<u32> = (0..5).filter(|&item| union_contains(&siblings, item)).collect();
             assert_eq!(items, merge_values(MergeRule::SetUnion, &siblings).items(), "{siblings:?}");
         }
     }
@@ -500,9 +503,9 @@ mod tests {
     fn a_writer_that_keeps_its_totals_survives_a_stale_read() {
         let stale = CounterValue::default();
         let mut first = stale.clone();
-        first.set_part(Part { writer: 1, added: 1, taken: 0 });
+        first.set_part(WriterTotals { writer: 1, added: 1, subtracted: 0 });
         let mut second = stale;
-        second.set_part(Part { writer: 1, added: 2, taken: 0 });
+        second.set_part(WriterTotals { writer: 1, added: 2, subtracted: 0 });
         second.merge(&first);
         assert_eq!(second.total(), 2);
     }

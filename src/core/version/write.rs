@@ -44,10 +44,10 @@ pub fn coordinate(scheme: Scheme, local: &[Version], context: &[Version], write:
     match scheme {
         Scheme::VectorClock { next, max_entries } => {
             let mut new = merged_clock(context);
-            kept = counters::catch_up(&mut new, next, local, actor, issued, now_ms);
+            kept = counters::advance_clock(&mut new, next, local, actor, issued, now_ms);
             truncated = local.iter().chain(context).any(Version::is_truncated);
             if truncated {
-                counters::skip_forgotten(&mut new, next, actor, now_ms);
+                counters::skip_truncated_counters(&mut new, next, actor, now_ms);
             }
             dot = new.increment(actor, now_ms);
             if let Some(max_entries) = max_entries {
@@ -81,7 +81,7 @@ pub(super) fn merged_clock(versions: &[Version]) -> Clock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::version::{NextCounter, Order, newest_stamp, order};
+    use crate::version::{NextCounter, Order, max_timestamp, order};
 
     #[test]
     fn a_write_descends_from_its_context_and_counts_on_from_what_is_stored() {
@@ -102,6 +102,6 @@ mod tests {
         assert_eq!(order(&first, &second, scheme), Order::Before);
         let blind = coordinate(scheme, std::slice::from_ref(&second), &[], write(3));
         assert_eq!(blind.clock().to_string(), "[1:3]");
-        assert_eq!(newest_stamp(context, &[second]), 2);
+        assert_eq!(max_timestamp(context, &[second]), 2);
     }
 }

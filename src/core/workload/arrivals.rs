@@ -13,11 +13,11 @@ use crate::kernel::sampler::Sampler;
 use crate::kernel::time::{SimTime, Span};
 
 use super::config::{Arrival, GroupConfig, Phase, Spacing, Trace};
-use super::session::{Draws, scale};
+use super::session::{OperationRng, scale_to_range};
 
 /// When the operations of a group arrive.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Arriving {
+pub struct ScheduledArrival {
     pub at: SimTime,
     /// The index of the session in its group, from 0.
     pub session_index: u32,
@@ -112,7 +112,7 @@ impl Arrivals {
 
     /// Makes an evenly paced group or a single closed session begin a random part of a gap after the start, and not
     /// exactly at it.
-    pub(crate) fn draw_phase(&mut self) {
+    pub(crate) fn randomize_phase(&mut self) {
         match &mut self.source {
             Source::Open(open) => open.units = open.gaps.unit(),
             Source::Closed(closed) => closed.begins_at_start = false,
@@ -134,7 +134,7 @@ impl Arrivals {
         let closed = self.closed();
         let part = closed.draws(session_index).bits(Purpose::Think, 2);
         let think = closed.think(session_index);
-        self.begin(session_index, start + Span(scale(part, think.0 + 1)))
+        self.begin(session_index, start + Span(scale_to_range(part, think.0 + 1)))
     }
 
     /// Closed groups: when a session begins its next operation after one that ended at `over_at`; `None` if that was
@@ -148,7 +148,7 @@ impl Arrivals {
     }
 
     /// Open groups: another rate from now on, per nanosecond. `announced` is an arrival that will not happen after all.
-    pub fn change_rate(&mut self, rate: f64, phases: &[Phase], now: SimTime, announced: Option<Arriving>) {
+    pub fn change_rate(&mut self, rate: f64, phases: &[Phase], now: SimTime, announced: Option<ScheduledArrival>) {
         let Source::Open(open) = &mut self.source else { panic!("only open groups have a rate") };
         if let Some(arriving) = announced {
             self.quota.give_back(arriving.session_index);
@@ -187,11 +187,11 @@ impl Arrivals {
 }
 
 impl Iterator for Arrivals {
-    type Item = Arriving;
+    type Item = ScheduledArrival;
 
     /// The next operation of an open group or a trace; `None` when there is none before the group's stop, and
     /// always for closed groups.
-    fn next(&mut self) -> Option<Arriving> {
+    fn next(&mut self) -> Option<ScheduledArrival> {
         if self.quota.open == 0 {
             return None;
         }
@@ -239,7 +239,7 @@ impl Iterator for Arrivals {
                 break (at, session, Some(row as u32));
             },
         };
-        Some(Arriving { at, session_index, trace_row })
+        Some(ScheduledArrival { at, session_index, trace_row })
     }
 }
 
@@ -251,9 +251,9 @@ impl Open {
 }
 
 impl Closed {
-    fn draws(&self, session_index: u32) -> Draws {
+    fn draws(&self, session_index: u32) -> OperationRng {
         let session = SessionId(self.first_session.0 + session_index);
-        Draws::new(self.keyed, session, self.drawn[session_index as usize])
+        OperationRng::new(self.keyed, session, self.drawn[session_index as usize])
     }
 
     fn think(&mut self, session_index: u32) -> Span {
@@ -294,7 +294,7 @@ impl Quota {
 
 /// The expected number of operations that a group begins before a time, without retries; `None` for closed groups,
 /// whose number depends on latency.
-pub fn expected(config: &GroupConfig, until: SimTime) -> Option<f64> {
+pub fn expected_operations(config: &GroupConfig, until: SimTime) -> Option<f64> {
     let limit = config.operations.map_or(f64::INFINITY, |each| each as f64 * f64::from(config.sessions));
     let stop = config.stop.min(until);
     let all = match &config.arrival {
@@ -422,7 +422,7 @@ mod tests {
         GroupConfig { sessions: 100, arrival: Arrival::Open { rate: 1e-6, spacing, phases }, ..group() }
     }
 
-    fn all(config: &GroupConfig) -> Vec<Arriving> {
+    fn all(config: &GroupConfig) -> Vec<ScheduledArrival> {
         Arrivals::new(config, GroupId(0), 1).collect()
     }
 
@@ -512,11 +512,12 @@ mod tests {
         // One in a millisecond, but ten times that for 20 of the 100 ms.
         let config = open(Spacing::Even, vec![phase(10.0)]);
         let config = GroupConfig { start: SimTime::ZERO, stop: ms(100), operations: None, ..config };
-        let close = |until, wanted: f64| (expected(&config, ms(until)).expect("it is open") - wanted).abs() < 1e-6;
+        let close =
+            |until, wanted: f64| (expected_operations(&config, ms(until)).expect("it is open") - wanted).abs() < 1e-6;
         assert!(close(10, 10.0) && close(20, 110.0) && close(100, 280.0) && close(500, 280.0));
         assert_eq!(times(&config).len(), 280, "so many come");
         let limited = GroupConfig { operations: Some(2), ..config };
-        assert_eq!(expected(&limited, ms(100)), Some(200.0), "two for each of a hundred sessions");
+        assert_eq!(expected_operations(&limited, ms(100)), Some(200.0), "two for each of a hundred sessions");
     }
 
     #[test]
@@ -583,7 +584,7 @@ mod tests {
             let trace = Trace { offset, speed, period: period.map(Span), ..trace(&[(100, None), (140, None)]) };
             let arrival = Arrival::Trace(trace);
             let config = GroupConfig { start: SimTime(0), stop: SimTime(200), arrival, ..group() };
-            (dealt(&config).iter().map(|(at, ..)| *at).collect::<Vec<_>>(), expected(&config, SimTime(200)))
+            (dealt(&config).iter().map(|(at, ..)| *at).collect::<Vec<_>>(), expected_operations(&config, SimTime(200)))
         };
         assert_eq!(replay(70, 1.0, None), (vec![170], Some(1.0)));
         assert_eq!(replay(-120, 1.0, None), (vec![20], Some(1.0)), "what comes before the run is left out");
@@ -630,7 +631,7 @@ mod tests {
     #[test]
     fn other_groups_have_other_arrivals() {
         let config = open(Spacing::Poisson, vec![]);
-        let other: Vec<Arriving> = Arrivals::new(&config, GroupId(1), 1).collect();
+        let other: Vec<ScheduledArrival> = Arrivals::new(&config, GroupId(1), 1).collect();
         assert_ne!(all(&config), other);
     }
 }

@@ -255,7 +255,7 @@ pub enum Routing {
 
 /// Where a retry goes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum RetryTo {
+pub enum RetryTarget {
     /// Where a first attempt might go.
     Any,
     Same,
@@ -285,32 +285,32 @@ pub struct Backoff {
 
 /// A token bucket of a group. Each retry or hedge takes a token, and each first request adds a part of one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Budget {
-    /// What a first request adds, in units of which [`Budget::TOKEN`] make a token.
+pub struct RetryBudgetConfig {
+    /// What a first request adds, in units of which [`RetryBudgetConfig::UNITS_PER_TOKEN`] make a token.
     pub deposit: u64,
     /// The tokens at the start, and at most.
     pub burst: u32,
 }
 
-impl Budget {
+impl RetryBudgetConfig {
     /// Whole numbers keep ten deposits of a tenth from adding up to less than a token.
-    pub const TOKEN: u64 = 1_000_000;
+    pub const UNITS_PER_TOKEN: u64 = 1_000_000;
 }
 
 /// Which failures are retried, where and when.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RetryRule {
     pub on: Vec<Outcome>,
-    pub to: RetryTo,
+    pub to: RetryTarget,
     pub backoff: Option<Backoff>,
-    pub budget: Option<Budget>,
+    pub budget: Option<RetryBudgetConfig>,
 }
 
 impl Default for RetryRule {
     /// Every failure that may pass, anywhere.
     fn default() -> RetryRule {
         let on = vec![Outcome::Timeout, Outcome::TooFewReplicas, Outcome::NoCoordinator];
-        RetryRule { on, to: RetryTo::Any, backoff: None, budget: None }
+        RetryRule { on, to: RetryTarget::Any, backoff: None, budget: None }
     }
 }
 
@@ -340,7 +340,7 @@ pub struct Driver {
     /// given up. `None`: they know at once whom they can reach.
     pub reconnect: Option<Span>,
     /// How long it then keeps a node that is silent.
-    pub patience: Patience,
+    pub unresponsive_limits: UnresponsiveLimits,
     pub retry: RetryRule,
     /// When a get is sent to a second node as well.
     pub hedge: Hedge,
@@ -352,17 +352,17 @@ pub struct Driver {
 
 /// When a driver gives up a node whose requests time out. By default it does so at the first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Patience {
-    pub silent_for: Span,
+pub struct UnresponsiveLimits {
+    pub max_silence: Span,
     /// It also does when more requests than this have timed out.
-    pub abandoned_max: Option<u32>,
+    pub max_timed_out: Option<u32>,
     /// While so many requests wait for a silent node, further ones go to other replicas.
-    pub in_flight_max: Option<u32>,
+    pub max_in_flight: Option<u32>,
 }
 
 impl Driver {
     /// Whether a request goes to another node if its connection closes.
-    pub(crate) fn resends(&self, is_get: bool) -> bool {
+    pub(crate) fn resends_on_close(&self, is_get: bool) -> bool {
         if is_get { self.resends_gets } else { self.resends_puts }
     }
 
@@ -374,9 +374,9 @@ impl Driver {
 
 /// The levels among which a policy chooses for each request. The arrays have those of reads, then those of writes.
 #[derive(Clone, PartialEq, Debug)]
-pub struct LevelChoice {
+pub struct LevelPolicyConfig {
     pub policy: Plugin<dyn Levels>,
-    pub among: [Vec<ConsistencyLevel>; 2],
+    pub candidates: [Vec<ConsistencyLevel>; 2],
     /// One for each of `among`.
     pub profiles: [Vec<QuorumSettingsId>; 2],
 }
@@ -413,7 +413,7 @@ pub struct GroupConfig {
     pub routing: Routing,
     /// With `levels`, that of the fewest responses.
     pub profile: QuorumSettingsId,
-    pub levels: Option<LevelChoice>,
+    pub levels: Option<LevelPolicyConfig>,
     /// The client's own timeout; `None`: never.
     pub timeout: Option<Span>,
     /// The number of retries after a failure.

@@ -9,24 +9,24 @@ use crate::kernel::ids::KeyId;
 use crate::kernel::rng::Purpose;
 
 use super::config::KeyChoice;
-use super::mix::last_positions;
-use super::ranks::Ranks;
+use super::mix::cumulative_thresholds;
+use super::ranks::RankMapping;
 use super::sampled::SampledKeys;
 use super::scrambled::ScrambledZipf;
-use super::session::Draws;
+use super::session::OperationRng;
 use super::zipf::Zipf;
 
 /// The key of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Picked {
-    Key(KeyId),
-    /// A new key: the caller creates it and reports its number to [`Keys::created`].
-    NewKey,
+pub enum KeySelection {
+    Existing(KeyId),
+    /// A new key: the caller creates it and reports its number to [`KeyChooser::created`].
+    New,
 }
 
 /// The keys of a group.
 #[derive(Clone, Debug)]
-pub struct Keys {
+pub struct KeyChooser {
     first: KeyId,
     kind: Kind,
 }
@@ -35,7 +35,7 @@ pub struct Keys {
 enum Kind {
     Uniform { count: u64 },
     Zipf(Zipf),
-    ZipfByRank(Box<Ranks>),
+    ZipfByRank(Box<RankMapping>),
     Sampled(Box<SampledKeys>),
     ScrambledZipf(ScrambledZipf),
     Latest { law: Zipf, count: u64, written: u64 },
@@ -45,12 +45,12 @@ enum Kind {
     Only(Vec<KeyId>),
 }
 
-impl Keys {
+impl KeyChooser {
     /// The keys of a group at its start; key i of a counted choice is `first + i`.
     ///
     /// # Panics
     /// If there is no key to choose from, more keys are hot than exist, or a share or exponent is none.
-    pub fn new(choice: &KeyChoice, first: KeyId) -> Keys {
+    pub fn new(choice: &KeyChoice, first: KeyId) -> KeyChooser {
         let count = match choice {
             KeyChoice::Uniform { count }
             | KeyChoice::Zipf { count, .. }
@@ -68,7 +68,7 @@ impl Keys {
             KeyChoice::Uniform { count } => Kind::Uniform { count: *count },
             KeyChoice::Zipf { count, exponent } => Kind::Zipf(Zipf::new(*count, *exponent)),
             &KeyChoice::ZipfByRank { count, exponent, ranks_per_key, share_max, shift } => {
-                Kind::ZipfByRank(Box::new(Ranks::new(count, exponent, ranks_per_key, share_max, shift)))
+                Kind::ZipfByRank(Box::new(RankMapping::new(count, exponent, ranks_per_key, share_max, shift)))
             }
             KeyChoice::Sampled { real, strata, sample } => {
                 Kind::Sampled(Box::new(SampledKeys::new(real, strata, *sample)))
@@ -86,7 +86,7 @@ impl Keys {
                     hot if hot == count => 1.0,
                     _ => *share,
                 };
-                let parts = last_positions([share, 1.0 - share].into_iter());
+                let parts = cumulative_thresholds([share, 1.0 - share].into_iter());
                 let hot_last = parts.first().filter(|part| part.0 == 0).map(|part| part.1);
                 Kind::Hot { hot: *hot, cold: count - hot, hot_last }
             }
@@ -94,7 +94,7 @@ impl Keys {
             KeyChoice::New => Kind::New { created: Vec::new() },
             KeyChoice::Only(keys) => Kind::Only(keys.clone()),
         };
-        Keys { first, kind }
+        KeyChooser { first, kind }
     }
 
     /// The key of the operation with these draws; `write` if it writes.
@@ -103,13 +103,13 @@ impl Keys {
     /// written keys. With `new` a write creates a key and a read uses an earlier one; a read before the first write
     /// creates a key as well.
     #[inline(always)]
-    pub fn pick(&mut self, draws: Draws, write: bool) -> Picked {
+    pub fn pick(&mut self, draws: OperationRng, write: bool) -> KeySelection {
         let bits = |turn| draws.bits(Purpose::Key, turn);
         let below = |turn, bound| draws.below(Purpose::Key, turn, bound);
         let index = match &mut self.kind {
             Kind::Uniform { count } => below(0, *count),
             Kind::Zipf(law) => law.sample(bits),
-            Kind::ZipfByRank(ranks) => ranks.key_of(ranks.law.sample(bits)),
+            Kind::ZipfByRank(ranks) => ranks.key_for_rank(ranks.distribution.sample(bits)),
             Kind::Sampled(keys) => return keys.pick(draws, write),
             Kind::ScrambledZipf(law) => law.sample(bits(0)),
             Kind::Latest { count, written, .. } if write => {
@@ -131,17 +131,17 @@ impl Keys {
             }
             Kind::New { created } => {
                 if write || created.is_empty() {
-                    return Picked::NewKey;
+                    return KeySelection::New;
                 }
-                return Picked::Key(created[below(0, created.len() as u64) as usize]);
+                return KeySelection::Existing(created[below(0, created.len() as u64) as usize]);
             }
-            Kind::Only(keys) => return Picked::Key(keys[below(0, keys.len() as u64) as usize]),
+            Kind::Only(keys) => return KeySelection::Existing(keys[below(0, keys.len() as u64) as usize]),
         };
-        Picked::Key(KeyId(self.first.0 + index as u32))
+        KeySelection::Existing(KeyId(self.first.0 + index as u32))
     }
 
-    /// A key for [`Picked::NewKey`] was created with this number.
-    pub fn created(&mut self, key: KeyId) {
+    /// A key for [`Picked::New`] was created with this number.
+    pub fn on_key_created(&mut self, key: KeyId) {
         if let Kind::New { created } = &mut self.kind {
             created.push(key);
         }
@@ -156,20 +156,20 @@ mod tests {
 
     const DRAWS: u32 = 100_000;
 
-    fn draws(number: u32) -> Draws {
-        Draws::new(Keyed::new(5), SessionId(2), number)
+    fn draws(number: u32) -> OperationRng {
+        OperationRng::new(Keyed::new(5), SessionId(2), number)
     }
 
-    fn key(picked: Picked) -> u32 {
+    fn key(picked: KeySelection) -> u32 {
         match picked {
-            Picked::Key(key) => key.0,
-            Picked::NewKey => panic!("a key that exists was expected"),
+            KeySelection::Existing(key) => key.0,
+            KeySelection::New => panic!("a key that exists was expected"),
         }
     }
 
     /// Chi-square of reads against these probabilities, as standard deviations off its mean.
     fn off(choice: &KeyChoice, probabilities: &[f64]) -> f64 {
-        let mut keys = Keys::new(choice, KeyId(100));
+        let mut keys = KeyChooser::new(choice, KeyId(100));
         let mut counts = vec![0u32; probabilities.len()];
         for number in 0..DRAWS {
             counts[key(keys.pick(draws(number), false)) as usize - 100] += 1;
@@ -216,7 +216,7 @@ mod tests {
 
     #[test]
     fn latest_reads_follow_the_writes() {
-        let mut keys = Keys::new(&KeyChoice::Latest { count: 100, exponent: 3.0 }, KeyId(0));
+        let mut keys = KeyChooser::new(&KeyChoice::Latest { count: 100, exponent: 3.0 }, KeyId(0));
         let written: Vec<u32> = (0..40).map(|number| key(keys.pick(draws(number), true))).collect();
         assert_eq!(written, (0..40).collect::<Vec<_>>(), "writes go on from the first after the last");
         let reads: Vec<u32> = (40..1040).map(|number| key(keys.pick(draws(number), false))).collect();
@@ -227,26 +227,26 @@ mod tests {
 
     #[test]
     fn sequences_are_shared_and_start_again() {
-        let mut keys = Keys::new(&KeyChoice::Sequential { count: 3 }, KeyId(7));
+        let mut keys = KeyChooser::new(&KeyChoice::Sequential { count: 3 }, KeyId(7));
         let picked: Vec<u32> = (0..5).map(|number| key(keys.pick(draws(number), number % 2 == 0))).collect();
         assert_eq!(picked, [7, 8, 9, 7, 8]);
     }
 
     #[test]
     fn new_keys_are_asked_for_and_then_read() {
-        let mut keys = Keys::new(&KeyChoice::New, KeyId(0));
-        assert_eq!(keys.pick(draws(0), false), Picked::NewKey, "nothing is there to be read");
-        assert_eq!(keys.pick(draws(1), true), Picked::NewKey);
-        keys.created(KeyId(31));
-        keys.created(KeyId(57));
-        assert_eq!(keys.pick(draws(2), true), Picked::NewKey);
+        let mut keys = KeyChooser::new(&KeyChoice::New, KeyId(0));
+        assert_eq!(keys.pick(draws(0), false), KeySelection::New, "nothing is there to be read");
+        assert_eq!(keys.pick(draws(1), true), KeySelection::New);
+        keys.on_key_created(KeyId(31));
+        keys.on_key_created(KeyId(57));
+        assert_eq!(keys.pick(draws(2), true), KeySelection::New);
         let reads: Vec<u32> = (0..100).map(|number| key(keys.pick(draws(number), false))).collect();
         assert!(reads.iter().all(|key| [31, 57].contains(key)) && reads.contains(&31) && reads.contains(&57));
     }
 
     #[test]
     fn only_the_listed_keys_are_picked() {
-        let mut keys = Keys::new(&KeyChoice::Only(vec![KeyId(4), KeyId(2)]), KeyId(90));
+        let mut keys = KeyChooser::new(&KeyChoice::Only(vec![KeyId(4), KeyId(2)]), KeyId(90));
         let picked: Vec<u32> = (0..100).map(|number| key(keys.pick(draws(number), true))).collect();
         assert!(picked.iter().all(|key| [2, 4].contains(key)) && picked.contains(&2) && picked.contains(&4));
     }

@@ -4,24 +4,24 @@ use super::config::OperationKind;
 
 /// Kinds of operations with their compiled weights.
 #[derive(Clone, Debug)]
-pub struct Mix {
+pub struct OperationMix {
     /// Each kind with the last position between 0 and 2^64 that selects it.
     kinds: Vec<(OperationKind, u64)>,
 }
 
-impl Mix {
+impl OperationMix {
     /// Compiles the weights, which need not sum to 1. Without weights all operations are reads; this is for traces,
     /// whose rows contain the operations.
     ///
     /// # Panics
     /// If a weight is negative or not finite, or if all of them are 0.
-    pub fn new(weights: &[(OperationKind, f64)]) -> Mix {
+    pub fn new(weights: &[(OperationKind, f64)]) -> OperationMix {
         if weights.is_empty() {
-            return Mix { kinds: vec![(OperationKind::Get, u64::MAX)] };
+            return OperationMix { kinds: vec![(OperationKind::Get, u64::MAX)] };
         }
-        let lasts = last_positions(weights.iter().map(|&(_, weight)| weight));
+        let lasts = cumulative_thresholds(weights.iter().map(|&(_, weight)| weight));
         let kinds = lasts.into_iter().map(|(index, last)| (weights[index].0, last)).collect();
-        Mix { kinds }
+        OperationMix { kinds }
     }
 
     /// The kind at this position between 0 and 2^64.
@@ -37,7 +37,7 @@ impl Mix {
 ///
 /// # Panics
 /// If a weight is negative or not finite, or if all of them are 0.
-pub fn last_positions(weights: impl Iterator<Item = f64> + Clone) -> Vec<(usize, u64)> {
+pub fn cumulative_thresholds(weights: impl Iterator<Item = f64> + Clone) -> Vec<(usize, u64)> {
     const ALL: f64 = (1u128 << 64) as f64;
     let fair = weights.clone().all(|weight| weight >= 0.0 && weight.is_finite());
     assert!(fair, "weights are finite and not negative");
@@ -67,7 +67,8 @@ mod tests {
 
     #[test]
     fn kinds_come_in_proportion_to_their_weights() {
-        let mix = Mix::new(&[(OperationKind::Get, 6.0), (OperationKind::Delete, 0.0), (OperationKind::Put, 2.0)]);
+        let mix =
+            OperationMix::new(&[(OperationKind::Get, 6.0), (OperationKind::Delete, 0.0), (OperationKind::Put, 2.0)]);
         let mut stream = Stream::new(7, crate::kernel::rng::Purpose::Mix, 0);
         let draws = 40_000;
         let puts = (0..draws).filter(|_| mix.choose(stream.bits()) == OperationKind::Put).count() as f64;
@@ -78,20 +79,21 @@ mod tests {
 
     #[test]
     fn the_edge_between_two_kinds_is_exact() {
-        let mix = Mix::new(&[(OperationKind::Get, 1.0), (OperationKind::Put, 1.0)]);
+        let mix = OperationMix::new(&[(OperationKind::Get, 1.0), (OperationKind::Put, 1.0)]);
         assert_eq!(mix.choose((1 << 63) - 1), OperationKind::Get);
         assert_eq!(mix.choose(1 << 63), OperationKind::Put);
     }
 
     #[test]
     fn a_kind_of_weight_0_is_never_drawn_even_at_the_ends() {
-        let mix = Mix::new(&[(OperationKind::Delete, 0.0), (OperationKind::Put, 1.0), (OperationKind::Get, 0.0)]);
+        let mix =
+            OperationMix::new(&[(OperationKind::Delete, 0.0), (OperationKind::Put, 1.0), (OperationKind::Get, 0.0)]);
         assert_eq!((mix.choose(0), mix.choose(u64::MAX)), (OperationKind::Put, OperationKind::Put));
     }
 
     #[test]
     #[should_panic(expected = "some weight is above 0")]
     fn weights_of_0_alone_are_refused() {
-        Mix::new(&[(OperationKind::Get, 0.0)]);
+        OperationMix::new(&[(OperationKind::Get, 0.0)]);
     }
 }

@@ -11,8 +11,8 @@ pub(crate) mod values;
 pub(crate) mod zipf;
 
 pub use arrivals::rate_at;
-pub use scrambled::RANKS as SCRAMBLED_RANKS;
-pub use zipf::sum_between as zipf_sum;
+pub use scrambled::RANK_COUNT as SCRAMBLED_RANKS;
+pub use zipf::power_sum as zipf_sum;
 
 /// The kind of an operation in counts, in the order of results. The get and the put of an update are counted as well.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -1,9 +1,9 @@
 //! The choice of keys in a sampled run: an operation draws a real key, and uses the simulated key that stands for it.
 
 use super::config::KeyChoice;
-use super::keys::{Keys, Picked};
+use super::keys::{KeyChooser, KeySelection};
 use super::scrambled::ScrambledZipf;
-use super::session::Draws;
+use super::session::OperationRng;
 use crate::kernel::ids::KeyId;
 use crate::kernel::rng::Purpose;
 use crate::kernel::weights::Stratum;
@@ -17,7 +17,7 @@ pub(super) struct SampledKeys {
 
 #[derive(Clone, Debug)]
 enum RealKeys {
-    Drawn(Keys),
+    Drawn(KeyChooser),
     Scrambled(ScrambledZipf),
     /// A sequence also advances by the operations that are not simulated.
     Sequence {
@@ -32,7 +32,7 @@ impl SampledKeys {
         let real = match *real {
             KeyChoice::Sequential { count } => RealKeys::Sequence { count, next: 0, stride: sample.into() },
             KeyChoice::ScrambledZipf { count, exponent } => RealKeys::Scrambled(ScrambledZipf::new(count, exponent)),
-            _ => RealKeys::Drawn(Keys::new(real, KeyId(0))),
+            _ => RealKeys::Drawn(KeyChooser::new(real, KeyId(0))),
         };
         let numbered = strata.iter().scan(0, |end, stratum| {
             let start = *end;
@@ -43,13 +43,13 @@ impl SampledKeys {
     }
 
     #[inline(never)]
-    pub fn pick(&mut self, draws: Draws, write: bool) -> Picked {
+    pub fn pick(&mut self, draws: OperationRng, write: bool) -> KeySelection {
         let real = match &mut self.real {
             RealKeys::Drawn(keys) => match keys.pick(draws, write) {
-                Picked::Key(key) => u64::from(key.0),
-                Picked::NewKey => return Picked::NewKey,
+                KeySelection::Existing(key) => u64::from(key.0),
+                KeySelection::New => return KeySelection::New,
             },
-            RealKeys::Scrambled(law) => law.sample_in_order(draws.bits(Purpose::Key, 0)),
+            RealKeys::Scrambled(law) => law.sample_by_popularity(draws.bits(Purpose::Key, 0)),
             RealKeys::Sequence { count, next, stride } => {
                 // Each pass begins at a random key. Otherwise all passes would skip the same keys.
                 let key = if next < count { *next } else { draws.below(Purpose::Key, 0, *stride.min(count)) };
@@ -58,6 +58,6 @@ impl SampledKeys {
             }
         };
         let (start, stratum) = self.strata[self.strata.partition_point(|(start, _)| *start <= real) - 1];
-        Picked::Key(KeyId(stratum.first + ((real - start) / stratum.weight) as u32))
+        KeySelection::Existing(KeyId(stratum.first + ((real - start) / stratum.weight) as u32))
     }
 }

@@ -2,13 +2,13 @@
 //!
 //! So the share of the hottest keys hardly depends on the number of keys, and most other keys are about equally likely.
 
-use super::zipf::{integral, integral_inverse, sum_between};
+use super::zipf::{integral, integral_inverse, power_sum};
 use crate::kernel::math;
 use crate::kernel::rng::unit;
 
 /// The number of ranks that YCSB draws from, whatever the number of keys.
-pub const RANKS: u64 = 10_000_000_000;
-/// The ranks whose weights are added one by one, because `sum_between` is exact only beyond them.
+pub const RANK_COUNT: u64 = 10_000_000_000;
+/// The ranks whose weights are added one by one, because `power_sum` is exact only beyond them.
 const ADDED_RANKS: u64 = 1_000;
 
 #[derive(Clone, Debug)]
@@ -25,8 +25,8 @@ pub(super) struct ScrambledZipf {
 impl ScrambledZipf {
     pub fn new(count: u64, exponent: f64) -> ScrambledZipf {
         let weight = |rank: u64| math::pow(rank as f64, -exponent);
-        let total = (1..=ADDED_RANKS).map(weight).sum::<f64>() + sum_between(exponent, ADDED_RANKS + 1, RANKS);
-        let rest = integral(exponent, RANKS as f64 / 2.0);
+        let total = (1..=ADDED_RANKS).map(weight).sum::<f64>() + power_sum(exponent, ADDED_RANKS + 1, RANK_COUNT);
+        let rest = integral(exponent, RANK_COUNT as f64 / 2.0);
         ScrambledZipf { count, exponent, first: 1.0 / total, first_two: (1.0 + weight(2)) / total, rest }
     }
 
@@ -37,7 +37,7 @@ impl ScrambledZipf {
     }
 
     /// Chooses with the same shares as `sample`, but numbers the keys from the hottest down, as a sampled run needs them.
-    pub fn sample_in_order(&self, bits: u64) -> u64 {
+    pub fn sample_by_popularity(&self, bits: u64) -> u64 {
         let rank = self.rank(bits);
         if rank < self.count { rank } else { hash(rank) % self.count }
     }

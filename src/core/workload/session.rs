@@ -13,20 +13,20 @@ use crate::kernel::time::Span;
 use crate::version::VALUE_BYTES_MAX;
 
 use super::config::{GroupConfig, OperationKind, Trace, TraceRow};
-use super::keys::{Keys, Picked};
-use super::mix::Mix;
+use super::keys::{KeyChooser, KeySelection};
+use super::mix::OperationMix;
 
 /// The draws of one operation of one session.
 #[derive(Clone, Copy, Debug)]
-pub struct Draws {
+pub struct OperationRng {
     keyed: Keyed,
     operation: u64,
 }
 
-impl Draws {
+impl OperationRng {
     /// The draws of the `number`-th operation of a session.
-    pub const fn new(keyed: Keyed, session: SessionId, number: u32) -> Draws {
-        Draws { keyed, operation: (session.0 as u64) << 32 | number as u64 }
+    pub const fn new(keyed: Keyed, session: SessionId, number: u32) -> OperationRng {
+        OperationRng { keyed, operation: (session.0 as u64) << 32 | number as u64 }
     }
 
     /// 64 random bits; `turn` distinguishes several draws for one purpose.
@@ -38,21 +38,21 @@ impl Draws {
     /// A whole number in [0, bound). Its bias is below bound / 2^64.
     #[inline]
     pub fn below(self, purpose: Purpose, turn: u64, bound: u64) -> u64 {
-        scale(self.bits(purpose, turn), bound)
+        scale_to_range(self.bits(purpose, turn), bound)
     }
 }
 
 /// Maps 64 random bits to a whole number in [0, bound), monotonically.
 #[inline]
-pub fn scale(bits: u64, bound: u64) -> u64 {
+pub fn scale_to_range(bits: u64, bound: u64) -> u64 {
     ((u128::from(bits) * u128::from(bound)) >> 64) as u64
 }
 
 /// The state that the sessions of a group share.
 #[derive(Clone, Debug)]
 pub struct GroupState {
-    pub keys: Keys,
-    mix: Mix,
+    pub keys: KeyChooser,
+    mix: OperationMix,
     value_size: Sampler,
     read_after: Sampler,
 }
@@ -64,8 +64,8 @@ impl GroupState {
     /// If a distribution does not pass its check, or no operation has a weight.
     pub fn new(config: &GroupConfig) -> GroupState {
         GroupState {
-            keys: Keys::new(&config.keys, config.first_key),
-            mix: Mix::new(&config.mix),
+            keys: KeyChooser::new(&config.keys, config.first_key),
+            mix: OperationMix::new(&config.mix),
             value_size: config.value_size.compile(),
             read_after: config.read_after.compile(),
         }
@@ -74,15 +74,15 @@ impl GroupState {
 
 /// A planned operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Planned {
+pub struct PlannedOperation {
     /// Number of the operation within its session, from 0.
     pub number: u32,
     pub kind: OperationKind,
-    pub key: Picked,
+    pub key: KeySelection,
     /// The minimum size of a written value in bytes; 0 for reads and deletes.
     pub size: u32,
     /// Random bits that choose the item of a `remove`; 0 for others.
-    pub item: u64,
+    pub item_selector: u64,
 }
 
 /// A client of a group, with what it read last.
@@ -100,7 +100,7 @@ impl Session {
     }
 
     /// Draws its next operation.
-    pub fn next_operation(&mut self, group: &mut GroupState) -> Planned {
+    pub fn next_operation(&mut self, group: &mut GroupState) -> PlannedOperation {
         let (number, draws) = self.next_draws();
         let kind = group.mix.choose(draws.bits(Purpose::Mix, 0));
         let key = group.keys.pick(draws, kind != OperationKind::Get);
@@ -110,22 +110,34 @@ impl Session {
                 bytes(group.value_size.sample(draws.bits(Purpose::ValueSize, 0)))
             }
         };
-        Planned { number, kind, key, size, item: item(kind, draws) }
+        PlannedOperation { number, kind, key, size, item_selector: item(kind, draws) }
     }
 
     /// Draws a further get of a multi-get.
-    pub fn next_get(&mut self, group: &mut GroupState) -> Planned {
+    pub fn next_get(&mut self, group: &mut GroupState) -> PlannedOperation {
         let (number, draws) = self.next_draws();
-        Planned { number, kind: OperationKind::Get, key: group.keys.pick(draws, false), size: 0, item: 0 }
+        PlannedOperation {
+            number,
+            kind: OperationKind::Get,
+            key: group.keys.pick(draws, false),
+            size: 0,
+            item_selector: 0,
+        }
     }
 
     /// Takes the number of the next operation, for an update that begins again.
-    pub fn next_number(&mut self) -> u32 {
+    pub fn next_operation_number(&mut self) -> u32 {
         self.next_draws().0
     }
 
     /// The operation of a row of a trace.
-    pub fn traced_operation(&mut self, trace: &Trace, row: u32, id: GroupId, group: &GroupState) -> Planned {
+    pub fn operation_from_trace(
+        &mut self,
+        trace: &Trace,
+        row: u32,
+        id: GroupId,
+        group: &GroupState,
+    ) -> PlannedOperation {
         let (number, draws) = self.next_draws();
         let TraceRow { key, size, operation: kind, .. } = trace.rows[row as usize];
         // A size that the trace does not say depends on the row, whoever the session is.
@@ -135,27 +147,33 @@ impl Session {
             OperationKind::Get | OperationKind::Delete => 0,
             _ => size.unwrap_or_else(drawn),
         };
-        Planned { number, kind, key: Picked::Key(trace.keys[key as usize]), size, item: item(kind, draws) }
+        PlannedOperation {
+            number,
+            kind,
+            key: KeySelection::Existing(trace.keys[key as usize]),
+            size,
+            item_selector: item(kind, draws),
+        }
     }
 
     /// The time between the answer to the write of a `write_then_read` and its read.
-    pub fn read_after(&self, operation: u32, group: &GroupState) -> Span {
+    pub fn read_back_delay(&self, operation: u32, group: &GroupState) -> Span {
         // Think times are turn 0 of the same purpose.
         Span(group.read_after.sample(self.draws(operation).bits(Purpose::Think, 1)))
     }
 
-    fn next_draws(&mut self) -> (u32, Draws) {
+    fn next_draws(&mut self) -> (u32, OperationRng) {
         let number = self.planned;
         self.planned = number.checked_add(1).expect("a session begins less than 2^32 operations");
         (number, self.draws(number))
     }
 
-    fn draws(&self, operation: u32) -> Draws {
-        Draws::new(self.keyed, self.id, operation)
+    fn draws(&self, operation: u32) -> OperationRng {
+        OperationRng::new(self.keyed, self.id, operation)
     }
 }
 
-fn item(kind: OperationKind, draws: Draws) -> u64 {
+fn item(kind: OperationKind, draws: OperationRng) -> u64 {
     if kind == OperationKind::Remove { draws.bits(Purpose::Item, 0) } else { 0 }
 }
 
@@ -206,7 +224,7 @@ pub(super) mod tests {
         }
     }
 
-    fn plan(config: &GroupConfig, seed: u64, session: u32, count: usize) -> Vec<Planned> {
+    fn plan(config: &GroupConfig, seed: u64, session: u32, count: usize) -> Vec<PlannedOperation> {
         let mut group = GroupState::new(config);
         let mut session = Session::new(seed, SessionId(session));
         (0..count).map(|_| session.next_operation(&mut group)).collect()
@@ -242,7 +260,7 @@ pub(super) mod tests {
         let mut together = GroupState::new(&config);
         let mut a = Session::new(1, SessionId(10));
         let mut b = Session::new(1, SessionId(11));
-        let mixed: Vec<Planned> = (0..100)
+        let mixed: Vec<PlannedOperation> = (0..100)
             .map(|_| {
                 b.next_operation(&mut together);
                 a.next_operation(&mut together)
@@ -260,8 +278,8 @@ pub(super) mod tests {
         let keys = Arc::new([KeyId(3), KeyId(8)]);
         let trace = Trace { rows: Arc::new(rows), keys, offset: 0, speed: 1.0, period: None };
         let state = GroupState::new(&GroupConfig { value_size: Dist::Constant(500), ..group() });
-        let planned = [0, 1, 2].map(|row| session.traced_operation(&trace, row, GroupId(0), &state));
-        assert_eq!((planned[0].kind, planned[0].key), (OperationKind::Put, Picked::Key(KeyId(8))));
+        let planned = [0, 1, 2].map(|row| session.operation_from_trace(&trace, row, GroupId(0), &state));
+        assert_eq!((planned[0].kind, planned[0].key), (OperationKind::Put, KeySelection::Existing(KeyId(8))));
         assert_eq!(planned.map(|planned| (planned.number, planned.size)), [(0, 77), (1, 0), (2, 500)]);
     }
 
@@ -270,7 +288,7 @@ pub(super) mod tests {
         let config = GroupConfig { read_after: Dist::Exponential { mean: 1e6 }, ..group() };
         let group = GroupState::new(&config);
         let session = Session::new(1, SessionId(0));
-        let sum: f64 = (0..10_000).map(|operation| session.read_after(operation, &group).0 as f64).sum();
+        let sum: f64 = (0..10_000).map(|operation| session.read_back_delay(operation, &group).0 as f64).sum();
         assert!((sum / 1e4 - 1e6).abs() < 4.5 * 1e6 / 100.0, "the mean is 1 ms: {}", sum / 1e4);
     }
 }

@@ -9,22 +9,22 @@ use std::rc::Rc;
 use crate::version::{CounterValue, MergeRule, SetValue, Value};
 
 use super::config::{Data, OperationKind};
-use super::session::scale;
+use super::session::scale_to_range;
 
-pub use crate::version::value::Part;
+pub use crate::version::value::WriterTotals;
 
 /// The unique data of a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Fresh {
+pub struct WriteParams {
     /// Unique to the write within the run: the item it adds, the blob it writes.
-    pub number: u32,
+    pub unique_id: u32,
     /// The totals that the writer (a session) has added to this counter so far. A read may be stale and lack some of
     /// them.
-    pub counted: Part,
-    /// Random bits that choose the item of a removal, see [`super::session::Planned::item`].
-    pub item: u64,
+    pub writer_totals: WriterTotals,
+    /// Random bits that choose the item of a removal, see [`super::session::PlannedOperation::item`].
+    pub item_selector: u64,
     /// The minimum size in bytes.
-    pub size: u32,
+    pub min_size: u32,
 }
 
 /// A new value.
@@ -46,8 +46,13 @@ pub struct NewValue {
 /// # Panics
 /// If the operation is a read.
 #[inline(always)]
-pub fn make_from(data: Data, operation: OperationKind, merged: impl FnOnce() -> Value, fresh: Fresh) -> NewValue {
-    let number = fresh.number;
+pub fn build_value(
+    data: Data,
+    operation: OperationKind,
+    merged: impl FnOnce() -> Value,
+    fresh: WriteParams,
+) -> NewValue {
+    let number = fresh.unique_id;
     let rule = data.merge();
     let mut added = None;
     let mut removed = None;
@@ -65,28 +70,28 @@ pub fn make_from(data: Data, operation: OperationKind, merged: impl FnOnce() -> 
         }
         (OperationKind::Remove, Data::Set(_)) => {
             let merged = merged();
-            removed = any_item(&merged, fresh.item);
+            removed = any_item(&merged, fresh.item_selector);
             match removed {
                 Some(item) => merged.without_item(item, rule),
                 None => empty_if_deleted(merged, rule),
             }
         }
         (OperationKind::Put | OperationKind::WriteThenRead, Data::Counter(_)) => {
-            Value::Counter(Rc::new(CounterValue::starting_at(fresh.counted.writer, 1)))
+            Value::Counter(Rc::new(CounterValue::starting_at(fresh.writer_totals.writer, 1)))
         }
-        (OperationKind::Update, Data::Counter(_)) => counted(&merged(), fresh.counted, 1),
-        (OperationKind::Remove, Data::Counter(_)) => counted(&merged(), fresh.counted, -1),
+        (OperationKind::Update, Data::Counter(_)) => counted(&merged(), fresh.writer_totals, 1),
+        (OperationKind::Remove, Data::Counter(_)) => counted(&merged(), fresh.writer_totals, -1),
     };
     let size = match operation {
         OperationKind::Delete => 0,
-        _ => fresh.size.max(value.bytes().unwrap_or(0)),
+        _ => fresh.min_size.max(value.bytes().unwrap_or(0)),
     };
     NewValue { value, size, added, removed }
 }
 
 /// An item of a set, chosen by random bits.
 fn any_item(value: &Value, bits: u64) -> Option<u32> {
-    value.nth_item(scale(bits, value.count() as u64) as usize)
+    value.nth_item(scale_to_range(bits, value.count() as u64) as usize)
 }
 
 /// The set itself; any other value becomes an empty one.
@@ -98,7 +103,7 @@ fn empty_if_deleted(value: Value, rule: MergeRule) -> Value {
 }
 
 /// A counter after one more step of a writer with these totals.
-fn counted(read: &Value, so_far: Part, step: i64) -> Value {
+fn counted(read: &Value, so_far: WriterTotals, step: i64) -> Value {
     let mut counter = match read {
         Value::Counter(counter) => (**counter).clone(),
         _ => CounterValue::default(),
@@ -117,8 +122,13 @@ mod tests {
     const CART: Data = Data::Set(MergeRule::SetUnion);
     const TALLY: Data = Data::Counter(MergeRule::CounterSum);
 
-    fn fresh(number: u32, writer: u64) -> Fresh {
-        Fresh { number, counted: Part { writer, added: 0, taken: 0 }, item: 0, size: 10 }
+    fn fresh(number: u32, writer: u64) -> WriteParams {
+        WriteParams {
+            unique_id: number,
+            writer_totals: WriterTotals { writer, added: 0, subtracted: 0 },
+            item_selector: 0,
+            min_size: 10,
+        }
     }
 
     fn version(write: u32, value: &Value) -> Version {
@@ -139,8 +149,8 @@ mod tests {
         )
     }
 
-    fn make(data: Data, operation: OperationKind, seen: &[Version], fresh: Fresh) -> NewValue {
-        make_from(data, operation, || merge_values(data.merge(), seen), fresh)
+    fn make(data: Data, operation: OperationKind, seen: &[Version], fresh: WriteParams) -> NewValue {
+        build_value(data, operation, || merge_values(data.merge(), seen), fresh)
     }
 
     fn cart(items: &[u32]) -> Value {
@@ -161,7 +171,8 @@ mod tests {
         let mut counts = [0u32; 4];
         for number in 0..4_000u64 {
             let draws = crate::kernel::rng::Keyed::new(1).bits(crate::kernel::rng::Purpose::Item, number, 0);
-            let made = make(CART, OperationKind::Remove, &siblings, Fresh { item: draws, ..fresh(9, 0) });
+            let made =
+                make(CART, OperationKind::Remove, &siblings, WriteParams { item_selector: draws, ..fresh(9, 0) });
             let removed = made.removed.expect("there is something to take out");
             assert!(made.value.items().len() == 3 && !made.value.items().contains(&removed));
             counts[removed as usize - 1] += 1;
@@ -203,8 +214,8 @@ mod tests {
     #[test]
     fn a_writers_own_books_make_up_for_a_stale_read() {
         let first = make(TALLY, OperationKind::Update, &[], fresh(1, 7)).value;
-        let books = Part { writer: 7, added: 1, taken: 0 };
-        let second = make(TALLY, OperationKind::Update, &[], Fresh { counted: books, ..fresh(2, 7) }).value;
+        let books = WriterTotals { writer: 7, added: 1, subtracted: 0 };
+        let second = make(TALLY, OperationKind::Update, &[], WriteParams { writer_totals: books, ..fresh(2, 7) }).value;
         let merged = merge_values(MergeRule::CounterSum, &[version(1, &first), version(2, &second)]);
         assert_eq!(merged.total(), 2, "two increments are two, although the second did not see the first");
     }

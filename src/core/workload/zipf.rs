@@ -62,7 +62,7 @@ impl Zipf {
         } else {
             None
         };
-        let total = sum + if head < count { sum_between(exponent, head + 1, count) } else { 0.0 };
+        let total = sum + if head < count { power_sum(exponent, head + 1, count) } else { 0.0 };
         let mut last: Vec<u64> =
             sums.iter().map(|sum| ((sum / total * ALL) as u128).saturating_sub(1)).map(cut).collect();
         if head == count {
@@ -133,7 +133,7 @@ pub(super) fn integral_inverse(s: f64, y: f64) -> f64 {
 
 /// The sum of i^-s from `first` to `last`, both included, by Euler and Maclaurin: exact to the digits of
 /// a number from `first` = 1000 on.
-pub fn sum_between(s: f64, first: u64, last: u64) -> f64 {
+pub fn power_sum(s: f64, first: u64, last: u64) -> f64 {
     let a = first as f64;
     let b = last as f64;
     let f = |x: f64| math::pow(x, -s);
@@ -233,7 +233,7 @@ mod tests {
     fn sums_behind_the_table_agree_with_adding_up() {
         for exponent in [0.0, 0.3, 0.99, 1.0, 1.0 + 1e-9, 2.5] {
             let added: f64 = (65_537..=90_000u32).rev().map(|i| math::pow(f64::from(i), -exponent)).sum();
-            let sum = sum_between(exponent, 65_537, 90_000);
+            let sum = power_sum(exponent, 65_537, 90_000);
             assert!((sum / added - 1.0).abs() < 1e-11, "exponent {exponent}: {sum} and {added}");
         }
     }

@@ -13,12 +13,12 @@ type Entry = (u128, Box<dyn Any + Send>);
 
 /// The latest parsed value for each file name and result type.
 #[derive(Debug, Default)]
-pub struct ParsedFiles(Mutex<BTreeMap<(String, TypeId), Entry>>);
+pub struct ParseCache(Mutex<BTreeMap<(String, TypeId), Entry>>);
 
-impl ParsedFiles {
+impl ParseCache {
     /// Returns the cached value if the bytes are unchanged, and otherwise calls `parse`. Different ways to parse a `T`
     /// need different `name`s.
-    pub fn get<T: Any + Clone + Send, E>(
+    pub fn get_or_parse<T: Any + Clone + Send, E>(
         &self,
         name: String,
         bytes: Vec<u8>,
@@ -50,9 +50,10 @@ mod tests {
 
     #[test]
     fn a_file_is_parsed_again_only_if_it_has_changed() {
-        let files = ParsedFiles::default();
+        let files = ParseCache::default();
         let calls = [("a", "x", 1), ("a", "x", 2), ("b", "x", 3), ("a", "y", 4)];
-        let found = calls.map(|(name, text, call)| files.get(name.into(), text.into(), |_| Ok::<i32, ()>(call)));
+        let found =
+            calls.map(|(name, text, call)| files.get_or_parse(name.into(), text.into(), |_| Ok::<i32, ()>(call)));
         assert_eq!(found, [1, 1, 3, 4].map(Ok));
     }
 }

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 /// Prefixes an apostrophe to a cell that a spreadsheet would otherwise evaluate as a formula.
-pub fn guarded(cell: String) -> String {
+pub fn escape_formula(cell: String) -> String {
     if is_formula(&cell) { format!("'{cell}") } else { cell }
 }
 
-/// Removes the apostrophe that [`guarded`] has added.
-pub fn unguarded(cell: &str) -> &str {
+/// Removes the apostrophe that [`escape_formula`] has added.
+pub fn unescape_formula(cell: &str) -> &str {
     cell.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(cell)
 }
 
@@ -21,14 +21,14 @@ fn is_formula(cell: &str) -> bool {
 }
 
 /// Formats a key as a cell of a trace. A key that the table reader would alter is written as a JSON string.
-pub fn key_cell(key: &str) -> String {
+pub fn encode_key_cell(key: &str) -> String {
     let is_plain = !key.is_empty() && key.trim() == key && !key.contains(char::is_control) && quoted_key(key).is_none();
     if is_plain { key.into() } else { serde_json::Value::from(key).to_string() }
 }
 
 /// The key that a cell of a trace stands for.
-pub fn key_of(cell: &str) -> Cow<'_, str> {
-    let cell = unguarded(cell);
+pub fn decode_key_cell(cell: &str) -> Cow<'_, str> {
+    let cell = unescape_formula(cell);
     quoted_key(cell).map_or(cell.into(), Cow::Owned)
 }
 
@@ -48,20 +48,20 @@ mod tests {
     #[test]
     fn no_cell_is_a_formula() {
         for label in ["=1+1", "@sum", "-1+1", "+cmd|x", "'", "'=1", "-hints", "+repair", "-A1", "-nan"] {
-            assert_eq!(guarded(label.into()), format!("'{label}"));
-            assert_eq!(unguarded(&guarded(label.into())), label);
+            assert_eq!(escape_formula(label.into()), format!("'{label}"));
+            assert_eq!(unescape_formula(&escape_formula(label.into())), label);
         }
         for label in ["-5ms", "-1.5e-7", "+3", "a=b", "", "-", "-inf"] {
-            assert_eq!(guarded(label.into()), label);
+            assert_eq!(escape_formula(label.into()), label);
         }
     }
 
     #[test]
     fn every_key_is_read_back() {
         for key in ["basket one", "=x", "'a'", "\"a\"", "\"a b\"", "\"\"", " a", "", "a\nb", "\u{1b}[2J", "größe"] {
-            let cell = guarded(key_cell(key));
+            let cell = escape_formula(encode_key_cell(key));
             assert!(cell.trim() == cell && !cell.is_empty() && !cell.contains(char::is_control), "{cell}");
-            assert_eq!(key_of(&cell), key);
+            assert_eq!(decode_key_cell(&cell), key);
         }
     }
 }

@@ -8,7 +8,7 @@ pub struct ColumnIndex(BTreeMap<String, usize>);
 
 impl ColumnIndex {
     /// Indexes the names of a header.
-    pub fn of(header: &[String]) -> ColumnIndex {
+    pub fn from_header(header: &[String]) -> ColumnIndex {
         ColumnIndex(header.iter().cloned().enumerate().rev().map(|(at, name)| (name, at)).collect())
     }
 

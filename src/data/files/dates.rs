@@ -44,7 +44,7 @@ fn split_date<'a>(text: &'a str, format: &str) -> Option<(NaiveDate, &'a str)> {
 }
 
 /// Nanoseconds since 1970; `None` if the text does not begin with a date. A time without an offset is in UTC.
-pub(super) fn instant(text: &str, order: DateOrder) -> Option<Result<u64, InputError>> {
+pub(super) fn parse_timestamp(text: &str, order: DateOrder) -> Option<Result<u64, InputError>> {
     let (date, rest) = match order.split(text) {
         Some(_) if order == DateOrder::Unknown => {
             let reason = format!("{} is ambiguous: the day or the month may come first", excerpt(text));
@@ -85,10 +85,10 @@ mod tests {
             2026-05-01 06:00:00.25 -0400|2026/05/01 10:00:00.25 UTC|01.05.2026 10:00:00,25|01/May/2026:10:00:00.25 +0000|\
             1 May 2026 10:00:00.25|May 1, 2026 10:00:00.25 AM|1/5/2026 10:00:00.25";
         for text in spellings.split('|') {
-            assert_eq!(instant(text, DateOrder::DayFirst), Some(Ok(1_777_629_600_250_000_000)), "{text}");
+            assert_eq!(parse_timestamp(text, DateOrder::DayFirst), Some(Ok(1_777_629_600_250_000_000)), "{text}");
         }
-        assert!(instant("2026-05-01 10:00:00 CEST", DateOrder::DayFirst).is_some_and(|read| read.is_err()));
-        assert_eq!(instant("5ms", DateOrder::DayFirst), None);
+        assert!(parse_timestamp("2026-05-01 10:00:00 CEST", DateOrder::DayFirst).is_some_and(|read| read.is_err()));
+        assert_eq!(parse_timestamp("5ms", DateOrder::DayFirst), None);
     }
 
     #[test]
@@ -97,6 +97,6 @@ mod tests {
         assert_eq!(order(["5/12/2026 23:59", "5/13/2026 0:00"]), DateOrder::MonthFirst);
         assert_eq!(order(["12/5/2026 23:59", "13/5/2026 0:00"]), DateOrder::DayFirst);
         assert_eq!(order(["5/1/2026 23:59", "5/2/2026 0:00"]), DateOrder::Unknown);
-        assert!(instant("5/1/2026 23:59", DateOrder::Unknown).is_some_and(|read| read.is_err()));
+        assert!(parse_timestamp("5/1/2026 23:59", DateOrder::Unknown).is_some_and(|read| read.is_err()));
     }
 }

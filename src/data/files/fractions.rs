@@ -2,26 +2,26 @@
 
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
-use crate::quantity::{self, Context, Refusal};
+use crate::quantity::{self, ParseContext, QuantityError};
 
 /// The headings that a column of quantile fractions may have.
-pub const FRACTIONS: [&str; 9] =
+pub const QUANTILE_HEADINGS: [&str; 9] =
     ["quantile", "percentile", "fraction", "percent", "pct", "probability", "cdf", "q", "p"];
 
 /// Parses a quantile's fraction, written as `0.99`, `99%`, `p99` or `max`.
-pub fn fraction(cell: &str, context: Context, in_percent: bool) -> Result<f64, InputError> {
-    let number = named(cell).map_or_else(
+pub fn parse_quantile(cell: &str, context: ParseContext, in_percent: bool) -> Result<f64, InputError> {
+    let number = parse_named_quantile(cell).map_or_else(
         || {
-            quantity::number(cell, context)
+            quantity::parse_number(cell, context)
                 .map(|number| if in_percent && !cell.contains('%') { number.shifted(-2) } else { number })
         },
         Ok,
     );
-    let at = number.map(Decimal::to_f64).and_then(|at| if at <= 1.0 { Ok(at) } else { Err(Refusal::NotANumber) });
-    at.map_err(|refusal| refusal.error(cell, "fraction", "0 to 1, or 0% to 100%"))
+    let at = number.map(Decimal::to_f64).and_then(|at| if at <= 1.0 { Ok(at) } else { Err(QuantityError::NotANumber) });
+    at.map_err(|refusal| refusal.to_input_error(cell, "fraction", "0 to 1, or 0% to 100%"))
 }
 
-pub fn named(cell: &str) -> Option<Decimal> {
+pub fn parse_named_quantile(cell: &str) -> Option<Decimal> {
     let lower = cell.to_ascii_lowercase();
     let percent = match lower.as_str() {
         "min" => "0",

@@ -2,7 +2,7 @@
 
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
-use crate::quantity::{Dimension, SmallB, Unit, ascii, of_size, of_time};
+use crate::quantity::{Dimension, LowercaseB, ParsedUnit, normalize_ascii, parse_size_unit, parse_time_unit};
 use crate::text::excerpt;
 
 /// Longer cells are prose, not the names of columns.
@@ -28,7 +28,7 @@ impl Heading {
         if text.len() > MAX_HEADING_LENGTH {
             return Heading { text: text.into(), ..Heading::default() };
         }
-        let plain = ascii(text);
+        let plain = normalize_ascii(text);
         let bracketed =
             plain.split_once(['(', '[']).and_then(|(before, rest)| Some((before, rest.split_once([')', ']'])?)));
         let mut words =
@@ -42,11 +42,11 @@ impl Heading {
     }
 
     /// The unit that a title or a comment states: `RTT (s)`, `measured in seconds`.
-    pub fn of_prose(text: &str) -> Heading {
+    pub fn from_prose(text: &str) -> Heading {
         let heading = Heading::new(text);
         let is_stated = |unit: &String| {
             // "in the US" names no unit, nor does "operation(s)".
-            let after = |before: &str| ascii(text).contains(&format!("{before}{unit}"));
+            let after = |before: &str| normalize_ascii(text).contains(&format!("{before}{unit}"));
             unit != "US" && [" in ", "(in ", " (", "[", "_", ": "].into_iter().any(after)
         };
         Heading { unit: heading.unit.clone().filter(is_stated), ..heading }
@@ -58,50 +58,53 @@ impl Heading {
     }
 
     /// Whether a word of the column's name suggests measurements of this dimension.
-    pub fn is_named_for(&self, dimension: Dimension) -> bool {
+    pub fn suggests_dimension(&self, dimension: Dimension) -> bool {
         let names: &[&str] = if dimension == Dimension::Time { &DURATION_WORDS } else { &SIZES };
         let is_code = self.name.ends_with("_code") || self.name.ends_with("_status");
         !is_code && self.name.split('_').any(|word| names.contains(&word))
     }
 
     /// Whether the heading has a unit, or the name of a measurement.
-    pub fn names_a_quantity(&self) -> bool {
+    pub fn is_quantity(&self) -> bool {
         self.unit.as_deref().is_some_and(is_unit)
-            || self.is_named_for(Dimension::Time)
-            || self.is_named_for(Dimension::Size)
+            || self.suggests_dimension(Dimension::Time)
+            || self.suggests_dimension(Dimension::Size)
     }
 
     /// Interprets the heading's unit as a unit of time or of size.
-    pub fn unit_of(&self, dimension: Dimension) -> Unit {
+    pub fn parse_unit(&self, dimension: Dimension) -> ParsedUnit {
         match (&self.unit, dimension) {
-            (None, _) => Unit::Unknown,
-            (Some(word), Dimension::Time) => of_time(word),
-            (Some(word), Dimension::Size) => of_size(word, SmallB::Bytes),
+            (None, _) => ParsedUnit::Unknown,
+            (Some(word), Dimension::Time) => parse_time_unit(word),
+            (Some(word), Dimension::Size) => parse_size_unit(word, LowercaseB::Bytes),
         }
     }
 
     /// The nanoseconds or bytes per unit, for numbers written without a unit. A guessed unit adds a notice.
-    pub fn factor(&self, dimension: Dimension, notices: &mut Vec<String>) -> Result<Option<Decimal>, InputError> {
+    pub fn unit_factor(&self, dimension: Dimension, notices: &mut Vec<String>) -> Result<Option<Decimal>, InputError> {
         let column = excerpt(&self.text);
-        match self.unit_of(dimension) {
-            Unit::Known(factor) => {
-                let strictly = self.unit.as_deref().map(|word| of_size(word, SmallB::Ambiguous));
-                if let (Dimension::Size, Some(Unit::Ambiguous([bytes, bits]))) = (dimension, strictly) {
+        match self.parse_unit(dimension) {
+            ParsedUnit::Known(factor) => {
+                let strictly = self.unit.as_deref().map(|word| parse_size_unit(word, LowercaseB::Ambiguous));
+                if let (Dimension::Size, Some(ParsedUnit::Ambiguous([bytes, bits]))) = (dimension, strictly) {
                     notices.push(format!("the column {column} is read in {bytes}; for bits, write {bits}"));
                 }
                 Ok(Some(factor))
             }
-            Unit::Ambiguous(units) => {
+            ParsedUnit::Ambiguous(units) => {
                 Err(InputError::ambiguous(format!("the unit of {column}"), units.map(String::from)))
             }
-            Unit::Unknown => Ok(None),
+            ParsedUnit::Unknown => Ok(None),
         }
     }
 }
 
 /// Whether a word is, or may be, a unit of time, size or share.
 pub fn is_unit(word: &str) -> bool {
-    word.len() < 16 && (word == "%" || of_time(word) != Unit::Unknown || of_size(word, SmallB::Bytes) != Unit::Unknown)
+    word.len() < 16
+        && (word == "%"
+            || parse_time_unit(word) != ParsedUnit::Unknown
+            || parse_size_unit(word, LowercaseB::Bytes) != ParsedUnit::Unknown)
 }
 
 /// The words of a text. A unit at the end of `latencyMs` or `p50Ms` is a word of its own.
@@ -156,8 +159,8 @@ mod tests {
             latency（ms）|Latency (avg, ms)|ms_latency|latency_ms (avg)";
         for text in spellings.split('|') {
             let heading = Heading::new(text);
-            let millisecond = Unit::Known(Decimal::whole(1_000_000));
-            assert_eq!((&heading.name[..], heading.unit_of(Dimension::Time)), ("latency", millisecond), "{text}");
+            let millisecond = ParsedUnit::Known(Decimal::whole(1_000_000));
+            assert_eq!((&heading.name[..], heading.parse_unit(Dimension::Time)), ("latency", millisecond), "{text}");
         }
     }
 
@@ -167,8 +170,8 @@ mod tests {
             assert_eq!(Heading::new(text).unit, None, "{text}");
         }
         for text in ["measured in US", "operation(s)", "timeout was 5 s"] {
-            assert_eq!(Heading::of_prose(text).unit, None, "{text}");
+            assert_eq!(Heading::from_prose(text).unit, None, "{text}");
         }
-        assert_eq!(Heading::of_prose("Round trips in seconds, May 2026").unit.as_deref(), Some("seconds"));
+        assert_eq!(Heading::from_prose("Round trips in seconds, May 2026").unit.as_deref(), Some("seconds"));
     }
 }

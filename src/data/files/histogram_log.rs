@@ -12,7 +12,7 @@ use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use flate2::read::ZlibDecoder;
 
 use super::FileErrors;
-use super::samples::{Samples, Values};
+use super::samples::{SampleFile, SampleSet};
 use crate::input_error::InputError;
 use crate::kernel::time::Span;
 
@@ -41,7 +41,7 @@ pub fn is_log(text: &str) -> bool {
 }
 
 /// Reads a log, and merges the histograms that have the same tag.
-pub fn read(text: &str) -> Result<Samples, FileErrors> {
+pub fn read(text: &str) -> Result<SampleFile, FileErrors> {
     let mut log = Log::default();
     for (number, line) in (1..).zip(text.lines()) {
         if !line.trim().is_empty() && !is_comment(line) && !is_legend(line) {
@@ -50,17 +50,17 @@ pub fn read(text: &str) -> Result<Samples, FileErrors> {
     }
     log.histograms.retain(|_, histogram| histogram.count > 0);
     if log.histograms.is_empty() {
-        return Err(FileErrors::of_file("the log has no values"));
+        return Err(FileErrors::for_file("the log has no values"));
     }
     let tagged = log.histograms.into_iter().map(|(tag, histogram)| (tag.to_string(), histogram.representatives()));
-    Ok(Samples { tagged: tagged.collect(), is_log: true, is_of_ycsb: text.starts_with("#[Logging for: ") })
+    Ok(SampleFile { sets: tagged.collect(), is_histogram_log: true, is_ycsb: text.starts_with("#[Logging for: ") })
 }
 
 /// The buckets of a histogram that have values: the middle of each, and its count.
 pub type BucketCounts = Vec<(u64, u64)>;
 
 /// The whole histogram of each tag; `None` if the log is damaged.
-pub fn tagged_cells(text: &str) -> Option<Vec<(&str, BucketCounts)>> {
+pub fn buckets_by_tag(text: &str) -> Option<Vec<(&str, BucketCounts)>> {
     let mut log = Log::default();
     text.lines().filter(|line| !is_comment(line) && !is_legend(line)).try_for_each(|line| log.add(line)).ok()?;
     Some(log.histograms.into_iter().map(|(tag, histogram)| (tag, histogram.counts.into_iter().collect())).collect())
@@ -98,7 +98,7 @@ impl<'a> Log<'a> {
         if encoded.starts_with("DHIST") {
             return Err(InputError::new("histograms of floating-point values (DoubleHistogram) are not read"));
         }
-        let bytes = if encoded.starts_with("HIST") { from_base64(encoded) } else { None };
+        let bytes = if encoded.starts_with("HIST") { decode_base64(encoded) } else { None };
         let bytes = unpacked(bytes.ok_or_else(|| InputError::new("not an entry of an HdrHistogram log"))?)?;
         self.byte_count += bytes.len();
         if self.byte_count > MAX_LOG_BYTES {
@@ -137,10 +137,10 @@ struct Histogram {
 
 impl Histogram {
     /// All values, or [`MAX_REPRESENTATIVES`] with the same quantiles.
-    fn representatives(&self) -> Values {
+    fn representatives(&self) -> SampleSet {
         let total = u128::from(self.count);
         let kept = u128::from(self.count.min(MAX_REPRESENTATIVES));
-        let mut values = Values::default();
+        let mut values = SampleSet::default();
         let mut below = 0;
         let mut taken = 0;
         for (&value, &count) in &self.counts {
@@ -149,7 +149,7 @@ impl Histogram {
             let due = (2 * below * kept / total).div_ceil(2);
             if due > taken {
                 values.amounts.push(value);
-                values.repeats.push((due - taken) as u32);
+                values.weights.push((due - taken) as u32);
                 taken = due;
             }
         }
@@ -271,7 +271,7 @@ fn unpacked(bytes: Vec<u8>) -> Result<Vec<u8>, InputError> {
 
 /// Decodes Base64, in which logs have their histograms. A text that is cut off gives its whole bytes, so that the
 /// reader of the histogram can say what is wrong.
-pub fn from_base64(text: &str) -> Option<Vec<u8>> {
+pub fn decode_base64(text: &str) -> Option<Vec<u8>> {
     const LENIENT: GeneralPurpose = GeneralPurpose::new(&STANDARD, NO_PAD.with_decode_allow_trailing_bits(true));
     let digits = match text.trim_end_matches('=').as_bytes() {
         // A lone digit after the last group of four holds no whole byte.
@@ -330,7 +330,7 @@ mod tests {
             }
             let log = log_of(histograms.iter().map(|histogram| (None, histogram)));
             prop_assert!(is_log(&log));
-            prop_assert!(read(&log).expect("a log").tagged[""].expanded() == expected);
+            prop_assert!(read(&log).expect("a log").sets[""].expanded() == expected);
         }
     }
 
@@ -340,8 +340,8 @@ mod tests {
         histogram.record(7).expect("it is small");
         let entry = log_of([(Some("put"), &histogram)]);
         let log = |tags: usize| (0..tags).map(|tag| entry.replace("put", &tag.to_string())).collect::<String>();
-        assert_eq!(read(&log(200)).expect("a log").by_tag(Some("199")).map(Values::expanded), Ok(vec![7]));
-        assert_eq!(read(&log(1_025)).expect_err("too many").text("a"), "a:1025: more than the limit of 1024 tags");
+        assert_eq!(read(&log(200)).expect("a log").by_tag(Some("199")).map(SampleSet::expanded), Ok(vec![7]));
+        assert_eq!(read(&log(1_025)).expect_err("too many").render("a"), "a:1025: more than the limit of 1024 tags");
     }
 
     #[test]

@@ -37,34 +37,34 @@ pub struct Parsed<T> {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FileErrors {
     pub errors: Vec<InputError>,
-    pub more: usize,
+    pub omitted: usize,
 }
 
 impl FileErrors {
-    pub fn of_file(reason: impl Into<String>) -> FileErrors {
+    pub fn for_file(reason: impl Into<String>) -> FileErrors {
         InputError::new(reason).into()
     }
 
-    pub fn of_line(line: u32, reason: impl Into<String>) -> FileErrors {
+    pub fn for_line(line: u32, reason: impl Into<String>) -> FileErrors {
         InputError::new(reason).on_line(line).into()
     }
 
     pub fn add(&mut self, line: u32, error: InputError) {
         if self.errors.len() == SHOWN_AT_MOST {
-            self.more += 1;
+            self.omitted += 1;
         } else {
             self.errors.push(error.on_line(line));
         }
     }
 
     /// Returns `read` if there are no errors, and otherwise the errors.
-    pub fn or<T>(self, read: T) -> Result<T, FileErrors> {
+    pub fn into_result<T>(self, read: T) -> Result<T, FileErrors> {
         if self.errors.is_empty() { Ok(read) } else { Err(self) }
     }
 
     /// A line for each error, which begins with the name of the file.
-    pub fn text(self, file: &str) -> String {
-        let more = if self.more > 0 { Some(InputError::new(format!("and {} more", self.more))) } else { None };
+    pub fn render(self, file: &str) -> String {
+        let more = if self.omitted > 0 { Some(InputError::new(format!("and {} more", self.omitted))) } else { None };
         let lines = self.errors.into_iter().chain(more).map(|error| error.in_file(file).to_string());
         lines.collect::<Vec<_>>().join("\n")
     }
@@ -72,6 +72,6 @@ impl FileErrors {
 
 impl From<InputError> for FileErrors {
     fn from(error: InputError) -> FileErrors {
-        FileErrors { errors: vec![error], more: 0 }
+        FileErrors { errors: vec![error], omitted: 0 }
     }
 }

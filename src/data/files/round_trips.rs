@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use super::delay_kind::DelayKind;
 use super::heading::Heading;
-use super::samples::likely_columns;
-use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
+use super::samples::likely_value_columns;
+use super::sheet::{QuantityColumn, Sheet, is_missing, is_numeric, no_rows_error};
 use super::table::TableLine;
 use super::{FileErrors, Parsed};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::quantity::{DecimalMark, Dimension, Unit};
-use crate::suggestions::nearest_or_all;
-use crate::text::{excerpt, printable};
+use crate::quantity::{DecimalMark, Dimension, ParsedUnit};
+use crate::suggestions::spelling_hint;
+use crate::text::{escape_control_chars, excerpt};
 
 /// The most regions of a table. A scenario uses some of them.
 const MAX_REGIONS: usize = 1_024;
@@ -24,7 +24,7 @@ const TARGETS: [&str; 5] = ["to", "destination", "dst", "dest", "target"];
 
 /// A table of measured round-trip times between regions.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct RoundTrips {
+pub struct RoundTripTable {
     first_line: u32,
     regions: Regions,
     /// Indexed by source and destination region; `None` where the table has no entry.
@@ -52,7 +52,7 @@ struct Regions(BTreeMap<String, usize>);
 /// The one-way delays between the regions of a scenario.
 pub struct OneWayDelays {
     /// The source region's index, the destination's index, and half of their round trip.
-    pub all: Vec<(u32, u32, Span)>,
+    pub delays: Vec<(u32, u32, Span)>,
     pub notices: Vec<String>,
 }
 
@@ -109,13 +109,13 @@ fn is_alike(left: &str, right: &str) -> bool {
     letters(left).eq(letters(right))
 }
 
-impl RoundTrips {
-    pub fn read(text: &str) -> Result<Parsed<RoundTrips>, FileErrors> {
-        let mut sheet = Sheet::of_numbers(text, 2)?;
+impl RoundTripTable {
+    pub fn read(text: &str) -> Result<Parsed<RoundTripTable>, FileErrors> {
+        let mut sheet = Sheet::parse_numeric(text, 2)?;
         if sheet.headings.is_empty() {
-            return Err(FileErrors::of_line(sheet.line, "the first row must name the regions"));
+            return Err(FileErrors::for_line(sheet.line, "the first row must name the regions"));
         }
-        let mut trips = RoundTrips { first_line: sheet.line, ..RoundTrips::default() };
+        let mut trips = RoundTripTable { first_line: sheet.line, ..RoundTripTable::default() };
         let titles = String::from_iter(text.split_inclusive('\n').take(sheet.line as usize - 1));
         let title_kind = DelayKind::from_text(&titles);
         trips.is_one_way = title_kind.is_some_and(|kind| kind.is_one_way);
@@ -129,8 +129,8 @@ impl RoundTrips {
     }
 
     fn read_pairs(&mut self, sheet: &mut Sheet<'_>, ends: [usize; 2]) -> Result<(), FileErrors> {
-        let first = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))).ok_or_else(no_rows)?;
-        let mut likely = likely_columns(&sheet.headings, &first, Dimension::Time);
+        let first = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))).ok_or_else(no_rows_error)?;
+        let mut likely = likely_value_columns(&sheet.headings, &first, Dimension::Time);
         if likely.len() > 1 {
             // Beside extremes and a spread, as `ping` prints them, the typical value is meant.
             likely.retain(|&at| {
@@ -144,9 +144,9 @@ impl RoundTrips {
             );
         }
         let [number] = likely[..] else {
-            return Err(FileErrors::of_line(sheet.line, "call the one column with the round trips `rtt_ms`"));
+            return Err(FileErrors::for_line(sheet.line, "call the one column with the round trips `rtt_ms`"));
         };
-        let mark = sheet.mark(&[number]);
+        let mark = sheet.detect_decimal_mark(&[number]);
         let column = self.column(sheet, number, mark)?;
         let mut errors = FileErrors::default();
         let width = sheet.headings.len();
@@ -160,7 +160,7 @@ impl RoundTrips {
                 errors.add(row.line, InputError::new(format!("a second row from {from} to {to}")));
             }
         }
-        errors.or(())
+        errors.into_result(())
     }
 
     fn read_matrix(&mut self, sheet: &mut Sheet<'_>) -> Result<(), FileErrors> {
@@ -171,7 +171,7 @@ impl RoundTrips {
         let labels = label_column(sheet, &rows);
         let numbers: Vec<usize> =
             (0..sheet.headings.len()).filter(|at| *at != labels && !sheet.headings[*at].text.is_empty()).collect();
-        let mark = sheet.mark(&numbers);
+        let mark = sheet.detect_decimal_mark(&numbers);
         let common = self.column(sheet, labels, mark)?;
         let mut errors = FileErrors::default();
         let mut columns = BTreeMap::new();
@@ -179,8 +179,8 @@ impl RoundTrips {
         for number in numbers {
             let (name, unit) = region_and_unit(&sheet.headings[number], &names);
             self.lacks_unit &= unit.is_none();
-            let mut column = Column { number, ..common };
-            column.context.unit = unit.or(common.context.unit);
+            let mut column = QuantityColumn { index: number, ..common };
+            column.context.default_unit = unit.or(common.context.default_unit);
             if columns.insert(self.regions.add(name)?, column).is_some() {
                 errors.add(sheet.line, InputError::new(format!("a second column of {}", excerpt(name))));
             }
@@ -188,7 +188,7 @@ impl RoundTrips {
         let width = sheet.headings.len().max(labels + 1);
         for row in rows.iter().filter(|row| !row.cells.iter().all(|cell| is_missing(cell))) {
             let from = self.regions.add(row.cell(labels))?;
-            if let Err(reason) = sheet.check_width(row, if sheet.is_aligned() { width } else { 0 }, width) {
+            if let Err(reason) = sheet.check_width(row, if sheet.is_space_separated() { width } else { 0 }, width) {
                 errors.add(row.line, reason);
             } else if self.entries.get(from).is_some_and(|entries| !entries.is_empty()) {
                 errors.add(row.line, InputError::new(format!("a second row of {}", excerpt(row.cell(labels)))));
@@ -198,11 +198,16 @@ impl RoundTrips {
                     .for_each(|(to, column)| _ = self.put(from, *to, Entry::new(row, column, self.is_one_way)));
             }
         }
-        errors.or(())
+        errors.into_result(())
     }
 
     /// A column in the unit of its heading, of a title, or else in milliseconds.
-    fn column(&mut self, sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Result<Column, FileErrors> {
+    fn column(
+        &mut self,
+        sheet: &mut Sheet<'_>,
+        number: usize,
+        mark: DecimalMark,
+    ) -> Result<QuantityColumn, FileErrors> {
         // In `rtt_min` and `region(s)` there is no unit.
         if let Some(heading) = sheet.headings.get_mut(number) {
             self.heading_kind = DelayKind::from_text(&heading.text);
@@ -210,13 +215,14 @@ impl RoundTrips {
                 self.is_one_way = kind.is_one_way;
             }
             let is_plural = heading.text.ends_with("(s)") && ["region", "site", "location"].contains(&&*heading.name);
-            let is_brief = matches!(heading.unit_of(Dimension::Time), Unit::Known(ns) if ns.digits <= 1_000_000_000);
+            let is_brief =
+                matches!(heading.parse_unit(Dimension::Time), ParsedUnit::Known(ns) if ns.digits <= 1_000_000_000);
             heading.unit.take_if(|_| is_plural || !is_brief);
         }
         let mut column = sheet.column(number, Dimension::Time, mark)?;
         sheet.inherit_unit(&mut column);
-        self.lacks_unit = column.context.unit.is_none();
-        column.context.unit.get_or_insert(Decimal::whole(1_000_000));
+        self.lacks_unit = column.context.default_unit.is_none();
+        column.context.default_unit.get_or_insert(Decimal::whole(1_000_000));
         Ok(column)
     }
 
@@ -254,8 +260,10 @@ impl RoundTrips {
             numbers.push(*number);
         }
         if numbers.is_empty() {
-            let hint = nearest_or_all(name, &mut self.regions.0.keys().map(String::as_str));
-            return Err(InputError::new(format!("no row or column for the region {name:?}")).hint(printable(&hint)));
+            let hint = spelling_hint(name, &mut self.regions.0.keys().map(String::as_str));
+            return Err(
+                InputError::new(format!("no row or column for the region {name:?}")).hint(escape_control_chars(&hint))
+            );
         }
         Ok(numbers)
     }
@@ -264,7 +272,7 @@ impl RoundTrips {
     ///
     /// # Errors
     /// The table lacks a region or a pair, or a needed cell is invalid.
-    pub fn ways(&self, regions: &[String]) -> Result<OneWayDelays, FileErrors> {
+    pub fn one_way_delays(&self, regions: &[String]) -> Result<OneWayDelays, FileErrors> {
         let mut numbers = Vec::new();
         let mut notices = Vec::new();
         let mut errors = FileErrors::default();
@@ -274,7 +282,7 @@ impl RoundTrips {
                 Err(error) => errors.add(self.first_line, error),
             }
         }
-        errors.clone().or(())?;
+        errors.clone().into_result(())?;
         let entry = |from: usize, to: usize| {
             let rows = numbers[from].iter().filter_map(|from| self.entries.get(*from));
             rows.flat_map(|row| numbers[to].iter().filter_map(move |to| row.get(*to)?.as_ref())).next()
@@ -313,20 +321,23 @@ impl RoundTrips {
         } else {
             None
         };
-        errors.or(OneWayDelays { all, notices: notices.into_iter().chain(mirrored).chain(tiny).collect() })
+        errors.into_result(OneWayDelays {
+            delays: all,
+            notices: notices.into_iter().chain(mirrored).chain(tiny).collect(),
+        })
     }
 }
 
 impl Entry {
-    fn new(row: &TableLine<'_>, column: &Column, is_one_way: bool) -> Entry {
+    fn new(row: &TableLine<'_>, column: &QuantityColumn, is_one_way: bool) -> Entry {
         let ns_per_ms = if is_one_way { 1e6 } else { 5e5 };
-        let cell = row.cell(column.number);
-        let one_way = match Dimension::Time.read(cell, column.context).map(|ns| ns.shifted(-6).to_f64()) {
+        let cell = row.cell(column.index);
+        let one_way = match Dimension::Time.parse(cell, column.context).map(|ns| ns.shifted(-6).to_f64()) {
             // A day exceeds any real round trip, and is still far from overflowing simulated time.
             Ok(ms) if ms <= 86_400_000.0 => Ok(Some(Span((ms * ns_per_ms).round() as u64))),
             Ok(_) => Err(format!("a round trip takes at most a day (got {})", excerpt(cell)).into()),
             Err(_) if is_missing(cell) => Ok(None),
-            Err(refusal) => Err(column.error(&refusal, cell).to_string().into()),
+            Err(refusal) => Err(column.cell_error(&refusal, cell).to_string().into()),
         };
         Entry { line: row.line, one_way }
     }
@@ -351,7 +362,7 @@ fn label_column(sheet: &mut Sheet<'_>, rows: &[TableLine<'_>]) -> usize {
 
 /// The region of a column, and its unit. `tokyo (s)` has one, but `east_us` is a region.
 fn region_and_unit<'a>(heading: &'a Heading, labels: &[&'a str]) -> (&'a str, Option<Decimal>) {
-    let Unit::Known(unit) = heading.unit_of(Dimension::Time) else { return (&heading.text, None) };
+    let ParsedUnit::Known(unit) = heading.parse_unit(Dimension::Time) else { return (&heading.text, None) };
     let label = |name: &str| labels.iter().copied().find(|label| is_alike(label, name));
     // A unit that is not in the heading's text comes from a row of units.
     if Heading::new(&heading.text).unit != heading.unit {
@@ -371,8 +382,9 @@ mod tests {
 
     /// The one-way delays from east to west and back in microseconds, and the notices.
     fn read(text: &str) -> Result<(Vec<u64>, String), FileErrors> {
-        let ways = RoundTrips::read(text).and_then(|read| read.value.ways(&["east_us".into(), "west".into()]))?;
-        Ok((ways.all.iter().map(|(.., span)| span.0 / 1_000).collect(), ways.notices.join("\n")))
+        let ways = RoundTripTable::read(text)
+            .and_then(|read| read.value.one_way_delays(&["east_us".into(), "west".into()]))?;
+        Ok((ways.delays.iter().map(|(.., span)| span.0 / 1_000).collect(), ways.notices.join("\n")))
     }
 
     #[test]
@@ -410,7 +422,7 @@ mod tests {
 
     #[test]
     fn what_is_wrong_or_missing_names_line_and_column() {
-        let wrong = |from: &str, to: &str| read(&TABLE.replace(from, to)).expect_err(to).text("");
+        let wrong = |from: &str, to: &str| read(&TABLE.replace(from, to)).expect_err(to).render("");
         assert_eq!(wrong("79", "-79"), ":3: east_us: must not be negative (got \"-79\")");
         assert_eq!(wrong("0.3", "0.3,7"), ":3: 4 cells, but line 1 has 3; a cell with a comma needs quotes");
         assert_eq!(wrong("west,79", "east_us,79"), ":3: a second row of \"east_us\"");

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use super::heading::Heading;
-use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
+use super::sheet::{QuantityColumn, Sheet, is_missing, is_numeric, no_rows_error};
 use super::table::TableLine;
 use super::{FileErrors, Parsed, histogram_log};
 use crate::input_error::InputError;
 use crate::kernel::shared_samples::SharedSamples;
-use crate::quantity::{Context, Dimension, Refusal, Unit};
+use crate::quantity::{Dimension, ParseContext, ParsedUnit, QuantityError};
 use crate::text::excerpt;
 
 /// Names of columns that say when a sample was taken, or number the rows.
@@ -26,31 +26,31 @@ const METRIC_COLUMNS: [&str; 11] =
 
 /// Samples in nanoseconds or bytes.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Values {
+pub struct SampleSet {
     pub amounts: Vec<u64>,
     /// The weight of each value; empty if every value counts once.
-    pub repeats: Vec<u32>,
+    pub weights: Vec<u32>,
     /// The sorted samples, computed once and shared by all clones.
     shared: Arc<OnceLock<Option<Arc<SharedSamples>>>>,
 }
 
-impl Values {
+impl SampleSet {
     /// Sorts the samples once, so that all runs can share them.
-    pub fn share(&self) {
+    pub fn init_shared(&self) {
         self.shared.get_or_init(|| SharedSamples::new(self.expanded()));
     }
 
-    /// The sorted samples, if [`Values::share`] has been called.
+    /// The sorted samples, if [`SampleSet::init_shared`] has been called.
     pub fn shared(&self) -> Option<&Arc<SharedSamples>> {
         self.shared.get()?.as_ref()
     }
 
     /// All samples, each repeated according to its weight.
     pub fn expanded(&self) -> Vec<u64> {
-        if self.repeats.is_empty() {
+        if self.weights.is_empty() {
             return self.amounts.clone();
         }
-        let repeats = self.repeats.iter().copied().chain(std::iter::repeat(1));
+        let repeats = self.weights.iter().copied().chain(std::iter::repeat(1));
         self.amounts
             .iter()
             .zip(repeats)
@@ -61,28 +61,29 @@ impl Values {
 
 /// The samples of a file.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Samples {
+pub struct SampleFile {
     /// The samples by log tag or column name. The key is empty if the file has neither.
-    pub tagged: BTreeMap<String, Values>,
+    pub sets: BTreeMap<String, SampleSet>,
     /// Whether the file is an HdrHistogram log, which does not state its unit.
-    pub is_log: bool,
+    pub is_histogram_log: bool,
     /// Whether the log looks like one of YCSB, which records microseconds.
-    pub is_of_ycsb: bool,
+    pub is_ycsb: bool,
 }
 
-impl Samples {
+impl SampleFile {
     /// Reads a log or a table.
-    pub fn read(text: &str, dimension: Dimension) -> Result<Parsed<Samples>, FileErrors> {
+    pub fn read(text: &str, dimension: Dimension) -> Result<Parsed<SampleFile>, FileErrors> {
         if histogram_log::is_log(text) {
             return Ok(Parsed { value: histogram_log::read(text)?, notices: Vec::new() });
         }
-        let mut sheet = Sheet::of_numbers(text, 1)?;
+        let mut sheet = Sheet::parse_numeric(text, 1)?;
         sheet.skip_summaries();
-        let first = sheet.rows().find(|row| row.cells.iter().any(|cell| !is_missing(cell))).ok_or_else(no_rows)?;
+        let first =
+            sheet.rows().find(|row| row.cells.iter().any(|cell| !is_missing(cell))).ok_or_else(no_rows_error)?;
         let numbers = value_columns(&mut sheet, &first, dimension)?;
-        let mixed = mixed_metrics(&sheet, numbers[0], &numbers, &|_| true);
+        let mixed = mixed_metrics_warning(&sheet, numbers[0], &numbers, &|_| true);
         sheet.notices.extend(mixed.map(|reason| format!("all rows are samples, but {reason}")));
-        let mark = sheet.mark(&numbers);
+        let mark = sheet.detect_decimal_mark(&numbers);
         let mut columns = Vec::new();
         for number in numbers {
             let mut column = sheet.column(number, dimension, mark)?;
@@ -90,35 +91,36 @@ impl Samples {
             columns.push(column);
         }
         let width = if sheet.headings.is_empty() { first.width() } else { sheet.headings.len() };
-        let value = Samples { tagged: read_columns(&mut sheet, &columns, width)?, ..Samples::default() };
+        let value = SampleFile { sets: read_columns(&mut sheet, &columns, width)?, ..SampleFile::default() };
         Ok(Parsed { value, notices: sheet.notices })
     }
 
     /// The samples with this tag. Without a tag, the file must have exactly one set of samples.
-    pub fn by_tag(&self, tag: Option<&str>) -> Result<&Values, InputError> {
+    pub fn by_tag(&self, tag: Option<&str>) -> Result<&SampleSet, InputError> {
         const SHOWN: usize = 20;
-        if let Some(values) = tag.and_then(|tag| self.tagged.get(tag)) {
+        if let Some(values) = tag.and_then(|tag| self.sets.get(tag)) {
             return Ok(values);
         }
         // For compatibility, the empty tag selects the only column of a table.
         if tag.is_none_or(str::is_empty)
-            && self.tagged.len() == 1
-            && let Some(only) = self.tagged.values().next()
+            && self.sets.len() == 1
+            && let Some(only) = self.sets.values().next()
         {
             return Ok(only);
         }
 
-        let tags: Vec<String> = self.tagged.keys().take(SHOWN).map(|tag| excerpt(tag)).collect();
-        let more = if self.tagged.len() > SHOWN { ", …" } else { "" };
-        let kind = if self.is_log { "tags" } else { "columns" };
+        let tags: Vec<String> = self.sets.keys().take(SHOWN).map(|tag| excerpt(tag)).collect();
+        let more = if self.sets.len() > SHOWN { ", …" } else { "" };
+        let kind = if self.is_histogram_log { "tags" } else { "columns" };
         Err(InputError::new(format!("`tag` must be one of its {kind}: {}{more}", tags.join(", "))))
     }
 
     /// A notice if the values of a log are too small to be durations in nanoseconds.
-    pub fn unit_warning(&self, values: &Values) -> Option<String> {
-        let median = self.is_log.then(|| values.expanded()).and_then(|all| all.get(all.len() / 2).copied())?;
+    pub fn unit_warning(&self, values: &SampleSet) -> Option<String> {
+        let median =
+            self.is_histogram_log.then(|| values.expanded()).and_then(|all| all.get(all.len() / 2).copied())?;
         let (unit, factor) = match median {
-            _ if self.is_of_ycsb => ("microseconds, as YCSB records them", 1_000),
+            _ if self.is_ycsb => ("microseconds, as YCSB records them", 1_000),
             ..50 => ("milliseconds", 1_000_000),
             50..100_000 => ("microseconds", 1_000),
             _ => return None,
@@ -132,11 +134,13 @@ impl Samples {
 
 fn read_columns(
     sheet: &mut Sheet<'_>,
-    columns: &[Column],
+    columns: &[QuantityColumn],
     width: usize,
-) -> Result<BTreeMap<String, Values>, FileErrors> {
-    let name = |column: &Column| sheet.headings.get(column.number).map_or("", |heading| &heading.text).to_string();
-    let mut by_column: Vec<(String, Values)> = columns.iter().map(|column| (name(column), Values::default())).collect();
+) -> Result<BTreeMap<String, SampleSet>, FileErrors> {
+    let name =
+        |column: &QuantityColumn| sheet.headings.get(column.index).map_or("", |heading| &heading.text).to_string();
+    let mut by_column: Vec<(String, SampleSet)> =
+        columns.iter().map(|column| (name(column), SampleSet::default())).collect();
     let mut errors = FileErrors::default();
     let mut missing = 0;
     for row in sheet.rows() {
@@ -145,7 +149,7 @@ fn read_columns(
             continue;
         }
         for (column, (name, values)) in columns.iter().zip(&mut by_column) {
-            match column.amount(&row) {
+            match column.parse_amount(&row) {
                 Ok(Some(amount)) => values.amounts.push(amount),
                 Ok(None) => missing += 1,
                 Err(error) => errors.add(row.line, error.field(if width > 1 { name.as_str() } else { "value" })),
@@ -156,9 +160,9 @@ fn read_columns(
         sheet.notices.push(format!("cells without a value are skipped ({missing})"));
     }
     by_column.retain(|(_, values)| !values.amounts.is_empty());
-    errors
-        .or(by_column)
-        .and_then(|by_column| if by_column.is_empty() { Err(no_rows()) } else { Ok(by_column.into_iter().collect()) })
+    errors.into_result(by_column).and_then(|by_column| {
+        if by_column.is_empty() { Err(no_rows_error()) } else { Ok(by_column.into_iter().collect()) }
+    })
 }
 
 /// The columns that may have the samples. If there are several, the scenario chooses one by its `tag`.
@@ -170,7 +174,7 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimens
     if used.len() == 1 || sheet.headings.len() == 1 {
         return Ok(used[..1].to_vec());
     }
-    let refuse = |reason: String| Err(FileErrors::of_line(sheet.line, reason));
+    let refuse = |reason: String| Err(FileErrors::for_line(sheet.line, reason));
     if sheet.headings.is_empty() {
         return refuse(format!(
             "{} columns, or decimal commas, without a header; add a first line that names each column, such as `value`",
@@ -181,7 +185,7 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimens
         let column = excerpt(&weight.text);
         return refuse(format!("with the column {column}, rows are not single samples; remove it, or use `quantiles`"));
     }
-    let chosen = likely_columns(&sheet.headings, first, dimension);
+    let chosen = likely_value_columns(&sheet.headings, first, dimension);
     match chosen[..] {
         [] => {
             return refuse(
@@ -205,7 +209,7 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimens
 }
 
 /// Says so if the rows that count have `values` of several metrics. The columns in `used` have another known meaning.
-pub(super) fn mixed_metrics(
+pub(super) fn mixed_metrics_warning(
     sheet: &Sheet<'_>,
     values: usize,
     used: &[usize],
@@ -239,14 +243,15 @@ pub(super) fn mixed_metrics(
 }
 
 /// The columns that look most like measurements, by their names and units.
-pub fn likely_columns(headings: &[Heading], first: &TableLine<'_>, dimension: Dimension) -> Vec<usize> {
+pub fn likely_value_columns(headings: &[Heading], first: &TableLine<'_>, dimension: Dimension) -> Vec<usize> {
     let rank = |(heading, at): (&Heading, usize)| {
         let cell = first.cell(at);
-        let in_cell = dimension.read(cell, Context::default());
-        let has_own_unit = cell.contains(char::is_alphabetic) && matches!(in_cell, Ok(_) | Err(Refusal::Ambiguous(_)));
-        let has_unit = heading.unit_of(dimension) != Unit::Unknown || has_own_unit;
+        let in_cell = dimension.parse(cell, ParseContext::default());
+        let has_own_unit =
+            cell.contains(char::is_alphabetic) && matches!(in_cell, Ok(_) | Err(QuantityError::Ambiguous(_)));
+        let has_unit = heading.parse_unit(dimension) != ParsedUnit::Unknown || has_own_unit;
         let is_position = INDEX_COLUMNS.contains(&&*heading.name) && !heading.is_bare_unit();
-        let is_named = heading.is_named_for(dimension);
+        let is_named = heading.suggests_dimension(dimension);
         let is_number = is_numeric(cell) || has_unit || is_missing(cell) && is_named;
         // A column with a matching name but no unit is chosen and then fails. That is better than silently reading the
         // timestamps next to it.
@@ -267,7 +272,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<(Vec<u64>, Vec<String>), FileErrors> {
-        let read = Samples::read(text, Dimension::Time)?;
+        let read = SampleFile::read(text, Dimension::Time)?;
         Ok((read.value.by_tag(None)?.expanded(), read.notices))
     }
 
@@ -321,7 +326,7 @@ mod tests {
             ("host,latency_us\na,inf\nb,5\n", ":2: latency_us: not a number"),
             ("value\n", ": the file has no rows of data"),
         ] {
-            let said = read(text).expect_err(text).text("");
+            let said = read(text).expect_err(text).render("");
             assert!(said.starts_with(cause), "{text}: {said}");
         }
     }

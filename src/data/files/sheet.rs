@@ -6,8 +6,8 @@ use super::heading::{Heading, is_unit};
 use super::table::{Separator, Table, TableLine};
 use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::measure::wording::counted;
-use crate::quantity::{Context, DecimalMark, Dimension, Numeral, Refusal, Unit, ascii};
+use crate::measure::wording::pluralize;
+use crate::quantity::{DecimalMark, Dimension, Numeral, ParseContext, ParsedUnit, QuantityError, normalize_ascii};
 use crate::text::excerpt;
 
 /// The number of leading rows that are searched for the header.
@@ -49,23 +49,23 @@ pub struct Sheet<'a> {
 
 /// A column of quantities.
 #[derive(Clone, Copy)]
-pub struct Column {
-    pub number: usize,
+pub struct QuantityColumn {
+    pub index: usize,
     pub dimension: Dimension,
-    pub context: Context,
+    pub context: ParseContext,
 }
 
 impl<'a> Sheet<'a> {
     /// Opens a table by its column names. `score` counts the expected names in a row, and the first row with the best
     /// score is the header.
-    pub fn with_names(text: &'a str, score: impl Fn(&[Heading]) -> usize) -> Result<Sheet<'a>, FileErrors> {
+    pub fn parse_with_header(text: &'a str, score: impl Fn(&[Heading]) -> usize) -> Result<Sheet<'a>, FileErrors> {
         let mut best: Option<((usize, bool), TableLine<'a>)> = None;
         let tables = Table::candidates(text)?;
         for (table, row) in
             tables.iter().flat_map(|table| table.rows().take(SEARCHED_ROWS).map(move |row| (table, row)))
         {
             let is_comment = row.is_comment();
-            let row = if is_comment { row.uncommented() } else { row };
+            let row = if is_comment { row.strip_comment_marker() } else { row };
             if row.cells.len() > 1 || best.is_none() && table.separator == Separator::None {
                 let rank = (score(&headings(&row)), !is_comment);
                 if best.as_ref().is_none_or(|(best, _)| rank > *best) {
@@ -73,14 +73,15 @@ impl<'a> Sheet<'a> {
                 }
             }
         }
-        let (_, header) = best.ok_or_else(no_rows)?;
-        let table = tables.into_iter().find(|table| table.separator == header.onward.separator).ok_or_else(no_rows)?;
+        let (_, header) = best.ok_or_else(no_rows_error)?;
+        let table =
+            tables.into_iter().find(|table| table.separator == header.remaining.separator).ok_or_else(no_rows_error)?;
         Ok(Sheet::below(table, header))
     }
 
     /// Opens a table of numbers with at least `least_columns` columns. The header, if any, is the row of words above
     /// the data that has the most cells.
-    pub fn of_numbers(text: &'a str, least_columns: usize) -> Result<Sheet<'a>, FileErrors> {
+    pub fn parse_numeric(text: &'a str, least_columns: usize) -> Result<Sheet<'a>, FileErrors> {
         let tables = Table::candidates(text)?;
         let layouts = || tables.iter().filter_map(|table| Layout::find(*table));
         let is_wide = |layout: &Layout<'_>| layout.first.cells.len() >= least_columns;
@@ -91,7 +92,7 @@ impl<'a> Sheet<'a> {
         // No cell looks like a number. Assuming the usual layout gives errors that name the offending cells.
         let first_rows = tables.iter().filter_map(|table| Some((*table, table.rows().find(|row| !row.is_comment())?)));
         let usable = first_rows.filter(|(table, _)| table.separator != Separator::Spaces);
-        let (table, header) = usable.max_by_key(|(_, row)| row.cells.len()).ok_or_else(no_rows)?;
+        let (table, header) = usable.max_by_key(|(_, row)| row.cells.len()).ok_or_else(no_rows_error)?;
         Ok(if header.cells.iter().any(|cell| is_numeric(cell)) {
             Sheet::bare(table, header)
         } else {
@@ -100,7 +101,11 @@ impl<'a> Sheet<'a> {
     }
 
     /// A table without a header, in a format whose columns are known. `None` unless its first row is one of that format.
-    pub fn of_format(text: &'a str, names: &[&str], is_row: impl Fn(&TableLine<'_>) -> bool) -> Option<Sheet<'a>> {
+    pub fn parse_headerless(
+        text: &'a str,
+        names: &[&str],
+        is_row: impl Fn(&TableLine<'_>) -> bool,
+    ) -> Option<Sheet<'a>> {
         let first = |table: Table<'a>| Some((table, table.rows().find(|row| !row.is_comment())?));
         let mut firsts = Table::candidates(text).ok()?.into_iter().filter_map(first);
         let (table, first) =
@@ -117,12 +122,12 @@ impl<'a> Sheet<'a> {
             Some(last) => format!("lines {} to {} are skipped as titles", title.line, last.line),
         });
         let notices = notice.into_iter().collect();
-        Sheet { headings: Vec::new(), line: first.line, notices, header: None, preamble, body: first.onward }
+        Sheet { headings: Vec::new(), line: first.line, notices, header: None, preamble, body: first.remaining }
     }
 
     fn below(table: Table<'a>, header: TableLine<'a>) -> Sheet<'a> {
         let mut headings = headings(&header);
-        let mut body = header.onward.below_first_line();
+        let mut body = header.remaining.skip_first_line();
         if let Some(units) = body.rows().next().filter(is_row_of_units) {
             headings.resize(headings.len().max(units.width()), Heading::default());
             for (heading, cell) in headings.iter_mut().zip(&units.cells) {
@@ -131,19 +136,19 @@ impl<'a> Sheet<'a> {
                     .filter(|unit| is_unit(unit))
                     .or(heading.unit.take());
             }
-            body = units.onward.below_first_line();
+            body = units.remaining.skip_first_line();
         }
         Sheet { headings, body, header: Some(header.clone()), ..Sheet::bare(table, header) }
     }
 
     /// Whether cells are separated by runs of spaces, so that an empty cell leaves no trace.
-    pub fn is_aligned(&self) -> bool {
+    pub fn is_space_separated(&self) -> bool {
         self.body.separator == Separator::Spaces
     }
 
     /// Leaves out totals and averages below the data.
     pub fn skip_summaries(&mut self) {
-        let labels = self.body.cut_footer(|row| is_summary(row.cell(0)));
+        let labels = self.body.strip_footer(|row| is_summary(row.cell(0)));
         if let Some(label) = labels.first() {
             self.notices.push(format!("the rows from {} on are skipped as summaries", excerpt(label)));
         }
@@ -161,7 +166,7 @@ impl<'a> Sheet<'a> {
 
     /// Refuses a row that is damaged, or whose cells may be in the wrong columns.
     pub fn check_width(&self, row: &TableLine<'_>, least: usize, most: usize) -> Result<(), InputError> {
-        if let Some(flaw) = &row.flaw {
+        if let Some(flaw) = &row.error {
             return Err(flaw.clone());
         }
         if row.cells.len() >= least && row.width() <= most {
@@ -169,19 +174,19 @@ impl<'a> Sheet<'a> {
         }
         let has_commas = row.width() > most && self.body.separator == Separator::Character(',');
         let count = if row.width() > most { row.width() } else { row.cells.len() };
-        let cells = counted(count, "cell");
+        let cells = pluralize(count, "cell");
         let error = InputError::new(format!("{cells}, but line {} has {most}", self.line));
         Err(if has_commas { error.hint("a cell with a comma needs quotes") } else { error })
     }
 
     /// The decimal mark of the numbers in these columns.
-    pub fn mark(&mut self, columns: &[usize]) -> DecimalMark {
+    pub fn detect_decimal_mark(&mut self, columns: &[usize]) -> DecimalMark {
         let mut mark = DecimalMark::Unknown;
         let mut if_point = None;
         let mut if_comma = None;
         // In most files nothing can contradict the first decimal point, which saves a pass over their rows.
         let is_plain = !self.body.may_have_commas_or_groups();
-        if is_plain && !self.body.has_points() {
+        if is_plain && !self.body.contains_period() {
             return mark;
         }
         for row in self.rows() {
@@ -189,17 +194,19 @@ impl<'a> Sheet<'a> {
                 break;
             }
             for cell in columns.iter().map(|column| row.cell(*column)).filter(|cell| cell.contains(['.', ','])) {
-                let plain = ascii(cell);
-                let Some((numeral, _)) = Numeral::split(&plain).filter(|(_, rest)| rest.is_empty() || is_unit(rest))
+                let plain = normalize_ascii(cell);
+                let Some((numeral, _)) =
+                    Numeral::parse_prefix(&plain).filter(|(_, rest)| rest.is_empty() || is_unit(rest))
                 else {
                     continue;
                 };
-                mark = mark.and(numeral.mark());
-                let is_unseparated = self.body.separator == Separator::None && numeral.mark() == DecimalMark::Comma;
-                if if_comma.is_none() && (numeral.depends_on(DecimalMark::Comma) || is_unseparated) {
+                mark = mark.merge(numeral.decimal_mark());
+                let is_unseparated =
+                    self.body.separator == Separator::None && numeral.decimal_mark() == DecimalMark::Comma;
+                if if_comma.is_none() && (numeral.depends_on_mark(DecimalMark::Comma) || is_unseparated) {
                     if_comma = Some(excerpt(cell));
                 }
-                if if_point.is_none() && numeral.depends_on(DecimalMark::Point) {
+                if if_point.is_none() && numeral.depends_on_mark(DecimalMark::Point) {
                     if_point = Some(excerpt(cell));
                 }
             }
@@ -216,49 +223,58 @@ impl<'a> Sheet<'a> {
     }
 
     /// A column whose bare numbers have the unit of its heading.
-    pub fn column(&mut self, number: usize, dimension: Dimension, mark: DecimalMark) -> Result<Column, FileErrors> {
-        let unit = self.headings.get(number).map(|heading| heading.factor(dimension, &mut self.notices));
+    pub fn column(
+        &mut self,
+        number: usize,
+        dimension: Dimension,
+        mark: DecimalMark,
+    ) -> Result<QuantityColumn, FileErrors> {
+        let unit = self.headings.get(number).map(|heading| heading.unit_factor(dimension, &mut self.notices));
         let unit = unit.transpose().map_err(|error| error.on_line(self.line))?.flatten();
-        Ok(Column { number, dimension, context: Context { mark, unit, is_measured: true } })
+        Ok(QuantityColumn {
+            index: number,
+            dimension,
+            context: ParseContext { decimal_mark: mark, default_unit: unit, is_measured: true },
+        })
     }
 
     /// Gives a column without a unit the one that a title or comment states.
-    pub fn inherit_unit(&mut self, column: &mut Column) {
-        if column.context.unit.is_some() {
+    pub fn inherit_unit(&mut self, column: &mut QuantityColumn) {
+        if column.context.default_unit.is_some() {
             return;
         }
         let cells = self.preamble.iter().rev().flat_map(|row| row.cells.iter().map(move |cell| (row.line, cell)));
-        for (line, heading) in cells.map(|(line, cell)| (line, Heading::of_prose(cell))) {
-            if let (Unit::Known(factor), Some(word)) = (heading.unit_of(column.dimension), heading.unit) {
-                column.context.unit = Some(factor);
+        for (line, heading) in cells.map(|(line, cell)| (line, Heading::from_prose(cell))) {
+            if let (ParsedUnit::Known(factor), Some(word)) = (heading.parse_unit(column.dimension), heading.unit) {
+                column.context.default_unit = Some(factor);
                 return self.notices.push(format!("the unit {word:?} is taken from line {line}"));
             }
         }
     }
 }
 
-impl Column {
+impl QuantityColumn {
     /// Whole nanoseconds or bytes, rounded down; `None` if the value is missing.
-    pub fn amount(&self, row: &TableLine<'_>) -> Result<Option<u64>, InputError> {
-        let cell = row.cell(self.number);
+    pub fn parse_amount(&self, row: &TableLine<'_>) -> Result<Option<u64>, InputError> {
+        let cell = row.cell(self.index);
         if cell.is_empty() {
             return Ok(None);
         }
         if let Some(amount) = self.plain_amount(cell) {
             return Ok(Some(amount));
         }
-        match self.dimension.read(cell, self.context).map(|amount| u64::try_from(amount.floor())) {
+        match self.dimension.parse(cell, self.context).map(|amount| u64::try_from(amount.floor())) {
             Ok(Ok(amount)) if amount <= Span::MAX.0 => Ok(Some(amount)),
             Ok(_) => Err(InputError::new("too large").got(excerpt(cell))),
             Err(_) if is_missing(cell) => Ok(None),
-            Err(refusal) => Err(self.error(&refusal, cell)),
+            Err(refusal) => Err(self.cell_error(&refusal, cell)),
         }
     }
 
     /// The amount of the usual cell, a few digits with at most one point, without the grammar of quantities.
     fn plain_amount(&self, cell: &str) -> Option<u64> {
-        let unit = u64::try_from(self.context.unit.filter(|unit| unit.scale == 0)?.digits).ok()?;
-        let is_point_decimal = matches!(self.context.mark, DecimalMark::Point | DecimalMark::Unknown);
+        let unit = u64::try_from(self.context.default_unit.filter(|unit| unit.scale == 0)?.digits).ok()?;
+        let is_point_decimal = matches!(self.context.decimal_mark, DecimalMark::Point | DecimalMark::Unknown);
         let mut digits = 0_u64;
         let mut decimals = None;
         for (at, byte) in cell.bytes().enumerate() {
@@ -273,19 +289,19 @@ impl Column {
     }
 
     /// The cell's amount in whole nanoseconds or bytes. A missing value is an error.
-    pub fn required(&self, row: &TableLine<'_>) -> Result<u64, InputError> {
-        self.amount(row)?.ok_or_else(|| InputError::new("is missing"))
+    pub fn parse_required_amount(&self, row: &TableLine<'_>) -> Result<u64, InputError> {
+        self.parse_amount(row)?.ok_or_else(|| InputError::new("is missing"))
     }
 
     /// Why a cell is refused.
-    pub fn error(&self, refusal: &Refusal, cell: &str) -> InputError {
+    pub fn cell_error(&self, refusal: &QuantityError, cell: &str) -> InputError {
         let unit = if self.dimension == Dimension::Time { "ms" } else { "bytes" };
         match refusal {
-            Refusal::NoUnit => InputError::new(format!("{} has no unit", excerpt(cell)))
+            QuantityError::MissingUnit => InputError::new(format!("{} has no unit", excerpt(cell)))
                 .hint(format!("give it one, or end the name of its column in one, such as `_{unit}`")),
-            Refusal::NotANumber => InputError::new("not a number").got(excerpt(cell)),
-            Refusal::Negative => InputError::new("must not be negative").got(excerpt(cell)),
-            _ => self.dimension.error(refusal, cell),
+            QuantityError::NotANumber => InputError::new("not a number").got(excerpt(cell)),
+            QuantityError::Negative => InputError::new("must not be negative").got(excerpt(cell)),
+            _ => self.dimension.to_input_error(refusal, cell),
         }
     }
 }
@@ -336,7 +352,7 @@ impl<'a> Layout<'a> {
             Separator::None => true,
             Separator::Character(_) => cells.len() > 1 && !is_padding && agrees(|header, _| header > 1),
             Separator::Spaces => {
-                let has_loose_unit = cells.iter().skip(1).any(|cell| is_unit(&ascii(cell)));
+                let has_loose_unit = cells.iter().skip(1).any(|cell| is_unit(&normalize_ascii(cell)));
                 cells.len() > 1 && !has_loose_unit && (least_columns > 1 || agrees(|header, data| header == data))
             }
         }
@@ -344,7 +360,7 @@ impl<'a> Layout<'a> {
 
     /// The last comment line with `width` cells, preferably one that names a unit.
     fn commented_header(&self, width: usize) -> Option<TableLine<'a>> {
-        let comments = self.above.iter().filter(|row| row.is_comment()).map(TableLine::uncommented);
+        let comments = self.above.iter().filter(|row| row.is_comment()).map(TableLine::strip_comment_marker);
         let is_named = |row: &TableLine<'_>| {
             row.cells.iter().all(|cell| !cell.contains(|c: char| c.is_ascii_digit()) || !cell.contains(' '))
         };
@@ -358,7 +374,7 @@ impl<'a> Layout<'a> {
     fn into_sheet(self, least_columns: usize) -> Sheet<'a> {
         // A data row with a word in place of its number has as many cells as the header, so the cell count alone cannot
         // identify the header.
-        let is_header = |row: &TableLine<'_>| headings(row).iter().any(Heading::names_a_quantity);
+        let is_header = |row: &TableLine<'_>| headings(row).iter().any(Heading::is_quantity);
         let titled =
             self.above.iter().filter(|row| !row.is_comment() && row.cells.len() >= least_columns && filled(row) > 0);
         let header = titled.max_by_key(|row| (!is_row_of_units(row), filled(row), is_header(row))).cloned();
@@ -375,8 +391,8 @@ impl<'a> Layout<'a> {
     }
 }
 
-pub fn no_rows() -> FileErrors {
-    FileErrors::of_file("the file has no rows of data")
+pub fn no_rows_error() -> FileErrors {
+    FileErrors::for_file("the file has no rows of data")
 }
 
 fn headings(row: &TableLine<'_>) -> Vec<Heading> {
@@ -400,9 +416,9 @@ pub fn is_summary(label: &str) -> bool {
 /// Whether a cell is meant as a number. A number with a misspelled unit counts, or its row would be skipped as a title.
 pub fn is_numeric(cell: &str) -> bool {
     let is_short = |rest: &str| rest.len() <= 4 && !rest.contains(|c: char| c.is_ascii_digit());
-    let cell = ascii(cell);
-    Numeral::split(&cell).is_some_and(|(_, rest)| {
-        is_short(rest) || is_unit(rest) || Dimension::Time.read(&cell, Context::default()).is_ok()
+    let cell = normalize_ascii(cell);
+    Numeral::parse_prefix(&cell).is_some_and(|(_, rest)| {
+        is_short(rest) || is_unit(rest) || Dimension::Time.parse(&cell, ParseContext::default()).is_ok()
     })
 }
 
@@ -423,10 +439,10 @@ mod tests {
         #[test]
         fn the_fast_path_agrees_with_full_parsing(cell in "[0-9.]{1,4}\\.?[0-9]{0,4}|[0-9.]{15,22}", power in -1..10) {
             for mark in [DecimalMark::Unknown, DecimalMark::Point, DecimalMark::Comma, DecimalMark::Mixed] {
-                let context = Context { mark, unit: Some(Decimal::whole(1).shifted(power)), is_measured: true };
-                let column = Column { number: 0, dimension: Dimension::Time, context };
+                let context = ParseContext { decimal_mark: mark, default_unit: Some(Decimal::whole(1).shifted(power)), is_measured: true };
+                let column = QuantityColumn { index: 0, dimension: Dimension::Time, context };
                 if let Some(amount) = column.plain_amount(&cell) {
-                    prop_assert_eq!(Dimension::Time.read(&cell, context).map(Decimal::floor), Ok(amount.into()));
+                    prop_assert_eq!(Dimension::Time.parse(&cell, context).map(Decimal::floor), Ok(amount.into()));
                 }
             }
         }
@@ -436,7 +452,11 @@ mod tests {
     fn a_later_row_may_contradict_the_first_decimal_point() {
         for last in ["\"2,5\"", "1.000.000", "1.00.000"] {
             let text = format!("host,ms\na,0.5\nb,0.7\nc,{last}\n");
-            assert_eq!(Sheet::of_numbers(&text, 1).expect("a table").mark(&[1]), DecimalMark::Mixed, "{last}");
+            assert_eq!(
+                Sheet::parse_numeric(&text, 1).expect("a table").detect_decimal_mark(&[1]),
+                DecimalMark::Mixed,
+                "{last}"
+            );
         }
     }
 }

@@ -39,10 +39,10 @@ pub struct TableLine<'a> {
     /// Without quotes and surrounding spaces.
     pub cells: Vec<Cow<'a, str>>,
     /// An error in splitting the line, which makes its cells unreliable.
-    pub flaw: Option<InputError>,
+    pub error: Option<InputError>,
     text: &'a str,
     /// The table from this row on.
-    pub onward: Table<'a>,
+    pub remaining: Table<'a>,
 }
 
 impl<'a> Table<'a> {
@@ -71,11 +71,11 @@ impl<'a> Table<'a> {
         let is_rule = |cell: &str| cell.bytes().all(|byte| matches!(byte, b'-' | b'=' | b':' | b'+' | b' '));
         rows.filter(move |row| {
             let is_drawn = row.cells.iter().all(|cell| is_rule(cell)) && row.cells.iter().any(|cell| cell.len() > 2);
-            (row.width() > 0 || row.flaw.is_some()) && !is_drawn && !row.text.starts_with("```")
+            (row.width() > 0 || row.error.is_some()) && !is_drawn && !row.text.starts_with("```")
         })
     }
 
-    pub(super) fn has_points(self) -> bool {
+    pub(super) fn contains_period(self) -> bool {
         self.text.contains('.')
     }
 
@@ -90,13 +90,13 @@ impl<'a> Table<'a> {
     }
 
     /// The table without its first line.
-    pub fn below_first_line(self) -> Table<'a> {
+    pub fn skip_first_line(self) -> Table<'a> {
         let text = self.text.split_once('\n').map_or("", |(_, rest)| rest);
         Table { text, first_line: self.first_line + 1, ..self }
     }
 
     /// Splits off the rows at the end for which `is_footer` holds, and returns their first cells.
-    pub fn cut_footer(&mut self, is_footer: impl Fn(&TableLine<'_>) -> bool) -> Vec<String> {
+    pub fn strip_footer(&mut self, is_footer: impl Fn(&TableLine<'_>) -> bool) -> Vec<String> {
         let mut labels = Vec::new();
         for line in self.text.split_inclusive('\n').rev() {
             match (Table { text: line, ..*self }).rows().next() {
@@ -113,7 +113,7 @@ impl<'a> Table<'a> {
 
 impl<'a> TableLine<'a> {
     fn new(text: &'a str, onward: Table<'a>) -> TableLine<'a> {
-        let mut row = TableLine { line: onward.first_line, cells: Vec::new(), flaw: None, text, onward };
+        let mut row = TableLine { line: onward.first_line, cells: Vec::new(), error: None, text, remaining: onward };
         if let Some(cells) = bare_cells(text, onward.separator) {
             return TableLine { cells, ..row };
         }
@@ -126,7 +126,7 @@ impl<'a> TableLine<'a> {
         });
         while let Some(text) = rest {
             if row.cells.len() == MAX_COLUMNS {
-                row.flaw = Some(InputError::over_limit(MAX_COLUMNS, "columns"));
+                row.error = Some(InputError::over_limit(MAX_COLUMNS, "columns"));
                 break;
             }
             rest = row.push_cell(text);
@@ -136,12 +136,12 @@ impl<'a> TableLine<'a> {
 
     /// Takes the first cell of a text, and returns what follows its separator.
     fn push_cell(&mut self, text: &'a str) -> Option<&'a str> {
-        let separator = self.onward.separator;
+        let separator = self.remaining.separator;
         let text = text.trim_start_matches(|c: char| c.is_whitespace() && separator != Separator::Character(c));
         let (quoted, text) = match text.strip_prefix('"') {
             Some(inner) => {
                 let end = closing_quote(inner).unwrap_or_else(|| {
-                    self.flaw = Some(InputError::new("a quote is not closed, or there is a line break in quotes"));
+                    self.error = Some(InputError::new("a quote is not closed, or there is a line break in quotes"));
                     inner.len()
                 });
                 (Some(&inner[..end]), inner.get(end + 1..).unwrap_or(""))
@@ -181,8 +181,8 @@ impl<'a> TableLine<'a> {
     }
 
     /// The cells of a comment after its marker, where NumPy writes the header.
-    pub fn uncommented(&self) -> TableLine<'a> {
-        TableLine::new(self.text.trim_start().trim_start_matches(['#', '/']), self.onward)
+    pub fn strip_comment_marker(&self) -> TableLine<'a> {
+        TableLine::new(self.text.trim_start().trim_start_matches(['#', '/']), self.remaining)
     }
 }
 
@@ -238,6 +238,6 @@ mod tests {
     #[test]
     fn an_open_quote_spoils_only_its_own_row() {
         let table = Table { text: "1,\"x\n2,z\n", first_line: 1, separator: Separator::Character(',') };
-        assert_eq!(table.rows().map(|row| row.flaw.is_some()).collect::<Vec<_>>(), [true, false]);
+        assert_eq!(table.rows().map(|row| row.error.is_some()).collect::<Vec<_>>(), [true, false]);
     }
 }

@@ -2,20 +2,20 @@
 
 use std::sync::Arc;
 
-use super::cells::key_of;
+use super::cells::decode_key_cell;
 use super::dates::{self, DateOrder};
 use super::heading::Heading;
-use super::sheet::{Column, Sheet, is_missing, no_rows};
+use super::sheet::{QuantityColumn, Sheet, is_missing, no_rows_error};
 use super::table::{MAX_LINES, TableLine};
-use super::trace_variants::Times;
+use super::trace_variants::TraceTiming;
 use super::{FileErrors, Parsed, seconds};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
 use crate::kernel::map::Map;
 use crate::kernel::time::Span;
-use crate::quantity::{self, DecimalMark, Dimension, Refusal, Unit, ascii};
-use crate::suggestions::nearest_or_all;
-use crate::text::{excerpt, printable};
+use crate::quantity::{self, DecimalMark, Dimension, ParsedUnit, QuantityError, normalize_ascii};
+use crate::suggestions::spelling_hint;
+use crate::text::{escape_control_chars, excerpt};
 use crate::version::VALUE_BYTES_MAX;
 use crate::workload::config::{OperationKind, TraceRow};
 
@@ -30,11 +30,11 @@ pub struct Trace {
     /// The number of distinct clients; `None` without a column `client`.
     pub clients: Option<u32>,
     /// Whether the times seem to be truncated to seconds.
-    pub is_in_whole_seconds: bool,
+    pub has_truncated_times: bool,
     /// Without a column of times, all rows are at zero.
     pub has_times: bool,
     /// Cached copies of the rows, with the timings that client groups have asked for.
-    pub(super) variants: Vec<(Times, Arc<Vec<TraceRow>>)>,
+    pub(super) retimed_rows: Vec<(TraceTiming, Arc<Vec<TraceRow>>)>,
 }
 
 /// The accepted names of each column. Later names count only if the first is absent. Only `op` and `key` are required.
@@ -103,11 +103,11 @@ const UNIX_TIMES: std::ops::Range<u128> = 1_262_304_000..2_208_988_800;
 struct Reader {
     /// The file's name of each column, for errors.
     names: Vec<String>,
-    at: Option<Column>,
+    at: Option<QuantityColumn>,
     date_order: DateOrder,
     op: usize,
     key: usize,
-    size: Option<Column>,
+    size: Option<QuantityColumn>,
     client: Option<usize>,
     op_count: Option<usize>,
     keys: Numbering,
@@ -120,7 +120,7 @@ impl Trace {
         let mut reader = Reader::new(&mut sheet)?;
         // A key may begin with `#`. A time, an operation and a size cannot.
         let may_look_like_comment =
-            reader.op != 0 && [reader.at, reader.size].iter().flatten().all(|column| column.number != 0);
+            reader.op != 0 && [reader.at, reader.size].iter().flatten().all(|column| column.index != 0);
         let mut rows = Vec::<TraceRow>::new();
         let mut errors = FileErrors::default();
         let mut marked = None;
@@ -135,8 +135,8 @@ impl Trace {
                         && rows.last().is_some_and(|last| last.at > read.at)
                     {
                         let error =
-                            InputError::new("the rows are not in the order of time").field(&reader.names[at.number]);
-                        errors.add(row.line, error.got(excerpt(row.cell(at.number))).hint("sort them"));
+                            InputError::new("the rows are not in the order of time").field(&reader.names[at.index]);
+                        errors.add(row.line, error.got(excerpt(row.cell(at.index))).hint("sort them"));
                     }
                     marked = marked.or(row.is_comment().then_some(row.line));
                     rows.extend(std::iter::repeat_n(read, repeats));
@@ -145,9 +145,9 @@ impl Trace {
                 Err(reason) => errors.add(row.line, reason),
             }
         }
-        errors.or(())?;
+        errors.into_result(())?;
         if rows.is_empty() {
-            return Err(no_rows());
+            return Err(no_rows_error());
         }
         sheet
             .notices
@@ -156,22 +156,29 @@ impl Trace {
         let keys = reader.keys.names;
         let clients = reader.client.map(|_| reader.clients.names.len() as u32);
         let has_times = reader.at.is_some();
-        let is_in_whole_seconds = has_times && seconds::are_truncated(&rows);
-        let trace = Trace { rows: Arc::new(rows), keys, clients, is_in_whole_seconds, has_times, variants: Vec::new() };
+        let is_in_whole_seconds = has_times && seconds::has_truncated_times(&rows);
+        let trace = Trace {
+            rows: Arc::new(rows),
+            keys,
+            clients,
+            has_truncated_times: is_in_whole_seconds,
+            has_times,
+            retimed_rows: Vec::new(),
+        };
         Ok(Parsed { value: trace, notices: sheet.notices })
     }
 }
 
 fn sheet(text: &str) -> Result<Sheet<'_>, FileErrors> {
     let score = |headings: &[Heading]| (0..3).filter(|kind| !find(headings, *kind).is_empty()).count();
-    let named = Sheet::with_names(text, score)?;
+    let named = Sheet::parse_with_header(text, score)?;
     if score(&named.headings) == 3 {
         return Ok(named);
     }
     let is_twitters = |row: &TableLine<'_>| {
         [0, 2, 3, 6].iter().all(|at| row.cell(*at).parse::<u64>().is_ok()) && operation(row.cell(5)).is_some()
     };
-    let Some(mut sheet) = Sheet::of_format(text, &TWITTER, is_twitters) else { return Ok(named) };
+    let Some(mut sheet) = Sheet::parse_headerless(text, &TWITTER, is_twitters) else { return Ok(named) };
     sheet.notices.push(format!("without a header, it is read as a cache trace of Twitter: {}", TWITTER.join(",")));
     Ok(sheet)
 }
@@ -184,7 +191,8 @@ fn operation(word: &str) -> Option<OperationKind> {
 fn find(headings: &[Heading], kind: usize) -> Vec<usize> {
     let dimension = [Some(Dimension::Time), None, None, Some(Dimension::Size), None, None][kind];
     let fits = |heading: &Heading| {
-        heading.unit.is_none() || dimension.is_some_and(|dimension| heading.unit_of(dimension) != Unit::Unknown)
+        heading.unit.is_none()
+            || dimension.is_some_and(|dimension| heading.parse_unit(dimension) != ParsedUnit::Unknown)
     };
     let named = |name: &str, is_strict: bool| -> Vec<usize> {
         (0..headings.len()).filter(|at| headings[*at].name == name && (!is_strict || fits(&headings[*at]))).collect()
@@ -205,9 +213,9 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
         let name = COLUMNS[kind][0];
         match columns[..] {
             [] if matches!(name, "op" | "key") => {
-                let hint = nearest_or_all(name, &mut sheet.headings.iter().map(|heading| heading.text.as_str()));
+                let hint = spelling_hint(name, &mut sheet.headings.iter().map(|heading| heading.text.as_str()));
                 let error = InputError::new(format!("no column {name:?}"));
-                return Err(error.hint(printable(&hint.replace("known:", "there are"))));
+                return Err(error.hint(escape_control_chars(&hint.replace("known:", "there are"))));
             }
             [at] if sheet.headings[at].name != name => {
                 sheet.notices.push(format!("the column {} is read as {name:?}", excerpt(&sheet.headings[at].text)));
@@ -232,12 +240,12 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
 }
 
 /// The column of times. If its heading has no unit, the size of its numbers or its name may give one.
-fn time_column(sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Result<Column, FileErrors> {
+fn time_column(sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Result<QuantityColumn, FileErrors> {
     let mut at = sheet.column(number, Dimension::Time, mark)?;
-    if at.context.unit.is_some() {
+    if at.context.default_unit.is_some() {
         return Ok(at);
     }
-    let bare = |row: &TableLine<'_>| quantity::number(row.cell(number), at.context).ok();
+    let bare = |row: &TableLine<'_>| quantity::parse_number(row.cell(number), at.context).ok();
     let first = sheet.rows().find_map(|row| bare(&row));
     // Zero needs no unit, so it does not show whether the others have one.
     let after_zero = sheet.rows().find(|row| bare(row).is_none_or(|time| time.digits > 0));
@@ -246,17 +254,21 @@ fn time_column(sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Resul
     let is_unix_time =
         |(_, power): &(&str, i32)| first.is_some_and(|first| UNIX_TIMES.contains(&first.shifted(power - 9).floor()));
     if let Some((name, power)) = units.into_iter().find(is_unix_time) {
-        at.context.unit = Some(Decimal::whole(1).shifted(power));
+        at.context.default_unit = Some(Decimal::whole(1).shifted(power));
         sheet.notices.push(format!("the times have no unit and are read as Unix times in {name}"));
     } else if first.is_some() && sheet.headings[number].name == OP_TIME {
-        at.context.unit = Some(Decimal::whole(1).shifted(9));
+        at.context.default_unit = Some(Decimal::whole(1).shifted(9));
         sheet.notices.push("the times have no unit and are read in seconds, as CacheLib logs them".into());
     } else if let Some((time, row)) = without_unit {
         let Heading { name, unit, .. } = &sheet.headings[number];
         if !TIMESTAMPS.contains(&name.as_str()) || unit.is_some() || time.floor() >= UNIX_TIMES.start {
-            return Err(at.error(&Refusal::NoUnit, row.cell(number)).field(name).on_line(row.line).into());
+            return Err(at
+                .cell_error(&QuantityError::MissingUnit, row.cell(number))
+                .field(name)
+                .on_line(row.line)
+                .into());
         }
-        at.context.unit = Some(Decimal::whole(1).shifted(9));
+        at.context.default_unit = Some(Decimal::whole(1).shifted(9));
         sheet
             .notices
             .push(format!("the times have no unit and are read in seconds; a name such as `{name}_ms` gives another"));
@@ -273,19 +285,19 @@ impl Reader {
         if key != 0 && client != Some(0) {
             sheet.skip_summaries();
         }
-        let mark = sheet.mark(&at.into_iter().chain(size).collect::<Vec<_>>());
+        let mark = sheet.detect_decimal_mark(&at.into_iter().chain(size).collect::<Vec<_>>());
         let at = at.map(|at| time_column(sheet, at, mark)).transpose()?;
         let mut size = size.map(|size| sheet.column(size, Dimension::Size, mark)).transpose()?;
-        if let Some(size) = size.as_mut().filter(|size| size.context.unit.is_none()) {
+        if let Some(size) = size.as_mut().filter(|size| size.context.default_unit.is_none()) {
             let is_bare = |row: TableLine<'_>| {
-                quantity::number(row.cell(size.number), size.context).is_ok_and(|number| number.digits > 0)
+                quantity::parse_number(row.cell(size.index), size.context).is_ok_and(|number| number.digits > 0)
             };
             if sheet.rows().any(is_bare) {
                 sheet.notices.push("sizes without a unit are read in bytes".into());
             }
-            size.context.unit = Some(Decimal::whole(1));
+            size.context.default_unit = Some(Decimal::whole(1));
         }
-        let date_order = DateOrder::infer(sheet.rows().map_while(|row| Some(row.cell(at?.number).to_string())));
+        let date_order = DateOrder::infer(sheet.rows().map_while(|row| Some(row.cell(at?.index).to_string())));
         let names = sheet.headings.iter().map(|heading| heading.name.clone()).collect();
         Ok(Reader {
             names,
@@ -303,23 +315,23 @@ impl Reader {
 
     fn time(&self, row: &TableLine<'_>) -> Result<u64, InputError> {
         let Some(at) = &self.at else { return Ok(0) };
-        let cell = row.cell(at.number);
+        let cell = row.cell(at.index);
         let is_date = |cell: &str| cell.len() >= 8 && !cell.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
-        let date = if is_date(cell) { dates::instant(&ascii(cell), self.date_order) } else { None };
-        date.unwrap_or_else(|| at.required(row)).map_err(|error| error.field(&self.names[at.number]))
+        let date = if is_date(cell) { dates::parse_timestamp(&normalize_ascii(cell), self.date_order) } else { None };
+        date.unwrap_or_else(|| at.parse_required_amount(row)).map_err(|error| error.field(&self.names[at.index]))
     }
 
     /// Parses a row into its operation and its repeat count.
     fn row(&mut self, row: &TableLine<'_>) -> Result<(TraceRow, usize), InputError> {
         let at = Span(self.time(row)?);
-        let word = ascii(row.cell(self.op));
+        let word = normalize_ascii(row.cell(self.op));
         let Some(operation) = operation(&word) else {
             let error = InputError::new(format!("unknown operation {}", excerpt(&word))).field(&self.names[self.op]);
             // One-letter words are not suggested, because any letter is one edit away from them.
             let words = OPERATIONS.iter().map(|(word, _)| *word).filter(|word| word.len() > 1);
             return Err(if is_missing(&word) { error } else { error.suggest(&word, words) });
         };
-        let size = self.size.map(|size| size.amount(row).map_err(|error| error.field(&self.names[size.number])));
+        let size = self.size.map(|size| size.parse_amount(row).map_err(|error| error.field(&self.names[size.index])));
         let size = size.transpose()?.flatten().map(|size| size.min(VALUE_BYTES_MAX) as u32);
         for column in [Some(self.key), self.client].into_iter().flatten() {
             if row.cell(column).is_empty() {
@@ -327,7 +339,7 @@ impl Reader {
             }
         }
         let repeats = self.op_count.map_or(Ok(1), |column| operation_count(row.cell(column)))?;
-        let key = self.keys.number(&key_of(row.cell(self.key)));
+        let key = self.keys.number(&decode_key_cell(row.cell(self.key)));
         let client = self.client.map(|client| self.clients.number(row.cell(client)));
         Ok((TraceRow { at, key, client, size, operation }, repeats))
     }
@@ -335,7 +347,7 @@ impl Reader {
 
 fn operation_count(cell: &str) -> Result<usize, InputError> {
     let error = || InputError::new("not a count").field("op_count").got(excerpt(cell)).allowed("1 or more");
-    quantity::unambiguous_count(cell).filter(|count| *count > 0).ok_or_else(error)
+    quantity::parse_unambiguous_count(cell).filter(|count| *count > 0).ok_or_else(error)
 }
 
 /// Assigns numbers to names in order of first appearance.
@@ -416,7 +428,7 @@ mod tests {
 
     #[test]
     fn what_is_wrong_with_a_trace_names_line_and_column() {
-        let wrong = |text: &str| Trace::read(text).expect_err(text).text("");
+        let wrong = |text: &str| Trace::read(text).expect_err(text).render("");
         assert_eq!(wrong("at,opp,key,size\n"), ":1: no column \"op\"; did you mean `opp`?");
         assert_eq!(wrong("0s,get,a,\n"), ":1: the first row must name the columns (at,op,key,size,client)");
         assert_eq!(wrong("at,op,key,at_ms\n"), ":1: a second column \"at\"");

@@ -10,7 +10,7 @@ use crate::workload::config::TraceRow;
 
 /// How the start times of a trace's rows are chosen.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Times {
+pub enum TraceTiming {
     Recorded,
     /// Rows are spread evenly over their recorded second.
     Spread,
@@ -19,22 +19,22 @@ pub enum Times {
 }
 
 impl Trace {
-    pub fn rows_at(&self, times: Times) -> Arc<Vec<TraceRow>> {
-        if let Some((_, rows)) = self.variants.iter().find(|(known, _)| *known == times) {
+    pub fn rows_with_timing(&self, times: TraceTiming) -> Arc<Vec<TraceRow>> {
+        if let Some((_, rows)) = self.retimed_rows.iter().find(|(known, _)| *known == times) {
             return rows.clone();
         }
         match times {
-            Times::Recorded => self.rows.clone(),
-            Times::Spread => Arc::new(seconds::spread(&self.rows)),
-            Times::Rate(rate) => Arc::new(at_rate(&self.rows, rate)),
+            TraceTiming::Recorded => self.rows.clone(),
+            TraceTiming::Spread => Arc::new(whole_seconds::spread_evenly(&self.rows)),
+            TraceTiming::Rate(rate) => Arc::new(at_rate(&self.rows, rate)),
         }
     }
 
     /// Caches the rows with this timing, so that runs share them. Only the first rate is cached, since a sweep may have
     /// many; a run at another rate makes a temporary copy.
-    pub fn keep(&mut self, times: Times) {
-        if self.variants.iter().all(|(known, _)| discriminant(known) != discriminant(&times)) {
-            self.variants.push((times, self.rows_at(times)));
+    pub fn cache_timing(&mut self, times: TraceTiming) {
+        if self.retimed_rows.iter().all(|(known, _)| discriminant(known) != discriminant(&times)) {
+            self.retimed_rows.push((times, self.rows_with_timing(times)));
         }
     }
 }

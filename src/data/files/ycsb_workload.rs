@@ -8,7 +8,7 @@ const MARKERS: &str = "recordcount operationcount threadcount requestdistributio
                      hotspotopnfraction fieldlengthdistribution readallfields writeallfields maxexecutiontime";
 
 /// The name, the separator and the value in a line.
-pub fn split(line: &str) -> Option<(&str, char, &str)> {
+pub fn split_property(line: &str) -> Option<(&str, char, &str)> {
     let line = line.trim();
     let end = line.find(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c))?;
     let (name, rest) = Some(line.split_at(end)).filter(|(name, _)| name.starts_with(char::is_alphabetic))?;
@@ -19,8 +19,8 @@ pub fn split(line: &str) -> Option<(&str, char, &str)> {
 }
 
 /// Whether this line marks the text as a YCSB workload.
-pub fn is_marker(line: &str) -> bool {
-    split(line).is_some_and(|(name, separator, value)| match name {
+pub fn is_workload_property(line: &str) -> bool {
+    split_property(line).is_some_and(|(name, separator, value)| match name {
         // These two words also occur in notes and manifests, so their values are checked too.
         "workload" => value.contains(".ycsb."),
         "target" => value.parse::<i32>().is_ok() && (separator == '=' || line.starts_with(name)),
@@ -29,5 +29,5 @@ pub fn is_marker(line: &str) -> bool {
 }
 
 pub fn is_workload<'a>(mut lines: impl Iterator<Item = &'a str>) -> bool {
-    lines.any(is_marker)
+    lines.any(is_workload_property)
 }

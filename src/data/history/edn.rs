@@ -23,11 +23,11 @@ pub enum Edn<'a> {
     Nil,
     Bool(bool),
     Int(i64),
-    Text(String),
+    String(String),
     /// `:keyword`, without its colon
     Keyword(&'a str),
     /// Any other single token, such as a symbol or a number that is not an integer.
-    Word(&'a str),
+    Token(&'a str),
     /// A list, vector or set.
     List(Vec<Node<'a>>),
     /// A map, in the order of the file.
@@ -44,7 +44,7 @@ impl<'a> Edn<'a> {
 }
 
 /// Whether a line begins with a tag or `#_`, rather than with a comment in the style of a shell.
-pub fn begins_with_tag(line: &str) -> bool {
+pub fn starts_with_tag(line: &str) -> bool {
     let Some(rest) = line.strip_prefix('#') else { return false };
     let tag = rest.split(['{', '[', '(', ' ']).next().unwrap_or(rest);
     let is_followed = rest[tag.len()..].trim_start().starts_with(['{', '[', '(']);
@@ -81,27 +81,27 @@ fn read_all<'a>(mut reader: Reader<'a>, problems: &mut Problems) -> Vec<Node<'a>
 
 /// Why a text is not EDN.
 #[derive(Debug)]
-pub enum Malformed {
+pub enum EdnError {
     TooDeep,
     TooManyValues,
-    EndsInValue,
-    EndsInText,
+    EofInValue,
+    EofInString,
     KeyWithoutValue,
     StrayBracket(char),
     /// An unknown escape sequence, with the text after the backslash.
     UnknownEscape(String),
 }
 
-impl fmt::Display for Malformed {
+impl fmt::Display for EdnError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Malformed::TooDeep => write!(f, "nested deeper than {MAX_DEPTH}"),
-            Malformed::TooManyValues => write!(f, "more than the limit of {MAX_VALUES} values"),
-            Malformed::EndsInValue => f.write_str("the file ends inside a value: its last line is cut off"),
-            Malformed::EndsInText => f.write_str("the file ends inside a text: its last line is cut off"),
-            Malformed::KeyWithoutValue => f.write_str("a map has a key without a value"),
-            Malformed::StrayBracket(bracket) => write!(f, "`{bracket}` closes nothing"),
-            Malformed::UnknownEscape(escape) => write!(f, "`\\{escape}` is no escape"),
+            EdnError::TooDeep => write!(f, "nested deeper than {MAX_DEPTH}"),
+            EdnError::TooManyValues => write!(f, "more than the limit of {MAX_VALUES} values"),
+            EdnError::EofInValue => f.write_str("the file ends inside a value: its last line is cut off"),
+            EdnError::EofInString => f.write_str("the file ends inside a text: its last line is cut off"),
+            EdnError::KeyWithoutValue => f.write_str("a map has a key without a value"),
+            EdnError::StrayBracket(bracket) => write!(f, "`{bracket}` closes nothing"),
+            EdnError::UnknownEscape(escape) => write!(f, "`\\{escape}` is no escape"),
         }
     }
 }
@@ -131,7 +131,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the next value; `None` at the end of the text.
-    pub fn next_value(&mut self) -> Result<Option<Node<'a>>, Malformed> {
+    pub fn next_value(&mut self) -> Result<Option<Node<'a>>, EdnError> {
         self.skip_ignored(0, !self.is_row)?;
         if self.rest.is_empty() { Ok(None) } else { self.value(0).map(Some) }
     }
@@ -144,9 +144,9 @@ impl<'a> Reader<'a> {
     }
 
     /// Skips spaces, commas, comments and discarded values. Between events, lines may be commented out as in other languages.
-    fn skip_ignored(&mut self, depth: u32, is_between_events: bool) -> Result<(), Malformed> {
+    fn skip_ignored(&mut self, depth: u32, is_between_events: bool) -> Result<(), EdnError> {
         if depth > MAX_DEPTH {
-            return Err(Malformed::TooDeep);
+            return Err(EdnError::TooDeep);
         }
         loop {
             let space = self.rest.len()
@@ -170,19 +170,19 @@ impl<'a> Reader<'a> {
         ["# ", "#\t", "#\n", "#\r", "## ", "###", "//", "```", "#{:"].iter().any(|marker| self.rest.starts_with(marker))
     }
 
-    fn value(&mut self, depth: u32) -> Result<Node<'a>, Malformed> {
+    fn value(&mut self, depth: u32) -> Result<Node<'a>, EdnError> {
         self.skip_ignored(depth, false)?;
         self.value_count += 1;
         if self.value_count > MAX_VALUES {
-            return Err(Malformed::TooManyValues);
+            return Err(EdnError::TooManyValues);
         }
         let line = self.line;
-        let first = self.rest.chars().next().ok_or(Malformed::EndsInValue)?;
+        let first = self.rest.chars().next().ok_or(EdnError::EofInValue)?;
         let value = match first {
             '{' => {
                 let nodes = self.until('}', 1, depth)?;
                 if nodes.len() % 2 == 1 {
-                    return Err(Malformed::KeyWithoutValue);
+                    return Err(EdnError::KeyWithoutValue);
                 }
                 let mut entries = Vec::with_capacity(nodes.len() / 2);
                 let mut nodes = nodes.into_iter();
@@ -195,21 +195,21 @@ impl<'a> Reader<'a> {
                 let start = self.rest;
                 let text = self.text()?;
                 let written = &start[1..start.len() - self.rest.len() - 1];
-                if self.is_json && written == text { Edn::Keyword(written) } else { Edn::Text(text) }
+                if self.is_json && written == text { Edn::Keyword(written) } else { Edn::String(text) }
             }
             '#' if self.rest.starts_with("#{") => Edn::List(self.until('}', 2, depth)?),
-            '#' if self.rest.starts_with("##") => Edn::Word(self.word()),
+            '#' if self.rest.starts_with("##") => Edn::Token(self.word()),
             // A character literal may be a bracket or a quote.
             '\\' => {
                 let start = self.rest;
                 self.take(1);
-                Edn::Word(&start[..1 + self.word().len()])
+                Edn::Token(&start[..1 + self.word().len()])
             }
             '#' => {
                 self.word();
                 return self.value(depth + 1);
             }
-            '}' | ']' | ')' => return Err(Malformed::StrayBracket(first)),
+            '}' | ']' | ')' => return Err(EdnError::StrayBracket(first)),
             _ => match self.word() {
                 "nil" => Edn::Nil,
                 "null" if self.is_json => Edn::Nil,
@@ -218,14 +218,14 @@ impl<'a> Reader<'a> {
                 word => match (word.strip_prefix(':'), word.strip_suffix('N').unwrap_or(word).parse::<i64>()) {
                     (Some(name), _) => Edn::Keyword(name),
                     (None, Ok(number)) => Edn::Int(number),
-                    (None, Err(_)) => Edn::Word(word),
+                    (None, Err(_)) => Edn::Token(word),
                 },
             },
         };
         Ok(Node { line, value })
     }
 
-    fn until(&mut self, end: char, opening: usize, depth: u32) -> Result<Vec<Node<'a>>, Malformed> {
+    fn until(&mut self, end: char, opening: usize, depth: u32) -> Result<Vec<Node<'a>>, EdnError> {
         self.take(opening);
         let mut nodes = Vec::new();
         loop {
@@ -246,7 +246,7 @@ impl<'a> Reader<'a> {
         self.take(first + more)
     }
 
-    fn text(&mut self) -> Result<String, Malformed> {
+    fn text(&mut self) -> Result<String, EdnError> {
         self.take(1);
         let mut text = String::new();
         let mut characters = self.rest.char_indices();
@@ -266,22 +266,22 @@ impl<'a> Reader<'a> {
                     Some('u') => {
                         let digits: String = characters.by_ref().take(4).map(|(_, digit)| digit).collect();
                         let code = u32::from_str_radix(&digits, 16)
-                            .map_err(|_| Malformed::UnknownEscape(format!("u{digits}")))?;
+                            .map_err(|_| EdnError::UnknownEscape(format!("u{digits}")))?;
                         // Half of a surrogate pair is not a character. It stays escaped so that different strings
                         // remain different.
                         text.push_str(&char::from_u32(code).map_or(format!("\\u{code:x}"), String::from));
                     }
-                    other => return Err(Malformed::UnknownEscape(other.unwrap_or(' ').into())),
+                    other => return Err(EdnError::UnknownEscape(other.unwrap_or(' ').into())),
                 },
                 c => text.push(c),
             }
         }
-        Err(Malformed::EndsInText)
+        Err(EdnError::EofInString)
     }
 }
 
 /// Quotes and escapes a string for EDN.
-pub fn quoted(text: &str) -> String {
+pub fn quote_string(text: &str) -> String {
     let escapes = [('\\', "\\\\"), ('"', "\\\""), ('\n', "\\n"), ('\t', "\\t"), ('\r', "\\r")];
     let escaped = |c: char| match escapes.iter().find(|(known, _)| *known == c) {
         Some((_, escape)) => escape.to_string(),
@@ -303,7 +303,7 @@ mod tests {
         assert!(problems.is_empty(), "{}", problems.text("x"));
         assert_eq!(nodes.iter().map(|node| node.line).collect::<Vec<_>>(), [2, 3]);
         assert_eq!(nodes[0].value.get("process"), Some(&Edn::Int(3)));
-        assert_eq!(nodes[1].value.get("key"), Some(&Edn::Text("a \"b\"".into())));
+        assert_eq!(nodes[1].value.get("key"), Some(&Edn::String("a \"b\"".into())));
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::edn::quoted;
+use super::edn::quote_string;
 use super::{Call, Effect, History, OperationRecord};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
@@ -110,7 +110,7 @@ fn threads(events: &[Event<'_>]) -> (Vec<usize>, usize) {
 
 fn fault_line(Nemesis { at_ns, begins, what }: &Nemesis) -> String {
     let f = if *begins { "start" } else { "stop" };
-    format!("{{:process :nemesis, :type :info, :f :{f}, :value {}, :time {at_ns}}}\n", quoted(what))
+    format!("{{:process :nemesis, :type :info, :f :{f}, :value {}, :time {at_ns}}}\n", quote_string(what))
 }
 
 fn event_line(history: &History, event: &Event<'_>, process: usize) -> String {
@@ -125,9 +125,9 @@ fn event_line(history: &History, event: &Event<'_>, process: usize) -> String {
         Call::Register(RegisterCall::Read(read)) => ("read", value(*read)),
         Call::Register(RegisterCall::Write(written)) => ("write", value(*written)),
         Call::Register(RegisterCall::Cas { from, to, .. }) => ("cas", format!("[{} {}]", value(*from), value(*to))),
-        Call::Text(TextCall::Get(text)) => ("get", quoted(text)),
-        Call::Text(TextCall::Put(text)) => ("put", quoted(text)),
-        Call::Text(TextCall::Append(text)) => ("append", quoted(text)),
+        Call::Text(TextCall::Get(text)) => ("get", quote_string(text)),
+        Call::Text(TextCall::Put(text)) => ("put", quote_string(text)),
+        Call::Text(TextCall::Append(text)) => ("append", quote_string(text)),
         Call::Siblings(MultiValueCall::Read(ids)) => ("read", format!("[{}]", list(ids))),
         Call::Siblings(MultiValueCall::Write { id, replaces, deletes }) => {
             let deletes = if *deletes { ", :deletes true" } else { "" };
@@ -142,8 +142,9 @@ fn event_line(history: &History, event: &Event<'_>, process: usize) -> String {
     };
     let error = event.error.map_or(String::new(), |error| format!(", :error :{}", error.replace('_', "-")));
     // Histories of many objects have the key in the value, as `jepsen.independent` writes them.
-    let argument = if recorded.key.is_empty() { argument } else { format!("[{} {argument}]", quoted(&recorded.key)) };
+    let argument =
+        if recorded.key.is_empty() { argument } else { format!("[{} {argument}]", quote_string(&recorded.key)) };
     let time = event.at_ns.map_or(String::new(), |at| format!(", :time {at}"));
-    let client = quoted(&recorded.client);
+    let client = quote_string(&recorded.client);
     format!("{{:process {process}, :type :{kind}, :f :{f}, :value {argument}{error}{time}, :client {client}}}\n")
 }

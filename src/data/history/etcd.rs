@@ -5,29 +5,29 @@
 //! something else, which is an observation. Any other `:fail` did not happen; `:info` may still happen at any later
 //! time.
 
-use super::pairs::{End, Event, Pairs};
+use super::pairs::{Completion, EventInfo, HistoryBuilder};
 use super::{Call, FieldError, History, Object, Problems, is_remark, jepsen_log};
 use crate::check::linear::models::RegisterCall;
 
 /// Whether a log is like those of the corpus: no time or thread stands before the logger, and there is one register.
 pub fn is_etcd_corpus(text: &str) -> bool {
     let lines = || text.lines().filter(|line| !is_remark(line));
-    let mut events = lines().filter(|line| jepsen_log::row(line).is_some()).peekable();
+    let mut events = lines().filter(|line| jepsen_log::event_row(line).is_some()).peekable();
     if events.peek().is_some() { events.all(is_plain) } else { lines().next().is_none_or(is_plain) }
 }
 
 /// Whether a line has the bare prefix of the corpus, and no key.
 fn is_plain(line: &str) -> bool {
-    let is_bare = jepsen_log::split(line).is_some_and(|(before, _)| before.trim_end().ends_with("INFO"));
+    let is_bare = jepsen_log::split_log_line(line).is_some_and(|(before, _)| before.trim_end().ends_with("INFO"));
     let has_key = |[_, _, call, value, _]: [&str; 5]| matches!(call, ":read" | ":write") && value.starts_with('[');
-    is_bare && !jepsen_log::row(line).and_then(fields).is_some_and(has_key)
+    is_bare && !jepsen_log::event_row(line).and_then(fields).is_some_and(has_key)
 }
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
-    let mut pairs = Pairs::default();
+    let mut pairs = HistoryBuilder::default();
     let mut skipped = 0;
     for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
-        let Some((_, event)) = jepsen_log::split(line) else {
+        let Some((_, event)) = jepsen_log::split_log_line(line) else {
             let words = || line.split_whitespace();
             let is_logged = words().take(4).any(|word| ["INFO", "WARN", "DEBUG", "ERROR"].contains(&word));
             if is_logged && !words().any(|word| [":invoke", ":ok", ":fail", ":info"].contains(&word)) {
@@ -57,16 +57,16 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             problems.add(number, "operation", format!("`{call}` is none of :read, :write, :cas"));
             continue;
         }
-        let event = Event { line: number, process, at_ns: None };
+        let event = EventInfo { line: number, process, at_ns: None };
         match kind {
-            ":invoke" => pairs.begin(event, String::new(), invocation(call, value), problems),
+            ":invoke" => pairs.invoke(event, String::new(), invocation(call, value), problems),
             ":ok" | ":fail" | ":info" => {
-                pairs.end(event, problems, |invoked| outcome([kind, call, value, error], invoked))
+                pairs.complete(event, problems, |invoked| outcome([kind, call, value, error], invoked))
             }
             _ => problems.add(number, "type", format!("`{kind}` is none of :invoke, :ok, :fail, :info")),
         }
     }
-    pairs.finish(Object::Register, jepsen_log::skipped_lines(skipped).into_iter().collect())
+    pairs.finish(Object::Register, jepsen_log::skipped_lines_notice(skipped).into_iter().collect())
 }
 
 /// Process, type, operation, value and error, with tabs or spaces between them. The error is free text, or empty.
@@ -101,24 +101,24 @@ fn invocation(call: &str, value: &str) -> Result<Call, FieldError> {
     }))
 }
 
-fn outcome([kind, call, value, error]: [&str; 4], invoked: &Call) -> Result<End, FieldError> {
+fn outcome([kind, call, value, error]: [&str; 4], invoked: &Call) -> Result<Completion, FieldError> {
     let is_read = call == ":read";
     if is_read != invoked.is_read() {
         return Err(("value", format!("{call} ends what was invoked as something else")));
     }
     match (kind, invoked) {
-        (":ok", _) if is_read => Ok(End::Ok(Call::Register(RegisterCall::Read(number(value)?)))),
-        _ if is_read => Ok(End::Void),
+        (":ok", _) if is_read => Ok(Completion::Ok(Call::Register(RegisterCall::Read(number(value)?)))),
+        _ if is_read => Ok(Completion::NoEffect),
         (":ok", _) => match invocation(call, value)? {
-            returned if returned == *invoked => Ok(End::Ok(returned)),
+            returned if returned == *invoked => Ok(Completion::Ok(returned)),
             _ => Err(("value", format!("`{value}` is not what was invoked"))),
         },
         (":fail", &Call::Register(RegisterCall::Cas { from, to, .. }))
             if value.starts_with('[') && matches!(error, "" | ":mismatch") =>
         {
-            Ok(End::Ok(Call::Register(RegisterCall::Cas { from, to, done: false })))
+            Ok(Completion::Ok(Call::Register(RegisterCall::Cas { from, to, done: false })))
         }
-        (":fail", _) => Ok(End::Void),
-        _ => Ok(End::Unknown),
+        (":fail", _) => Ok(Completion::NoEffect),
+        _ => Ok(Completion::Unknown),
     }
 }

@@ -7,14 +7,14 @@
 
 use std::collections::BTreeMap;
 
-use super::edn::{Edn, Node, Reader, quoted, read, read_json};
-use super::pairs::{End, Event, Pairs};
+use super::edn::{Edn, Node, Reader, quote_string, read, read_json};
+use super::pairs::{Completion, EventInfo, HistoryBuilder};
 use super::{Call, FieldError, History, Object, Problems, is_remark};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
     if text.lines().any(is_row) {
-        return of_rows((1_u32..).zip(text.lines()).filter(|(_, row)| !is_remark(row)), problems);
+        return parse_rows((1_u32..).zip(text.lines()).filter(|(_, row)| !is_remark(row)), problems);
     }
     let events = if is_json(text) { events_of_json(text, problems) } else { read(text, problems) };
     of_events(events, problems)
@@ -32,7 +32,7 @@ pub fn is_json(text: &str) -> bool {
 fn events_of_json<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
     fn into_texts(value: &mut Edn<'_>) {
         match value {
-            Edn::Keyword(word) => *value = Edn::Text(word.to_string()),
+            Edn::Keyword(word) => *value = Edn::String(word.to_string()),
             Edn::List(nodes) => nodes.iter_mut().for_each(|node| into_texts(&mut node.value)),
             _ => {}
         }
@@ -54,7 +54,7 @@ fn events_of_json<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
 }
 
 /// Builds a history from rows of `history.txt`, each with its line number.
-pub fn of_rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Problems) -> History {
+pub fn parse_rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Problems) -> History {
     let events = rows(numbered, problems);
     of_events(events, problems)
 }
@@ -67,7 +67,7 @@ fn of_events(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
         indices: BTreeMap::new(),
         are_texts: object == Object::Register && has_texts(&nodes),
     };
-    let mut pairs = Pairs::default();
+    let mut pairs = HistoryBuilder::default();
     let mut others = 0;
     for Node { line, value } in &nodes {
         let line = *line;
@@ -90,7 +90,7 @@ fn of_events(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
         let at_ns = match value.get("time") {
             Some(Edn::Int(at)) if *at >= 0 => Some(*at as u64),
             None | Some(Edn::Nil) => None,
-            Some(Edn::Word(at)) if at.parse::<f64>().is_ok_and(|at| at >= 0.0) => {
+            Some(Edn::Token(at)) if at.parse::<f64>().is_ok_and(|at| at >= 0.0) => {
                 at.parse::<f64>().ok().map(|at| at as u64)
             }
             Some(_) => {
@@ -98,18 +98,18 @@ fn of_events(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
                 None
             }
         };
-        let event = Event { line, process, at_ns };
+        let event = EventInfo { line, process, at_ns };
         let call = match keyword(value, "f") {
             Some(f) => call(object, f, value.get("value").unwrap_or(&Edn::Nil), &mut values),
             None => Err((":f", "is missing or no keyword".into())),
         };
         match keyword(value, "type") {
             Some("invoke") => match key(value) {
-                Ok(key) => pairs.begin(event, key, call, problems),
-                Err(wrong) => pairs.begin(event, String::new(), Err(wrong), problems),
+                Ok(key) => pairs.invoke(event, key, call, problems),
+                Err(wrong) => pairs.invoke(event, String::new(), Err(wrong), problems),
             },
             Some(kind @ ("ok" | "fail" | "info")) => {
-                pairs.end(event, problems, |invoked| ended(kind, value, call, invoked));
+                pairs.complete(event, problems, |invoked| ended(kind, value, call, invoked));
             }
             Some(kind) => problems.add(line, ":type", format!("`:{kind}` is none of :invoke, :ok, :fail, :info")),
             None => problems.add(line, ":type", "is missing or no keyword"),
@@ -203,8 +203,8 @@ fn has_key(node: &Node) -> bool {
 fn key(event: &Edn) -> Result<String, FieldError> {
     match event.get("key") {
         None | Some(Edn::Nil) => Ok(String::new()),
-        Some(Edn::Text(key)) => Ok(key.clone()),
-        Some(Edn::Word(key) | Edn::Keyword(key)) => Ok(key.to_string()),
+        Some(Edn::String(key)) => Ok(key.clone()),
+        Some(Edn::Token(key) | Edn::Keyword(key)) => Ok(key.to_string()),
         Some(Edn::Int(key)) => Ok(key.to_string()),
         Some(_) => Err((":key", "is neither a text nor a number".into())),
     }
@@ -225,9 +225,9 @@ impl Values {
             // Only a failure gets here, with a reason such as `:timed-out` in place of its value.
             _ if !self.are_texts => return wrong_value("a number, a text, a keyword or nil"),
             Edn::Int(number) => number.to_string(),
-            Edn::Text(text) => quoted(text),
+            Edn::String(text) => quote_string(text),
             Edn::Keyword(word) => format!(":{word}"),
-            Edn::Word(word) => word.to_string(),
+            Edn::Token(word) => word.to_string(),
             Edn::Bool(value) => value.to_string(),
             Edn::List(_) | Edn::Map(_) => return wrong_value("a number, a text, a keyword or nil"),
         };
@@ -320,26 +320,33 @@ fn call(object: Object, f: &str, value: &Edn, values: &mut Values) -> Result<Cal
 
 fn text_value(value: &Edn) -> Result<String, FieldError> {
     match value {
-        Edn::Text(text) => Ok(text.clone()),
+        Edn::String(text) => Ok(text.clone()),
         Edn::Nil => Ok(String::new()),
         _ => wrong_value("a text"),
     }
 }
 
 /// Interprets the completion of an operation. `returned` is the call as the completion event states it.
-fn ended(kind: &str, event: &Edn, returned: Result<Call, FieldError>, invoked: &Call) -> Result<End, FieldError> {
+fn ended(
+    kind: &str,
+    event: &Edn,
+    returned: Result<Call, FieldError>,
+    invoked: &Call,
+) -> Result<Completion, FieldError> {
     let is_mismatch = || keyword(event, "error") == Some("mismatch");
     match (kind, invoked) {
-        ("info", _) => Ok(End::Unknown),
+        ("info", _) => Ok(Completion::Unknown),
         ("fail", &Call::Register(RegisterCall::Cas { from, to, .. })) if is_mismatch() => {
-            Ok(End::Ok(Call::Register(RegisterCall::Cas { from, to, done: false })))
+            Ok(Completion::Ok(Call::Register(RegisterCall::Cas { from, to, done: false })))
         }
-        ("fail", _) => Ok(End::Void),
+        ("fail", _) => Ok(Completion::NoEffect),
         _ => match returned? {
-            returned if returned == *invoked || (returned.is_read() && invoked.is_read()) => Ok(End::Ok(returned)),
+            returned if returned == *invoked || (returned.is_read() && invoked.is_read()) => {
+                Ok(Completion::Ok(returned))
+            }
             // Many tools omit the value from the completion of a write.
             _ if !invoked.is_read() && matches!(event.get("value"), None | Some(Edn::Nil)) => {
-                Ok(End::Ok(invoked.clone()))
+                Ok(Completion::Ok(invoked.clone()))
             }
             _ => Err((":value", "is not what was invoked".into())),
         },

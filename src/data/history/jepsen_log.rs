@@ -7,7 +7,7 @@ use super::{History, Problems, is_remark, jepsen};
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
 
 /// Splits a log line into the text before the logger's name and the message after it.
-pub fn split(line: &str) -> Option<(&str, &str)> {
+pub fn split_log_line(line: &str) -> Option<(&str, &str)> {
     let (before, after) = LOGGERS.iter().find_map(|logger| line.split_once(logger))?;
     let message = after.strip_prefix(':').or_else(|| after.trim_start().strip_prefix("- ")).unwrap_or(after);
     // An EDN map may name the logger in a stack trace.
@@ -18,12 +18,12 @@ pub fn split(line: &str) -> Option<(&str, &str)> {
 }
 
 /// The row of a line that logs an event.
-pub fn row(line: &str) -> Option<&str> {
-    split(line).map(|(_, message)| message).filter(|message| jepsen::is_row(message))
+pub fn event_row(line: &str) -> Option<&str> {
+    split_log_line(line).map(|(_, message)| message).filter(|message| jepsen::is_row(message))
 }
 
 /// Whether a line has a level and one of Jepsen's loggers.
-pub fn is_logged(line: &str) -> bool {
+pub fn is_log_line(line: &str) -> bool {
     line.contains("jepsen.") && line.split_whitespace().take(4).any(|word| ["INFO", "WARN"].contains(&word))
 }
 
@@ -32,7 +32,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
     let mut skipped = 0;
     for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
         // A pasted row may have lost its prefix.
-        match row(line).or_else(|| jepsen::is_row(line).then_some(line)) {
+        match event_row(line).or_else(|| jepsen::is_row(line).then_some(line)) {
             Some(row) => rows.push((number, row)),
             None => skipped += 1,
         }
@@ -40,11 +40,11 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
     if rows.is_empty() {
         problems.add(1, "", "this log of Jepsen has no operations; use the history.edn that lies beside it");
     }
-    let mut history = jepsen::of_rows(rows.into_iter(), problems);
-    history.notices.extend(skipped_lines(skipped));
+    let mut history = jepsen::parse_rows(rows.into_iter(), problems);
+    history.notices.extend(skipped_lines_notice(skipped));
     history
 }
 
-pub fn skipped_lines(count: u32) -> Option<String> {
+pub fn skipped_lines_notice(count: u32) -> Option<String> {
     if count > 0 { Some(format!("lines of the log that are not events are skipped ({count})")) } else { None }
 }

@@ -74,7 +74,8 @@ fn possible_initial_values(history: &History, key: &str, indices: &[usize]) -> B
     let mut values = BTreeSet::from([None]);
     for call in calls().filter(|call| call.invoked <= first_return) {
         let Call::Register(input) = call.input else { continue };
-        let is_initial = |value: &i64| failed_write(history, key, *value, call.returned.unwrap_or(u64::MAX)).is_none();
+        let is_initial =
+            |value: &i64| last_failed_write(history, key, *value, call.returned.unwrap_or(u64::MAX)).is_none();
         values.insert(observed_value(input).filter(is_initial));
         if !tells_the_value(&call) {
             values.insert(Some(i64::MIN));
@@ -146,7 +147,7 @@ fn infer_initial_value(history: &History, key: &str, calls: &[Operation<Register
     let written: BTreeSet<i64> = calls.iter().filter_map(|call| written_value(call.input)).collect();
     let observed_value = calls.iter().filter_map(|call| Some((call.returned?, observed_value(call.input)?)));
     let (at, value) = observed_value.filter(|(_, value)| !written.contains(value)).min()?;
-    let is_initial = failed_write(history, key, value, at).is_none();
+    let is_initial = last_failed_write(history, key, value, at).is_none();
     if is_initial && check(&Register { initial: Some(value) }, calls, budget).is_legal() { Some(value) } else { None }
 }
 
@@ -167,7 +168,12 @@ pub(super) fn observed_value(call: RegisterCall) -> Option<i64> {
 }
 
 /// The last write or compare-and-set of `value` that began before the instant `by` and is known to have had no effect.
-pub(super) fn failed_write<'a>(history: &'a History, key: &str, value: i64, by: u64) -> Option<&'a OperationRecord> {
+pub(super) fn last_failed_write<'a>(
+    history: &'a History,
+    key: &str,
+    value: i64,
+    by: u64,
+) -> Option<&'a OperationRecord> {
     let is_mismatch = |record: &&OperationRecord| {
         matches!(record.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }))
     };

@@ -16,7 +16,7 @@ pub mod show;
 
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
-use crate::text::{check_line_count, plain, printable};
+use crate::text::{check_line_count, escape_control_chars, normalize_text};
 
 /// The largest history that is read, in bytes and in lines.
 pub const MAX_BYTES: usize = 1 << 30;
@@ -188,7 +188,7 @@ impl Problems {
         if self.list.len() < SHOWN_AT_MOST {
             // A message may quote a value of megabytes.
             let message: String = message.into().chars().take(400).collect();
-            self.list.push(format!("{line}: {field}{}", printable(&message)));
+            self.list.push(format!("{line}: {field}{}", escape_control_chars(&message)));
         } else {
             self.more += 1;
         }
@@ -221,19 +221,19 @@ pub fn detect(text: &str) -> Option<Format> {
     let mut lines = text
         .lines()
         .map(str::trim)
-        .filter(|line| !is_remark(line) || edn::begins_with_tag(line))
+        .filter(|line| !is_remark(line) || edn::starts_with_tag(line))
         .take(1_000)
         .peekable();
     let Some(&first) = lines.peek() else { return Some(Format::Etcd) };
     if first.starts_with(['{', '[']) && lines.clone().find(|line| !is_bracket(line)).is_some_and(begins_like_json) {
         Some(if jepsen::is_json(text) { Format::Edn } else { Format::Jsonl })
-    } else if lines.clone().any(|line| jepsen_log::row(line).is_some()) {
+    } else if lines.clone().any(|line| jepsen_log::event_row(line).is_some()) {
         Some(Format::Etcd)
     } else if first.starts_with(['{', '[', '(', '#']) || lines.clone().any(jepsen::is_row) {
         Some(Format::Edn)
     } else {
         // The setup of a test may fill thousands of lines before the first operation.
-        if first.contains("jepsen.util") || lines.any(jepsen_log::is_logged) { Some(Format::Etcd) } else { None }
+        if first.contains("jepsen.util") || lines.any(jepsen_log::is_log_line) { Some(Format::Etcd) } else { None }
     }
 }
 
@@ -243,7 +243,7 @@ pub fn detect(text: &str) -> Option<Format> {
 /// The problems of a malformed history, of which the first twenty are listed.
 pub fn parse(text: &str, format: Option<Format>) -> Result<History, Problems> {
     let mut problems = Problems::default();
-    let text = &*plain(text);
+    let text = &*normalize_text(text);
     if let Err(reason) = check_line_count(text, MAX_LINES) {
         problems.add(MAX_LINES as u32 + 1, "", reason.to_string());
         return Err(problems);

@@ -7,18 +7,18 @@ use crate::check::linear::Operation;
 
 /// The outcome of an operation, independent of the file format.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum End {
+pub enum Completion {
     /// The operation took effect. The call includes its result.
     Ok(Call),
     /// The operation had no effect, or puts no constraint on the history.
-    Void,
+    NoEffect,
     /// The operation may have taken effect, or may do so later.
     Unknown,
 }
 
 /// The line of an event, and its process and time.
 #[derive(Clone, Copy)]
-pub struct Event {
+pub struct EventInfo {
     pub line: u32,
     pub process: i64,
     pub at_ns: Option<u64>,
@@ -33,7 +33,7 @@ struct PendingOperation {
 
 /// Assembles operations from invocation and completion events. Each process has at most one operation in flight.
 #[derive(Default)]
-pub struct Pairs {
+pub struct HistoryBuilder {
     under_way: BTreeMap<i64, PendingOperation>,
     /// The operations in order of invocation. The slot of an operation that had no effect is `None`.
     operations: Vec<Option<OperationRecord>>,
@@ -44,10 +44,10 @@ pub struct Pairs {
     refused: BTreeMap<i64, u32>,
 }
 
-impl Pairs {
+impl HistoryBuilder {
     /// Records an invocation. `call` is the effect that the operation may have if no completion follows.
-    pub fn begin(&mut self, event: Event, key: String, call: Result<Call, FieldError>, problems: &mut Problems) {
-        let Event { line, process, at_ns } = event;
+    pub fn invoke(&mut self, event: EventInfo, key: String, call: Result<Call, FieldError>, problems: &mut Problems) {
+        let EventInfo { line, process, at_ns } = event;
         let call = match call {
             Ok(call) => call,
             Err((field, wrong)) => return self.refuse(process, problems, (line, field, wrong)),
@@ -77,8 +77,13 @@ impl Pairs {
     }
 
     /// Records the completion of a process's operation. `end` receives the invoked call, and returns the outcome.
-    pub fn end(&mut self, event: Event, problems: &mut Problems, end: impl FnOnce(&Call) -> Result<End, FieldError>) {
-        let Event { line, process, at_ns } = event;
+    pub fn complete(
+        &mut self,
+        event: EventInfo,
+        problems: &mut Problems,
+        end: impl FnOnce(&Call) -> Result<Completion, FieldError>,
+    ) {
+        let EventInfo { line, process, at_ns } = event;
         let begun = match self.under_way.get_mut(&process) {
             Some(begun) if !begun.given_up => begun,
             before => {
@@ -97,20 +102,20 @@ impl Pairs {
         self.instant += 1;
         let ended = end(&recorded.operation.input).unwrap_or_else(|(field, wrong)| {
             problems.add(line, field, wrong);
-            End::Void
+            Completion::NoEffect
         });
         let failure = |effect| Some(Failure { instant: self.instant, at_ns, effect, error: None });
         match ended {
-            End::Ok(call) => {
+            Completion::Ok(call) => {
                 recorded.lines.1 = Some(line);
                 recorded.at_ns = recorded.at_ns.map(|(from, _)| (from, at_ns));
                 recorded.operation = Operation::new(recorded.operation.invoked, self.instant, call);
             }
-            End::Void => {
+            Completion::NoEffect => {
                 recorded.failure = failure(Effect::None);
                 self.void.extend(self.operations[begun.index].take());
             }
-            End::Unknown => {
+            Completion::Unknown => {
                 recorded.failure = failure(Effect::Unknown);
                 begun.given_up = true;
                 return;

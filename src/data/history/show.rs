@@ -4,12 +4,12 @@ use std::fmt::Write as _;
 
 use serde_json::{Value as Json, json};
 
-use super::judge::{KeyReport, failed_write, observed_value, written_value};
+use super::judge::{KeyReport, last_failed_write, observed_value, written_value};
 use super::{Call, History, OperationRecord};
 use crate::check::linear::HistoryVerdict;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
-use crate::measure::wording::counted;
-use crate::text::printable;
+use crate::measure::wording::pluralize;
+use crate::text::escape_control_chars;
 
 /// Up to this number of keys, each key is listed even if it is linearizable.
 const KEYS_SHOWN: usize = 20;
@@ -59,7 +59,7 @@ fn sentence(history: &History, index: usize) -> String {
     let client = &recorded.client;
     let who = if client.parse::<i64>().is_ok() { format!("process {client}") } else { client.clone() };
     let did = describe(history, &recorded.operation.input);
-    printable(&format!("line {}, {end}: {who} {did}", recorded.lines.0)).into_owned()
+    escape_control_chars(&format!("line {}, {end}: {who} {did}", recorded.lines.0)).into_owned()
 }
 
 /// A hint that may explain why a register operation cannot be linearized.
@@ -80,18 +80,18 @@ fn remark(history: &History, witness: usize) -> Option<String> {
         let has_value = matches!(other.operation.input, Call::Register(call) if written_value(call) == Some(value));
         has_value && other.key == recorded.key && other.operation.invoked < returned && other != recorded
     };
-    let remark = match failed_write(history, &recorded.key, value, returned) {
+    let remark = match last_failed_write(history, &recorded.key, value, returned) {
         Some(_) if history.operations.iter().any(may_be_source) => return None,
         Some(failed) => format!("the write of {written} in line {} failed, so it must not be read", failed.lines.0),
         None if history.operations.iter().any(is_earlier) => return None,
         None => format!("if the register began with {written}, use `--initial any`"),
     };
-    Some(printable(&remark).into_owned())
+    Some(escape_control_chars(&remark).into_owned())
 }
 
 /// Formats the verdicts on a file as text.
 pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
-    let file = printable(file);
+    let file = escape_control_chars(file);
     let count = history.operations.len();
     if count == 0 && !history.void.is_empty() {
         return format!("{file}: inconclusive: no operation succeeded\n");
@@ -101,7 +101,7 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
     }
     let keys = reports.len();
     let object = history.object.name();
-    let mut out = format!("{file}: {object}, {} on {}\n", counted(count, "operation"), counted(keys, "key"));
+    let mut out = format!("{file}: {object}, {} on {}\n", pluralize(count, "operation"), pluralize(keys, "key"));
     if let Some(lack) = history.lack_of_evidence()
         && !reports.iter().any(|report| matches!(report.verdict, HistoryVerdict::Illegal { .. }))
     {
@@ -114,7 +114,8 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
             well += 1;
             continue;
         }
-        let key = if report.key.is_empty() { String::new() } else { format!("{}: ", printable(&report.key)) };
+        let key =
+            if report.key.is_empty() { String::new() } else { format!("{}: ", escape_control_chars(&report.key)) };
         let regular = match report.regular {
             Some(true) => ", regular",
             Some(false) => ", not regular",
@@ -124,7 +125,7 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
             HistoryVerdict::Legal => "linearizable".to_string(),
             HistoryVerdict::Illegal { .. } => match report.begins_with {
                 Some(value) => {
-                    let value = printable(&history.written(value)).into_owned();
+                    let value = escape_control_chars(&history.written(value)).into_owned();
                     let _ = writeln!(
                         out,
                         "  {key}linearizable if it begins with {value}: use `--initial {}`",
@@ -134,7 +135,7 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
                 }
                 None => "not linearizable".to_string(),
             },
-            HistoryVerdict::Undecided { states } => format!("inconclusive after {}", counted(*states, "state")),
+            HistoryVerdict::Undecided { states } => format!("inconclusive after {}", pluralize(*states, "state")),
         };
         let _ = write!(out, "  {key}{verdict}{regular}");
         if let Some(ns) = report.widening_ns.filter(|&ns| ns > 0) {
@@ -152,7 +153,7 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
         }
     }
     if well > 0 {
-        let _ = writeln!(out, "  {} linearizable", counted(well, "key"));
+        let _ = writeln!(out, "  {} linearizable", pluralize(well, "key"));
     }
     out
 }

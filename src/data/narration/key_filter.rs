@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::names::whole;
+use super::names::parent_op;
 use crate::cluster::observation::{Interest, Observation, Observer};
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::SimTime;
@@ -30,7 +30,7 @@ impl<'a> KeyFilter<'a> {
         let op = match observation {
             Observation::Started { op, key, .. } => {
                 if keys.contains(key) {
-                    self.operations.insert(whole(*op));
+                    self.operations.insert(parent_op(*op));
                 }
                 *op
             }
@@ -50,7 +50,7 @@ impl<'a> KeyFilter<'a> {
             _ => return true,
         };
         // Observers pair each step of the script with the operation that follows it.
-        op.is_background() || op.is_scripted() || self.operations.contains(&whole(op))
+        op.is_background() || op.is_scripted() || self.operations.contains(&parent_op(op))
     }
 }
 

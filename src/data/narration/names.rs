@@ -7,13 +7,13 @@ use crate::workload::config::Routing;
 
 /// Formats and parses names, using the configuration of one run.
 #[derive(Clone, Copy, Debug)]
-pub struct Names<'a> {
+pub struct TraceFormatter<'a> {
     pub config: &'a RunConfig,
 }
 
 /// An operation as the user identified it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum OpOf {
+pub enum OpSelector {
     /// By the index of the script step that performs it.
     Step(u32),
     /// By its client and number.
@@ -22,12 +22,12 @@ pub enum OpOf {
 
 /// The ID of the operation that a request belongs to. The get and the put of an update have IDs that differ in the
 /// lowest bit.
-pub fn whole(op: OpId) -> OpId {
+pub fn parent_op(op: OpId) -> OpId {
     OpId(op.0 & !1)
 }
 
 /// Makes text safe to print on one line: quotes and escapes it if it is empty or has whitespace or control characters.
-pub fn clean(text: &str) -> String {
+pub fn quote_if_needed(text: &str) -> String {
     if !text.is_empty() && !text.contains(|c: char| c.is_control() || c.is_whitespace()) {
         return text.to_string();
     }
@@ -42,11 +42,11 @@ pub fn group_names(config: &RunConfig) -> impl Iterator<Item = &str> {
 /// The name of a step in results: its own name, or else `step-` and its index.
 pub fn step_name(config: &RunConfig, step: u32) -> String {
     let named = config.steps.get(step as usize).and_then(|step| step.name.clone());
-    let first = config.steps.get(step as usize).and_then(|step| step.turn).map_or(step, |turn| turn.first);
+    let first = config.steps.get(step as usize).and_then(|step| step.turn).map_or(step, |turn| turn.first_step);
     named.unwrap_or_else(|| format!("step-{first}"))
 }
 
-impl Names<'_> {
+impl TraceFormatter<'_> {
     /// The name of a node. A coordinator embedded in the clients (client-driven routing) is named after their group.
     pub fn node(&self, node: NodeId) -> String {
         if let Some(name) = self.config.node_names.get(node.index()) {
@@ -79,7 +79,7 @@ impl Names<'_> {
         self.config.groups.last().map_or(0, |group| group.first_session.0 + group.sessions)
     }
 
-    pub fn end(&self, end: Endpoint) -> String {
+    pub fn endpoint(&self, end: Endpoint) -> String {
         match (end.as_node(), end.as_client()) {
             (Some(node), _) => self.node(node),
             (None, Some(session)) => self.session(session),
@@ -89,11 +89,11 @@ impl Names<'_> {
 
     /// The name of a key, escaped for printing on one line.
     pub fn key(&self, key: KeyId) -> String {
-        clean(&self.plain_key(key))
+        quote_if_needed(&self.raw_key(key))
     }
 
     /// The unescaped name of a key. Keys that clients create during the run are named by their number.
-    pub fn plain_key(&self, key: KeyId) -> String {
+    pub fn raw_key(&self, key: KeyId) -> String {
         self.config.keys.name(key)
     }
 
@@ -110,7 +110,7 @@ impl Names<'_> {
     }
 
     /// The column widths needed for the longest name of a client, of a node and of an operation.
-    pub fn widths(&self) -> [usize; 3] {
+    pub fn column_widths(&self) -> [usize; 3] {
         let config = self.config;
         let longest = |names: &mut dyn Iterator<Item = usize>| names.max().unwrap_or(0);
         let sessions = config.groups.iter().map(|group| group.name.chars().count() + 1 + digits(group.sessions));
@@ -123,7 +123,7 @@ impl Names<'_> {
         ]
     }
 
-    pub fn key_named(&self, name: &str) -> Result<KeyId, InputError> {
+    pub fn parse_key(&self, name: &str) -> Result<KeyId, InputError> {
         let keys = &self.config.keys;
         if let Some(key) = keys.id(name) {
             return Ok(key);
@@ -139,7 +139,7 @@ impl Names<'_> {
         }
     }
 
-    pub fn node_named(&self, name: &str) -> Result<NodeId, InputError> {
+    pub fn parse_node(&self, name: &str) -> Result<NodeId, InputError> {
         let names = &self.config.node_names;
         let at = names.iter().position(|node| node == name);
         at.map(|at| NodeId(at as u32))
@@ -147,7 +147,7 @@ impl Names<'_> {
     }
 
     /// Parses the name of an operation: a step's name, or `client/session#number`.
-    pub fn op_named(&self, name: &str) -> Result<OpOf, InputError> {
+    pub fn parse_op(&self, name: &str) -> Result<OpSelector, InputError> {
         let config = self.config;
         let no_operation =
             || InputError::new("not an operation").got(format!("{name:?}")).allowed("like \"users/2#17\"");
@@ -164,10 +164,13 @@ impl Names<'_> {
                         group.sessions
                     )));
                 };
-                return Ok(OpOf::Op(OpId::of_session(SessionId(group.first_session.0 + session - 1), 2 * number)));
+                return Ok(OpSelector::Op(OpId::of_session(
+                    SessionId(group.first_session.0 + session - 1),
+                    2 * number,
+                )));
             }
             if let Some(at) = config.scripted.iter().position(|scripted| scripted == client) {
-                return Ok(OpOf::Op(OpId::scripted(SessionId(self.first_scripted() + at as u32), 2 * number)));
+                return Ok(OpSelector::Op(OpId::scripted(SessionId(self.first_scripted() + at as u32), 2 * number)));
             }
             let clients = config.groups.iter().map(|group| &group.name).chain(&config.scripted).map(String::as_str);
             return Err(InputError::unknown("client", client, clients));
@@ -176,7 +179,7 @@ impl Names<'_> {
         let steps = (0..config.steps.len() as u32).filter(is_operation);
         let steps: Vec<(u32, String)> = steps.map(|step| (step, self.step(step))).collect();
         match steps.iter().find(|(_, known)| known == name) {
-            Some((step, _)) => Ok(OpOf::Step(*step)),
+            Some((step, _)) => Ok(OpSelector::Step(*step)),
             None if steps.is_empty() => Err(no_operation()),
             None => Err(InputError::unknown("operation", name, steps.iter().map(|(_, known)| known.as_str()))),
         }

@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
-use super::names::{Names, clean};
+use super::names::{TraceFormatter, quote_if_needed};
 use crate::cluster::config::{Action, Fault, WipeWhat};
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::network::{CutSpec, DropReason, EndpointSet};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::members::gossip::GossipMessage;
@@ -22,12 +22,12 @@ use crate::version::{Scheme, Value, Version};
 const NAMED: usize = 6;
 
 /// An instant in milliseconds, down to the microsecond.
-pub fn instant(at: SimTime) -> String {
+pub fn format_instant(at: SimTime) -> String {
     format!("{}.{:03}", at.0 / 1_000_000, at.0 / 1_000 % 1_000)
 }
 
 /// A line of a trace: the instant, cells with their widths, and the text.
-pub fn in_columns(at: SimTime, cells: [(&str, usize); 2], text: &str) -> String {
+pub fn format_trace_line(at: SimTime, cells: [(&str, usize); 2], text: &str) -> String {
     let mut line = String::with_capacity(80 + text.len());
     let _ = write!(line, "{:>7}.{:03} ms  ", at.0 / 1_000_000, at.0 / 1_000 % 1_000);
     for (cell, width) in cells {
@@ -40,7 +40,7 @@ pub fn in_columns(at: SimTime, cells: [(&str, usize); 2], text: &str) -> String 
 }
 
 /// A length of time in milliseconds, down to the microsecond.
-pub fn length(span: Span) -> String {
+pub fn format_duration(span: Span) -> String {
     let ns = span.0 % 1_000_000;
     if ns == 0 {
         return format!("{} ms", span.0 / 1_000_000);
@@ -48,7 +48,7 @@ pub fn length(span: Span) -> String {
     format!("{}.{:03} ms", span.0 / 1_000_000, ns / 1_000)
 }
 
-pub fn listed(items: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
+pub fn join_truncated(items: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
     let count = items.len();
     let mut text = items.take(NAMED).collect::<Vec<_>>().join(separator);
     if count > NAMED {
@@ -58,20 +58,20 @@ pub fn listed(items: impl ExactSizeIterator<Item = String>, separator: &str) -> 
 }
 
 /// How an operation ended.
-pub fn outcome(outcome: Outcome) -> String {
+pub fn format_outcome(outcome: Outcome) -> String {
     outcome.word().replace('_', " ")
 }
 
 /// Why a message was dropped, as text for people.
-pub fn cause_in_words(why: DropReason) -> &'static str {
+pub fn drop_reason_label(why: DropReason) -> &'static str {
     match why {
         DropReason::Chance => "random loss",
-        DropReason::Cut | DropReason::Script => cause(why),
+        DropReason::Cut | DropReason::Script => drop_reason_keyword(why),
     }
 }
 
 /// Why a message was dropped, as a keyword for programs.
-pub fn cause(cause: DropReason) -> &'static str {
+pub fn drop_reason_keyword(cause: DropReason) -> &'static str {
     match cause {
         DropReason::Chance => "chance",
         DropReason::Cut => "cut",
@@ -83,15 +83,15 @@ fn is_initial(value: &Value) -> bool {
     matches!(value, Value::Blob(number) if number >> 63 == 1)
 }
 
-impl Names<'_> {
+impl TraceFormatter<'_> {
     /// A value in the data fields of JSON and CSV, which keep the spelling that programs compare with.
-    pub fn value_as_data(&self, value: &Value) -> String {
+    pub fn export_value(&self, value: &Value) -> String {
         if is_initial(value) { "first value".into() } else { self.value(value) }
     }
 
     /// A version in the data fields of JSON and CSV.
-    pub fn version_as_data(&self, version: &Version) -> String {
-        format!("{} {}", self.value_as_data(version.value()), self.clock(version))
+    pub fn export_version(&self, version: &Version) -> String {
+        format!("{} {}", self.export_value(version.value()), self.clock(version))
     }
 
     pub fn value(&self, value: &Value) -> String {
@@ -100,14 +100,14 @@ impl Names<'_> {
             Value::Tombstone => "deleted".into(),
             Value::Blob(_) if is_initial(value) => "initial value".into(),
             Value::Blob(number) => format!("#{number}"),
-            Value::Text(number) => text(*number).map_or_else(|| format!("#{number}"), |text| clean(text)),
+            Value::Text(number) => text(*number).map_or_else(|| format!("#{number}"), |text| quote_if_needed(text)),
             Value::Set(_) => {
                 let mut list = String::with_capacity(80);
                 list.push('[');
                 for (nth, item) in (0..NAMED).map_while(|nth| value.nth_item(nth)).enumerate() {
                     list.push_str(if nth == 0 { "" } else { ", " });
                     match text(item) {
-                        Some(text) => list.push_str(&clean(text)),
+                        Some(text) => list.push_str(&quote_if_needed(text)),
                         None => _ = write!(list, "#{item}"),
                     }
                 }
@@ -130,7 +130,7 @@ impl Names<'_> {
 
     /// Formats what distinguishes a version from others of its key: a vector clock, a dot, or a timestamp and its
     /// issuer.
-    pub fn identity(&self, version: &Version) -> String {
+    pub fn version_id(&self, version: &Version) -> String {
         let dot = version.dot();
         match self.config.node.versioning.scheme {
             Scheme::VectorClock { .. } => format!("{{{}}}", self.entries(version)),
@@ -139,10 +139,10 @@ impl Names<'_> {
                 StampClock::Lamport => format!("stamped {} by {}", version.stamp(), self.actor(dot.actor)),
                 StampClock::Client if !version.is_initial() => {
                     let client = self.session(operation_of(version.write()).session());
-                    format!("stamped {} by {client}", instant(SimTime(version.stamp())))
+                    format!("stamped {} by {client}", format_instant(SimTime(version.stamp())))
                 }
                 StampClock::Node | StampClock::Wall | StampClock::Client => {
-                    format!("stamped {} by {}", instant(SimTime(version.stamp())), self.actor(dot.actor))
+                    format!("stamped {} by {}", format_instant(SimTime(version.stamp())), self.actor(dot.actor))
                 }
             },
         }
@@ -164,7 +164,7 @@ impl Names<'_> {
 
     /// Formats a version's identity, followed by its causal context if the version is dotted.
     fn clock(&self, version: &Version) -> String {
-        let identity = self.identity(version);
+        let identity = self.version_id(version);
         match self.config.node.versioning.scheme {
             Scheme::Dotted if !version.clock().entries().is_empty() => {
                 [&identity, " after {", &self.entries(version), "}"].concat()
@@ -182,7 +182,7 @@ impl Names<'_> {
         if versions.is_empty() {
             return "not found".into();
         }
-        listed(versions.iter().map(|version| self.version(version)), " | ")
+        join_truncated(versions.iter().map(|version| self.version(version)), " | ")
     }
 
     /// Formats the causal context of a write after the word `begins`. Empty if there is no context, or under last write
@@ -193,13 +193,13 @@ impl Names<'_> {
             (_, []) => String::new(),
             _ => {
                 let clocks = context.iter().map(|version| self.clock(version));
-                format!(", {begins} {}", listed(clocks, " | "))
+                format!(", {begins} {}", join_truncated(clocks, " | "))
             }
         }
     }
 
     fn keys(&self, keys: impl ExactSizeIterator<Item = KeyId>) -> String {
-        listed(keys.map(|key| self.key(key)), ", ")
+        join_truncated(keys.map(|key| self.key(key)), ", ")
     }
 
     fn is_version(&self, key: KeyId, version: &Version) -> String {
@@ -232,11 +232,11 @@ impl Names<'_> {
                 format!("response: ok{version}")
             }
             Message::GetReply { outcome: how, .. } | Message::PutReply { outcome: how, .. } => {
-                format!("response: {}", outcome(*how))
+                format!("response: {}", format_outcome(*how))
             }
             Message::Read { key, part: ReadPart::Data, .. } => format!("read request {}", name(*key)),
             Message::Read { key, part: ReadPart::Digest, .. } => format!("digest request {}", name(*key)),
-            Message::Read { key, part: ReadPart::DataAgain, .. } => {
+            Message::Read { key, part: ReadPart::DataAfterMismatch, .. } => {
                 format!("read request {}, second round", name(*key))
             }
             Message::ReadReply { siblings: Some(siblings), part: ReadPart::Digest, .. } => {
@@ -267,9 +267,9 @@ impl Names<'_> {
             Message::Hints { hints, .. } | Message::HintsOffer { hints, .. } => {
                 let verb = if matches!(message, Message::Hints { .. }) { "delivers" } else { "offers" };
                 let each = hints.iter().map(|(key, version)| self.is_version(*key, version));
-                format!("{verb} {}: {}", counted(hints.len(), "hint"), listed(each, ", "))
+                format!("{verb} {}: {}", pluralize(hints.len(), "hint"), join_truncated(each, ", "))
             }
-            Message::HintsWanted { wanted, .. } => format!("requests {}", counted(wanted.len(), "hint")),
+            Message::HintsWanted { wanted, .. } => format!("requests {}", pluralize(wanted.len(), "hint")),
             Message::HintsAck { .. } => "hints ack".into(),
             Message::HintsCall { .. } => "has restarted, asks for its hints".into(),
             Message::NoHints { .. } => "has no hints for it".into(),
@@ -292,8 +292,8 @@ impl Names<'_> {
     }
 
     fn relay(&self, relay: &RelayedWrite) -> String {
-        let nodes = listed(relay.copies.iter().map(|copy| self.node(copy.node)), ", ");
-        let others = if relay.copies.len() > 1 { format!(", for {nodes}") } else { String::new() };
+        let nodes = join_truncated(relay.recipients.iter().map(|copy| self.node(copy.node)), ", ");
+        let others = if relay.recipients.len() > 1 { format!(", for {nodes}") } else { String::new() };
         format!(
             "write request {} of {}{others}",
             self.is_version(relay.key, &relay.version),
@@ -303,16 +303,18 @@ impl Names<'_> {
 
     pub fn exchange(&self, exchange: &ExchangeMessage) -> String {
         match exchange {
-            ExchangeMessage::Roots(roots) => format!("roots of {}", counted(roots.len(), "range")),
+            ExchangeMessage::Roots(roots) => format!("roots of {}", pluralize(roots.len(), "range")),
             ExchangeMessage::Children { level, branches, .. } => {
                 let nodes: usize = branches.iter().map(|branch| branch.nodes.len()).sum();
-                format!("differences in {} at level {level}", counted(nodes, "tree node"))
+                format!("differences in {} at level {level}", pluralize(nodes, "tree node"))
             }
-            ExchangeMessage::Leaves { leaves, .. } => format!("differences in {}", counted(leaves.len(), "leaf range")),
+            ExchangeMessage::Leaves { leaves, .. } => {
+                format!("differences in {}", pluralize(leaves.len(), "leaf range"))
+            }
             ExchangeMessage::Keys { items, .. } => {
                 let each =
                     items.iter().map(|(key, versions)| format!("{} = {}", self.key(*key), self.versions(versions)));
-                format!("sends {}: {}", counted(items.len(), "key"), listed(each, ", "))
+                format!("sends {}: {}", pluralize(items.len(), "key"), join_truncated(each, ", "))
             }
             ExchangeMessage::Taken { .. } => "ack".into(),
             ExchangeMessage::Want(keys) if keys.is_empty() => "requests the remaining keys".into(),
@@ -323,22 +325,22 @@ impl Names<'_> {
 
     fn transfer(&self, transfer: &TransferMessage) -> String {
         match transfer {
-            TransferMessage::Offer { segments, .. } => format!("offers {}", counted(segments.len(), "range")),
-            TransferMessage::Confirm { segments, .. } => format!("requests {}", counted(segments.len(), "range")),
+            TransferMessage::Offer { segments, .. } => format!("offers {}", pluralize(segments.len(), "range")),
+            TransferMessage::Confirm { segments, .. } => format!("requests {}", pluralize(segments.len(), "range")),
             TransferMessage::OnTheWay { segments, .. } => {
-                format!("{} in progress", counted(segments.len(), "range"))
+                format!("{} in progress", pluralize(segments.len(), "range"))
             }
             TransferMessage::Batch { keys, done, .. } => {
                 let whole = if done.is_empty() {
                     String::new()
                 } else {
-                    format!(", completing {}", counted(done.len(), "range"))
+                    format!(", completing {}", pluralize(done.len(), "range"))
                 };
-                format!("sends {}{whole}", counted(keys.len(), "key"))
+                format!("sends {}{whole}", pluralize(keys.len(), "key"))
             }
             TransferMessage::Ack { .. } => "ack".into(),
             TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
-                format!("sends {}", counted(keys.len(), "leftover key"))
+                format!("sends {}", pluralize(keys.len(), "leftover key"))
             }
             TransferMessage::Leftover(_) => "handover of leftover keys".into(),
         }
@@ -350,7 +352,7 @@ impl Names<'_> {
             GossipMessage::Tell { mode: GossipMode::Push, .. } => "sends its view (push)".into(),
             GossipMessage::Tell { mode: GossipMode::Pull, .. } => "requests the peer's view (pull)".into(),
             GossipMessage::Answer { .. } => "replies with its view".into(),
-            GossipMessage::Rumours { rumours, .. } => format!("sends {}", counted(rumours.len(), "liveness update")),
+            GossipMessage::Rumours { rumours, .. } => format!("sends {}", pluralize(rumours.len(), "liveness update")),
         }
     }
 
@@ -393,7 +395,7 @@ impl Names<'_> {
     }
 
     fn fault(&self, fault: &Fault) -> String {
-        let all = |nodes: &[NodeId]| listed(nodes.iter().map(|node| self.node(*node)), ", ");
+        let all = |nodes: &[NodeId]| join_truncated(nodes.iter().map(|node| self.node(*node)), ", ");
         match fault {
             Fault::Crash { nodes, disk, announced, silent } => {
                 let disk = match disk {
@@ -431,7 +433,7 @@ impl Names<'_> {
                 format!(
                     "disk of {} fails {}% of {on}",
                     all(nodes),
-                    crate::measure::wording::significant(chance * 100.0, 10)
+                    crate::measure::wording::round_significant(chance * 100.0, 10)
                 )
             }
             Fault::Skew { nodes, clients, by } => {
@@ -440,11 +442,15 @@ impl Names<'_> {
                 let clients = clients.iter().map(|group| groups[group.index()].clone());
                 let whose: Vec<String> = nodes.iter().map(|node| self.node(*node)).chain(clients).collect();
                 let ahead = if *by < 0 { "behind" } else { "ahead" };
-                format!("clock of {} {} {ahead}", listed(whose.into_iter(), ", "), length(Span(by.unsigned_abs())))
+                format!(
+                    "clock of {} {} {ahead}",
+                    join_truncated(whose.into_iter(), ", "),
+                    format_duration(Span(by.unsigned_abs()))
+                )
             }
             Fault::Cut(cuts) => {
                 let each = cuts.iter().map(|cut| format!("cut {}", self.ends(cut)));
-                listed(each, " and ")
+                join_truncated(each, " and ")
             }
             Fault::Link { ends, degrade } => {
                 let mut how = Vec::new();
@@ -460,7 +466,9 @@ impl Names<'_> {
                 let how = if how.is_empty() { "slower".into() } else { how.join(", ") };
                 format!("link {}: {how}", self.ends(ends))
             }
-            Fault::Load(load) => format!("load times {}, {}% of it on one key", load.factor, load.hot * 100.0),
+            Fault::Load(load) => {
+                format!("load times {}, {}% of it on one key", load.factor, load.hot_key_fraction * 100.0)
+            }
         }
     }
 
@@ -480,7 +488,7 @@ impl Names<'_> {
         let clients = set.groups.iter().filter_map(|group| groups.get(group.index()).map(|name| name.to_string()));
         let nodes = set.nodes.iter().map(|node| self.node(*node));
         let all: Vec<String> = regions.chain(nodes).chain(clients).collect();
-        listed(all.into_iter(), ", ")
+        join_truncated(all.into_iter(), ", ")
     }
 }
 

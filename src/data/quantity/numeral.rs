@@ -19,7 +19,7 @@ pub enum DecimalMark {
 
 impl DecimalMark {
     /// Combines the evidence of two numbers about the decimal mark.
-    pub fn and(self, other: DecimalMark) -> DecimalMark {
+    pub fn merge(self, other: DecimalMark) -> DecimalMark {
         match (self, other) {
             (known, DecimalMark::Unknown) | (DecimalMark::Unknown, known) => known,
             _ if self == other => self,
@@ -50,7 +50,7 @@ pub struct Numeral<'a> {
 
 impl<'a> Numeral<'a> {
     /// Splits a text into its leading number and the rest, without the spaces between them.
-    pub fn split(text: &'a str) -> Option<(Numeral<'a>, &'a str)> {
+    pub fn parse_prefix(text: &'a str) -> Option<(Numeral<'a>, &'a str)> {
         let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
         let (mantissa, rest) = unsigned.split_at(mantissa_length(unsigned.as_bytes()));
         let (exponent, rest) = split_exponent(rest).map_or((None, rest), |(exponent, rest)| (Some(exponent), rest));
@@ -62,7 +62,7 @@ impl<'a> Numeral<'a> {
     }
 
     /// The decimal mark that this numeral proves.
-    pub fn mark(&self) -> DecimalMark {
+    pub fn decimal_mark(&self) -> DecimalMark {
         match self.shape {
             Shape::Decimal('.') => DecimalMark::Point,
             Shape::Decimal(_) => DecimalMark::Comma,
@@ -71,7 +71,7 @@ impl<'a> Numeral<'a> {
     }
 
     /// Whether the numeral's value under this decimal mark differs from its value under an unknown mark.
-    pub fn depends_on(&self, mark: DecimalMark) -> bool {
+    pub fn depends_on_mark(&self, mark: DecimalMark) -> bool {
         self.shape == Shape::Either(',') || self.shape == Shape::Either('.') && mark == DecimalMark::Comma
     }
 
@@ -101,13 +101,13 @@ impl<'a> Numeral<'a> {
 
     /// The unsigned value rounded to its shortest form, for a number that a program may have printed from a float:
     /// NumPy writes 0.3 as `2.999999999999999889e-01`.
-    pub fn measured_value(&self, mark: DecimalMark) -> Result<Decimal, [String; 2]> {
+    pub fn shortest_value(&self, mark: DecimalMark) -> Result<Decimal, [String; 2]> {
         let exact = self.value(mark)?;
         if self.exponent.is_none() || exact.digits < 10u128.pow(15) {
             return Ok(exact);
         }
         let shortest = format!("{:e}", exact.to_f64());
-        Numeral::split(&shortest).map_or(Ok(exact), |(numeral, _)| numeral.value(DecimalMark::Point))
+        Numeral::parse_prefix(&shortest).map_or(Ok(exact), |(numeral, _)| numeral.value(DecimalMark::Point))
     }
 }
 
@@ -178,8 +178,8 @@ mod tests {
     use super::*;
 
     fn value(text: &str, mark: DecimalMark) -> Option<Result<f64, [String; 2]>> {
-        let (numeral, _) = Numeral::split(text).filter(|(_, rest)| rest.is_empty())?;
-        Some(numeral.measured_value(mark).map(Decimal::to_f64))
+        let (numeral, _) = Numeral::parse_prefix(text).filter(|(_, rest)| rest.is_empty())?;
+        Some(numeral.shortest_value(mark).map(Decimal::to_f64))
     }
 
     #[test]

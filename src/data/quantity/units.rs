@@ -21,7 +21,7 @@ const PREFIXES: [(&str, &str, &str); 5] =
 
 /// The result of interpreting a word as a unit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Unit {
+pub enum ParsedUnit {
     /// The unit's size in nanoseconds or bytes.
     Known(Decimal),
     /// The word may stand for either of these units.
@@ -31,7 +31,7 @@ pub enum Unit {
 
 /// What a small `b` means, as in `Mb`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SmallB {
+pub enum LowercaseB {
     /// In a size, people write it for bytes although the standard says bits.
     Ambiguous,
     /// In a throughput it is bits, if the prefix is a capital and so shows that case was meant.
@@ -41,17 +41,17 @@ pub enum SmallB {
 }
 
 /// A unit of time, in any letter case.
-pub fn of_time(word: &str) -> Unit {
+pub fn parse_time_unit(word: &str) -> ParsedUnit {
     let word = word.strip_suffix('.').unwrap_or(word);
     if word.eq_ignore_ascii_case("m") {
-        return Unit::Ambiguous(["ms".into(), "min".into()]);
+        return ParsedUnit::Ambiguous(["ms".into(), "min".into()]);
     }
     let found = TIME_UNITS.iter().find(|(_, names)| names.iter().any(|name| name.eq_ignore_ascii_case(word)));
-    found.map_or(Unit::Unknown, |(ns, _)| Unit::Known(Decimal::whole(*ns)))
+    found.map_or(ParsedUnit::Unknown, |(ns, _)| ParsedUnit::Known(Decimal::whole(*ns)))
 }
 
 /// A unit of size. `KB` is 1 000 bytes.
-pub fn of_size(word: &str, small_b: SmallB) -> Unit {
+pub fn parse_size_unit(word: &str, small_b: LowercaseB) -> ParsedUnit {
     let lower = word.to_ascii_lowercase();
     let prefixed = PREFIXES.iter().zip(1..).find_map(|((symbol, decimal, binary), power)| {
         let of_ten = 1000u128.pow(power);
@@ -67,19 +67,21 @@ pub fn of_size(word: &str, small_b: SmallB) -> Unit {
         spellings.into_iter().find_map(|(start, factor, symbol)| Some((factor, symbol, lower.strip_prefix(&start)?)))
     });
     let (factor, prefix, rest) = prefixed.unwrap_or((1, String::new(), &lower));
-    let bytes = Unit::Known(Decimal::whole(factor));
-    let bits = Unit::Known(Decimal::whole(factor * 125).shifted(-3));
+    let bytes = ParsedUnit::Known(Decimal::whole(factor));
+    let bits = ParsedUnit::Known(Decimal::whole(factor * 125).shifted(-3));
     let has_capital = word.starts_with(|first: char| first.is_ascii_uppercase());
     match rest {
         "byte" | "bytes" => bytes,
         "bit" | "bits" => bits,
-        "b" if word.ends_with('B') || small_b == SmallB::Bytes => bytes,
-        "b" if has_capital && small_b == SmallB::Bits => bits,
+        "b" if word.ends_with('B') || small_b == LowercaseB::Bytes => bytes,
+        "b" if has_capital && small_b == LowercaseB::Bits => bits,
         // Nobody writes `mib` for mebibits.
         "b" if !has_capital && prefix.ends_with('i') => bytes,
-        "b" => Unit::Ambiguous([format!("{prefix}B"), format!("{prefix}bit")]),
+        "b" => ParsedUnit::Ambiguous([format!("{prefix}B"), format!("{prefix}bit")]),
         "" if lower.len() == 2 => bytes,
-        "" if lower.len() == 1 => Unit::Ambiguous([format!("{prefix}B"), format!("{}iB", prefix.to_ascii_uppercase())]),
-        _ => Unit::Unknown,
+        "" if lower.len() == 1 => {
+            ParsedUnit::Ambiguous([format!("{prefix}B"), format!("{}iB", prefix.to_ascii_uppercase())])
+        }
+        _ => ParsedUnit::Unknown,
     }
 }

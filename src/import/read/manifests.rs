@@ -6,7 +6,7 @@ use super::settings::{self, settings};
 use super::yaml::{self, Entry, Node};
 use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::unambiguous_count;
+use crate::scenario::quantity::parse_unambiguous_count;
 
 const KINDS: [&str; 3] = ["K8ssandraCluster", "CassandraDatacenter", "ScyllaCluster"];
 
@@ -278,7 +278,7 @@ impl Reader<'_> {
 
     fn count(&self, node: &Node, key: &str) -> Result<usize, InputError> {
         let count = self.required(node, key)?;
-        let number = count.text().and_then(unambiguous_count).filter(|number| *number <= NODES_MAX);
+        let number = count.text().and_then(parse_unambiguous_count).filter(|number| *number <= NODES_MAX);
         number.ok_or_else(|| {
             (self.place)(count.line).error("not a number of nodes").field(key).allowed(format!("at most {NODES_MAX}"))
         })

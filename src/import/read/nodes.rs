@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, VecDeque};
 use crate::scenario::files::nodetool::number;
 use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::unambiguous_count;
+use crate::scenario::quantity::parse_unambiguous_count;
 
 /// The state of a node in the ring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -329,7 +329,7 @@ fn take(row: &mut NodeRow, column: Column, words: &mut VecDeque<&str>, is_left: 
             };
             row.load = Some(number(amount).filter(|amount| (0.0..1e6).contains(amount))? * bytes(unit)?);
         }
-        Column::Tokens => row.token_count = Some(unambiguous_count(word)?),
+        Column::Tokens => row.token_count = Some(parse_unambiguous_count(word)?),
         Column::Owns => {
             row.owns = Some(number(word.trim_end_matches('%')).filter(|share| (0.0..=100.0).contains(share))?)
         }

@@ -9,7 +9,7 @@ use super::yaml::{self, Entry};
 use crate::kernel::time::Span;
 use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::unambiguous_count;
+use crate::scenario::quantity::parse_unambiguous_count;
 
 /// The value of a setting.
 #[derive(Clone, Debug, PartialEq)]
@@ -270,7 +270,7 @@ fn value(kind: Kind, text: &str) -> Result<SettingValue, &'static str> {
             amount(text, &[("", bytes)]).map(SettingValue::Count).ok_or("a whole number, without a unit")
         }
         Kind::Count => {
-            unambiguous_count::<u32>(text).map(|count| SettingValue::Count(count.into())).ok_or("a whole number")
+            parse_unambiguous_count::<u32>(text).map(|count| SettingValue::Count(count.into())).ok_or("a whole number")
         }
         Kind::Tokens => Ok(SettingValue::Count(text.split(',').count() as u64)),
         Kind::Number => {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use dynamo_sim_data::files::ycsb_workload::{is_marker, split};
+use dynamo_sim_data::files::ycsb_workload::{is_workload_property, split_property};
 
 use super::settings::is_setting;
 use crate::scenario::files::paste::{Paste, Role, SourceLine};
@@ -31,14 +31,14 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Vec<Property> {
 fn read_output(paste: &mut Paste<'_>, output: Range<usize>) -> Vec<Property> {
     let lines = joined_lines(paste, output.clone());
     let mut found = Vec::new();
-    if !lines.iter().any(|(_, text)| is_marker(text)) {
+    if !lines.iter().any(|(_, text)| is_workload_property(text)) {
         return found;
     }
     let is_alone = paste.lines[output].iter().all(|line| line.role == Role::Unused)
-        && !lines.iter().filter_map(|(_, text)| split(text)).any(|(name, ..)| is_setting(name));
+        && !lines.iter().filter_map(|(_, text)| split_property(text)).any(|(name, ..)| is_setting(name));
     for (indices, text) in lines {
-        if let Some((name, separator, value)) = split(&text)
-            && (is_alone || separator == '=' || is_marker(&text))
+        if let Some((name, separator, value)) = split_property(&text)
+            && (is_alone || separator == '=' || is_workload_property(&text))
         {
             found.push(Property { name: name.into(), value: unescaped(value), place: paste.place(indices.start) });
             for line in &mut paste.lines[indices] {

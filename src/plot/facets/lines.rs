@@ -2,15 +2,15 @@
 
 use super::layout::INSET;
 use super::panel::PlacedPanel;
-use super::{Dot, Line, Naming, Stroke};
+use super::{Dot, LabelPlacement, Line, LineKind};
 use crate::arrows::Arrow;
-use crate::axis::estimate;
+use crate::axis::format_estimate;
 use crate::canvas::{Align, At, Canvas, Color, Dashes};
-use crate::draw::{GRAY, PAPER, WHOLE, marker_size, target};
+use crate::draw::{GRAY, PAPER, WHOLE, marker_size, tooltip_attributes};
 use crate::figure::Scale;
 use crate::font::{SMALL, fitting, width};
-use crate::labels::{LabelRequest, Rect, Segment, Side, placed, spread};
-use crate::layout::TIGHT_LINE;
+use crate::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels, spread_labels};
+use crate::layout::TIGHT_LINE_HEIGHT;
 use crate::legend;
 use crate::style::Style;
 
@@ -21,24 +21,24 @@ const LEADER_FROM: f64 = 14.0;
 const NO_SLOPE: (f64, Dashes) = (0.9, (1, 2));
 
 fn style(line: &Line) -> Style {
-    Style::numbered(line.style)
+    Style::from_index(line.style)
 }
 
 /// Draws the lines of a panel. Labels avoid the rectangles in `remarks`.
 pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
     let lines = &place.panel.lines;
     let mut from_below: Vec<&Line> = lines.iter().rev().collect();
-    from_below.sort_by_key(|line| line.stroke == Stroke::Reference);
-    if place.figure.naming == Naming::Legend {
+    from_below.sort_by_key(|line| line.kind == LineKind::Reference);
+    if place.figure.label_placement == LabelPlacement::Legend {
         // A solid line would hide the dashed ones.
-        from_below.sort_by_key(|line| (line.stroke == Stroke::Reference, style(line).dashes() != WHOLE, line.style));
+        from_below.sort_by_key(|line| (line.kind == LineKind::Reference, style(line).dashes() != WHOLE, line.style));
     }
     let segments: Vec<Segment> = from_below.into_iter().flat_map(|line| stroke(place, line, canvas)).collect();
     let mut marks = Vec::from_iter(lines.iter().flat_map(|line| (0..line.dots.len()).map(move |at| (line, at))));
     // A series has marks only for the points that no line reaches.
     marks.retain(|&(line, at)| {
-        place.shows(&line.dots[at])
-            && (line.stroke != Stroke::Series || !line.dots[at].point.y.is_nan() && is_isolated_dot(line, at))
+        place.is_visible(&line.dots[at])
+            && (line.kind != LineKind::Series || !line.dots[at].point.y.is_nan() && is_isolated_dot(line, at))
     });
     marks.sort_by_key(|&(line, at)| at == 0 || !stays_at_zero(&line.dots[at - 1..=at]));
     for (line, at) in marks {
@@ -49,10 +49,10 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
             arrow.draw(style(line).color(), canvas);
         }
     }
-    let names = match place.figure.naming {
-        Naming::Legend => Vec::new(),
-        Naming::Along => names_along(place, &segments, canvas),
-        Naming::Start | Naming::End => names_in_a_column(place, remarks, canvas),
+    let names = match place.figure.label_placement {
+        LabelPlacement::Legend => Vec::new(),
+        LabelPlacement::AlongLine => names_along(place, &segments, canvas),
+        LabelPlacement::Start | LabelPlacement::End => names_in_a_column(place, remarks, canvas),
     };
     label_stray_marks(place, &[remarks, &names].concat(), &segments, canvas);
 }
@@ -60,7 +60,7 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
 /// The arrows for the dots of a line that lie above any scale.
 fn arrows(place: &PlacedPanel, line: &Line) -> Vec<Arrow> {
     let unbounded = line.dots.iter().filter(|dot| dot.point.y.is_infinite());
-    unbounded.filter_map(|dot| Arrow::for_point(&dot.point, place.at(dot), &place.plane())).collect()
+    unbounded.filter_map(|dot| Arrow::for_point(&dot.point, place.dot_position(dot), &place.plot_area())).collect()
 }
 
 fn is_isolated_dot(line: &Line, at: usize) -> bool {
@@ -71,60 +71,60 @@ fn is_isolated_dot(line: &Line, at: usize) -> bool {
 /// Whether a line stays on a shelf up to the next guide. Many lines would overlap there, so the segment is not drawn,
 /// and its marker lies beneath that of a line which drops to the shelf.
 fn stays_at_zero(pair: &[Dot]) -> bool {
-    pair[1].guide.is_some() && pair[1].shelf.is_some() && pair[0].shelf == pair[1].shelf
+    pair[1].guide.is_some() && pair[1].zero_band.is_some() && pair[0].zero_band == pair[1].zero_band
 }
 
 /// Draws a line and its intervals, and returns the line's segments.
 fn stroke(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segment> {
-    if line.stroke == Stroke::Series {
+    if line.kind == LineKind::Series {
         stroke_series(place, line, canvas);
         return Vec::new();
     }
     let mut parts = stroke_curve(place, line, canvas);
     for pair in line.dots.windows(2) {
-        let is_joined = match line.stroke {
-            Stroke::Joined => !stays_at_zero(pair),
-            Stroke::Band => pair[1].shelf.is_some(),
-            Stroke::Marks | Stroke::Crosses | Stroke::Series | Stroke::Reference => false,
+        let is_joined = match line.kind {
+            LineKind::ConnectedMarkers => !stays_at_zero(pair),
+            LineKind::Band => pair[1].zero_band.is_some(),
+            LineKind::Markers | LineKind::Crosses | LineKind::Series | LineKind::Reference => false,
         };
         if is_joined && pair.iter().all(|dot| dot.point.y.is_finite()) {
             parts.extend(join(place, line, pair, canvas));
         }
     }
-    if line.stroke != Stroke::Band {
+    if line.kind != LineKind::Band {
         interval_bars(place, line, canvas);
     }
     parts.iter().flat_map(|part| part.windows(2).map(|pair| (pair[0], pair[1]))).collect()
 }
 
 fn stroke_series(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
-    let plane = place.plane();
+    let plane = place.plot_area();
     for stretch in line.dots.split(|dot| !dot.point.y.is_finite()) {
-        let corners = crate::figure::corners(stretch.iter().map(|dot| &dot.point));
+        let corners = crate::figure::line_vertices(stretch.iter().map(|dot| &dot.point));
         let dots = Vec::from_iter(corners.into_iter().map(Dot::from));
-        for band in plane.bands(dots.iter().map(|dot| &dot.point)) {
+        for band in plane.interval_bands(dots.iter().map(|dot| &dot.point)) {
             canvas.area(&band, style(line).color().clear(0.16));
         }
-        for part in plane.line(&Vec::from_iter(dots.iter().map(|dot| place.at(dot))), None) {
-            legend::series(&part, line.style, canvas);
+        for part in plane.clip_line(&Vec::from_iter(dots.iter().map(|dot| place.dot_position(dot))), None) {
+            legend::draw_series_line(&part, line.style, canvas);
         }
     }
 }
 
 /// Draws a reference or a band through its dots above zero. Returns the parts that it has drawn.
 fn stroke_curve(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
-    let plane = place.plane();
-    let above_zero = Vec::from_iter(line.dots.iter().filter(|dot| dot.shelf.is_none()));
-    let parts = plane.line(&Vec::from_iter(above_zero.iter().map(|dot| place.at(dot))), None);
-    match line.stroke {
-        Stroke::Reference => {
+    let plane = place.plot_area();
+    let above_zero = Vec::from_iter(line.dots.iter().filter(|dot| dot.zero_band.is_none()));
+    let parts = plane.clip_line(&Vec::from_iter(above_zero.iter().map(|dot| place.dot_position(dot))), None);
+    match line.kind {
+        LineKind::Reference => {
             for part in &parts {
-                legend::reference(part, line.style, canvas);
+                legend::draw_reference_line(part, line.style, canvas);
             }
         }
-        Stroke::Band => {
+        LineKind::Band => {
             let color = style(line).color();
-            for band in plane.bands(above_zero.iter().map(|dot| &dot.point)) {
+            for band in plane.interval_bands(above_zero.iter().map(|dot| &dot.point)) {
                 canvas.area(&band, color.clear(0.2));
             }
             let (color, width) = legend::line_style(color, &place.figure.legend);
@@ -132,7 +132,7 @@ fn stroke_curve(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Ve
                 canvas.line(part, color, width, style(line).dashes());
             }
         }
-        Stroke::Joined | Stroke::Marks | Stroke::Series | Stroke::Crosses => return Vec::new(),
+        LineKind::ConnectedMarkers | LineKind::Markers | LineKind::Series | LineKind::Crosses => return Vec::new(),
     }
     parts
 }
@@ -140,21 +140,22 @@ fn stroke_curve(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Ve
 /// Joins two dots. Returns the parts that it has drawn.
 fn join(place: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
     let color = style(line).color();
-    let ends = [place.at(&pair[0]), place.at(&pair[1])];
+    let ends = [place.dot_position(&pair[0]), place.dot_position(&pair[1])];
     // The strip beyond the axis has no scale, so the slope of a line into it means nothing.
-    if pair.iter().any(|dot| place.beyond_axis(dot).is_some()) {
-        if !pair.iter().all(|dot| place.shows(dot)) {
+    if pair.iter().any(|dot| place.off_axis_x(dot).is_some()) {
+        if !pair.iter().all(|dot| place.is_visible(dot)) {
             return Vec::new();
         }
         canvas.line(&ends, color, NO_SLOPE.0, NO_SLOPE.1);
         return vec![ends.to_vec()];
     }
 
-    let touches_a_shelf = pair.iter().any(|dot| dot.shelf.is_some());
+    let touches_a_shelf = pair.iter().any(|dot| dot.zero_band.is_some());
     // A value below the axis must not seem to lie on a shelf.
-    let is_too_low = pair.iter().any(|dot| dot.shelf.is_none() && place.at(dot).1 > place.y.span().1);
+    let is_too_low =
+        pair.iter().any(|dot| dot.zero_band.is_none() && place.dot_position(dot).1 > place.y.pixel_range().1);
     let floor = if touches_a_shelf && !is_too_low { Some(f64::INFINITY) } else { None };
-    let parts = place.plane().line(&ends, floor);
+    let parts = place.plot_area().clip_line(&ends, floor);
     for part in &parts {
         // A logarithmic axis never reaches zero, so the slope of this drop means nothing.
         if touches_a_shelf && place.figure.y.scale == Scale::Log {
@@ -169,32 +170,33 @@ fn join(place: &PlacedPanel, line: &Line, pair: &[Dot], canvas: &mut dyn Canvas)
 
 fn interval_bars(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
     let color = style(line).color();
-    let (top, bottom) = place.y.span();
-    for dot in line.dots.iter().filter(|dot| place.shows(dot)) {
-        let (x, y) = place.at(dot);
+    let (top, bottom) = place.y.pixel_range();
+    for dot in line.dots.iter().filter(|dot| place.is_visible(dot)) {
+        let (x, y) = place.dot_position(dot);
         if let Some((low, high)) = dot.point.x_interval {
-            canvas.line(&[(place.x.place(low), y), (place.x.place(high), y)], color, 0.7, WHOLE);
+            canvas.line(&[(place.x.to_pixel(low), y), (place.x.to_pixel(high), y)], color, 0.7, WHOLE);
         }
         if let Some((low, high)) = dot.point.y_interval {
             // A bar that leaves the axis runs to the edge of the panel, so that it does not seem to end earlier.
-            let heights = [low, high].map(|end| if end > 0.0 { place.y.extended(end) } else { place.y.place(end) });
+            let heights =
+                [low, high].map(|end| if end > 0.0 { place.y.to_pixel_unclamped(end) } else { place.y.to_pixel(end) });
             canvas.line(&heights.map(|height| (x, height.clamp(top - INSET, bottom + INSET))), color, 0.7, WHOLE);
         }
     }
 }
 
 fn mark(place: &PlacedPanel, line: &Line, dot: &Dot, canvas: &mut dyn Canvas) {
-    let at = place.at(dot);
+    let at = place.dot_position(dot);
     let color = style(line).color();
-    let setting = if line.stroke == Stroke::Band { None } else { dot.point.setting };
-    canvas.open(&|| target(Rect::around(at, 14.0, 14.0), setting, &tooltip(place, line, dot)));
+    let setting = if line.kind == LineKind::Band { None } else { dot.point.setting };
+    canvas.open(&|| tooltip_attributes(Rect::centered_at(at, 14.0, 14.0), setting, &tooltip(place, line, dot)));
     let is_small = place.area.width < 190.0 || place.area.height < 200.0;
-    match line.stroke {
-        Stroke::Band | Stroke::Reference if line.dots.len() > 1 && dot.shelf.is_none() => {}
-        Stroke::Reference => legend::cross(at, GRAY, canvas),
-        Stroke::Crosses => legend::cross(at, color, canvas),
-        Stroke::Series | Stroke::Band | Stroke::Joined | Stroke::Marks => {
-            canvas.mark(at, style(line).mark(), is_small, if dot.is_hollow { PAPER } else { color }, color);
+    match line.kind {
+        LineKind::Band | LineKind::Reference if line.dots.len() > 1 && dot.zero_band.is_none() => {}
+        LineKind::Reference => legend::draw_cross(at, GRAY, canvas),
+        LineKind::Crosses => legend::draw_cross(at, color, canvas),
+        LineKind::Series | LineKind::Band | LineKind::ConnectedMarkers | LineKind::Markers => {
+            canvas.mark(at, style(line).marker(), is_small, if dot.is_hollow { PAPER } else { color }, color);
         }
     }
     canvas.close();
@@ -202,14 +204,14 @@ fn mark(place: &PlacedPanel, line: &Line, dot: &Dot, canvas: &mut dyn Canvas) {
 
 fn tooltip(place: &PlacedPanel, line: &Line, dot: &Dot) -> String {
     let point = &dot.point;
-    let (x, y) = (&place.figure.x[place.panel.x], &place.figure.y);
-    let y_value = match dot.shelf {
-        Some(shelf) => place.figure.shelves[shelf].clone(),
-        None => estimate(point.y, point.y_interval, y.form),
+    let (x, y) = (&place.figure.x[place.panel.x_axis_index], &place.figure.y);
+    let y_value = match dot.zero_band {
+        Some(shelf) => place.figure.zero_bands[shelf].clone(),
+        None => format_estimate(point.y, point.y_interval, y.form),
     };
     let x_value = match dot.guide {
-        Some(guide) if point.x.is_infinite() => place.panel.guides[guide].foot.clone(),
-        _ => estimate(point.x, point.x_interval, x.form),
+        Some(guide) if point.x.is_infinite() => place.panel.guides[guide].tick_label.clone(),
+        _ => format_estimate(point.x, point.x_interval, x.form),
     };
     let label = point.label.as_deref().unwrap_or_default();
     format!("{} {label}\n{}: {y_value}\n{}: {x_value}", line.name, y.label, x.label)
@@ -217,7 +219,7 @@ fn tooltip(place: &PlacedPanel, line: &Line, dot: &Dot) -> String {
 
 /// Draws a label in its box, with a leader line if its target is far away.
 fn label(text: &str, rect: Rect, of: At, color: Color, canvas: &mut dyn Canvas) {
-    let near = rect.nearest(of);
+    let near = rect.nearest_point(of);
     let (dx, dy) = (near.0 - of.0, near.1 - of.1);
     let distance = rect.distance(of);
     if distance > LEADER_FROM || distance > 8.0 && dy.abs() > 2.0 {
@@ -230,10 +232,10 @@ fn label(text: &str, rect: Rect, of: At, color: Color, canvas: &mut dyn Canvas) 
 /// Names lines to the left or to the right of all marks, in the order of their ends. Returns the names' boxes.
 fn names_in_a_column(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) -> Vec<Rect> {
     let area = place.area;
-    let is_left = place.figure.naming == Naming::Start;
+    let is_left = place.figure.label_placement == LabelPlacement::Start;
     let mut ends: Vec<(&Line, At)> = Vec::new();
     for line in place.panel.named_lines() {
-        let mut shown = line.dots.iter().filter(|dot| place.shows(dot)).map(|dot| place.at(dot));
+        let mut shown = line.dots.iter().filter(|dot| place.is_visible(dot)).map(|dot| place.dot_position(dot));
         // A curve may run from right to left, and a long leader would look like a part of it.
         let end = if is_left { shown.next() } else { shown.max_by(|a, b| a.0.total_cmp(&b.0)) };
         if let Some(end) = end.or_else(|| arrows(place, line).pop().map(Arrow::tail)) {
@@ -241,21 +243,21 @@ fn names_in_a_column(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Can
         }
     }
     ends.sort_by(|(_, position), (_, other)| position.1.total_cmp(&other.1));
-    let is_drawn = |dot: &&Dot| place.shows(dot) || dot.point.y.is_infinite() && place.x.has(dot.point.x);
+    let is_drawn = |dot: &&Dot| place.is_visible(dot) || dot.point.y.is_infinite() && place.x.contains(dot.point.x);
     let reach = place.panel.dots().filter(is_drawn).flat_map(|dot| {
-        let x = place.at(dot).0;
+        let x = place.dot_position(dot).0;
         let (low, high) = dot.point.x_interval.unwrap_or((dot.point.x, dot.point.x));
-        [x - 8.0, x + 8.0, place.x.place(low) - 2.0, place.x.place(high) + 2.0]
+        [x - 8.0, x + 8.0, place.x.to_pixel(low) - 2.0, place.x.to_pixel(high) + 2.0]
     });
     let edge = reach.reduce(if is_left { f64::min } else { f64::max }).unwrap_or(area.x);
     let floor = remarks.iter().map(|remark| remark.y).fold(area.y + area.height - 2.0, f64::min);
-    let wanted: Vec<(f64, f64)> = ends.iter().map(|(_, at)| (at.1, TIGHT_LINE - 1.0)).collect();
+    let wanted: Vec<(f64, f64)> = ends.iter().map(|(_, at)| (at.1, TIGHT_LINE_HEIGHT - 1.0)).collect();
 
     let mut taken = Vec::new();
-    for ((line, at), y) in ends.iter().zip(spread(&wanted, area.y, floor)) {
+    for ((line, at), y) in ends.iter().zip(spread_labels(&wanted, area.y, floor)) {
         let text = fitting(&line.name, SMALL, if is_left { edge - area.x } else { area.x + area.width - edge });
         let wide = width(&text, SMALL) + 2.0;
-        let rect = Rect::around((edge + wide * if is_left { -0.5 } else { 0.5 }, y), wide, SMALL);
+        let rect = Rect::centered_at((edge + wide * if is_left { -0.5 } else { 0.5 }, y), wide, SMALL);
         label(&text, rect, *at, style(line).text_color(), canvas);
         taken.push(rect);
     }
@@ -267,12 +269,12 @@ fn names_along(place: &PlacedPanel, segments: &[Segment], canvas: &mut dyn Canva
     let lines: Vec<&Line> = place.panel.named_lines().collect();
     let mut room = RoomForNames { area: place.area, segments, paths: Vec::new(), taken: Vec::new() };
     for line in &lines {
-        let positions = Vec::from_iter(line.dots.iter().map(|dot| place.at(dot)));
-        room.paths.push(place.plane().line(&positions, None).concat());
+        let positions = Vec::from_iter(line.dots.iter().map(|dot| place.dot_position(dot)));
+        room.paths.push(place.plot_area().clip_line(&positions, None).concat());
     }
 
     for (number, line) in lines.iter().enumerate() {
-        let lone_dot = line.dots.iter().find(|dot| place.shows(dot)).map(|dot| place.at(dot));
+        let lone_dot = line.dots.iter().find(|dot| place.is_visible(dot)).map(|dot| place.dot_position(dot));
         let Some(end) = room.paths[number].last().copied().or(lone_dot) else { continue };
         let full_name = fitting(&line.name, SMALL, place.area.width - 4.0);
         // After `R=1`, a bare `2` is understood.
@@ -338,7 +340,7 @@ impl RoomForNames<'_> {
 
     fn is_off_the_lines(&self, rect: &Rect) -> bool {
         let padded = Rect { x: rect.x - 1.5, y: rect.y - 1.0, width: rect.width + 3.0, height: rect.height + 2.0 };
-        self.segments.iter().all(|segment| !padded.is_crossed(*segment))
+        self.segments.iter().all(|segment| !padded.intersects_segment(*segment))
     }
 
     /// Without colours, a reader assigns a label to the nearest line.
@@ -352,20 +354,20 @@ impl RoomForNames<'_> {
 fn label_stray_marks(place: &PlacedPanel, texts: &[Rect], segments: &[Segment], canvas: &mut dyn Canvas) {
     let guides = &place.panel.guides;
     let is_astray = |dot: &&Dot| {
-        let distance = |guide: usize| (place.guide_at(guide) - place.at(dot).0).abs();
+        let distance = |guide: usize| (place.guide_x(guide) - place.dot_position(dot).0).abs();
         dot.guide.is_some_and(|assigned| {
             (0..guides.len()).any(|other| guides[other].x.is_finite() && distance(other) + 6.0 < distance(assigned))
         })
     };
     let mut texts = texts.to_vec();
     for line in &place.panel.lines {
-        for dot in line.dots.iter().filter(|dot| place.shows(dot)).filter(is_astray) {
-            let at = place.at(dot);
+        for dot in line.dots.iter().filter(|dot| place.is_visible(dot)).filter(is_astray) {
+            let at = place.dot_position(dot);
             let text = dot.point.label.as_deref().unwrap_or_default();
-            let marks = place.panel.dots().map(|dot| Rect::around(place.at(dot), 9.0, 9.0));
+            let marks = place.panel.dots().map(|dot| Rect::centered_at(place.dot_position(dot), 9.0, 9.0));
             let obstacles: Vec<Rect> = marks.chain(texts.iter().copied()).collect();
-            let wanted = LabelRequest { at, size: (width(text, SMALL) + 2.0, SMALL), side: Side::Around };
-            let found = placed(&[wanted], &obstacles, segments, place.area)[0];
+            let wanted = LabelRequest { anchor: at, size: (width(text, SMALL) + 2.0, SMALL), side: LabelSide::Around };
+            let found = place_labels(&[wanted], &obstacles, segments, place.area)[0];
             if let Some(rect) = found.filter(|rect| texts.iter().all(|other| !other.overlaps(rect))) {
                 label(text, rect, at, style(line).text_color(), canvas);
                 texts.push(rect);

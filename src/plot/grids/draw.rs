@@ -3,13 +3,13 @@
 use std::ops::Range;
 
 use super::{Grid, Grids, Section};
-use crate::axis::estimate;
+use crate::axis::format_estimate;
 use crate::canvas::{Align, At, Canvas, Color};
-use crate::draw::{BLACK, GRAY, PAPER, WHOLE, rectangle, target};
+use crate::draw::{BLACK, GRAY, PAPER, WHOLE, fill_rect, tooltip_attributes};
 use crate::figure::Form;
-use crate::font::{SMALL, TEXT, fitting, widest, width, wrapped};
+use crate::font::{BODY_SIZE, SMALL, fitting, max_text_width, width, wrapped};
 use crate::labels::Rect;
-use crate::layout::{Frame, LINE, Sheet, TIGHT_LINE};
+use crate::layout::{Frame, LINE_HEIGHT, Sheet, TIGHT_LINE_HEIGHT};
 use crate::legend::{self, BORDER_WIDTH};
 
 /// The gap between two grids.
@@ -36,10 +36,10 @@ struct Block<'a> {
 pub fn paint(figure: &Grids, frame: &Frame, sheet: &Sheet, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
     let columns = if sheet.is_slide() { section_columns(figure, frame) } else { 1 };
     let room = section_width(frame, columns);
-    let row = (stretch * if room > 700.0 { 30.0 } else { 22.0 }).max(TIGHT_LINE + 1.0);
+    let row = (stretch * if room > 700.0 { 30.0 } else { 22.0 }).max(TIGHT_LINE_HEIGHT + 1.0);
     let mut cells =
         figure.sections.iter().flat_map(|section| &section.grids).flat_map(|grid| &grid.cells).flatten().flatten();
-    let row = if cells.any(|cell| !cell.detail.is_empty()) { row + TIGHT_LINE } else { row };
+    let row = if cells.any(|cell| !cell.detail.is_empty()) { row + TIGHT_LINE_HEIGHT } else { row };
     let lines = |cell: f64| figure.sections.iter().map(|section| flow(section, cell, room).len()).sum::<usize>();
     let fewest = lines(0.0);
     let cell = (0..=WIDEST_CELL).rev().step_by(2).map(f64::from).find(|cell| lines(*cell) <= fewest).unwrap_or(0.0);
@@ -88,14 +88,14 @@ fn draw_blocks(lines: &[Vec<Block>], (left, mut y): At, row: f64, figure: &Grids
 
 /// Draws the title of a section and its aside, and returns where they end.
 fn heading(section: &Section, (left, mut y): At, room: f64, canvas: &mut dyn Canvas) -> f64 {
-    for line in wrapped(&section.title, TEXT, room) {
-        canvas.text(&line, (left, y + 11.0), Align::Left, TEXT, BLACK);
-        y += LINE;
+    for line in wrapped(&section.title, BODY_SIZE, room) {
+        canvas.text(&line, (left, y + 11.0), Align::Left, BODY_SIZE, BLACK);
+        y += LINE_HEIGHT;
     }
-    let indent = width(&section.title, TEXT) + 2.0 * GAP;
-    let is_beside = !section.title.is_empty() && indent + width(&section.aside, SMALL) <= room;
-    for line in wrapped(&section.aside, SMALL, room) {
-        y += if is_beside { 0.0 } else { LINE };
+    let indent = width(&section.title, BODY_SIZE) + 2.0 * GAP;
+    let is_beside = !section.title.is_empty() && indent + width(&section.margin_note, SMALL) <= room;
+    for line in wrapped(&section.margin_note, SMALL, room) {
+        y += if is_beside { 0.0 } else { LINE_HEIGHT };
         canvas.text(&line, (left + if is_beside { indent } else { 0.0 }, y - 6.0), Align::Left, SMALL, GRAY);
     }
     y + 2.0
@@ -150,8 +150,8 @@ fn shade(value: Option<f64>, figure: &Grids) -> (Color, Color) {
     let Some(value) = value.filter(|value| *value > 0.0) else {
         return (Color::solid("tint", (245, 245, 245)), GRAY);
     };
-    let span = figure.darkest - figure.lightest;
-    let along = if value > figure.lightest { (2.0 * (value - figure.lightest) / span).min(2.0) } else { 0.0 };
+    let span = figure.scale_max - figure.scale_min;
+    let along = if value > figure.scale_min { (2.0 * (value - figure.scale_min) / span).min(2.0) } else { 0.0 };
     let (from, share) = if along < 1.0 { (0, along) } else { (1, along - 1.0) };
     let rgb = [0, 1, 2].map(|part| (RAMP[from][part] + share * (RAMP[from + 1][part] - RAMP[from][part])) as u8);
     (Color::solid("", rgb.into()), Color::solid("", if along > 1.45 { (255, 255, 255) } else { (0, 0, 0) }))
@@ -173,8 +173,8 @@ fn hatch(Rect { x, y, width, height }: Rect, clear: f64, canvas: &mut dyn Canvas
             WHOLE,
         );
     }
-    let text = Rect::around((x + width / 2.0, y + height / 2.0), clear + 4.0, SMALL + 2.0);
-    rectangle((text.x, text.y), (text.x + text.width, text.y + text.height), PAPER, canvas);
+    let text = Rect::centered_at((x + width / 2.0, y + height / 2.0), clear + 4.0, SMALL + 2.0);
+    fill_rect((text.x, text.y), (text.x + text.width, text.y + text.height), PAPER, canvas);
 }
 
 impl Block<'_> {
@@ -187,7 +187,7 @@ impl Block<'_> {
     fn labels_width(&self) -> f64 {
         let Grid { rows, columns, .. } = self.grid;
         let labels = (0..rows.labels.len()).map(|row| self.row_label(row));
-        widest(labels.chain([keyed(&columns.key), columns.margin_title.clone()]), SMALL) + PADDING
+        max_text_width(labels.chain([keyed(&columns.key), columns.margin_title.clone()]), SMALL) + PADDING
     }
 
     fn column_width(&self, column: usize) -> f64 {
@@ -195,14 +195,15 @@ impl Block<'_> {
         let around =
             columns.margin.get(column).into_iter().chain([&columns.labels[column]]).flat_map(|text| stacked(text));
         let texts = cells.iter().filter_map(|row| row[column].as_ref()).flat_map(|cell| [&cell.text[..], &cell.detail]);
-        (widest(around.chain(texts), SMALL) + PADDING + 1.0).max(self.cell).max(22.0)
+        (max_text_width(around.chain(texts), SMALL) + PADDING + 1.0).max(self.cell).max(22.0)
     }
 
     /// The width of the block. It includes the margin even if that is empty, so that the grids of all sections line up.
     fn width(&self) -> f64 {
-        let margin = widest(self.grid.rows.margin.iter().chain([&self.grid.rows.margin_title]), SMALL) + PADDING;
+        let margin =
+            max_text_width(self.grid.rows.margin.iter().chain([&self.grid.rows.margin_title]), SMALL) + PADDING;
         let columns: f64 = self.columns.clone().map(|column| self.column_width(column)).sum();
-        self.labels_width() + (columns + margin).max(width(&self.grid.title, TEXT))
+        self.labels_width() + (columns + margin).max(width(&self.grid.title, BODY_SIZE))
     }
 
     /// Draws the block from its upper left corner, and returns its bottom edge.
@@ -210,11 +211,11 @@ impl Block<'_> {
         let Grid { title, rows, columns, cells } = self.grid;
         let left = x + self.labels_width();
         if !title.is_empty() {
-            canvas.text(title, (left, top + 11.0), Align::Left, TEXT, BLACK);
-            top += TIGHT_LINE + 1.0;
+            canvas.text(title, (left, top + 11.0), Align::Left, BODY_SIZE, BLACK);
+            top += TIGHT_LINE_HEIGHT + 1.0;
         }
         let lines = |texts: &[String]| texts.iter().map(|text| stacked(text).len()).max().unwrap_or(0) as f64;
-        top += lines(&columns.labels).max(1.0) * TIGHT_LINE + 3.0;
+        top += lines(&columns.labels).max(1.0) * TIGHT_LINE_HEIGHT + 3.0;
         let mut right = left;
         let bottom = top + row * cells.len() as f64;
         let mut borders = Vec::new();
@@ -222,10 +223,10 @@ impl Block<'_> {
             let wide = self.column_width(column);
             let mut write = |text, y, color| canvas.text(text, (right + wide / 2.0, y), Align::Middle, SMALL, color);
             for (number, line) in stacked(&columns.labels[column]).into_iter().rev().enumerate() {
-                write(line, top - 5.0 - number as f64 * TIGHT_LINE, BLACK);
+                write(line, top - 5.0 - number as f64 * TIGHT_LINE_HEIGHT, BLACK);
             }
             for (number, line) in columns.margin.get(column).into_iter().flat_map(|text| stacked(text)).enumerate() {
-                write(line, bottom + (number + 1) as f64 * TIGHT_LINE, GRAY);
+                write(line, bottom + (number + 1) as f64 * TIGHT_LINE_HEIGHT, GRAY);
             }
             for number in 0..cells.len() {
                 let area = Rect { x: right, y: top + number as f64 * row, width: wide, height: row };
@@ -248,9 +249,9 @@ impl Block<'_> {
             canvas.text(&rows.margin_title, (right + PADDING, top - 5.0), Align::Left, SMALL, GRAY);
         }
         if !columns.margin.is_empty() {
-            canvas.text(&columns.margin_title, (left - PADDING, bottom + TIGHT_LINE), Align::Right, SMALL, GRAY);
+            canvas.text(&columns.margin_title, (left - PADDING, bottom + TIGHT_LINE_HEIGHT), Align::Right, SMALL, GRAY);
         }
-        bottom + lines(&columns.margin) * TIGHT_LINE
+        bottom + lines(&columns.margin) * TIGHT_LINE_HEIGHT
     }
 
     /// Draws a cell, and returns the parts of the heavy line to its right and below it.
@@ -268,17 +269,17 @@ impl Block<'_> {
         let bottom = area.y + area.height;
         let (fill, color) = shade(cell.value, figure);
         canvas.open(&|| {
-            let form = if figure.has_shares { Form::Percent } else { Form::Plain };
-            let value = cell.value.map_or("no data".into(), |value| estimate(value, cell.interval, form));
+            let form = if figure.is_percent { Form::Percent } else { Form::Plain };
+            let value = cell.value.map_or("no data".into(), |value| format_estimate(value, cell.interval, form));
             let tip = format!("{}={} {}={}: {value}", rows.key, rows.labels[row], columns.key, columns.labels[column]);
-            target(area, Some(cell.setting), &tip)
+            tooltip_attributes(area, Some(cell.setting), &tip)
         });
-        rectangle((area.x + 0.5, area.y + 0.5), (right - 0.5, bottom - 0.5), fill, canvas);
+        fill_rect((area.x + 0.5, area.y + 0.5), (right - 0.5, bottom - 0.5), fill, canvas);
         let (x, y) = (area.x + area.width / 2.0, area.y + area.height / 2.0 + 4.3);
         if cell.value.is_some_and(f64::is_infinite) {
             hatch(area, width(&cell.text, SMALL), canvas);
         }
-        let shift = if cell.detail.is_empty() { 0.0 } else { TIGHT_LINE / 2.0 };
+        let shift = if cell.detail.is_empty() { 0.0 } else { TIGHT_LINE_HEIGHT / 2.0 };
         canvas.text(&cell.text, (x, y - shift), Align::Middle, SMALL, color);
         if !cell.detail.is_empty() {
             canvas.text(&cell.detail, (x, y + shift), Align::Middle, SMALL, color);
@@ -287,10 +288,10 @@ impl Block<'_> {
 
         let half = BORDER_WIDTH / 2.0;
         let mut borders = Vec::new();
-        if cell_at(row, column + 1).is_some_and(|beside| beside.is_beyond != cell.is_beyond) {
+        if cell_at(row, column + 1).is_some_and(|beside| beside.is_past_boundary != cell.is_past_boundary) {
             borders.push([(right, area.y - half), (right, bottom + half)]);
         }
-        if cell_at(row + 1, column).is_some_and(|below| below.is_beyond != cell.is_beyond) {
+        if cell_at(row + 1, column).is_some_and(|below| below.is_past_boundary != cell.is_past_boundary) {
             borders.push([(area.x - half, bottom), (right + half, bottom)]);
         }
         borders

@@ -1,11 +1,11 @@
 //! Draws a scorecard.
 
-use super::layout::{CELL_LINE, ColumnLayout, Layout, SIGN, cell_lines, row_lines};
+use super::layout::{CELL_LINE_HEIGHT, ColumnLayout, Layout, VERDICT_ICON_WIDTH, cell_lines, row_line_count};
 use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
 use crate::canvas::{Align, At, Canvas, Color};
-use crate::draw::{self, BLACK, COLORS, GRAY, GRID, TEXT_COLORS, WHOLE, rectangle};
-use crate::font::{SMALL, TEXT, fitting, width, wrapped};
-use crate::layout::LINE;
+use crate::draw::{self, BLACK, COLORS, GRAY, GRID, TEXT_COLORS, WHOLE, fill_rect};
+use crate::font::{BODY_SIZE, SMALL, fitting, width, wrapped};
+use crate::layout::LINE_HEIGHT;
 
 /// Indices into the palette.
 const BLUE: usize = 0;
@@ -17,23 +17,24 @@ const AMBER: usize = 4;
 pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     draw::heading(&layout.frame, canvas);
     table(card, layout, canvas);
-    draw::notes(&layout.frame, layout.notes, canvas);
+    draw::notes(&layout.frame, layout.notes_baseline, canvas);
 }
 
 /// Draws the headings and the rows.
 pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     let (left, right) = (layout.frame.margin, layout.size.0 - layout.frame.margin);
-    let last = layout.edges[layout.edges.len() - 1];
+    let last = layout.row_edges[layout.row_edges.len() - 1];
     headings(card, layout, canvas);
-    for (at, (row, edges)) in card.rows.iter().zip(layout.edges.windows(2)).enumerate() {
+    for (at, (row, edges)) in card.rows.iter().zip(layout.row_edges.windows(2)).enumerate() {
         let (top, bottom) = (edges[0], edges[1]);
         // Rows that share their first label form a group.
-        let begins_group = at == 0 || card.keys.len() > 1 && card.rows[at - 1].labels.first() != row.labels.first();
+        let begins_group =
+            at == 0 || card.label_headings.len() > 1 && card.rows[at - 1].labels.first() != row.labels.first();
         canvas.line(&[(left, top), (right, top)], if begins_group { GRAY } else { GRID.clear(0.6) }, 1.0, WHOLE);
         let setting = row.setting.map_or(String::new(), |setting| format!(" data-setting=\"{setting}\""));
         canvas.open(&|| format!("class=\"row\"{setting} data-area=\"{left} {top} {right} {bottom}\""));
         if row.is_highlighted {
-            rectangle((left, top), (right, bottom), COLORS[GREEN].clear(0.16), canvas);
+            fill_rect((left, top), (right, bottom), COLORS[GREEN].clear(0.16), canvas);
         }
         self::row(card, row, layout, (top, bottom), canvas);
         canvas.close();
@@ -42,34 +43,34 @@ pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
 }
 
 fn headings(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
-    for (key, (x, wide)) in card.keys.iter().zip(&layout.keys) {
-        canvas.text(&fitting(key, TEXT, *wide), (*x, layout.edges[0] - 10.0), Align::Left, TEXT, BLACK);
+    for (key, (x, wide)) in card.label_headings.iter().zip(&layout.label_columns) {
+        canvas.text(&fitting(key, BODY_SIZE, *wide), (*x, layout.row_edges[0] - 10.0), Align::Left, BODY_SIZE, BLACK);
     }
     for place in &layout.columns {
         let mut y = layout.top - 4.0;
         for line in &place.title {
-            y += LINE;
-            canvas.text(line, (place.left, y), Align::Left, TEXT, BLACK);
+            y += LINE_HEIGHT;
+            canvas.text(line, (place.left, y), Align::Left, BODY_SIZE, BLACK);
         }
         for line in &place.details {
-            y += CELL_LINE;
+            y += CELL_LINE_HEIGHT;
             canvas.text(line, (place.left, y), Align::Left, SMALL, GRAY);
         }
     }
 }
 
 fn row(card: &Scorecard, row: &ScorecardRow, layout: &Layout, (top, bottom): (f64, f64), canvas: &mut dyn Canvas) {
-    let lines = row_lines(row, &layout.keys, &layout.columns);
-    let content = lines as f64 * CELL_LINE + if layout.is_stacked { 4.0 } else { 0.0 };
+    let lines = row_line_count(row, &layout.label_columns, &layout.columns);
+    let content = lines as f64 * CELL_LINE_HEIGHT + if layout.is_stacked { 4.0 } else { 0.0 };
     let base = (top + bottom - content) / 2.0 + 11.4;
     let is_pale = row.verdict == Verdict::Dominated;
-    for (label, (x, wide)) in row.labels.iter().zip(&layout.keys) {
-        for (number, line) in wrapped(label, TEXT, *wide).iter().enumerate() {
+    for (label, (x, wide)) in row.labels.iter().zip(&layout.label_columns) {
+        for (number, line) in wrapped(label, BODY_SIZE, *wide).iter().enumerate() {
             canvas.text(
                 line,
-                (*x, base + number as f64 * CELL_LINE),
+                (*x, base + number as f64 * CELL_LINE_HEIGHT),
                 Align::Left,
-                TEXT,
+                BODY_SIZE,
                 if is_pale { GRAY } else { BLACK },
             );
         }
@@ -94,12 +95,12 @@ fn row(card: &Scorecard, row: &ScorecardRow, layout: &Layout, (top, bottom): (f6
         let below = base + if layout.is_stacked { 4.0 } else { 0.0 };
         let rest = lines.iter().skip(1).map(|line| (line, color)).chain(notes.iter().map(|line| (line, GRAY)));
         for (number, (line, color)) in rest.enumerate() {
-            canvas.text(line, (x, below + (number + 1) as f64 * CELL_LINE), Align::Left, SMALL, color);
+            canvas.text(line, (x, below + (number + 1) as f64 * CELL_LINE_HEIGHT), Align::Left, SMALL, color);
         }
     }
-    sign(row.verdict, (layout.verdicts, base), canvas);
+    sign(row.verdict, (layout.verdicts_left, base), canvas);
     if layout.has_remarks && !row.remark.is_empty() {
-        let x = layout.verdicts + if is_pale || row.verdict == Verdict::None { 0.0 } else { SIGN };
+        let x = layout.verdicts_left + if is_pale || row.verdict == Verdict::None { 0.0 } else { VERDICT_ICON_WIDTH };
         let remark = fitting(&row.remark, SMALL, layout.size.0 - layout.frame.margin - x);
         let color = if row.verdict == Verdict::Passed { TEXT_COLORS[GREEN] } else { text_color(row.verdict) };
         canvas.text(&remark, (x, base), Align::Left, SMALL, color);
@@ -117,7 +118,7 @@ fn text_color(verdict: Verdict) -> Color {
 
 /// The x coordinate of a value along a column's bars, clamped to the end of a full bar.
 fn along(value: f64, column: &Column, place: &ColumnLayout) -> Option<f64> {
-    let share = value / column.most.filter(|most| *most > 0.0)?;
+    let share = value / column.bar_max.filter(|most| *most > 0.0)?;
     if share.is_nan() {
         return None;
     }
@@ -144,17 +145,17 @@ fn bar(
     let begin = place.bar.0;
     let (top, bottom) = band;
     let middle = (top + bottom) / 2.0;
-    if column.most.is_some_and(|most| value > most) {
+    if column.bar_max.is_some_and(|most| value > most) {
         let neck = end - (bottom - top).max(6.0);
         return canvas.area(&[(begin, top), (neck, top), (end, middle), (neck, bottom), (begin, bottom)], color);
     }
     // A bar has a minimum length, so that a tiny harm does not look like zero.
-    rectangle((begin, top), (end.max(begin + 1.5), bottom), color, canvas);
+    fill_rect((begin, top), (end.max(begin + 1.5), bottom), color, canvas);
     let ends = cell.interval.and_then(|(low, high)| along(low, column, place).zip(along(high, column, place)));
     if let Some((low, high)) = ends.filter(|(low, high)| high - low > 2.0) {
         canvas.line(&[(low, middle), (high, middle)], BLACK.clear(0.7), 1.0, WHOLE);
         // An arrowhead says that the interval goes on.
-        if cell.interval.zip(column.most).is_some_and(|((_, end), most)| end > most) {
+        if cell.interval.zip(column.bar_max).is_some_and(|((_, end), most)| end > most) {
             canvas.line(
                 &[(high - 3.0, middle - 3.0), (high, middle), (high - 3.0, middle + 3.0)],
                 BLACK.clear(0.7),
@@ -175,7 +176,7 @@ fn sign(verdict: Verdict, (x, y): At, canvas: &mut dyn Canvas) {
             canvas.line(&[(x, y - 8.0), (x + 7.0, y - 1.0)], TEXT_COLORS[RED], 1.6, WHOLE);
             canvas.line(&[(x, y - 1.0), (x + 7.0, y - 8.0)], TEXT_COLORS[RED], 1.6, WHOLE);
         }
-        Verdict::Undecided => canvas.text("?", (x, y), Align::Left, TEXT, TEXT_COLORS[AMBER]),
+        Verdict::Undecided => canvas.text("?", (x, y), Align::Left, BODY_SIZE, TEXT_COLORS[AMBER]),
         Verdict::None | Verdict::Dominated => {}
     }
 }

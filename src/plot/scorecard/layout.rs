@@ -1,11 +1,11 @@
 //! Where the rows and columns of a scorecard are, in pixels from the upper left corner.
 
 use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
-use crate::font::{SMALL, TEXT, least_width, width, wrapped};
-use crate::layout::{Frame, LINE, Sheet};
+use crate::font::{BODY_SIZE, SMALL, min_wrap_width, width, wrapped};
+use crate::layout::{Frame, LINE_HEIGHT, Sheet};
 
 /// Width of the sign of a verdict, with the gap after it.
-pub const SIGN: f64 = 13.0;
+pub const VERDICT_ICON_WIDTH: f64 = 13.0;
 /// The shortest full bar that stands beside its number. With less room bars lie below their numbers.
 const LEAST_BAR: f64 = 56.0;
 /// Labels take at most this part of the width.
@@ -16,25 +16,25 @@ const REMARKS_FROM: f64 = 640.0;
 const PADDING: f64 = 11.0;
 const LEAST_PADDING: f64 = 2.0;
 /// The line height within a cell.
-pub const CELL_LINE: f64 = 14.0;
+pub const CELL_LINE_HEIGHT: f64 = 14.0;
 
 pub struct Layout {
     pub size: (f64, f64),
     pub frame: Frame,
     /// Left edge and width of each label.
-    pub keys: Vec<(f64, f64)>,
+    pub label_columns: Vec<(f64, f64)>,
     pub columns: Vec<ColumnLayout>,
     /// Left edge of the verdicts.
-    pub verdicts: f64,
+    pub verdicts_left: f64,
     pub has_remarks: bool,
     /// Whether bars lie below their numbers.
     pub is_stacked: bool,
     /// Top of the headings.
     pub top: f64,
     /// Top of each row, and the bottom of the last.
-    pub edges: Vec<f64>,
+    pub row_edges: Vec<f64>,
     /// Base line of the first note.
-    pub notes: f64,
+    pub notes_baseline: f64,
 }
 
 pub struct ColumnLayout {
@@ -49,7 +49,7 @@ pub struct ColumnLayout {
 impl Layout {
     /// Lays out a scorecard, scaling its rows to the sheet's height as far as they stay legible.
     pub fn new(card: &Scorecard, sheet: &Sheet) -> Layout {
-        let frame = Frame::new(&card.title, &card.about, &card.notes, sheet);
+        let frame = Frame::new(&card.title, &card.subtitle, &card.notes, sheet);
         let free = Layout::padded(card, frame.clone(), PADDING);
         let Some(height) = sheet.height.map(|height| height / sheet.scale()) else { return free };
         let padding = PADDING + (height - free.size.1) / card.rows.len().max(1) as f64;
@@ -58,7 +58,7 @@ impl Layout {
     }
 
     /// Lays out a table at the top of `frame`, with `stretch` times the usual padding of rows.
-    pub fn stretched(card: &Scorecard, frame: Frame, stretch: f64) -> Layout {
+    pub fn with_stretch(card: &Scorecard, frame: Frame, stretch: f64) -> Layout {
         Layout::padded(card, frame, (PADDING * stretch).max(LEAST_PADDING))
     }
 
@@ -76,14 +76,14 @@ impl Layout {
         let left = keys.last().map_or(margin, |(left, width)| left + width + gap);
         let widest_remark = card.rows.iter().map(|row| width(&row.remark, SMALL)).fold(0.0, f64::max).min(0.3 * full);
         let has_signs = card.rows.iter().any(|row| !matches!(row.verdict, Verdict::None | Verdict::Dominated));
-        let signs_width = if has_signs { SIGN + 4.0 } else { 0.0 };
+        let signs_width = if has_signs { VERDICT_ICON_WIDTH + 4.0 } else { 0.0 };
         let remarks_width = if is_wide { widest_remark } else { 0.0 };
         let verdicts_left = full - margin - signs_width - remarks_width;
 
         let widths = column_widths(card, verdicts_left - left - card.columns.len() as f64 * gap);
         let numbers: Vec<f64> = (0..card.columns.len()).map(|at| number_width(card, at)).collect();
         let is_stacked =
-            (0..widths.len()).any(|at| card.columns[at].most.is_some() && widths[at] - numbers[at] < LEAST_BAR);
+            (0..widths.len()).any(|at| card.columns[at].bar_max.is_some() && widths[at] - numbers[at] < LEAST_BAR);
         let place = |(at, column): (usize, &Column)| {
             let left = left + widths[..at].iter().sum::<f64>() + at as f64 * gap;
             let wide = widths[at];
@@ -91,34 +91,36 @@ impl Layout {
             ColumnLayout {
                 left,
                 width: wide,
-                title: wrapped(&column.title, TEXT, wide),
+                title: wrapped(&column.title, BODY_SIZE, wide),
                 details: column.details.iter().flat_map(|detail| wrapped(detail, SMALL, wide)).collect(),
                 bar: (left + before, wide - before),
             }
         };
         let columns: Vec<ColumnLayout> = card.columns.iter().enumerate().map(place).collect();
-        let heading = |place: &ColumnLayout| place.title.len() as f64 * LINE + place.details.len() as f64 * CELL_LINE;
+        let heading = |place: &ColumnLayout| {
+            place.title.len() as f64 * LINE_HEIGHT + place.details.len() as f64 * CELL_LINE_HEIGHT
+        };
         let top = frame.top;
-        let mut edges = vec![top + columns.iter().map(heading).fold(LINE, f64::max) + 6.0];
+        let mut edges = vec![top + columns.iter().map(heading).fold(LINE_HEIGHT, f64::max) + 6.0];
         for row in &card.rows {
-            let lines = row_lines(row, &keys, &columns);
+            let lines = row_line_count(row, &keys, &columns);
             let bars = if is_stacked { 4.0 } else { 0.0 };
-            edges.push(edges[edges.len() - 1] + lines as f64 * CELL_LINE + bars + padding);
+            edges.push(edges[edges.len() - 1] + lines as f64 * CELL_LINE_HEIGHT + bars + padding);
         }
         let bottom = edges[edges.len() - 1];
         let notes = bottom + 24.0;
-        let size = (full, frame.bottom(bottom, notes));
+        let size = (full, frame.total_height(bottom, notes));
         Layout {
             size,
             frame,
-            keys,
+            label_columns: keys,
             columns,
-            verdicts: verdicts_left,
+            verdicts_left: verdicts_left,
             has_remarks: is_wide,
             is_stacked,
             top,
-            edges,
-            notes,
+            row_edges: edges,
+            notes_baseline: notes,
         }
     }
 }
@@ -131,8 +133,8 @@ pub fn cell_lines(cell: &Cell, place: &ColumnLayout) -> [Vec<String>; 2] {
 }
 
 /// The most lines that a label or a cell of a row has.
-pub fn row_lines(row: &ScorecardRow, keys: &[(f64, f64)], columns: &[ColumnLayout]) -> usize {
-    let labels = row.labels.iter().zip(keys).map(|(label, (_, wide))| wrapped(label, TEXT, *wide).len());
+pub fn row_line_count(row: &ScorecardRow, keys: &[(f64, f64)], columns: &[ColumnLayout]) -> usize {
+    let labels = row.labels.iter().zip(keys).map(|(label, (_, wide))| wrapped(label, BODY_SIZE, *wide).len());
     let cells = row.cells.iter().zip(columns).map(|(cell, place)| cell_lines(cell, place).concat().len());
     labels.chain(cells).fold(1, usize::max)
 }
@@ -141,7 +143,7 @@ pub fn row_lines(row: &ScorecardRow, keys: &[(f64, f64)], columns: &[ColumnLayou
 fn least_column_widths(card: &Scorecard) -> Vec<f64> {
     let least = |(at, column): (usize, &Column)| {
         let texts = card.rows.iter().filter_map(|row| Some(&row.cells.get(at)?.text)).chain(&column.details);
-        texts.map(|text| least_width(text, SMALL)).fold(least_width(&column.title, TEXT), f64::max)
+        texts.map(|text| min_wrap_width(text, SMALL)).fold(min_wrap_width(&column.title, BODY_SIZE), f64::max)
     };
     card.columns.iter().enumerate().map(least).collect()
 }
@@ -161,7 +163,9 @@ fn column_widths(card: &Scorecard, room: f64) -> Vec<f64> {
 fn number_width(card: &Scorecard, column: usize) -> f64 {
     let cells = || card.rows.iter().filter_map(|row| row.cells.get(column));
     let has_signs = cells().any(|cell| matches!(cell.verdict, Verdict::Violated | Verdict::Undecided));
-    cells().map(|cell| width(&cell.text, SMALL)).fold(0.0, f64::max) + 8.0 + if has_signs { SIGN } else { 0.0 }
+    cells().map(|cell| width(&cell.text, SMALL)).fold(0.0, f64::max)
+        + 8.0
+        + if has_signs { VERDICT_ICON_WIDTH } else { 0.0 }
 }
 
 /// The left edge and width of each label column. If they need more than `most`, they are wrapped, and then shrunk in
@@ -169,7 +173,7 @@ fn number_width(card: &Scorecard, column: usize) -> f64 {
 fn label_columns(card: &Scorecard, mut left: f64, most: f64, gap: f64) -> Vec<(f64, f64)> {
     let mut widths = label_widths(card, width);
     if widths.iter().sum::<f64>() > most {
-        widths = label_widths(card, least_width);
+        widths = label_widths(card, min_wrap_width);
     }
     let shrink = (most / widths.iter().sum::<f64>()).min(1.0);
     let mut columns = Vec::new();
@@ -182,10 +186,10 @@ fn label_columns(card: &Scorecard, mut left: f64, most: f64, gap: f64) -> Vec<(f
 
 /// For each key, the width of its heading or of its widest label.
 fn label_widths(card: &Scorecard, measure: fn(&str, f64) -> f64) -> Vec<f64> {
-    let mut widths = Vec::from_iter(card.keys.iter().map(|key| width(key, TEXT)));
+    let mut widths = Vec::from_iter(card.label_headings.iter().map(|key| width(key, BODY_SIZE)));
     for ScorecardRow { labels, .. } in &card.rows {
         for (widest, label) in widths.iter_mut().zip(labels) {
-            *widest = widest.max(measure(label, TEXT));
+            *widest = widest.max(measure(label, BODY_SIZE));
         }
     }
     widths

@@ -38,9 +38,9 @@ fn with_columns(card: &Scorecard, range: Range<usize>) -> Scorecard {
 pub fn paint(tables: &[Scorecard], frame: &Frame, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
     let mut top = frame.top;
     for table in tables {
-        let layout = Layout::stretched(table, Frame { top, ..frame.clone() }, stretch);
+        let layout = Layout::with_stretch(table, Frame { top, ..frame.clone() }, stretch);
         draw::table(table, &layout, canvas);
-        top = layout.edges[layout.edges.len() - 1] + GAP;
+        top = layout.row_edges[layout.row_edges.len() - 1] + GAP;
     }
     top - GAP
 }

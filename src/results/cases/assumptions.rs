@@ -8,7 +8,7 @@ use super::greatest;
 use crate::campaign::aggregate::Aggregate;
 use crate::encoding::record;
 use crate::measure::Metric;
-use crate::measure::wording::{count, counted};
+use crate::measure::wording::{pluralize, with_commas};
 use crate::protocol::disk::DiskFate;
 use crate::scenario::Setting;
 use crate::scenario::spec::{Action, Arrival, ClientGroup, KeyChoice};
@@ -68,14 +68,14 @@ impl CaseAssumptions {
 }
 
 fn keys(group: &ClientGroup) -> String {
-    let keys = || counted(group.keys.count().unwrap_or(0), "key");
+    let keys = || pluralize(group.keys.count().unwrap_or(0), "key");
     match (&group.arrival, &group.keys) {
         (Arrival::Trace(_), _) => "the keys of a trace".into(),
         (_, KeyChoice::Uniform(_) | KeyChoice::Sequential(_)) => format!("{}, equally likely", keys()),
         (_, KeyChoice::Zipf(law)) if group.scrambled => format!("{}, scrambled Zipf {}", keys(), law.exponent),
         (_, KeyChoice::Zipf(law) | KeyChoice::Latest(law)) => format!("{}, Zipf {}", keys(), law.exponent),
-        (_, KeyChoice::Hot(hot)) => format!("{}, {} of them hot", keys(), count(hot.hot.into())),
+        (_, KeyChoice::Hot(hot)) => format!("{}, {} of them hot", keys(), with_commas(hot.hot.into())),
         (_, KeyChoice::New) => "new keys".into(),
-        (_, KeyChoice::Only(names)) => counted(names.len(), "key"),
+        (_, KeyChoice::Only(names)) => pluralize(names.len(), "key"),
     }
 }

@@ -1,7 +1,7 @@
 //! How far the numbers of a replay are from the stored ones, where its runs are not the same.
 
 use crate::measure::Metric;
-use crate::measure::wording::{percent, quantity};
+use crate::measure::wording::{percent, with_unit};
 
 /// What clients see. Among all metrics, some rare counter would always change the most.
 const MAIN_METRICS: [&str; 9] = [
@@ -43,7 +43,7 @@ impl Shift {
             text += &format!(" with {}", self.setting);
         }
         let unit = self.metric.unit();
-        text += &format!(", from {} to {}", quantity(self.stored, unit), quantity(self.now, unit));
+        text += &format!(", from {} to {}", with_unit(self.stored, unit), with_unit(self.now, unit));
 
         // The rounded values may not show a small change.
         let growth = self.now / self.stored - 1.0;

@@ -15,7 +15,7 @@ impl Family {
     pub fn from_metric(metric: &Metric) -> Family {
         let path = metric.to_string();
         let mut words = path.split(['.', '(']).peekable();
-        let op = OpClass::ALL.iter().map(|op| op.word()).find(|op| words.next_if_eq(op).is_some());
+        let op = OpClass::ALL.iter().map(|op| op.as_str()).find(|op| words.next_if_eq(op).is_some());
         let topic = match (words.next().unwrap_or_default(), words.next()) {
             ("latency_sent" | "latency_ok", _) => "latency",
             ("success" | "success_worst" | "unfinished" | "phantom", _) | (_, Some("failures")) => "failures",

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::side::{DRILL, StoredSetting};
-use crate::campaign::runs::names::REGION;
+use crate::campaign::runs::names::REGION_PREFIX;
 use crate::scenario::drills::target_region;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::quantity::same_label;
@@ -120,7 +120,7 @@ fn swapped_regions(settings: [&StoredSetting; 2]) -> Option<[String; 2]> {
             return None;
         }
     }
-    Some(targets.map(|target| format!("{REGION}{target}")))
+    Some(targets.map(|target| format!("{REGION_PREFIX}{target}")))
 }
 
 /// Respells old axis values as the new side spells the same quantity, so that their settings match. Spellings that both

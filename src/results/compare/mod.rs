@@ -34,7 +34,7 @@ use crate::campaign::harms::total::few_seeds;
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::encoding::{keyed, record};
-use crate::measure::wording::{counted, list};
+use crate::measure::wording::{pluralize, truncated_list};
 use matching::{Matching, unify_axis_spellings};
 use setting::Comparison;
 pub(crate) use side::Side;
@@ -305,7 +305,7 @@ impl Changes {
             changes.rows.push(missing_runs_row(name, "missing in new".into()));
         }
         if let failed @ 1.. = sides[1].failed_runs() {
-            let reason = format!("the program or a policy failed in {} of new", counted(failed, "run"));
+            let reason = format!("the program or a policy failed in {} of new", pluralize(failed, "run"));
             changes.rows.push(missing_runs_row("", reason));
         }
         Ok(changes)
@@ -351,7 +351,7 @@ fn no_common_setting_error(names: &[String; 2], settings: &[Vec<StoredSetting>; 
     let [old, new] = [0, 1].map(|at| match &settings[at][..] {
         [] => format!("{} has no finished run", names[at]),
         [only] if only.name.is_empty() => format!("{} has no axes", names[at]),
-        all => format!("{} has {}", names[at], list(all.iter().map(|setting_pair| &*setting_pair.name), 3)),
+        all => format!("{} has {}", names[at], truncated_list(all.iter().map(|setting_pair| &*setting_pair.name), 3)),
     });
     Cause::NoCommonSetting { old, new }.at("")
 }
@@ -376,7 +376,7 @@ fn merged_notes(compared: &[Comparison<'_>]) -> Vec<String> {
     let mut merged = Vec::new();
     for (mut text, (_, settings)) in notes {
         if settings.len() < compared.len() {
-            text += &format!(" ({})", list(settings.iter().map(String::as_str), 4));
+            text += &format!(" ({})", truncated_list(settings.iter().map(String::as_str), 4));
         }
         merged.push(text);
     }

@@ -14,13 +14,13 @@ use super::run::{OPS, StoredRun, over_the_same_time};
 use super::{Change, QUANTILES};
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::statistics::estimate::{Events, SEEDS_MIN, TAIL, mean_and_error};
-use crate::campaign::statistics::latencies::{Pool, Times};
+use crate::campaign::statistics::latencies::{Pool, RankedLatencies};
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
-use crate::measure::buckets::Buckets;
+use crate::measure::buckets::SparseHistogram;
 use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::share::student;
-use crate::measure::wording::{brief, duration, share};
+use crate::measure::share::student_t_critical;
+use crate::measure::wording::{compact_number, duration_ms, precise_percent};
 
 /// A new run is an outlier if it is this many times worse than the worst old run.
 const OUTLIER_FACTOR: f64 = 3.0;
@@ -121,7 +121,8 @@ impl<'a> Pairs<'a> {
         let is_count = kind.declaration().among == Among::StoredData || self.are_drills && !kind.is_headline();
 
         let events_of = |run: &StoredRun| harm_events(run, &[kind], is_count);
-        let (unit, shown): (_, fn(f64) -> String) = if is_count { ("count", brief) } else { ("fraction", share) };
+        let (unit, shown): (_, fn(f64) -> String) =
+            if is_count { ("count", compact_number) } else { ("fraction", precise_percent) };
         let events = self.paired_events(&[kind], is_count);
         let is_early =
             kind.declaration().needs_settle && self.all.into_iter().flatten().any(|run| run.may_still_converge);
@@ -283,7 +284,7 @@ impl<'a> Pairs<'a> {
 
         let longest_old = self.all[0].iter().filter_map(time).fold(RECOVERY_RESOLUTION_MS, f64::max);
         let outlier = self.outlier(reached, OUTLIER_FACTOR * longest_old);
-        found.add_outlier(outlier, |ms| format!("{}, worst old {}", duration(ms), duration(longest_old)));
+        found.add_outlier(outlier, |ms| format!("{}, worst old {}", duration_ms(ms), duration_ms(longest_old)));
         // Where few runs have a fault or recover, more seeds would hardly give this row a verdict.
         let has_enough_seeds = found.row.seeds >= SEEDS_MIN.min(self.pairs.len());
         if found.has_outlier || has_enough_seeds { Some(found) } else { None }
@@ -301,7 +302,9 @@ impl<'a> Pairs<'a> {
         let least_old = self.all[0].iter().filter_map(|run| run.throughput).fold(f64::INFINITY, f64::min);
         found.family = Family::from_metric(&Metric::Throughput(MetricOp::Ops));
         let outlier = self.outlier(negated, -least_old / OUTLIER_FACTOR);
-        found.add_outlier(outlier, |rate| format!("{}/s, worst old {}/s", brief(-rate), brief(least_old)));
+        found.add_outlier(outlier, |rate| {
+            format!("{}/s, worst old {}/s", compact_number(-rate), compact_number(least_old))
+        });
         Some(found)
     }
 
@@ -349,7 +352,7 @@ impl<'a> Pairs<'a> {
                 None if is_reached[side] => f64::INFINITY,
                 None => return None,
             };
-            Some(Times { ok, failed: *failed }.quantile(q).map_or(of_successes, |ns| ns as f64 / 1e6))
+            Some(RankedLatencies { ok, failed: *failed }.quantile(q).map_or(of_successes, |ns| ns as f64 / 1e6))
         });
         let values = [old?, new?];
         // The successes of a side whose percentile failures reach say nothing of where that lies.
@@ -379,7 +382,7 @@ impl<'a> Pairs<'a> {
         self.add_slow_outlier(&mut found, SlowOperations { above_ms: FAR_SLOWER * values[0], ..slow }, q);
 
         Some(Measurement {
-            family: Family::from_metric(&OPS[op].latency(Stat::P50)),
+            family: Family::from_metric(&OPS[op].latency_metric(Stat::P50)),
             percentile: Some((q, ranked[1].clone())),
             ..found
         })
@@ -392,7 +395,12 @@ impl<'a> Pairs<'a> {
         let limit = OUTLIER_FACTOR * most_old.max(1.0 - q);
         let outlier = self.outlier(|run| slow.share_if_many(run), limit);
         found.add_outlier(outlier, |most| {
-            format!("{} over {}, worst old {}", share(most), duration(slow.above_ms), share(most_old))
+            format!(
+                "{} over {}, worst old {}",
+                precise_percent(most),
+                duration_ms(slow.above_ms),
+                precise_percent(most_old)
+            )
         });
     }
 
@@ -461,15 +469,15 @@ fn is_count_clearly_higher(pairs: impl Iterator<Item = [Events; 2]>) -> bool {
         return false;
     }
     let (mean, error) = mean_and_error(&differences);
-    mean > student(TAIL, differences.len() - 1) * error
+    mean > student_t_critical(TAIL, differences.len() - 1) * error
 }
 
 pub(super) fn percentile_name(op: usize, q: f64) -> String {
-    format!("{} P{}", OPS[op].word(), (1e3 * q).round() / 10.0)
+    format!("{} P{}", OPS[op].as_str(), (1e3 * q).round() / 10.0)
 }
 
 /// A quantile in milliseconds; `None` if too few operations lie beyond it.
-pub(super) fn quantile_ms(all: &Buckets, q: f64) -> Option<f64> {
+pub(super) fn quantile_ms(all: &SparseHistogram, q: f64) -> Option<f64> {
     if all.count as f64 * (1.0 - q) >= BEYOND_MIN { Some(all.quantile(q) as f64 / 1e6) } else { None }
 }
 
@@ -490,12 +498,12 @@ struct SlowOperations {
 impl SlowOperations {
     fn count_in(self, run: &StoredRun) -> Option<Events> {
         let pool = &run.latencies.as_ref()?[self.op];
-        let times = Times { ok: &pool.ok, failed: if self.includes_failed { pool.failed } else { 0 } };
-        if times.operations() == 0 {
+        let times = RankedLatencies { ok: &pool.ok, failed: if self.includes_failed { pool.failed } else { 0 } };
+        if times.total_count() == 0 {
             return None;
         }
         let from_ns = ((1e6 * self.above_ms).round() as u64).saturating_add(1);
-        Some(Events { count: times.count_from(from_ns, false), operations: times.operations() })
+        Some(Events { count: times.count_at_least(from_ns, false), operations: times.total_count() })
     }
 
     fn share_if_many(self, run: &StoredRun) -> Option<f64> {

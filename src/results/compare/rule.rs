@@ -8,10 +8,10 @@ use super::{Change, ChangeVerdict};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL, mean_and_error};
-use crate::campaign::statistics::latencies::{Pool, Times};
+use crate::campaign::statistics::latencies::{Pool, RankedLatencies};
 use crate::measure::metrics::Unit;
-use crate::measure::share::student;
-use crate::measure::wording::{counted, quantity, share};
+use crate::measure::share::student_t_critical;
+use crate::measure::wording::{pluralize, precise_percent, with_unit};
 
 /// What a row measures.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -91,7 +91,7 @@ pub(super) fn by_share(old: f64, new: f64) -> String {
     if new >= 10.0 * old {
         return format!(
             "by a factor of {}",
-            crate::measure::wording::brief(crate::measure::wording::significant(new / old, 2))
+            crate::measure::wording::compact_number(crate::measure::wording::round_significant(new / old, 2))
         );
     }
     let percent = 100.0 * (new / old - 1.0).abs();
@@ -159,7 +159,7 @@ impl Measurement {
             (old, new) if old == new && self.has_same_events && !self.differs() && !self.has_outlier => {
                 (Identical, String::new())
             }
-            _ if self.row.seeds < SEEDS_MIN => (Undecided, format!("only {}", counted(self.row.seeds, "seed"))),
+            _ if self.row.seeds < SEEDS_MIN => (Undecided, format!("only {}", pluralize(self.row.seeds, "seed"))),
             (Some(old), Some(new)) if self.differences.is_empty() => {
                 (if new > old * (1.0 + tolerance) { Undecided } else { NoChangeSeen }, "no histograms to test".into())
             }
@@ -170,7 +170,7 @@ impl Measurement {
     fn test(&mut self, [old, new]: [f64; 2], tail: f64, tolerance: f64) -> (ChangeVerdict, String) {
         let (mean, error) = mean_and_error(&self.differences);
         let degrees_of_freedom = self.differences.len() - 1;
-        let critical = student(tail, degrees_of_freedom);
+        let critical = student_t_critical(tail, degrees_of_freedom);
         let margin = critical * error;
         self.row.t = if error > 0.0 { Some(mean / error) } else { None };
         self.row.t_critical = Some(critical);
@@ -186,8 +186,9 @@ impl Measurement {
             return (Worse, self.reason_for_worse(trend));
         }
         // A percentile at the edge of a slow mode doubles by chance.
-        let has_doubled =
-            self.percentile.is_some() && new > FAR_SLOWER * old && mean > student(TAIL, degrees_of_freedom) * error;
+        let has_doubled = self.percentile.is_some()
+            && new > FAR_SLOWER * old
+            && mean > student_t_critical(TAIL, degrees_of_freedom) * error;
         if self.has_outlier || has_doubled || trend.is_worse && self.harms_more_runs(TAIL) {
             return (Undecided, self.reason_for_doubt(trend));
         }
@@ -242,13 +243,17 @@ impl Measurement {
         trend.is_better = !is_reached && (trend.is_better || fail_less);
 
         let words = if is_reached && before.failures().is_some() && new.is_finite() && new > old {
-            format!("successes took {}, and now {}", quantity(old, Unit::Ms), quantity(new, Unit::Ms))
+            format!("successes took {}, and now {}", with_unit(old, Unit::Ms), with_unit(new, Unit::Ms))
         } else if is_reached && fail_more && mean > 0.0 {
             "failures reach it".into()
         } else if !is_reached && fail_less && mean <= 0.0 {
             "failures no longer reach it".into()
         } else {
-            format!("{} of operations failed, and now {}", share(before.failed), share(after.failed))
+            format!(
+                "{} of operations failed, and now {}",
+                precise_percent(before.failed),
+                precise_percent(after.failed)
+            )
         };
         trend.is_relative = false;
         trend.size = Some(words.clone());
@@ -284,7 +289,7 @@ impl Measurement {
     /// The upper confidence limit of a percentile's growth; empty for other rows.
     fn bound_on_growth(&mut self, old: f64, baseline: f64, margin: f64) -> String {
         let Some((q, Pool { ok, failed })) = &self.percentile else { return String::new() };
-        let times = Times { ok, failed: *failed };
+        let times = RankedLatencies { ok, failed: *failed };
         if q + margin < 1.0
             && old > 0.0
             && let Some(ns) = times.quantile(q + margin)

@@ -147,7 +147,7 @@ impl StoredRun {
 fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [Pool; 3] {
     OPS.map(|op| {
         let narrow = Narrow { window: window.map(String::from), client: client.cloned(), ..Narrow::default() };
-        let all = Percentile::from_query(&Query { metric: op.latency(Stat::P50), narrow });
+        let all = Percentile::from_query(&Query { metric: op.latency_metric(Stat::P50), narrow });
         all.and_then(|all| latencies.times(&all))
             .map_or_else(Pool::default, |all| Pool { ok: all.ok.clone(), failed: all.failed })
     })

@@ -15,13 +15,13 @@ use super::shifts::{Shift, shifts};
 use super::{Change, ChangeVerdict};
 use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::runs::names::REGION;
-use crate::campaign::statistics::latencies::Times;
+use crate::campaign::runs::names::REGION_PREFIX;
+use crate::campaign::statistics::latencies::RankedLatencies;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};
-use crate::measure::share::student;
-use crate::measure::wording::counted;
+use crate::measure::share::student_t_critical;
+use crate::measure::wording::pluralize;
 
 /// The chance of a false "worse" in a whole table.
 const TAIL: f64 = 0.01;
@@ -148,7 +148,7 @@ impl SecondTier {
             reason_is_size,
             reason: Vec::from_iter(size.into_iter().chain(doubt.map(String::from))).join(", "),
             t: (shift.error > 0.0).then(|| shift.mean / shift.error),
-            t_critical: Some(student(tail, shift.pairs - 1)),
+            t_critical: Some(student_t_critical(tail, shift.pairs - 1)),
             worst_seed: (is_bad && doubt.is_none()).then_some(shift.worst_seed),
             ..Change::default()
         };
@@ -199,7 +199,7 @@ impl Candidate {
 }
 
 fn is_clear(shift: &Shift, tail: f64) -> bool {
-    shift.mean.abs() > student(tail, shift.pairs - 1) * shift.error
+    shift.mean.abs() > student_t_critical(tail, shift.pairs - 1) * shift.error
 }
 
 /// Whether the metric depends on the run having settled after its last writes.
@@ -219,7 +219,7 @@ fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], least: f64) -
     }
     let op = match *metric {
         Metric::LatencyOk(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
-        _ => OpClass::of_latency(metric).map(|(op, _)| op),
+        _ => OpClass::from_latency_metric(metric).map(|(op, _)| op),
     };
     let (Some(op), [Some(old), Some(new)]) = (op, shift.means) else { return shift.factor() * length <= least };
     // A percentile can jump with a small change of a share, so the slow operations of the whole runs are counted.
@@ -232,11 +232,11 @@ fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], least: f64) -
 /// How many operations of a run took `from_ns` or longer, whatever their outcome.
 fn slow_operations(run: &StoredRun, op: OpClass, from_ns: u64) -> u64 {
     let by_outcome = run.record.1.latency.range((op.index(), 0)..(op.index() + 1, 0));
-    by_outcome.map(|(_, buckets)| Times { ok: buckets, failed: 0 }.count_from(from_ns, false)).sum()
+    by_outcome.map(|(_, buckets)| RankedLatencies { ok: buckets, failed: 0 }.count_at_least(from_ns, false)).sum()
 }
 
 fn words(OperationSubset { window, clients }: &OperationSubset) -> String {
-    let clients = clients.as_ref().map(|name| match name.strip_prefix(REGION) {
+    let clients = clients.as_ref().map(|name| match name.strip_prefix(REGION_PREFIX) {
         Some(region) => format!(" in region {region}"),
         None => format!(" of {name}"),
     });
@@ -256,9 +256,9 @@ fn unit(metric: &Metric) -> &'static str {
 fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> (Option<String>, bool) {
     let open = if shift.metric.cause_of_lower_bound().is_some() { "only a lower bound" } else { "unfinished" };
     let text = match (shift.never_ended, shift.means) {
-        ([0, new @ (1..)], _) => Some(format!("{open} in {}", counted(new, "run"))),
-        ([old @ (1..), 0], _) => Some(format!("{open} in {}", counted(old, "old run"))),
-        ([old @ (1..), new], _) => Some(format!("{open} in {} and {old} old", counted(new, "new run"))),
+        ([0, new @ (1..)], _) => Some(format!("{open} in {}", pluralize(new, "run"))),
+        ([old @ (1..), 0], _) => Some(format!("{open} in {}", pluralize(old, "old run"))),
+        ([old @ (1..), new], _) => Some(format!("{open} in {} and {old} old", pluralize(new, "new run"))),
         _ if cells.is_some_and(|[_, new]| new.failures().is_some()) => Some("failures reach it".into()),
         _ if shift.metric.unit() == Unit::Fraction || cells.iter().flatten().any(|cell| cell.value.is_err()) => None,
         (_, [Some(old), Some(new)]) => match moved([old, new], *cells) {

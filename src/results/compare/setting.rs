@@ -22,7 +22,7 @@ use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_of};
 use crate::campaign::harms::{Among, CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::{NoticeKind, topic};
 use crate::check::Property;
-use crate::measure::wording::{duration, list};
+use crate::measure::wording::{duration_ms, truncated_list};
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
 use crate::scenario::spec::{Arrival, ClientGroup, Spec};
@@ -253,7 +253,7 @@ impl<'a> Comparison<'a> {
             }
         }
         for ((property, reason), groups) in losers {
-            let whose = format!(" for the clients {}", list(affected(property, &groups, pairs), 3));
+            let whose = format!(" for the clients {}", truncated_list(affected(property, &groups, pairs), 3));
             self.lose_guarantee(property, &whose, &reason, pairs);
         }
         self.add_lost_overlaps(old, new, pairs);
@@ -268,7 +268,7 @@ impl<'a> Comparison<'a> {
             return;
         }
         for ((property, reason), groups) in lost_overlaps(old, new) {
-            self.lose_guarantee(property, &format!(" for the clients {}", list(groups, 3)), reason, pairs);
+            self.lose_guarantee(property, &format!(" for the clients {}", truncated_list(groups, 3)), reason, pairs);
         }
     }
 
@@ -278,7 +278,7 @@ impl<'a> Comparison<'a> {
         let mut found = pairs.values(Subject::Guarantee, "tombstones kept for", "ms", lifetimes);
         found.row.lost_guarantee = Some(format!(
             "an outage within the hint window of {} can undo a delete, since tombstones now expire sooner",
-            duration(window.as_ms())
+            duration_ms(window.as_ms())
         ));
         self.rows.push(found);
     }

@@ -181,7 +181,7 @@ impl<'a> Side<'a> {
             Results::Sweep(sweep) => &sweep.latency,
         };
         let mut rows = table.rows().filter(|row| row.number("setting").is_none_or(|index| index == setting as f64));
-        rows.find(|row| (row.text("op"), row.text("outcome"), row.number("quantile")) == (op.word(), "ok", Some(q)))?
+        rows.find(|row| (row.text("op"), row.text("outcome"), row.number("quantile")) == (op.as_str(), "ok", Some(q)))?
             .number("latency_ms")
     }
 

@@ -6,7 +6,7 @@ use super::run::StoredRun;
 use super::shifts;
 use crate::campaign::harms::CheckHarmKind;
 use crate::check::Property;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::measure::{Metric, MetricValue};
 
 /// If only one side has counted stranded writes, removes them from its lost writes. Returns a note if there were any.
@@ -22,7 +22,7 @@ pub(super) fn exclude_if_one_sided(runs: &mut [Vec<StoredRun>; 2]) -> Option<Str
     }
     Some(format!(
         "not compared: {} (`lost.stranded`), which versions before 0.14 did not count; run the baseline again",
-        counted(excluded, "lost write")
+        pluralize(excluded, "lost write")
     ))
 }
 

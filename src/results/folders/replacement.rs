@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::earlier_builds;
 use crate::encoding::Encoded;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::command::assignments;
 use crate::results::files::{OutputError, failed, is_negligible, sorted_entries};
 use crate::results::journal;
@@ -110,7 +110,7 @@ impl<'a> Contents<'a> {
         if let Some(manifest) = &self.manifest
             && manifest.other_runs(self.runs).is_some()
         {
-            let mut text = format!("the results of {}", counted(manifest.digests.len(), "run"));
+            let mut text = format!("the results of {}", pluralize(manifest.digests.len(), "run"));
             if manifest.build() != self.runs.build() {
                 text += &format!(" by {}", manifest.build());
             }

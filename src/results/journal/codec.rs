@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use dynamo_sim_data::packed::{Packer, Unpacker};
 use dynamo_sim_data::packed_run::{
-    freshness_as_samples, is_count, pack_freshness, pack_latency, pack_series, unpack_answers, unpack_freshness,
-    unpack_latency, unpack_series, with_json,
+    is_plausible_count, pack_freshness, pack_latency, pack_series, tag_freshness_samples, unpack_freshness,
+    unpack_latency, unpack_metric_values, unpack_series, with_parsed_json,
 };
 use serde_json::{Map, Value as Json, json};
 
@@ -154,20 +154,20 @@ impl Codec {
         line.put("digest", json!(format!("{:032x}", kept.digest)));
         line.put("broken_step", json!(kept.broken_step));
         line.put("failed", json!(kept.failed));
-        line.put("answers", packed(&|to| kept.answers.iter().for_each(|value| to.value(*value))));
+        line.put("answers", packed(&|to| kept.answers.iter().for_each(|value| to.write_value(*value))));
         line.put("facts", kept.facts.iter().map(facts::encode).collect());
         line.put("findings", kept.findings.iter().map(finding).collect());
 
         if !row.columns.is_empty() {
-            line.put("columns", packed(&|to| to.values(&vocabulary.all, &row.columns)));
+            line.put("columns", packed(&|to| to.write_values(&vocabulary.all, &row.columns)));
         }
         let windows = row
             .windows
             .iter()
-            .map(|(name, values)| json!([name, packed(&|to| to.values(&vocabulary.windows, values))]));
+            .map(|(name, values)| json!([name, packed(&|to| to.write_values(&vocabulary.windows, values))]));
         line.put("windows", windows.collect());
         if let Some(share) = row.unavailability {
-            line.put("unavailability", packed(&|to| to.value(MetricValue::Number(share))));
+            line.put("unavailability", packed(&|to| to.write_value(MetricValue::Number(share))));
         }
 
         line.put("latency", packed(&|to| distributions.latency.iter().for_each(|latency| pack_latency(to, latency))));
@@ -193,7 +193,7 @@ impl Codec {
     }
 
     fn encode_part(&self, (part, values): &(OperationSubset, Values)) -> Json {
-        json!([part.window, part.clients, packed(&|to| to.values(&self.vocabulary.all, values))])
+        json!([part.window, part.clients, packed(&|to| to.write_values(&self.vocabulary.all, values))])
     }
 
     /// Decodes a run that `encode` encoded; `None` if it is not a run of this campaign.
@@ -204,7 +204,7 @@ impl Codec {
     /// The run in a line of a journal with this layout.
     pub(super) fn decode(&mut self, text: &[u8], layout: &Layout) -> Option<Record> {
         let mut record = None;
-        with_json(text, &mut |json| record = self.record_of(json, layout));
+        with_parsed_json(text, &mut |json| record = self.record_of(json, layout));
         record
     }
 
@@ -219,7 +219,7 @@ impl Codec {
             _ => {
                 distributions.freshness = unpack_freshness(text("fresh"))?;
                 distributions.tail = super::tail::decode(&json["tail"])?;
-                (unpack_answers(text("answers"))?, json["broken_step"].as_str().map(String::from))
+                (unpack_metric_values(text("answers"))?, json["broken_step"].as_str().map(String::from))
             }
         };
         let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
@@ -282,7 +282,7 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         |window: &Json| Some((window[0].as_str()?.to_string(), layout.window_columns.unpack(window[1].as_str()?)?));
     let unavailability = match json["unavailability"].as_str() {
         None => None,
-        Some(share) => Some(Unpacker::new(share).value()?.number()?),
+        Some(share) => Some(Unpacker::new(share).read_value()?.number()?),
     };
     let mut stored = StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability);
     stored.row.unrecovered = json["unrecovered"].as_str().map(String::from);
@@ -313,18 +313,18 @@ pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
     let mut row = row_of(json, layout)?.row;
     row.parts =
         json["parts"].as_array().into_iter().flatten().map(|json| decode_part(layout, json)).collect::<Option<_>>()?;
-    row.asked = named(&json["asked"], |text| Unpacker::new(text).value())?;
+    row.asked = named(&json["asked"], |text| Unpacker::new(text).read_value())?;
     row.weights = json["weights"]
         .as_array()
         .into_iter()
         .flatten()
         .map(|json| decode_part(layout, json))
         .collect::<Option<_>>()?;
-    row.single_weights = named(&json["single_weights"], |text| Unpacker::new(text).value())?;
+    row.single_weights = named(&json["single_weights"], |text| Unpacker::new(text).read_value())?;
     row.samples = named(&json["samples"], |text| Some(text.into()))?;
     let visibility = Query { metric: Distribution::Visibility.p99(), narrow: Default::default() };
-    row.samples.extend(json["fresh"].as_str().map(|packed| (visibility, freshness_as_samples(packed))));
-    let answers = json["answers"].as_str().and_then(unpack_answers).unwrap_or_default();
+    row.samples.extend(json["fresh"].as_str().map(|packed| (visibility, tag_freshness_samples(packed))));
+    let answers = json["answers"].as_str().and_then(unpack_metric_values).unwrap_or_default();
     row.expected =
         layout.answered.iter().zip(answers).filter_map(|(query, value)| Some((query.clone()?, value))).collect();
     if let series @ Json::Array(_) = &json["series"] {
@@ -383,11 +383,11 @@ impl Fields {
 fn packed(pack: &dyn Fn(&mut Packer)) -> Json {
     let mut packer = Packer::default();
     pack(&mut packer);
-    packer.text().into()
+    packer.finish().into()
 }
 
 fn encode_answer((query, value): &(Query, MetricValue)) -> Json {
-    json!([query.to_string(), packed(&|to| to.value(*value))])
+    json!([query.to_string(), packed(&|to| to.write_value(*value))])
 }
 
 fn encode_series(series: &RunSeries) -> Json {
@@ -410,7 +410,7 @@ fn decode_pool(json: &Json) -> Option<(Population, Pool)> {
         from_sent: json[2].as_bool()?,
         ..Population::for_all_clients(OpClass::ALL[kind], None)
     };
-    Some((population, Pool { ok, failed: json[3].as_u64().filter(|failed| is_count(*failed))? }))
+    Some((population, Pool { ok, failed: json[3].as_u64().filter(|failed| is_plausible_count(*failed))? }))
 }
 
 #[cfg(test)]
@@ -423,7 +423,7 @@ mod tests {
     use crate::check::opportunities::Opportunities;
     use crate::kernel::time::SimTime;
     use crate::kernel::time::Span;
-    use crate::measure::buckets::Buckets;
+    use crate::measure::buckets::SparseHistogram;
     use crate::measure::freshness::Threshold;
     use crate::measure::tally::DurationStats;
 
@@ -445,10 +445,13 @@ mod tests {
             ..Population::for_all_clients(MetricOp::Put, Some("down"))
         };
         let pools = [
-            (of_ann, Pool { ok: Buckets::of(&spread), failed: 0 }),
-            (Population::for_all_clients(MetricOp::Get, Some("down")), Pool { ok: Buckets::default(), failed: 3 }),
+            (of_ann, Pool { ok: SparseHistogram::of(&spread), failed: 0 }),
+            (
+                Population::for_all_clients(MetricOp::Get, Some("down")),
+                Pool { ok: SparseHistogram::default(), failed: 3 },
+            ),
         ];
-        let (latency, pools) = ([((1, 0), Buckets::of(&spread))].into(), pools.into());
+        let (latency, pools) = ([((1, 0), SparseHistogram::of(&spread))].into(), pools.into());
         Distributions { latency, freshness, pools, ..Distributions::default() }
     }
 

@@ -36,13 +36,13 @@ pub(super) fn encode(value: &FactValue) -> Json {
 /// Packing keeps every bit of a float, and the list tells the packed text from a word.
 fn packed_value(value: MetricValue) -> Json {
     let mut packer = Packer::default();
-    packer.value(value);
-    json!([packer.text()])
+    packer.write_value(value);
+    json!([packer.finish()])
 }
 
 /// `None` if it is no value of that fact.
 pub(super) fn decode(fact: &Fact, json: &Json) -> Option<FactValue> {
-    let packed = || Unpacker::new(json[0].as_str()?).value();
+    let packed = || Unpacker::new(json[0].as_str()?).read_value();
     Some(match fact {
         _ if json.is_string() => WORDS.iter().find(|(_, word)| json == word)?.0,
         Fact::Opportunities => FactValue::Opportunities(Opportunities::from_bits(json.as_u64()?.try_into().ok()?)),

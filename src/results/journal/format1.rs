@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_sim_data::packed_run::{is_count, split};
+use dynamo_sim_data::packed_run::{is_plausible_count, partition_known};
 use serde_json::Value as Json;
 
 use super::codec::{StoredRow, StoredValues};
@@ -10,7 +10,7 @@ use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, OUTCOMES};
 use crate::kernel::time::Span;
 use crate::measure::MetricValue;
-use crate::measure::buckets::Buckets;
+use crate::measure::buckets::SparseHistogram;
 use crate::measure::freshness::{Freshness, Threshold};
 use crate::measure::histogram::{Histogram, LARGEST};
 use crate::measure::metrics::MetricOp;
@@ -42,7 +42,7 @@ fn values(json: &Json, layout: &Layout) -> Option<StoredValues> {
     for (name, text) in json.as_object()? {
         values.push((layout.column(name), value(text)?));
     }
-    Some(split(values))
+    Some(partition_known(values))
 }
 
 pub(super) fn answers(json: &Json) -> Option<Vec<MetricValue>> {
@@ -64,12 +64,12 @@ fn groups<const N: usize>(json: &Json) -> Option<Vec<[u64; N]>> {
     let numbers: Vec<u64> = json.as_array()?.iter().map(Json::as_u64).collect::<Option<_>>()?;
     let (groups, []) = numbers.as_chunks::<N>() else { return None };
     let count = groups.iter().try_fold(0u64, |sum, group| sum.checked_add(group[N - 1]))?;
-    is_count(count).then(|| groups.to_vec())
+    is_plausible_count(count).then(|| groups.to_vec())
 }
 
 /// Decodes a latency histogram. Each cell is stored as its greatest value. The overall minimum is not stored, so the
 /// lower edge of the first cell is used.
-fn latency(json: &Json) -> Option<((usize, usize), Buckets)> {
+fn latency(json: &Json) -> Option<((usize, usize), SparseHistogram)> {
     let kind = json["kind"].as_u64()? as usize;
     let outcome = json["outcome"].as_u64()? as usize;
     let cell = |[greatest, count]: [u64; 2]| (Histogram::<11>::cell(greatest.min(LARGEST)), count);
@@ -78,7 +78,7 @@ fn latency(json: &Json) -> Option<((usize, usize), Buckets)> {
     let min = Histogram::<11>::least(cells.first()?.0).min(max);
     let count = cells.iter().map(|(_, count)| count).sum();
     let is_sound = kind < MetricOp::ALL.len() && outcome < OUTCOMES && cells.is_sorted_by(|a, b| a.0 < b.0);
-    is_sound.then_some(((kind, outcome), Buckets { cells, count, min, max }))
+    is_sound.then_some(((kind, outcome), SparseHistogram { cells, count, min, max }))
 }
 
 fn freshness(json: &Json) -> Option<Freshness> {
@@ -92,6 +92,6 @@ fn freshness(json: &Json) -> Option<Freshness> {
     for [after, pairs] in groups(&json["pairs"])? {
         freshness.tried(Threshold::From(Span(after)), pairs);
     }
-    freshness.tried(Threshold::Never, json["never"].as_u64().filter(|pairs| is_count(*pairs))?);
+    freshness.tried(Threshold::Never, json["never"].as_u64().filter(|pairs| is_plausible_count(*pairs))?);
     Some(freshness)
 }

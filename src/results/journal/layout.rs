@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use dynamo_sim_data::packed_run::{Column, Columns};
+use dynamo_sim_data::packed_run::{JournalColumn, JournalColumns};
 use serde_json::Value as Json;
 
 use super::formats_to_13::is_fact;
@@ -22,8 +22,8 @@ const NOT_NAMED: Finding = Finding::NotJudged("a property did not pass, and the 
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
     pub schema: Schema,
-    pub columns: Columns,
-    pub window_columns: Columns,
+    pub columns: JournalColumns,
+    pub window_columns: JournalColumns,
     /// The numbers that expectations asked for; `None` for a name that is no metric of this build.
     pub answered: Vec<Option<Query>>,
     /// All metrics of this build, by path and by column name.
@@ -42,13 +42,14 @@ impl Layout {
             .flatten()
             .map(|name| parse_query_name(name).filter(|query| !is_fact(query)))
             .collect();
-        let columns_of = |names: &[String]| Columns::new(names.iter().map(|name| column(&metrics, name)).collect());
+        let columns_of =
+            |names: &[String]| JournalColumns::new(names.iter().map(|name| column(&metrics, name)).collect());
         let columns = columns_of(&schema.columns);
         let window_columns = columns_of(&schema.window_columns);
         Layout { schema, answered, columns, window_columns, metrics, released_properties }
     }
 
-    pub fn column(&self, name: &str) -> Column {
+    pub fn column(&self, name: &str) -> JournalColumn {
         column(&self.metrics, name)
     }
 
@@ -157,10 +158,10 @@ fn index_of(names: &[String], name: &str) -> Option<usize> {
     names.iter().position(|known| known == name)
 }
 
-fn column(metrics: &BTreeMap<String, Metric>, name: &str) -> Column {
+fn column(metrics: &BTreeMap<String, Metric>, name: &str) -> JournalColumn {
     match metrics.get(name) {
-        Some(metric) => Column::Known(metric.clone()),
-        None => Column::Unknown(name.into()),
+        Some(metric) => JournalColumn::Known(metric.clone()),
+        None => JournalColumn::Unknown(name.into()),
     }
 }
 

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use dynamo_sim_data::packed_run::{line_of, with_json};
+use dynamo_sim_data::packed_run::{read_line_at, with_parsed_json};
 use serde_json::Value as Json;
 
 use super::codec::{self, Codec, latencies_of, row_of};
@@ -60,14 +60,14 @@ impl Shelf {
         let mut line = self.line(at).map_err(system(&self.path))?;
         restore_line(&mut line);
         let mut found = None;
-        with_json(&line, &mut |json| found = pick(json, &self.layout));
+        with_parsed_json(&line, &mut |json| found = pick(json, &self.layout));
         found.ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))
     }
 
     fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
         match &self.medium {
-            Medium::Open(file) => line_of(file, at),
-            Medium::Closed => line_of(&untrusted::open(&self.path)?, at),
+            Medium::Open(file) => read_line_at(file, at),
+            Medium::Closed => read_line_at(&untrusted::open(&self.path)?, at),
             Medium::Memory(text) => Ok(text.clone().into_bytes()),
         }
     }

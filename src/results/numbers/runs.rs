@@ -9,7 +9,7 @@ use super::write::TidyTable;
 use crate::campaign::aggregate::parts::OperationSubset;
 use crate::campaign::aggregate::{Distributions, Row, Values};
 use crate::check::expectation::{Narrow, Query};
-use crate::check::query::REGION;
+use crate::check::query::REGION_PREFIX;
 use crate::encoding::Named;
 use crate::measure::metrics::{HintCount, MetricOp};
 use crate::measure::{Metric, MetricValue};
@@ -79,7 +79,7 @@ impl Numbers<'_> {
         if !self.has(file) {
             return Ok(());
         }
-        dynamo_sim_data::tidy::read(&mut self.store.reader(file)?, read)
+        dynamo_sim_data::tidy_csv::for_each_row(&mut self.store.reader(file)?, read)
             .map_err(|line| Cause::DamagedLine.at_line(self.store.path_of(file), line))
     }
 }
@@ -89,7 +89,7 @@ pub(super) fn query_of(metric: &str, [window, group, region, nodes, step]: [&str
     let some = |name: &str| (!name.is_empty()).then(|| name.to_string());
     let narrow = Narrow {
         window: some(window).filter(|name| name != "all"),
-        client: some(group).or(some(region).map(|name| format!("{REGION}{name}"))),
+        client: some(group).or(some(region).map(|name| format!("{REGION_PREFIX}{name}"))),
         nodes: some(nodes).map(|nodes| nodes.split(' ').map(String::from).collect()),
         step: some(step),
     };
@@ -178,17 +178,19 @@ fn with_counts_of_clients(mut row: Row) -> Row {
     let groups = row.groups.iter().map(|group| {
         (group.window.clone(), group.name.clone(), [group.operations, group.failed, group.reads, group.stale])
     });
-    let regions = row
-        .course
-        .iter()
-        .flat_map(|course| &course.regions)
-        .filter(|region| !region.name.is_empty())
-        .flat_map(|region| {
-            region.windows.iter().map(|phase| {
-                let window = Some(phase.window.clone()).filter(|name| name != "all");
-                (window, format!("{REGION}{}", region.name), [phase.operations, phase.failed, phase.reads, phase.stale])
-            })
-        });
+    let regions =
+        row.course.iter().flat_map(|course| &course.regions).filter(|region| !region.name.is_empty()).flat_map(
+            |region| {
+                region.windows.iter().map(|phase| {
+                    let window = Some(phase.window.clone()).filter(|name| name != "all");
+                    (
+                        window,
+                        format!("{REGION_PREFIX}{}", region.name),
+                        [phase.operations, phase.failed, phase.reads, phase.stale],
+                    )
+                })
+            },
+        );
     let sample = row.sample() as f64;
     for (window, clients, counts) in groups.chain(regions) {
         let [operations, failed, reads, stale] = counts.map(|count| count as f64 * sample);

@@ -40,7 +40,7 @@ pub struct SeriesPoint {
 impl SeriesPoint {
     /// The operations whose latency it is, failures included.
     pub(crate) fn operations(&self, metric: &Metric) -> u64 {
-        self.samples + if metric.distribution().is_some_and(Distribution::has_failures) { 0 } else { self.failed }
+        self.samples + if metric.distribution().is_some_and(Distribution::includes_failures) { 0 } else { self.failed }
     }
 
     /// Reduces one bucket of the runs of a setting.
@@ -173,5 +173,9 @@ pub(crate) fn gaps(all: &AllSeries) -> Option<String> {
         }
         _ => "runs have too few for two buckets; raise `duration` or the rate".into(),
     };
-    Some(format!("{} needs {} samples in a bucket: {advice}", query.metric, crate::measure::wording::count(*needed)))
+    Some(format!(
+        "{} needs {} samples in a bucket: {advice}",
+        query.metric,
+        crate::measure::wording::with_commas(*needed)
+    ))
 }

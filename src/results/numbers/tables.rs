@@ -25,9 +25,12 @@ impl ColumnIndices {
     fn new(table: &Table, column: &str) -> ColumnIndices {
         let (name, is_pooled) = column.strip_prefix(POOLED).map_or((column, false), |name| (name, true));
         let latency = name.contains(".latency").then(|| Metric::from_column(name)).flatten().and_then(|metric| {
-            let class = metric.distribution()?.operations()?;
-            let share =
-                if is_pooled { format!("{POOLED}{}.failed.fraction", class.word()) } else { class.success().column() };
+            let class = metric.distribution()?.op_class()?;
+            let share = if is_pooled {
+                format!("{POOLED}{}.failed.fraction", class.as_str())
+            } else {
+                class.success_metric().column()
+            };
             Some((metric, table.index(&share)))
         });
         ColumnIndices {

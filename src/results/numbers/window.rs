@@ -14,9 +14,11 @@ use crate::results::tables::{POOLED, csv};
 fn metrics() -> Vec<Metric> {
     let mut all = vec![Metric::StaleFraction, Metric::Success(MetricOp::Ops), Metric::Success(MetricOp::Update)];
     for op in [MetricOp::Get.into(), MetricOp::Put.into(), OpClass::MultiGet] {
-        all.push(op.success());
+        all.push(op.success_metric());
         for stat in [Stat::P50, Stat::P99, Stat::P999] {
-            all.extend([op.latency(stat)].into_iter().chain(op.single().map(|op| Metric::LatencyOk(op, stat))));
+            all.extend(
+                [op.latency_metric(stat)].into_iter().chain(op.single_op().map(|op| Metric::LatencyOk(op, stat))),
+            );
         }
     }
     all
@@ -36,9 +38,9 @@ fn cells(numbers: &[(&Metric, Vec<Cell>)], setting: usize) -> BTreeMap<String, S
         let (pooled, plain) = if is_pooled { (estimate, None) } else { (None, estimate) };
         add_estimate(&mut cells, &format!("{POOLED}{}", metric.column()), pooled);
         add_estimate(&mut cells, &metric.column(), plain);
-        if let Some((op, _)) = OpClass::of_latency(metric) {
+        if let Some((op, _)) = OpClass::from_latency_metric(metric) {
             let failed = estimate.map(|_| (cell.failed, None));
-            add_estimate(&mut cells, &format!("{POOLED}{}.failed.fraction", op.word()), failed);
+            add_estimate(&mut cells, &format!("{POOLED}{}.failed.fraction", op.as_str()), failed);
         }
     }
     cells

@@ -46,7 +46,8 @@ impl<'a> Numbers<'a> {
     pub fn prepare_success_rates(&self) {
         let Files::Sweep(sweep) = self.files else { return };
         let windows = BTreeSet::from_iter((0..sweep.values.settings.len()).flat_map(|at| self.fault_windows(at)));
-        let rates = OpClass::ALL.iter().map(|class| class.success()).filter(|rate| sweep.windows.has(&rate.column()));
+        let rates =
+            OpClass::ALL.iter().map(|class| class.success_metric()).filter(|rate| sweep.windows.has(&rate.column()));
         self.prepare(rates.flat_map(|rate| windows.iter().map(move |window| in_window(&rate, window))));
     }
 

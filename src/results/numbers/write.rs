@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use dynamo_sim_data::tidy::{self, Tidy};
+use dynamo_sim_data::tidy_csv::{self, TidyCsvWriter};
 
 use crate::campaign::aggregate::{Aggregate, Row};
 use crate::campaign::runs::series::FaultSpan;
@@ -26,21 +26,25 @@ impl TidyTable {
         }
     }
 
-    pub fn begin<'a>(self, out: &'a mut dyn Write, axes: &[String]) -> io::Result<Tidy<'a>> {
-        Tidy::new(out, axes, if self == TidyTable::Slices { &tidy::SLICES } else { &tidy::SERIES })
+    pub fn begin<'a>(self, out: &'a mut dyn Write, axes: &[String]) -> io::Result<TidyCsvWriter<'a>> {
+        TidyCsvWriter::new(
+            out,
+            axes,
+            if self == TidyTable::Slices { &tidy_csv::SLICE_COLUMNS } else { &tidy_csv::SERIES_COLUMNS },
+        )
     }
 
     /// Writes the values of one run. `setting` holds the setting's number and its value on each axis.
-    pub fn add(self, table: &mut Tidy<'_>, setting: Vec<String>, seed: u64, row: &Row) -> io::Result<()> {
+    pub fn add(self, table: &mut TidyCsvWriter<'_>, setting: Vec<String>, seed: u64, row: &Row) -> io::Result<()> {
         let run = [setting, vec![seed.to_string()]].concat();
         match (self, &row.series) {
             (TidyTable::Slices, _) => {
-                row.slices().iter().try_for_each(|(narrow, values)| table.slice(&run, narrow, values))
+                row.slices().iter().try_for_each(|(narrow, values)| table.write_slice(&run, narrow, values))
             }
             (TidyTable::Series, Some(all)) => all
                 .values
                 .iter()
-                .try_for_each(|(query, values)| table.series(&run, query, [all.bucket_ns, all.until_ns], values)),
+                .try_for_each(|(query, values)| table.write_series(&run, query, [all.bucket_ns, all.until_ns], values)),
             (TidyTable::Series, None) => Ok(()),
         }
     }

@@ -59,8 +59,9 @@ pub(crate) fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass
 pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option<Stat> {
     let measured =
         || outcomes.iter().filter_map(|outcome| outcome.of(class)).filter(|operations| operations.has_latencies());
-    let with_samples =
-        |stat: &Stat| measured().filter(|operations| operations.count >= class.latency(*stat).samples_needed()).count();
+    let with_samples = |stat: &Stat| {
+        measured().filter(|operations| operations.count >= class.latency_metric(*stat).samples_needed()).count()
+    };
     PERCENTILES.into_iter().filter(|stat| with_samples(stat) > 0).max_by_key(with_samples)
 }
 
@@ -82,7 +83,7 @@ pub(crate) fn seeds_for_p999(
     runs: &dyn Fn(usize) -> usize,
 ) -> Option<u64> {
     let shown = windows(table);
-    let needed = class.latency(Stat::P999).samples_needed() as f64;
+    let needed = class.latency_metric(Stat::P999).samples_needed() as f64;
     let mut most = None;
     for outcome in table.iter().filter(|outcome| outcome.is_of_all_clients() && shown.contains(&outcome.window)) {
         let Some(operations) = outcome.of(class).filter(|operations| operations.has_latencies()) else { continue };

@@ -30,7 +30,7 @@ pub(in crate::results) fn as_stored(mut table: Vec<Outcome>) -> Vec<Outcome> {
         Window::FromFault => false,
     });
     for outcome in &mut table {
-        outcome.operations.retain(|operations| operations.op != UPDATES.word());
+        outcome.operations.retain(|operations| operations.op != UPDATES.as_str());
     }
     table
 }
@@ -132,14 +132,14 @@ fn has_only_whole_runs(aggregate: &Aggregate, settings: usize) -> io::Result<boo
 fn table_of_whole_runs(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
     let mut metrics = vec![Metric::StaleFraction, Metric::PeerTimeoutReads, Metric::PeerTimeoutWrites];
     for class in [OPERATIONS, UPDATES].into_iter().chain(CLASSES) {
-        metrics.extend([class.count(), class.success()]);
+        metrics.extend([class.count_metric(), class.success_metric()]);
     }
     let mut columns = BTreeMap::new();
     aggregate.of_metrics(&metrics, |metric, numbers| _ = columns.insert(metric.clone(), numbers))?;
 
     let no_latencies = Distributions::default();
     let mut table = Vec::new();
-    for (setting, seeds) in columns[&OPERATIONS.count()].iter().enumerate() {
+    for (setting, seeds) in columns[&OPERATIONS.count_metric()].iter().enumerate() {
         let mut sums = Sums::new(&CLASSES, false);
         for seed in 0..seeds.len() {
             let number = |metric: &Metric, _: &Narrow| columns.get(metric)?[setting][seed];
@@ -156,7 +156,7 @@ fn table_of_whole_runs(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
 fn add_distant_seeds(outcome: &mut Outcome, pooled: &[Latency]) {
     let narrow = outcome.window.narrow(ALL_CLIENTS);
     for class in CLASSES {
-        let Some(operations) = outcome.operations.iter_mut().find(|operations| operations.op == class.word()) else {
+        let Some(operations) = outcome.operations.iter_mut().find(|operations| operations.op == class.as_str()) else {
             continue;
         };
         let ranges = PERCENTILES.map(|stat| {

@@ -5,7 +5,7 @@ use crate::campaign::aggregate::Distributions;
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::campaign::statistics::estimate::{Events, TAIL};
-use crate::campaign::statistics::latencies::{Percentile, Pool, Times};
+use crate::campaign::statistics::latencies::{Percentile, Pool, RankedLatencies};
 use crate::campaign::statistics::quantile::PooledQuantile;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -80,14 +80,14 @@ impl Run<'_> {
 
     fn failures(&self, class: OpClass, parts: &[Narrow]) -> Option<Events> {
         sum_of(parts, |part| {
-            let count = (self.number)(&class.count(), part)?;
-            Some(events(1.0 - (self.number)(&class.success(), part)?, count))
+            let count = (self.number)(&class.count_metric(), part)?;
+            Some(events(1.0 - (self.number)(&class.success_metric(), part)?, count))
         })
     }
 
     fn stale_reads(&self, parts: &[Narrow]) -> Option<Events> {
         sum_of(parts, |part| {
-            let answered = (self.number)(&GETS.count(), part)? * (self.number)(&GETS.success(), part)?;
+            let answered = (self.number)(&GETS.count_metric(), part)? * (self.number)(&GETS.success_metric(), part)?;
             Some(events((self.number)(&Metric::StaleFraction, part)?, answered))
         })
     }
@@ -114,7 +114,7 @@ fn add_latencies(pool: &mut Pool, latencies: &Distributions, class: OpClass, par
     }
     let mut has_any = false;
     for part in parts {
-        let median = Percentile::from_query(&Query { metric: class.latency(Stat::P50), narrow: part.clone() });
+        let median = Percentile::from_query(&Query { metric: class.latency_metric(Stat::P50), narrow: part.clone() });
         if let Some(times) = median.and_then(|median| latencies.times(&median)) {
             pool.ok.add(times.ok);
             pool.failed += times.failed;
@@ -126,7 +126,7 @@ fn add_latencies(pool: &mut Pool, latencies: &Distributions, class: OpClass, par
 
 /// Multi-gets have only a metric that includes failures.
 pub(super) fn metric_of_successes(class: OpClass, stat: Stat) -> Metric {
-    class.single().map_or(class.latency(stat), |op| Metric::LatencyOk(op, stat))
+    class.single_op().map_or(class.latency_metric(stat), |op| Metric::LatencyOk(op, stat))
 }
 
 /// With the six decimals of files, which have null for infinity.
@@ -214,14 +214,14 @@ impl Intervals<'_> {
         let mut pool = Pool::default();
         add_latencies(&mut pool, run.latencies, self.class, &run.parts(self.window, ALL_CLIENTS));
         for percentile in &mut self.percentiles {
-            percentile.add(Times { ok: &pool.ok, failed: pool.failed });
+            percentile.add(RankedLatencies { ok: &pool.ok, failed: pool.failed });
         }
     }
 
     fn store_in(&self, outcome: &mut Outcome) {
-        for operations in outcome.operations.iter_mut().filter(|operations| operations.op == self.class.word()) {
+        for operations in outcome.operations.iter_mut().filter(|operations| operations.op == self.class.as_str()) {
             for (percentile, stat) in self.percentiles.iter().zip(PERCENTILES) {
-                let cell = percentile.of_latency(&self.class.latency(stat), TAIL);
+                let cell = percentile.of_latency(&self.class.latency_metric(stat), TAIL);
                 operations.intervals_ms.push(stored_ends(cell.interval));
             }
         }
@@ -287,7 +287,7 @@ impl ClassSum {
 
     fn add(&mut self, run: &Run<'_>, parts: &[Narrow]) {
         let Some(failures) = run.failures(self.class, parts) else { return };
-        let has_metric_of_successes = self.class.single().is_some() || failures.count == 0;
+        let has_metric_of_successes = self.class.single_op().is_some() || failures.count == 0;
         if let ([], [part]) = (&self.failures[..], parts)
             && has_metric_of_successes
         {
@@ -319,20 +319,21 @@ impl ClassSum {
 
     /// `failed` operations rank after all successes.
     fn quantile(&self, stat: Stat, failed: u64) -> PooledQuantile<'_> {
-        PooledQuantile::new(&self.class.latency(stat), Times { ok: &self.pool.ok, failed }).expect("it is a quantile")
+        PooledQuantile::new(&self.class.latency_metric(stat), RankedLatencies { ok: &self.pool.ok, failed })
+            .expect("it is a quantile")
     }
 
     fn pooled_ms(&self, stat: Stat, failed: u64) -> Option<f64> {
         if self.pool.ok.count == 0 {
             return None;
         }
-        as_stored(self.quantile(stat, failed).of_latency(&self.class.latency(stat), TAIL).value.ok()?)
+        as_stored(self.quantile(stat, failed).of_latency(&self.class.latency_metric(stat), TAIL).value.ok()?)
     }
 
     fn outcome(&self) -> OperationOutcome {
         let failures = Events::sum(&self.failures);
         let mut outcome = OperationOutcome {
-            op: self.class.word().into(),
+            op: self.class.as_str().into(),
             count: failures.operations,
             failed: failures.count,
             latencies_ms: Vec::new(),

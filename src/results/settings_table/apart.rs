@@ -105,7 +105,7 @@ fn latency_column(results: &Results, subset: &WindowAndClients, op: MetricOp, st
     for (setting, cell) in (0..).zip(&mut cells) {
         let Some(distributions) = results.folded.distributions(setting) else { continue };
         let Some(times) = distributions.times(&with_failures) else { continue };
-        let failed = times.failed as f64 / times.operations() as f64;
+        let failed = times.failed as f64 / times.total_count() as f64;
         // If most operations fail, show the failure rate, since the few successes are not representative.
         if failed > 0.5 {
             cell.failed = Some(failed);

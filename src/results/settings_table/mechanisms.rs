@@ -6,7 +6,7 @@ use super::{Column, StoredCell, asked, varying};
 use crate::campaign::aggregate::Aggregate;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
-use crate::measure::metrics::{Family, MetricOp};
+use crate::measure::metrics::{MetricFamily, MetricOp};
 use crate::scenario::Loaded;
 
 /// The column of the metric that ranks the settings, then those of the axes, then those of the steps. A mechanism that did
@@ -45,8 +45,8 @@ pub(in crate::results) fn mechanisms(
         if is_needed || column.has_news() {
             let leads = of_axes.iter().any(|(family, metric)| match family {
                 // A sweep over load or hardware is about latency.
-                Family::Throughput | Family::Utilization => false,
-                Family::Recovery => *metric == query.metric || column.is_about_recovery(),
+                MetricFamily::Throughput | MetricFamily::Utilization => false,
+                MetricFamily::Recovery => *metric == query.metric || column.is_about_recovery(),
                 _ => *metric == query.metric,
             });
             columns.push(Column { asked: false, leads, ..column });

@@ -43,8 +43,8 @@ pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) 
         }
         let spreads = numbers.iter().filter(|number| number.metric.kind() != Kind::Count).map(|number| number.spread);
         let relevance = Relevance {
-            is_on_an_axis: axis_words.iter().any(|word| topic.fields().contains(word)),
-            is_configured: written_fields.iter().any(|field| topic.fields().contains(&field.as_str())),
+            is_on_an_axis: axis_words.iter().any(|word| topic.scenario_fields().contains(word)),
+            is_configured: written_fields.iter().any(|field| topic.scenario_fields().contains(&field.as_str())),
             spread: spreads.fold(1.0, f64::max),
         };
         topics.push((topic, relevance));

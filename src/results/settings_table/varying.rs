@@ -6,7 +6,7 @@ use super::{DISTINCT_RATIO, StoredCell, spread};
 use crate::campaign::aggregate::{Aggregate, Numbers};
 use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
 use crate::kernel::sort;
-use crate::measure::metrics::{Family, Unit};
+use crate::measure::metrics::{MetricFamily, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
@@ -49,7 +49,10 @@ pub(super) fn metrics(loaded: &Loaded, aggregate: &Aggregate, takes_any: bool) -
     }
 
     let lacks_false_alarms = found.iter().all(|varying| varying.metric != FALSE_ALARMS);
-    if is_named_by(Family::FalseAlarms, &words) && lacks_false_alarms && aggregate.metrics().contains(&FALSE_ALARMS) {
+    if is_named_by(MetricFamily::FalseAlarms, &words)
+        && lacks_false_alarms
+        && aggregate.metrics().contains(&FALSE_ALARMS)
+    {
         found.push(Varying { metric: FALSE_ALARMS, is_of_an_axis: true, is_equal: true });
     }
     sort::by_key(&mut found, |varying| !varying.is_of_an_axis);
@@ -60,14 +63,14 @@ pub(super) fn metrics(loaded: &Loaded, aggregate: &Aggregate, takes_any: bool) -
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub(super) fn of_axes(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<(Family, Metric)>> {
+pub(super) fn of_axes(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<(MetricFamily, Metric)>> {
     let words = words_of_axes(loaded);
     let mut metrics = Vec::new();
     for FamilyDifferences { family, members } in differences_by_family(aggregate)? {
         if is_named_by(family, &words) {
             let varying = members.iter().find(|member| member.is_telling(true));
             // Hashes are only a part of the cost: a shallow tree compares fewer, but sends more keys.
-            if family == Family::AntiEntropy {
+            if family == MetricFamily::AntiEntropy {
                 metrics.push((family, members[0].metric.clone()));
             }
             metrics.push((family, varying.unwrap_or(&members[0]).metric.clone()));
@@ -77,13 +80,13 @@ pub(super) fn of_axes(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<
 }
 
 struct FamilyDifferences {
-    family: Family,
+    family: MetricFamily,
     /// Those that were measured, by rank.
     members: Vec<Difference>,
 }
 
 fn differences_by_family(aggregate: &Aggregate) -> io::Result<Vec<FamilyDifferences>> {
-    let families = Family::among(&aggregate.metrics());
+    let families = MetricFamily::group_metrics(&aggregate.metrics());
     // One pass over the runs serves all families.
     let metrics = Vec::from_iter(families.iter().flat_map(|(_, members)| members).cloned());
     let mut differences = Vec::new();
@@ -128,8 +131,8 @@ impl Difference {
     }
 }
 
-fn is_named_by(family: Family, words: &[&str]) -> bool {
-    family.fields().iter().any(|field| words.contains(field))
+fn is_named_by(family: MetricFamily, words: &[&str]) -> bool {
+    family.scenario_fields().iter().any(|field| words.contains(field))
 }
 
 pub(super) fn words_of_axes(loaded: &Loaded) -> Vec<&str> {

@@ -8,7 +8,7 @@ use crate::check::Judgement;
 use crate::check::expectation::{BoundKind, Comparison, Over, Query, Subject, Within};
 use crate::encoding::record;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{beside, brief, limit};
+use crate::measure::wording::{compact_number, distinct_from_limit, exact_with_unit};
 use crate::scenario::Setting;
 use crate::scenario::sweep::written_name;
 
@@ -86,7 +86,7 @@ impl ExpectationWords {
             measured: judgement.value.map_or(String::new(), |value| measured(value, &bounds, *within, judgement.unit)),
             target: target(&bounds, *within, judgement.unit) + &over_seeds(expectation.over),
         };
-        let is_latency = query.metric.distribution().is_some_and(|samples| samples.operations().is_some());
+        let is_latency = query.metric.distribution().is_some_and(|samples| samples.op_class().is_some());
         if is_latency && judgement.value == Some(f64::INFINITY) {
             words.measured = "failures".into();
         }
@@ -124,7 +124,7 @@ fn scale(value: f64, unit: Unit) -> (f64, Unit, &'static str) {
 
 fn exact(value: f64, unit: Unit) -> String {
     let (divisor, unit, suffix) = scale(value, unit);
-    limit(value / divisor, unit) + suffix
+    exact_with_unit(value / divisor, unit) + suffix
 }
 
 fn measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
@@ -135,7 +135,7 @@ fn measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Within>, uni
     });
     let nearest = ends.min_by(|a, b| (a - value).abs().total_cmp(&(b - value).abs())).unwrap_or(value);
     let (divisor, unit, suffix) = scale(value, unit);
-    beside(value / divisor, nearest / divisor, unit) + suffix
+    distinct_from_limit(value / divisor, nearest / divisor, unit) + suffix
 }
 
 fn target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
@@ -146,7 +146,9 @@ fn target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> St
             format!("{text} ± {}", exact(far * at.abs(), unit))
         }
         (BoundKind::CloseTo, Some(Within::Relative(far)), at) => format!("{at} ± {}", exact(far, Unit::Fraction)),
-        (BoundKind::CloseTo, Some(Within::StandardErrors(far)), at) => format!("{at} ± {} standard errors", brief(far)),
+        (BoundKind::CloseTo, Some(Within::StandardErrors(far)), at) => {
+            format!("{at} ± {} standard errors", compact_number(far))
+        }
         (BoundKind::CloseTo | BoundKind::Equals, _, at) => at,
         (_, _, at) => {
             format!("{} {at}", COMPARISONS.iter().find(|(listed, _)| listed == kind).map_or("", |(_, sign)| sign))
@@ -166,6 +168,6 @@ fn over_seeds(over: Option<Over>) -> String {
         Some(Over::Mean) => " (mean)".into(),
         Some(Over::Median) => " (median)".into(),
         Some(Over::Some) => " in some seed".into(),
-        Some(Over::Share(share)) => format!(" in {} of the seeds", limit(share, Unit::Fraction)),
+        Some(Over::Share(share)) => format!(" in {} of the seeds", exact_with_unit(share, Unit::Fraction)),
     }
 }

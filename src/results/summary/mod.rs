@@ -43,7 +43,7 @@ use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::protocol::config::Quorum;
 use crate::scenario::show::options::FigureOptions;
 
@@ -573,7 +573,7 @@ impl SummaryOfSweep {
             if is_single {
                 text.clone().into()
             } else {
-                format!("{text} ({})", list(names.iter().map(String::as_str), 2)).into()
+                format!("{text} ({})", truncated_list(names.iter().map(String::as_str), 2)).into()
             }
         }));
         !notices.is_empty()

@@ -269,7 +269,7 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoverie
         }),
         failures: Some(measured.failures_during(fault) * measured.sample()),
         recovery_ms: measured.recovery_from(fault).map(|took| Value::of(took.number(), Unit::Ms)),
-        sync_ms: measured.sync_after(fault).map(|took| Value::of(took.number(), Unit::Ms)),
+        sync_ms: measured.sync_time_after(fault).map(|took| Value::of(took.number(), Unit::Ms)),
         cut_short: is_cut_short(config, measured, fault),
         recovered_ms: recovery
             .map(|recovery| Value::of(recovery.to.map(|to| to.since(recovery.from).as_ms()), Unit::Ms)),

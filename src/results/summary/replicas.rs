@@ -5,7 +5,7 @@ use crate::encoding::{keyed, record};
 pub(crate) use crate::measure::sync::SyncState;
 use crate::measure::sync::SyncStatus;
 
-keyed!(SyncState, [SyncState::CaughtUp, SyncState::CatchingUp, SyncState::Stalled], SyncState::key);
+keyed!(SyncState, [SyncState::CaughtUp, SyncState::CatchingUp, SyncState::Stalled], SyncState::as_str);
 
 record! {
     /// Whether all owners can serve the writes that were acknowledged before the faults ended.

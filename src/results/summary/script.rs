@@ -9,11 +9,11 @@ use crate::cluster::outcome::{RunEnd, StepResult};
 use crate::cluster::transcript::{self, TranscriptEntry};
 use crate::encoding::record;
 use crate::measure::Metric;
-use crate::measure::wording::{instant, length};
+use crate::measure::wording::{span, timestamp};
 use crate::protocol::operation::Outcome;
-use crate::scenario::text::printable;
-use dynamo_sim_data::narration::names::{Names, clean};
-use dynamo_sim_data::narration::words::outcome;
+use crate::scenario::text::escape_control_chars;
+use dynamo_sim_data::narration::names::{TraceFormatter, quote_if_needed};
+use dynamo_sim_data::narration::words::format_outcome;
 
 /// A sweep stores its scripts if it has at most this many settings, each with one run of at most `EVENTS_MAX` events.
 const SETTINGS_MAX: usize = 4;
@@ -40,8 +40,8 @@ pub(super) fn of_run(config: &RunConfig, end: &RunEnd) -> Vec<ScriptLine> {
 }
 
 fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> ScriptLine {
-    let TranscriptEntry { step, at, seen, .. } = entry;
-    let names = Names { config };
+    let TranscriptEntry { step, started_at: at, observed: seen, .. } = entry;
+    let names = TraceFormatter { config };
     let step_result = end.steps.iter().find(|result| result.step == *step);
     let found = if seen.is_empty() { "no copy".into() } else { seen.clone() };
     let (action, result) = match &config.steps[*step as usize].action {
@@ -52,7 +52,7 @@ fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> Scr
         Action::Inspect(Inspect::Node(node)) => (format!("inspect {}", names.node(*node)), found),
         other => {
             let to = end.faults.iter().find(|fault| fault.step == *step).and_then(|fault| fault.to);
-            let until = to.filter(|to| to > at).map(|to| format!(", until {}", instant(to)));
+            let until = to.filter(|to| to > at).map(|to| format!(", until {}", timestamp(to)));
             (names.action(other) + &until.unwrap_or_default(), String::new())
         }
     };
@@ -60,7 +60,7 @@ fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> Scr
         step: names.step(*step),
         at_ms: with_six_decimals(at.as_ms()),
         action,
-        result: printable(&result).into(),
+        result: escape_control_chars(&result).into(),
         held: step_result.and_then(|result| result.broken.as_ref()).map(Vec::is_empty),
     }
 }
@@ -84,7 +84,7 @@ fn repeated_lines(campaign: &Campaign, aggregate: &Aggregate, setting: usize) ->
         return None;
     }
     let (config, _) = campaign.config(setting, run.seed).ok()?;
-    if !transcript::is_kept(&config) {
+    if !transcript::is_enabled(&config) {
         return None;
     }
     let end = crate::cluster::run(&config, &mut []);
@@ -92,8 +92,8 @@ fn repeated_lines(campaign: &Campaign, aggregate: &Aggregate, setting: usize) ->
 }
 
 /// `ann: put K = v1 via A`
-fn request(names: Names<'_>, operation: &ScriptedOp, result: Option<&StepResult>) -> String {
-    let text = |number: &u32| clean(&names.config.texts[*number as usize]);
+fn request(names: TraceFormatter<'_>, operation: &ScriptedOp, result: Option<&StepResult>) -> String {
+    let text = |number: &u32| quote_if_needed(&names.config.texts[*number as usize]);
     let signed =
         |sign: char, items: &[u32]| String::from_iter(items.iter().map(|item| format!(" {sign}{}", text(item))));
     let (verb, rest) = match &operation.kind {
@@ -116,8 +116,8 @@ fn response(operation: &ScriptedOp, result: Option<&StepResult>, seen: &str) -> 
     let what = match (ended, &operation.kind) {
         (Outcome::Ok, ScriptedKind::Get) if seen.is_empty() => "not found".into(),
         (Outcome::Ok, ScriptedKind::Get) => seen.into(),
-        _ => format!("{} {seen}", outcome(*ended)),
+        _ => format!("{} {seen}", format_outcome(*ended)),
     };
-    let took = latency.map_or(String::new(), |latency| format!(" in {}", length(latency)));
+    let took = latency.map_or(String::new(), |latency| format!(" in {}", span(latency)));
     format!("{}{took}{}", what.trim_end(), if *stale == Some(true) { ", stale" } else { "" })
 }

@@ -58,7 +58,7 @@ fn add_setting(summary: &mut TailSummary, setting: &Setting, sums: &TailSums, ru
             summary.breakdowns.push(LatencyBreakdown {
                 setting: index,
                 window: window.clone(),
-                operation: class.word().into(),
+                operation: class.as_str().into(),
                 succeeded: selected.succeeded(),
                 failed: selected.failed,
                 bands: BANDS.iter().filter_map(|&one_in| band(&selected, one_in, &node_names)).collect(),
@@ -68,12 +68,12 @@ fn add_setting(summary: &mut TailSummary, setting: &Setting, sums: &TailSums, ru
 }
 
 fn band(sums: &OperationSums, one_in: u64, node_names: &[&str]) -> Option<LatencyBand> {
-    let band = sums.band(one_in)?;
+    let band = sums.slowest_band(one_in)?;
     let mean_ms = |time_ns: u128| with_six_decimals(time_ns as f64 / band.operations as f64 / 1e6);
     let components = band.components.iter().map(|total| ComponentTime {
         component: total.component,
         mean_ms: mean_ms(total.time_ns),
-        largest_in: total.largest_in,
+        largest_in: total.dominant_count,
         node: total.top_node.and_then(|(node, _)| node_names.get(node.index())).map(ToString::to_string),
         node_fraction: total.top_node.map(|(_, time_ns)| with_six_decimals(time_ns as f64 / total.time_ns as f64)),
     });

@@ -26,7 +26,7 @@ pub(crate) fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files)
         builder.set_cluster_profile();
         builder.groups();
         let config = spec.chaos.as_ref().and_then(|chaos| builder.chaos_config(chaos));
-        config.and_then(|config| builder.draw_faults(&config)).is_some_and(|drawn| drawn.left_out > 0)
+        config.and_then(|config| builder.draw_faults(&config)).is_some_and(|drawn| drawn.skipped > 0)
     })
 }
 
@@ -38,7 +38,7 @@ impl Builder<'_> {
             (0..self.name_table.nodes.len() as u32).map(NodeId).filter(|node| !members.contains(node)).collect();
         let n = self.profiles.iter().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
         let nodes = Candidates { members, spares, seeds: self.seeds(), n };
-        to::draw_counting(config, self.seed, &nodes)
+        to::draw_with_skip_count(config, self.seed, &nodes)
     }
 
     /// The faults of this seed.
@@ -49,11 +49,11 @@ impl Builder<'_> {
             self.fail("chaos", format!("more than {} faults in this run: make `every` longer", to::DRAWS_MAX));
             return Vec::new();
         };
-        if drawn.left_out > 0 {
+        if drawn.skipped > 0 {
             self.notices.push(format!(
                 "chaos.down_at_once: {} of the crashes, pauses and wipes drawn with seed {} overlapped others; \
                  overlapping faults are skipped unless you raise it above {}",
-                drawn.left_out, self.seed, config.down_at_once
+                drawn.skipped, self.seed, config.down_at_once
             ));
         }
         if let (Some(skew), Some(written)) = (&config.skew, chaos.skew.as_on()) {

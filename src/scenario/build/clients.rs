@@ -57,7 +57,12 @@ impl Builder<'_> {
         QuorumOverride::all_of_group(group).into_iter().min_by_key(counts).expect("no list of levels is empty")
     }
 
-    fn levels(&mut self, path: &str, group: &from::ClientGroup, weakest: QuorumOverride) -> Option<to::LevelChoice> {
+    fn levels(
+        &mut self,
+        path: &str,
+        group: &from::ClientGroup,
+        weakest: QuorumOverride,
+    ) -> Option<to::LevelPolicyConfig> {
         let policy = self.plugin(&self.files.policies.levels, Some(&group.levels.as_ref()?.by))?;
         let listed = QuorumOverride::listed(group);
         let usual = &self.spec.cluster.replication;
@@ -75,7 +80,7 @@ impl Builder<'_> {
             listed[0].iter().map(|quorums| self.profile(path, QuorumOverride { r: quorums.r, ..weakest })).collect();
         let writes =
             listed[1].iter().map(|quorums| self.profile(path, QuorumOverride { w: quorums.w, ..weakest })).collect();
-        Some(to::LevelChoice { policy, among, profiles: [reads, writes] })
+        Some(to::LevelPolicyConfig { policy, candidates: among, profiles: [reads, writes] })
     }
 
     fn arrival(&mut self, path: &str, group: &from::ClientGroup) -> to::Arrival {
@@ -162,8 +167,8 @@ fn driver(group: &from::ClientGroup) -> to::Driver {
             from::FailuresKnown::AtOnce => None,
             from::FailuresKnown::ByEffects(driver) => Some(driver.reconnect),
         },
-        patience: match &group.failures_known {
-            from::FailuresKnown::AtOnce => to::Patience::default(),
+        unresponsive_limits: match &group.failures_known {
+            from::FailuresKnown::AtOnce => to::UnresponsiveLimits::default(),
             from::FailuresKnown::ByEffects(effects) => effects.driver.patience(group.timeout.0),
         },
         retry: group.retry_rule.clone(),

@@ -60,7 +60,8 @@ impl Builder<'_> {
             None
         };
         let detection = self.plugin(&policies.detectors, named);
-        let period = detection.as_ref().map(|policy| Span(policy.ask(|detector| detector.period()).as_nanos() as u64));
+        let period =
+            detection.as_ref().map(|policy| Span(policy.inspect(|detector| detector.period()).as_nanos() as u64));
         to::Config {
             seed: self.seed,
             n: self.byte("cluster.replication", "n", replication.n),

@@ -50,7 +50,7 @@ const NO_FAILURES_WITHOUT_DURATION: &str =
 /// Adds the subject to one of [`Built::notices`], whose released type holds only texts.
 pub(crate) fn typed_notice(text: String) -> Notice {
     if text == NO_FAILURES_WITHOUT_DURATION {
-        Notice::from(text).about(NoticeSubject::FailuresWithoutDuration)
+        Notice::from(text).with_subject(NoticeSubject::FailuresWithoutDuration)
     } else {
         text.into()
     }

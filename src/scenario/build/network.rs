@@ -83,8 +83,10 @@ impl Builder<'_> {
     /// A link for each direction between two regions that the table of round trips measures.
     fn round_trips(&self) -> Vec<LinkRule> {
         let Some(file) = &self.spec.network.round_trips else { return Vec::new() };
-        let ways =
-            self.files.round_trips[&file.file].ways(&self.name_table.regions).expect("the table was checked").all;
+        let ways = self.files.round_trips[&file.file]
+            .one_way_delays(&self.name_table.regions)
+            .expect("the table was checked")
+            .delays;
         let link = |(from, to, one_way): (u32, u32, Span)| LinkRule {
             from: EndpointSet::of_regions([from]),
             to: EndpointSet::of_regions([to]),

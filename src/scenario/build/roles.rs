@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Builder;
 use crate::kernel::ids::NodeId;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::network::EndpointSet;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{Map, Position, Roles, Spec};
@@ -125,7 +125,11 @@ impl Builder<'_> {
         if changes.is_empty() {
             return None;
         }
-        Some(format!("roles: with seed {}, the script's {}", self.seed, list(changes.iter().map(String::as_str), 6)))
+        Some(format!(
+            "roles: with seed {}, the script's {}",
+            self.seed,
+            truncated_list(changes.iter().map(String::as_str), 6)
+        ))
     }
 
     /// A partition of all roles is one of the whole cluster, so nodes that were added since go with the last role.

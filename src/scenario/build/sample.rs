@@ -13,7 +13,7 @@ use strata::KeySample;
 
 use super::distributions::checked;
 use super::{Built, build_as_given};
-use crate::cluster::config::{Action, Bulk, RunConfig};
+use crate::cluster::config::{Action, RunConfig, StreamingConfig};
 use crate::cluster::known_keys::FirstValue;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::Span;
@@ -188,9 +188,10 @@ fn slow_streams_to_real_size(
             (0..config.keys.count()).filter_map(real_size).sum::<f64>() / bytes
         }
     };
-    let mut bulk = Bulk { weight, rate: None, disk: spec.cluster.storage.throughput.0.map(|disk| disk.0 as f64) };
+    let mut bulk =
+        StreamingConfig { weight, rate: None, disk: spec.cluster.storage.throughput.0.map(|disk| disk.0 as f64) };
     let transfer = &mut config.node.transfer;
-    bulk.rate = transfer.throttle.into_iter().chain(bulk.limit(config.network.bandwidth)).reduce(f64::min);
+    bulk.rate = transfer.throttle.into_iter().chain(bulk.max_rate(config.network.bandwidth)).reduce(f64::min);
     let batch = BATCH_KEYS * bytes / config.keys.preloaded().max(1) as f64;
     transfer.batch = (transfer.batch as f64 / weight).max(batch).max(1.0) as u64;
     transfer.throttle = bulk.rate.map(|rate| rate / weight);

@@ -9,7 +9,7 @@ use crate::network::CutSpec;
 use crate::network::Degrade;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{AntiEntropy, Pairs};
-use crate::protocol::picks::Picks;
+use crate::protocol::picks::ScriptedChoices;
 use crate::scenario::decode::defaults;
 use crate::scenario::names::Name;
 use crate::scenario::spec as from;
@@ -51,10 +51,10 @@ impl Builder<'_> {
         }
     }
 
-    fn picks(&self, written: &from::Picks) -> Picks {
-        let mut picks = Picks::default();
-        picks.asks = self.node_ids(&written.asks);
-        picks.forwards_to = self.node_ids(&written.forwards_to);
+    fn picks(&self, written: &from::Picks) -> ScriptedChoices {
+        let mut picks = ScriptedChoices::default();
+        picks.read_order = self.node_ids(&written.asks);
+        picks.forward_order = self.node_ids(&written.forwards_to);
         picks.read_repair = written.read_repair;
         picks
     }
@@ -171,7 +171,7 @@ impl Builder<'_> {
                         .map_or(Dist::Constant(0), |extra| self.dist(&format!("{here}.extra"), extra)),
                 },
             },
-            from::Action::Load(load) => to::Fault::Load(to::Load { factor: load.factor, hot: load.hot.0 }),
+            from::Action::Load(load) => to::Fault::Load(to::Load { factor: load.factor, hot_key_fraction: load.hot.0 }),
             from::Action::Get(_)
             | from::Action::Put(_)
             | from::Action::Delete(_)

@@ -1,7 +1,7 @@
 //! `in_turn`: a fault becomes a step for each of its nodes or racks.
 
 use super::Builder;
-use crate::cluster::config::{Action, Fault, Step, Turn, When};
+use crate::cluster::config::{Action, Fault, RollingTurn, Step, When};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::scenario::spec::{InTurn, TurnBy};
@@ -17,7 +17,7 @@ impl Builder<'_> {
             let whole = steps[first].clone();
             let count = turns.len();
             for (number, fault) in turns.into_iter().enumerate() {
-                let turn = Some(Turn { first: first as u32, is_last: number + 1 == count });
+                let turn = Some(RollingTurn { first_step: first as u32, is_last: number + 1 == count });
                 let step = Step { turn, action: Action::Fault(fault), ..whole.clone() };
                 if number == 0 {
                     steps[first] = step;

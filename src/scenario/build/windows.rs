@@ -31,7 +31,7 @@ impl Builder<'_> {
         }
         for (number, step) in steps[..script_steps].iter().enumerate() {
             let Some(name) = &step.name else { continue };
-            let is_later_turn = step.turn.is_some_and(|turn| turn.first != number as u32);
+            let is_later_turn = step.turn.is_some_and(|turn| turn.first_step != number as u32);
             if is_later_turn || !lasts(step) {
                 continue;
             }

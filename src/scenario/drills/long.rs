@@ -5,9 +5,9 @@ use serde_json::{Value as Json, json};
 use super::short::crash;
 use super::spare::with_spare;
 use super::{DrillCase, START, Subject, span, until_recovered};
-use crate::cluster::config::Bulk;
+use crate::cluster::config::StreamingConfig;
 use crate::kernel::time::Span;
-use crate::measure::wording::significant;
+use crate::measure::wording::round_significant;
 use crate::scenario::build::sample::{value_size, write_share};
 use crate::scenario::rules::unsampled_keys;
 use crate::scenario::spec::{Arrival, ClientGroup, Ring};
@@ -31,14 +31,18 @@ fn data(subject: &Subject<'_>) -> Result<f64, &'static str> {
     subject.spec.cluster.data.filter(|data| data.0 > 0).map(|data| data.0 as f64).ok_or("without `cluster.data`")
 }
 
-fn bulk(subject: &Subject<'_>) -> Bulk {
-    Bulk { weight: 1.0, rate: None, disk: subject.spec.cluster.storage.throughput.0.map(|disk| disk.0 as f64) }
+fn bulk(subject: &Subject<'_>) -> StreamingConfig {
+    StreamingConfig {
+        weight: 1.0,
+        rate: None,
+        disk: subject.spec.cluster.storage.throughput.0.map(|disk| disk.0 as f64),
+    }
 }
 
 /// The seconds that a single source would need to stream all the victim's data.
 fn time_to_move(subject: &Subject<'_>) -> Result<f64, &'static str> {
     let data = data(subject)?;
-    let limit = bulk(subject).limit(subject.config.network.bandwidth);
+    let limit = bulk(subject).max_rate(subject.config.network.bandwidth);
     if !subject.spec.clients.iter().any(|group| group.preload && group.keys.count().is_some()) {
         return Err("no keys exist at the start");
     }
@@ -85,11 +89,11 @@ fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, operations_max: f
     let all = subject.rate() * lasts;
     let sample = (busy / OPERATIONS).min(keys / KEYS_WANTED).max(all / operations_max);
     // A sample of 1 would simulate every round of gossip, and put all of `cluster.data` into the keys of the file.
-    let sample = significant(sample.ceil(), 2).clamp(2.0, u32::MAX.into()) as u32;
+    let sample = round_significant(sample.ceil(), 2).clamp(2.0, u32::MAX.into()) as u32;
     let at_most = (times.at_most + 3_600.0).min(RECOVERY_WAIT_MAX + times.busy);
     set["sample"] = json!(sample);
     set["duration"] = until_recovered(START + seconds((at_most.min(1e9) / 3_600.0).ceil() * 3_600.0));
-    set["measure.bucket"] = span(seconds(significant(lasts.min(1e9) / 100.0, 1)));
+    set["measure.bucket"] = span(seconds(round_significant(lasts.min(1e9) / 100.0, 1)));
     Ok(DrillCase { set, lasts: seconds(lasts.min(1e9)), sample })
 }
 
@@ -109,7 +113,7 @@ fn join(subject: &Subject<'_>) -> Result<Json, &'static str> {
 /// The beginning of a join at full load.
 pub(super) fn streaming(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     time_to_move(subject)?;
-    let limit = bulk(subject).limit(subject.config.network.bandwidth);
+    let limit = bulk(subject).max_rate(subject.config.network.bandwidth);
     limit.ok_or("without `cluster.storage.throughput` or `network.bandwidth` a stream costs nothing")?;
     // By this time the sources of the streams have learned of the change.
     let from = START + subject.config.node.transfer.wait + Span::from_secs(10);

@@ -16,7 +16,7 @@ use super::errors::suggestion;
 use super::input_error::InputError;
 use super::scalars::{duration_text, parse_duration};
 use crate::kernel::time::Span;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 
 /// The name of the axis.
 const AXIS: &str = "drill";
@@ -166,7 +166,7 @@ pub(crate) fn write(
             _ => refused.iter().for_each(|(location, why)| leave_out(format!("{name} of {location}"), why)),
         }
         if let Some(further @ [_, ..]) = cases.get(LOCATIONS_MAX..) {
-            let further = list(further.iter().map(|(location, _)| location.as_str()), 6);
+            let further = truncated_list(further.iter().map(|(location, _)| location.as_str()), 6);
             leave_out(format!("{name} of {further}"), "too many places differ");
         }
         for (number, (location, case)) in cases.into_iter().take(LOCATIONS_MAX).enumerate() {

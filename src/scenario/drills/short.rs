@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::{AFTER, DrillCase, START, Subject, span, until_recovered};
 use crate::kernel::time::Span;
-use crate::protocol::config::{CrashedPeers, Flush};
+use crate::protocol::config::{CrashVisibility, Flush};
 use crate::scenario::name_table::NodeInfo;
 use crate::scenario::spec::{Arrival, KeyChoice};
 
@@ -56,7 +56,7 @@ pub(super) fn node_down(subject: &Subject<'_>, length: Option<Span>) -> Result<D
 
 pub(super) fn node_killed(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     let config = subject.config;
-    if config.node.coordination.crashed_peers == CrashedPeers::Silent
+    if config.node.coordination.crashed_peers == CrashVisibility::Silent
         && config.groups.iter().all(|group| group.driver.reconnect.is_none())
     {
         return Err("neither nodes nor clients notice a refused connection, so it is `node-down`");

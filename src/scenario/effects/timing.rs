@@ -6,7 +6,7 @@
 use crate::kernel::math::ln;
 use crate::kernel::time::Span;
 use crate::network::{Connections, Leg};
-use crate::protocol::config::{self, Heartbeats, WriteCoordinator};
+use crate::protocol::config::{self, HeartbeatMode, WriteCoordinator};
 use crate::scenario::decode::defaults;
 use crate::scenario::distributions::of_leg;
 use crate::scenario::spec::admission::AdmissionLimits;
@@ -263,7 +263,7 @@ impl<'a> Timing<'a> {
     /// How long a connection may stay stalled after a cut, or else after a loss, that began at most `since` ago.
     pub fn longest_stall(&self, is_cut: bool, since: Span) -> Span {
         let rules = self.messages.connections.filter(|rules| is_cut || rules.recovers_losses);
-        rules.map_or(Span::ZERO, |rules| rules.longest_wait(since).max(self.messages.reconnect_every))
+        rules.map_or(Span::ZERO, |rules| rules.max_recovery_delay(since).max(self.messages.reconnect_every))
     }
 
     /// How long a node may go on suspecting a peer that answers again.
@@ -277,8 +277,8 @@ impl<'a> Timing<'a> {
             }
             Detector::Phi { heartbeat_every, heartbeats, threshold: _, window: _, longest_interval: _ } => {
                 match heartbeats {
-                    Heartbeats::Direct => heartbeat_every.0,
-                    Heartbeats::Gossiped => spread(heartbeat_every),
+                    HeartbeatMode::Direct => heartbeat_every.0,
+                    HeartbeatMode::Gossiped => spread(heartbeat_every),
                 }
             }
             Detector::Ping { every, announce_every, timeout: _, failures: _ } => {

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::FileErrors;
-use super::cells::unguarded;
+use super::cells::unescape_formula;
 use super::heading::Heading;
 use super::sheet::{Sheet, is_missing, is_numeric, is_summary};
 use super::table::{Table, TableLine};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::scenario::decimal::Decimal;
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{self, AxisUnit, Context, Dimension, Refusal};
+use crate::scenario::quantity::{self, AxisUnit, Dimension, ParseContext, QuantityError};
 use crate::scenario::scalars::parse_duration;
-use crate::scenario::text::{excerpt, plain, printable};
+use crate::scenario::text::{escape_control_chars, excerpt, normalize_text};
 
 const OF_PREDICTIONS: [&str; 3] = ["source", "metric", "value"];
 /// What the column with the names of curves may be called.
@@ -67,11 +67,11 @@ struct Columns {
 
 /// Reads a table of points or of predictions, with notices of what was guessed or skipped.
 pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), InputError> {
-    let text = plain(text);
+    let text = normalize_text(text);
     let is_known = |heading: &&Heading| {
         is_called(heading, "x") || is_called(heading, "y") || OF_PREDICTIONS.contains(&&*heading.name)
     };
-    let sheet = Sheet::with_names(&text, |headings| headings.iter().filter(is_known).count());
+    let sheet = Sheet::parse_with_header(&text, |headings| headings.iter().filter(is_known).count());
     let mut sheet = sheet.map_err(|wrong: FileErrors| wrong.errors[0].clone().in_file(file))?;
     let column = |name: &str| sheet.headings.iter().rposition(|heading| heading.name == name);
     let reference = if let [Some(source), Some(metric), Some(value)] = OF_PREDICTIONS.map(column) {
@@ -116,7 +116,7 @@ fn titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec
     if pairs.len() < 2 {
         return None;
     }
-    let separator = sheet.rows().next()?.onward.separator;
+    let separator = sheet.rows().next()?.remaining.separator;
     let table = Table::candidates(text).ok()?.into_iter().find(|table| table.separator == separator)?;
     let above = table.rows().take_while(|row| row.line < sheet.line).last()?;
     let title = |[x, y]: &[usize; 2]| [above.cell(*y), above.cell(*x)].into_iter().find(|cell| !cell.is_empty());
@@ -143,7 +143,7 @@ fn guess_names(sheet: &mut Sheet<'_>) -> Option<usize> {
 
 /// Replaces the sheet by one without a header, if the text has the columns `x,y` or `series,x,y` and no others.
 fn by_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<Columns> {
-    let bare = Sheet::of_numbers(text, 2).ok().filter(|bare| bare.headings.is_empty())?;
+    let bare = Sheet::parse_numeric(text, 2).ok().filter(|bare| bare.headings.is_empty())?;
     let first = bare.rows().next()?;
     let (width, names, order) = match first.width() {
         2 => (2, None, "x,y"),
@@ -173,7 +173,8 @@ fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<Tab
 fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Columns) -> Result<Curves, InputError> {
     let rows = without_summaries(sheet, *names);
     let numbers = pairs.concat();
-    let context = Context { mark: sheet.mark(&numbers), unit: None, is_measured: true };
+    let context =
+        ParseContext { decimal_mark: sheet.detect_decimal_mark(&numbers), default_unit: None, is_measured: true };
     let is_other = |at: &usize| !numbers.contains(at) && sheet.headings[*at].name != CURVE_NAME_HEADINGS[0];
     let others: Vec<usize> = (0..sheet.headings.len()).filter(is_other).collect();
     let mut points = Vec::new();
@@ -190,19 +191,19 @@ fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Colum
                 incomplete += usize::from(missing.contains(&false));
                 continue;
             }
-            let series = match names.map(|column| unguarded(row.cell(column))) {
+            let series = match names.map(|column| unescape_formula(row.cell(column))) {
                 Some(name) if pairs.len() > 1 => format!("{name}, {title}"),
                 name => name.unwrap_or(title).into(),
             };
-            let other = |at: &usize| Some(unguarded(row.cell(*at)).to_string()).filter(|cell| !cell.is_empty());
-            let series = printable(&series).into();
+            let other = |at: &usize| Some(unescape_formula(row.cell(*at)).to_string()).filter(|cell| !cell.is_empty());
+            let series = escape_control_chars(&series).into();
             let others = others.iter().map(other).collect();
             points.push(ReferencePoint { line: row.line, series, x: x.amount(row)?, y: y.amount(row)?, others });
         }
     }
     points.first().ok_or_else(|| InputError::new("has no rows with x and y below its header"))?;
     if incomplete > 0 {
-        sheet.notices.push(format!("skipped {} without x or y", counted(incomplete, "point")));
+        sheet.notices.push(format!("skipped {} without x or y", pluralize(incomplete, "point")));
     }
     Ok(Curves { others: others.iter().map(|at| sheet.headings[*at].text.clone()).collect(), points })
 }
@@ -213,16 +214,16 @@ struct NumberColumn {
     name: String,
     /// The amount that a bare 1 stands for, if the heading has a unit.
     unit_amount: Option<Amount>,
-    context: Context,
+    context: ParseContext,
 }
 
 impl NumberColumn {
-    fn from_sheet(sheet: &mut Sheet<'_>, number: usize, context: Context) -> Result<NumberColumn, InputError> {
+    fn from_sheet(sheet: &mut Sheet<'_>, number: usize, context: ParseContext) -> Result<NumberColumn, InputError> {
         let Some(heading) = sheet.headings.get(number) else {
             return Ok(NumberColumn { number, name: format!("column {}", number + 1), unit_amount: None, context });
         };
         let mut factor =
-            |dimension| heading.factor(dimension, &mut sheet.notices).map_err(|error| error.on_line(sheet.line));
+            |dimension| heading.unit_factor(dimension, &mut sheet.notices).map_err(|error| error.on_line(sheet.line));
         let unit_amount = match factor(Dimension::Time)? {
             Some(ns) => Some(Amount::time(ns)),
             None => factor(Dimension::Size)?.map(Amount::size),
@@ -237,7 +238,7 @@ impl NumberColumn {
     fn amount(&self, row: &TableLine<'_>) -> Result<Amount, InputError> {
         let cell = row.cell(self.number);
         let amount = Amount::read(cell, self.context).map_err(|refusal| {
-            let error = refusal.error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");
+            let error = refusal.to_input_error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");
             error.on_line(row.line).field(&self.name)
         })?;
         match self.unit_amount {
@@ -256,18 +257,19 @@ impl Amount {
         Amount { value: bytes.to_f64(), unit: Some(AxisUnit::Bytes) }
     }
 
-    fn read(text: &str, context: Context) -> Result<Amount, Refusal> {
-        let of_share = quantity::ascii(text).ends_with('%').then_some(AxisUnit::None);
+    fn read(text: &str, context: ParseContext) -> Result<Amount, QuantityError> {
+        let of_share = quantity::normalize_ascii(text).ends_with('%').then_some(AxisUnit::None);
         let readings = [
-            quantity::number(text, context).map(|number| Amount { value: number.to_f64(), unit: of_share }),
-            Dimension::Time.read(text, context).map(Amount::time),
-            Dimension::Size.read(text, context).map(Amount::size),
-            quantity::rate(text).map(|rate| Amount::per_second(rate, AxisUnit::PerSecond)),
-            quantity::throughput(text).map(|rate| Amount::per_second(rate, AxisUnit::BytesPerSecond)),
+            quantity::parse_number(text, context).map(|number| Amount { value: number.to_f64(), unit: of_share }),
+            Dimension::Time.parse(text, context).map(Amount::time),
+            Dimension::Size.parse(text, context).map(Amount::size),
+            quantity::parse_rate(text).map(|rate| Amount::per_second(rate, AxisUnit::PerSecond)),
+            quantity::parse_throughput(text).map(|rate| Amount::per_second(rate, AxisUnit::BytesPerSecond)),
         ];
-        let is_decisive =
-            |reading: &Result<_, _>| matches!(reading, Ok(_) | Err(Refusal::Ambiguous(_) | Refusal::Negative));
-        readings.into_iter().find(is_decisive).unwrap_or(Err(Refusal::NotANumber))
+        let is_decisive = |reading: &Result<_, _>| {
+            matches!(reading, Ok(_) | Err(QuantityError::Ambiguous(_) | QuantityError::Negative))
+        };
+        readings.into_iter().find(is_decisive).unwrap_or(Err(QuantityError::NotANumber))
     }
 
     fn per_second((count, ns): (Decimal, u128), unit: AxisUnit) -> Amount {
@@ -276,7 +278,8 @@ impl Amount {
 }
 
 fn predictions(sheet: &mut Sheet<'_>, [source, metric, value]: [usize; 3]) -> Result<Vec<Prediction>, InputError> {
-    let context = Context { mark: sheet.mark(&[value]), unit: None, is_measured: true };
+    let context =
+        ParseContext { decimal_mark: sheet.detect_decimal_mark(&[value]), default_unit: None, is_measured: true };
     let fresh = NumberColumn::from_sheet(sheet, value, context)?;
     let mut all = Vec::new();
     for row in sheet.rows().filter(|row| row.cell(source) == "predicted") {
@@ -284,8 +287,11 @@ fn predictions(sheet: &mut Sheet<'_>, [source, metric, value]: [usize; 3]) -> Re
             continue;
         };
         let after = parse_duration(after).map_err(|error| InputError::new(error).on_line(row.line).field("metric"))?;
-        let cells =
-            sheet.headings.iter().zip(&row.cells).map(|(heading, cell)| (heading.text.clone(), unguarded(cell).into()));
+        let cells = sheet
+            .headings
+            .iter()
+            .zip(&row.cells)
+            .map(|(heading, cell)| (heading.text.clone(), unescape_formula(cell).into()));
         sheet.check_width(&row, value + 1, sheet.headings.len()).map_err(|error| error.on_line(row.line))?;
         let stale = 1.0 - fresh.amount(&row)?.value;
         all.push(Prediction { cells: cells.collect(), after_ms: after.as_ms(), stale });

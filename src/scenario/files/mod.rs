@@ -15,7 +15,7 @@ use std::sync::Arc;
 pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cells, columns, histogram_log, samples};
 use dynamo_sim_data::files::{fractions, heading, round_trips, sheet, table, trace, trace_variants};
 pub(super) use replay::TimedTrace;
-use round_trips::RoundTrips;
+use round_trips::RoundTripTable;
 use trace::Trace;
 
 use super::distributions::Tables;
@@ -45,7 +45,7 @@ pub struct Files {
     /// Traces of operations.
     pub traces: BTreeMap<String, Trace>,
     contents: BTreeMap<String, Arc<TraceContents>>,
-    pub(super) round_trips: BTreeMap<String, RoundTrips>,
+    pub(super) round_trips: BTreeMap<String, RoundTripTable>,
     /// The policies of the program: code that a scenario names as it names a file.
     pub(super) policies: Policies,
     /// xxh3 of each file's text, with LF line ends, and of the code of each policy in use, for the manifest.
@@ -58,7 +58,7 @@ impl Files {
     /// The samples that the distributions of runs refer to.
     pub(super) fn shared_samples(&self) -> Vec<Arc<SharedSamples>> {
         let files = self.durations.samples.values().chain(self.sizes.samples.values());
-        files.flat_map(|file| file.tagged.values()).filter_map(|values| values.shared().cloned()).collect()
+        files.flat_map(|file| file.sets.values()).filter_map(|values| values.shared().cloned()).collect()
     }
 
     /// Reads the files that `spec` names and that are not read yet. A group has as many sessions as its trace has clients.
@@ -85,8 +85,8 @@ impl Files {
         let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
         if let Some(FileRef { file }) = &spec.network.round_trips {
             const PATH: &str = "network.round_trips";
-            reader.once(PATH, (file, Dimension::Time), &mut self.round_trips, RoundTrips::read);
-            match self.round_trips.get(file).map(|trips| trips.ways(&NameTable::of(spec).regions)) {
+            reader.once(PATH, (file, Dimension::Time), &mut self.round_trips, RoundTripTable::read);
+            match self.round_trips.get(file).map(|trips| trips.one_way_delays(&NameTable::of(spec).regions)) {
                 Some(Ok(ways)) => reader.notice(PATH, file, ways.notices),
                 Some(Err(wrong)) => reader.complain(PATH, file, wrong),
                 None => {}
@@ -144,7 +144,9 @@ impl Reader<'_> {
                 self.notice(path, file, tables.quantiles.get(file).and_then(|points| straight_piece_warning(points)));
             }
             DistSpec::Samples(Samples { file, tag }) => {
-                self.once(path, (file, dimension), &mut tables.samples, |text| samples::Samples::read(text, dimension));
+                self.once(path, (file, dimension), &mut tables.samples, |text| {
+                    samples::SampleFile::read(text, dimension)
+                });
                 let Some(samples) = tables.samples.get(file) else { return };
                 let values = match samples.by_tag(tag.as_deref()) {
                     Ok(values) => values,
@@ -153,7 +155,7 @@ impl Reader<'_> {
                 // Programs that build runs without the public API may inspect the lists of samples, so only caching
                 // sources share them.
                 if self.source.parsed_files().is_some() {
-                    values.share();
+                    values.init_shared();
                 }
                 if dimension == Dimension::Time && !path.contains(".scaled.of.") {
                     self.notice(path, file, samples.unit_warning(values));
@@ -176,14 +178,14 @@ impl Reader<'_> {
         }
         let read = |bytes| {
             let decoded = text::decode(bytes, MAX_BYTES)?;
-            Ok((identity::of_data(&decoded.text), decoded.notice, parse(&text::plain(&decoded.text))))
+            Ok((identity::of_data(&decoded.text), decoded.notice, parse(&text::normalize_text(&decoded.text))))
         };
-        let parsed = self.source.file(file).map_err(FileErrors::of_file).and_then(|bytes| {
+        let parsed = self.source.file(file).map_err(FileErrors::for_file).and_then(|bytes| {
             if bytes.len() <= COPY_MAX {
                 self.copies.insert(file.to_string(), bytes[..].into());
             }
             let found: Result<_, InputError> = match self.source.parsed_files() {
-                Some(files) => files.get(format!("{dimension:?} {file}"), bytes, read),
+                Some(files) => files.get_or_parse(format!("{dimension:?} {file}"), bytes, read),
                 None => read(bytes),
             };
             let (hash, notice, parsed) = found?;
@@ -211,6 +213,6 @@ impl Reader<'_> {
         for error in wrong.errors {
             self.cx.error_in(self.tree, &path, error.in_file(file));
         }
-        self.cx.count_more(wrong.more);
+        self.cx.count_more(wrong.omitted);
     }
 }

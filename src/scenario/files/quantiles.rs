@@ -1,37 +1,41 @@
 //! Tables of quantiles: a fraction and a value in each row.
 
-use super::fractions::{FRACTIONS, fraction, named};
-use super::samples::likely_columns;
-use super::sheet::{Sheet, is_summary, no_rows};
+use super::fractions::{QUANTILE_HEADINGS, parse_named_quantile, parse_quantile};
+use super::samples::likely_value_columns;
+use super::sheet::{Sheet, is_summary, no_rows_error};
 use super::table::TableLine;
 use super::{FileErrors, Parsed};
 use crate::scenario::decimal::Decimal;
 use crate::scenario::numbers::Fraction;
-use crate::scenario::quantity::{self, Context, Dimension};
+use crate::scenario::quantity::{self, Dimension, ParseContext};
 use crate::scenario::spec::{QuantilePoint, Quantity, check_points};
 use crate::scenario::text::excerpt;
 
 /// Reads the points of a quantile function.
 pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Parsed<Vec<QuantilePoint<T>>>, FileErrors> {
-    let mut sheet = Sheet::of_numbers(text, 2)?;
+    let mut sheet = Sheet::parse_numeric(text, 2)?;
     // pandas' `describe` has the count, the mean and the deviation among the quantiles.
-    let is_point = |row: &TableLine<'_>| !is_summary(row.cell(0)) || named(row.cell(0)).is_some();
-    let first = sheet.rows().find(is_point).ok_or_else(no_rows)?;
+    let is_point = |row: &TableLine<'_>| !is_summary(row.cell(0)) || parse_named_quantile(row.cell(0)).is_some();
+    let first = sheet.rows().find(is_point).ok_or_else(no_rows_error)?;
     let width = if sheet.headings.is_empty() { first.width() } else { sheet.headings.len() }.max(2);
     let [of_fractions, of_values] = columns(&mut sheet, &first, dimension)?;
-    let mark = sheet.mark(&[of_fractions, of_values]);
+    let mark = sheet.detect_decimal_mark(&[of_fractions, of_values]);
     let mut values = sheet.column(of_values, dimension, mark)?;
     sheet.inherit_unit(&mut values);
-    let context = Context { unit: None, ..values.context };
-    let last =
-        sheet.rows().filter(is_point).last().and_then(|row| quantity::number(row.cell(of_fractions), context).ok());
+    let context = ParseContext { default_unit: None, ..values.context };
+    let last = sheet
+        .rows()
+        .filter(is_point)
+        .last()
+        .and_then(|row| quantity::parse_number(row.cell(of_fractions), context).ok());
     let has_percent_sign = sheet.headings.get(of_fractions).is_some_and(|heading| heading.text.contains('%'));
     let in_percent = has_percent_sign || last.is_some_and(|last: Decimal| last.times(1) == Ok(100));
     let point = |row: &TableLine<'_>| {
         sheet.check_width(row, width, width)?;
-        let at = fraction(row.cell(of_fractions), context, in_percent).map_err(|error| error.field("fraction"))?;
+        let at =
+            parse_quantile(row.cell(of_fractions), context, in_percent).map_err(|error| error.field("fraction"))?;
         values
-            .required(row)
+            .parse_required_amount(row)
             .map(|value| QuantilePoint { at: Fraction(at), value: T::of(value) })
             .map_err(|error| error.field("value"))
     };
@@ -43,9 +47,9 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
             Err(reason) => errors.add(row.line, reason),
         }
     }
-    errors.or(())?;
+    errors.into_result(())?;
     drop_rounded_repeats(&mut points, |point| (point.at.0, point.value));
-    check_points(&points).map_err(FileErrors::of_file)?;
+    check_points(&points).map_err(FileErrors::for_file)?;
     Ok(Parsed { value: points, notices: sheet.notices })
 }
 
@@ -67,9 +71,10 @@ pub(super) fn drop_rounded_repeats<P: Copy, V: PartialOrd>(rows: &mut Vec<P>, po
 /// The columns of fractions and of values.
 fn columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimension) -> Result<[usize; 2], FileErrors> {
     let headings = &sheet.headings;
-    let is_named = |at: &usize| FRACTIONS.contains(&&*headings[*at].name) || headings[*at].unit.as_deref() == Some("%");
+    let is_named =
+        |at: &usize| QUANTILE_HEADINGS.contains(&&*headings[*at].name) || headings[*at].unit.as_deref() == Some("%");
     let named = (0..headings.len()).find(is_named);
-    let mut likely = likely_columns(headings, first, dimension);
+    let mut likely = likely_value_columns(headings, first, dimension);
     likely.retain(|at| Some(*at) != named);
     match (named, &likely[..]) {
         (Some(1), _) if headings.len() == 2 => Ok([1, 0]),
@@ -80,7 +85,7 @@ fn columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimension) -
             sheet.notices.push(format!("the quantiles are those of the columns {left} and {right}"));
             Ok([fractions, values])
         }
-        _ => Err(FileErrors::of_line(
+        _ => Err(FileErrors::for_line(
             sheet.line,
             format!(
                 "{} columns; call the two that count `quantile` and `value`, with the unit as in `value_ms`",
@@ -119,13 +124,13 @@ mod tests {
 
     #[test]
     fn quantiles_go_from_0_to_1() {
-        assert!(points("0,1ms\n0.5,2ms\n").expect_err("it ends early").text("").contains("from 0 to 1"));
+        assert!(points("0,1ms\n0.5,2ms\n").expect_err("it ends early").render("").contains("from 0 to 1"));
         assert!(
             points("0,1ms\n1.5,2ms\n")
                 .expect_err("it is too much")
-                .text("")
+                .render("")
                 .starts_with(":2: fraction: not a fraction")
         );
-        assert_eq!(points("q,ms\n0,1\n0.5,\n1,2\n").unwrap_err().text(""), ":3: value: is missing");
+        assert_eq!(points("q,ms\n0,1\n0.5,\n1,2\n").unwrap_err().render(""), ":3: value: is missing");
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::trace::Trace;
-use super::trace_variants::Times;
+use super::trace_variants::TraceTiming;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
 use crate::scenario::rules::{MAX_OPERATIONS, SESSIONS};
@@ -52,23 +52,27 @@ pub(in crate::scenario) struct TimedTrace {
     is_spread: bool,
 }
 
-fn times(trace: &Trace, group: &ClientGroup) -> Times {
+fn times(trace: &Trace, group: &ClientGroup) -> TraceTiming {
     match group.trace_rate {
-        Some(rate) => Times::Rate(rate.per_second()),
-        None if group.spread_trace.unwrap_or(trace.is_in_whole_seconds) => Times::Spread,
-        None => Times::Recorded,
+        Some(rate) => TraceTiming::Rate(rate.per_second()),
+        None if group.spread_trace.unwrap_or(trace.has_truncated_times) => TraceTiming::Spread,
+        None => TraceTiming::Recorded,
     }
 }
 
 impl TimedTrace {
     pub fn new(trace: &Trace, group: &ClientGroup) -> TimedTrace {
         let times = times(trace, group);
-        TimedTrace { rows: trace.rows_at(times), clients: trace.clients, is_spread: times == Times::Spread }
+        TimedTrace {
+            rows: trace.rows_with_timing(times),
+            clients: trace.clients,
+            is_spread: times == TraceTiming::Spread,
+        }
     }
 
     /// Also keeps the group's rows in the trace, so that its runs share them.
     pub(super) fn prepare(trace: &mut Trace, group: &ClientGroup) -> TimedTrace {
-        trace.keep(times(trace, group));
+        trace.cache_timing(times(trace, group));
         TimedTrace::new(trace, group)
     }
 

@@ -56,9 +56,9 @@ impl<'a> Pace<'a> {
         let mean = |dist| mean(dist, files);
         let table = network.round_trips.as_ref().and_then(|table| files.round_trips.get(&table.file));
         let ways: Vec<f64> =
-            match (table.and_then(|table| table.ways(&name_table.regions).ok()), &network.between_regions) {
+            match (table.and_then(|table| table.one_way_delays(&name_table.regions).ok()), &network.between_regions) {
                 _ if name_table.regions.len() < 2 => Vec::new(),
-                (Some(ways), _) => ways.all.iter().map(|(.., delay)| delay.as_secs()).collect(),
+                (Some(ways), _) => ways.delays.iter().map(|(.., delay)| delay.as_secs()).collect(),
                 (None, Some(delay)) => vec![mean(delay)],
                 (None, None) => network.links.iter().filter_map(|link| link.delay.as_ref()).map(mean).collect(),
             };
@@ -149,8 +149,8 @@ impl<'a> Pace<'a> {
         let request = |answers: Answers, asked: u32, side: usize| {
             let storage = self.storage[side];
             let workers = workers[side];
-            let is_local =
-                answers.count <= n.div_ceil(regions) || answers.level.is_some_and(|level| level.has(Scope::Local));
+            let is_local = answers.count <= n.div_ceil(regions)
+                || answers.level.is_some_and(|level| level.has_scope(Scope::Local));
             let to_replicas = match group.routing {
                 _ if !is_local => self.remote_trip,
                 Routing::ClientDriven(_) => 0.0,

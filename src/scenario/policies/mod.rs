@@ -16,7 +16,7 @@ use super::json::{Node, Value};
 use super::names::parse_name;
 use super::spec::{Action, NamedPolicy, Spec};
 use crate::kernel::time::Span;
-use crate::protocol::plugin::{Plugin, attempt};
+use crate::protocol::plugin::{Plugin, catch_policy_panic};
 use crate::protocol::policy::{FailureDetector, Levels, Merge, ReplicaSelection};
 
 /// The prefix that distinguishes a policy's hash from the hashes of data files.
@@ -196,7 +196,7 @@ impl Uses<'_> {
         };
         self.hashes.insert(format!("{HASH_PREFIX}{name}"), self.code);
         let mut parameters = Parameters::new(&policy.parameters);
-        match attempt(name, || fault(&new(&mut parameters))) {
+        match catch_policy_panic(name, || fault(&new(&mut parameters))) {
             Ok(fault) => fault.into_iter().for_each(|fault| self.cx.error_in(self.tree, path, fault)),
             Err(panic) => return self.cx.error_in(self.tree, path, panic),
         }

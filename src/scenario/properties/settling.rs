@@ -4,10 +4,10 @@ use super::Facts;
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
-use crate::measure::judged::SETTLE_FOR_REPAIRS;
+use crate::measure::judged::REPAIR_SETTLE_TIME;
 use crate::network::Leg;
 use crate::node::EXCHANGE_TIMEOUT;
-use crate::protocol::config::{KeptFrom, Pairs};
+use crate::protocol::config::{Pairs, TombstoneTtlStart};
 use crate::scenario::spec::*;
 
 /// The rounds of anti-entropy, per six peers, after which one of three replicas has met another in all but one in
@@ -20,12 +20,12 @@ impl Spec {
     pub(crate) fn settle_for_repairs(&self) -> Span {
         let mut spec = self.clone();
         for times in [1, 3, 6, 12, 24, 48] {
-            spec.settle = self.settle.max(SETTLE_FOR_REPAIRS * times);
+            spec.settle = self.settle.max(REPAIR_SETTLE_TIME * times);
             if !spec.threats().has(Threat::FewRepairRounds) && !spec.threats().lacks_only_time(Property::Convergence) {
                 return spec.settle;
             }
         }
-        self.settle.max(SETTLE_FOR_REPAIRS)
+        self.settle.max(REPAIR_SETTLE_TIME)
     }
 }
 
@@ -96,11 +96,12 @@ impl Facts<'_> {
     /// Whether the last request, with all its retries, has ended at every node by the end of the run.
     pub(super) fn requests_end_in_time(&self) -> bool {
         // A delete may be followed by a read that looks for its tombstone.
-        let requests = if matches!(self.spec.cluster.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. }) {
-            2
-        } else {
-            1
-        };
+        let requests =
+            if matches!(self.spec.cluster.deletes, Deletes::Tombstone { from: TombstoneTtlStart::AllHaveIt, .. }) {
+                2
+            } else {
+                1
+            };
         self.timing.longest_request().is_some_and(|timeout| {
             let tries =
                 |group: &ClientGroup| group.all_tries_ns(group.timeout.0.map_or(timeout, |limit| limit.max(timeout)));

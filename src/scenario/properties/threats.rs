@@ -8,7 +8,9 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::GOSSIP_ROUNDS;
-use crate::protocol::config::{Conflicts, Counting, Deliver, Joins, Leftovers, Pending, Quorum, ReplacedNodes};
+use crate::protocol::config::{
+    Conflicts, Counting, Deliver, JoinMode, LeftoverPolicy, PendingReplicaPolicy, Quorum, ReplacedNodePolicy,
+};
 use crate::protocol::level::Scope;
 use crate::ring::{Assignment, Spread};
 use crate::scenario::levels::{Demand, Replicas};
@@ -37,7 +39,7 @@ impl Facts<'_> {
             EarlyAcks => self.acks_early(),
             PartialQuorums => !self.intersects && !self.has_levels(),
             LevelsMiss => !self.intersects && self.has_levels(),
-            NotFoundEarly => cluster.reads.not_found != NotFound::Counts,
+            NotFoundEarly => cluster.reads.not_found != NotFoundPolicy::Counts,
             AcksWithoutCopy => self.demands.writes.iter().any(|write| write.has(Scope::HintsToo)),
             Cleanups => {
                 let joins = self.script_or_chaos_does(
@@ -50,16 +52,16 @@ impl Facts<'_> {
             }
             CopiesChange => any_action(self.spec, |action| matches!(action, Action::Replicate(_))),
             StrandedCopies => self.has(LeftoversKept) || self.has(ReplacedNodesBanned),
-            LeftoversKept => self.changes_membership() && cluster.transfer.leftovers == Leftovers::Kept,
+            LeftoversKept => self.changes_membership() && cluster.transfer.leftovers == LeftoverPolicy::Kept,
             ReplacedNodesBanned => {
-                cluster.membership.replaced_nodes == ReplacedNodes::Banned
+                cluster.membership.replaced_nodes == ReplacedNodePolicy::Banned
                     && any_action(self.spec, |action| matches!(action, Action::Replace(_)))
             }
             CopiesBeyondOwners => self.demands.n() > cluster.replication.n && cluster.replication.per_region.is_none(),
             NoHintScans => hints.is_some_and(|hints| hints.scan_every.is_none()),
-            PendingAwaited => self.changes_membership() && cluster.replication.pending == Pending::Add,
+            PendingAwaited => self.changes_membership() && cluster.replication.pending == PendingReplicaPolicy::Add,
             LossWhileMoving => self.changes_membership() && self.loses_messages(),
-            EmptyJoins => cluster.transfer.joins == Joins::Empty,
+            EmptyJoins => cluster.transfer.joins == JoinMode::Empty,
             SloppyQuorums => !self.strict,
             NoWriteBack => !self.writes_back(),
             SeveralWriters => self.has_several_writers(),
@@ -142,7 +144,7 @@ impl Facts<'_> {
                         .operations()
                         .any(|step| matches!(&step.action, Action::Update(update) if update.merge_policy.is_some()))
             }
-            Shedding => cluster.storage.queue.sheds(),
+            Shedding => cluster.storage.queue.can_shed(),
             ConnectionsStall => self.longest_stall() > Span::ZERO,
             SharedNodes => cluster.placement.spread == Spread::Partitions,
             RingsReclaimed => {
@@ -198,7 +200,7 @@ fn scans_needed(hints: &Hints, every: Span) -> u64 {
         // Requests keep arriving until the owner is trusted again, so one more idle period is allowed.
         Deliver::Idle(rule) => {
             HINT_SCANS
-                + (rule.longest().map_or(Span::MAX, |wait| wait.min(Span::MAX)).0 + rule.idle.0)
+                + (rule.max_time_to_idle().map_or(Span::MAX, |wait| wait.min(Span::MAX)).0 + rule.idle.0)
                     .div_ceil(every.0.max(1))
         }
     };

@@ -93,7 +93,7 @@ impl Facts<'_> {
         let may_fail = cluster.coordination.timeout_of_puts().is_some()
             || cluster.coordination.peer_timeout.0.is_some()
             || cluster.coordination.admission.timeout.0.is_some()
-            || cluster.storage.queue.sheds()
+            || cluster.storage.queue.can_shed()
             || self.has_faults()
             || self.changes_membership();
         of_groups

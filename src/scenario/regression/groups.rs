@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::FIELD;
 use super::requests::PossibleRequests;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::scenario::decode::{Decode, decoded};
 use crate::scenario::input_error::InputError;
 use crate::scenario::json::{Node, Origin, Value};
@@ -157,7 +157,7 @@ fn find_group<'a>(groups: &'a [BaseGroup], name: &str, fields: &[&str]) -> Resul
     }
     for pair in groups.windows(2) {
         if fields.iter().any(|field| pair[0].canonical[field] != pair[1].canonical[field]) {
-            let known = list(groups.iter().map(|group| group.name.as_str()), 6);
+            let known = truncated_list(groups.iter().map(|group| group.name.as_str()), 6);
             return Err(InputError::new(format!("the base has no client group {name:?}; its groups are {known}")));
         }
     }

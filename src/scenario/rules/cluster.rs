@@ -3,7 +3,7 @@
 use super::Rules;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::{self, counted};
+use crate::measure::wording::{self, pluralize};
 use crate::network::Leg;
 use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
 use crate::ring::Spread;
@@ -47,9 +47,9 @@ fn nodes(rules: &mut Rules<'_>) {
             "cluster.spares",
             format!(
                 "{} and {} (allowed at most {})",
-                counted(count, "node"),
-                counted(spec.cluster.spares, "spare"),
-                wording::count(MAX_NODES)
+                pluralize(count, "node"),
+                pluralize(spec.cluster.spares, "spare"),
+                wording::with_commas(MAX_NODES)
             ),
         );
     } else if !any_member {
@@ -82,8 +82,8 @@ fn nodes(rules: &mut Rules<'_>) {
             "cluster.racks",
             format!(
                 "{} for {} (allowed at least one for each)",
-                counted(racks, "rack"),
-                counted(regions.len(), "region")
+                pluralize(racks, "rack"),
+                pluralize(regions.len(), "region")
             ),
         );
     }
@@ -114,8 +114,8 @@ fn ring(rules: &mut Rules<'_>) {
         _ => (format!("{path}.partitions"), partitions.map(u64::from)),
     };
     if let Some(partitions) = partitions.filter(|partitions| *partitions < members) {
-        let partitions = counted(partitions, "partition");
-        let members = counted(members, "member");
+        let partitions = pluralize(partitions, "partition");
+        let members = pluralize(members, "member");
         rules.fail(path, format!("{partitions} for {members} (allowed at least one for each)"));
     }
 }
@@ -175,7 +175,7 @@ fn replication(rules: &mut Rules<'_>) {
     let holders = rules.name_table.holders();
     if n as usize > holders && !is_regional {
         let members = rules.name_table.nodes.iter().filter(|node| node.member).count();
-        let what = counted(holders, if members == holders { "member" } else { "data-holding member" });
+        let what = pluralize(holders, if members == holders { "member" } else { "data-holding member" });
         rules.fail("cluster.replication.n", format!("{n} is more than the {what}"));
     }
     if Replicas::of(spec, rules.name_table)
@@ -279,7 +279,7 @@ fn mechanisms(rules: &mut Rules<'_>) {
         );
     }
     let expires_for_cpu = cluster.storage.queue.limit.is_none() && cluster.cpu != Span::ZERO;
-    if cluster.storage.queue.sheds() && cluster.storage.workers_by_side() == [None; 2] && !expires_for_cpu {
+    if cluster.storage.queue.can_shed() && cluster.storage.workers_by_side() == [None; 2] && !expires_for_cpu {
         rules.idle_field("cluster.storage.queue", "has no effect with unlimited `workers`, since no request waits");
     }
     match &cluster.storage.background {

@@ -2,8 +2,8 @@
 
 use super::{Rules, WRITE_COORDINATOR};
 use crate::cluster::notice::NoticeKind;
-use crate::measure::wording::counted;
-use crate::protocol::config::{HintHolder, KeptFrom, Quorum, WriteCoordinator};
+use crate::measure::wording::pluralize;
+use crate::protocol::config::{HintHolder, Quorum, TombstoneTtlStart, WriteCoordinator};
 use crate::protocol::level::{Count, Scope};
 use crate::scenario::effects::own_quorums;
 use crate::scenario::errors::suggestion;
@@ -45,7 +45,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
         demands(rules);
     }
     reads(rules);
-    if spec.cluster.deletes == (Deletes::Tombstone { keep: None, from: KeptFrom::AllHaveIt }) {
+    if spec.cluster.deletes == (Deletes::Tombstone { keep: None, from: TombstoneTtlStart::AllHaveIt }) {
         rules.idle_field("cluster.deletes.tombstone.from", "has no effect while tombstones are kept forever");
     }
 }
@@ -80,7 +80,7 @@ fn replicate(rules: &mut Rules<'_>, path: &str, new: &Replicate) {
     } else if new.per_region.is_some() && !name_table.regions.iter().zip(&per_region).any(has_members) {
         rules.fail(path, "no region with members has a copy");
     } else if new.per_region.is_none() && n as usize > nodes {
-        rules.fail(path, format!("{n} exceeds the {} that can hold data", counted(nodes, "node")));
+        rules.fail(path, format!("{n} exceeds the {} that can hold data", pluralize(nodes, "node")));
     } else {
         let demands = Demands::from_spec(spec, name_table);
         let counts = demands.all().filter(|demand| demand.answers.level.is_none()).map(|demand| demand.answers.count);
@@ -114,7 +114,7 @@ fn per_region(rules: &mut Rules<'_>) -> bool {
             rules.notice(PATH, format!("region {region:?} is not named, so it has no copies"));
         }
         if holders < copies.into() {
-            let nodes = counted(holders, "node");
+            let nodes = pluralize(holders, "node");
             rules.notice(
                 PATH,
                 format!("region {region:?} has {nodes} for {copies} copies, but levels count all {copies}"),
@@ -137,9 +137,9 @@ fn levels(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
     }
     for (field, level) in [("r", overrides.r.1), ("w", overrides.w.1)] {
         let path = format!("{path}.{field}");
-        for need in level.iter().flat_map(Level::needs) {
+        for need in level.iter().flat_map(Level::requirements) {
             let room = max_answers(need, replicas.copies(overrides.n));
-            let is_alone = level == Some(Level::of(Count::Number(1), Scope::HintsToo));
+            let is_alone = level == Some(Level::single(Count::Number(1), Scope::HintsToo));
             let is_regional = replicas.per_region.is_empty() && rules.name_table.regions.len() > 1;
             match (need.of, need.count) {
                 (Scope::HintsToo, _) if field == "r" => rules.fail(&path, "\"any\" is a level of writes only"),
@@ -151,7 +151,7 @@ fn levels(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
                 }
                 (_, Count::Number(0)) => rules.positive(&path, 0u32),
                 (_, Count::Number(count)) if u32::from(count) > room => {
-                    rules.fail(&path, format!("{count} exceeds the {} that can answer", counted(room, "replica")));
+                    rules.fail(&path, format!("{count} exceeds the {} that can answer", pluralize(room, "replica")));
                 }
                 _ => {}
             }
@@ -247,7 +247,7 @@ fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
     }
     let replicas = Replicas::of(rules.spec, rules.name_table);
     let mut answers = QuorumOverride::all_of_group(group).into_iter().flat_map(|overrides| replicas.answers(overrides));
-    let is_local = answers.any(|answers| answers.level.is_some_and(|level| level.has(Scope::Local)));
+    let is_local = answers.any(|answers| answers.level.is_some_and(|level| level.has_scope(Scope::Local)));
     if is_local && group.location == Location::Nowhere {
         rules.fail(format!("{path}.location"), "clients that coordinate at a local level must be in a region");
     }

@@ -28,7 +28,7 @@ use super::spares::ANY_SPARE;
 use super::spec::Spec;
 use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::kernel::time::Span;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 
 pub(super) const WRITE_COORDINATOR: &str = "cluster.coordination.write_coordinator";
 
@@ -84,7 +84,7 @@ impl Rules<'_> {
     /// Records that a field is set and changes nothing.
     fn idle_field(&mut self, path: &str, message: impl AsRef<str>) {
         let notice = Notice::new(NoticeKind::IdleField, format!("{path}: {}", message.as_ref()));
-        self.cx.add_notice(notice.about(NoticeSubject::Field(path.into())));
+        self.cx.add_notice(notice.with_subject(NoticeSubject::Field(path.into())));
     }
 
     fn partial_quorum(&mut self, path: &str, message: String) {
@@ -216,6 +216,6 @@ fn missing_prefix(names: &NameTable, name: &str, clients_too: bool) -> Option<&'
 fn spare_advice(names: &NameTable) -> String {
     let spares = Vec::from_iter(names.nodes.iter().filter(|node| !node.member).map(|node| node.name.as_str()));
     let more = format!("`\"spares\": {}` in `cluster` adds one", spares.len() + 1);
-    let known = if spares.is_empty() { String::new() } else { format!(" ({})", list(spares, 4)) };
+    let known = if spares.is_empty() { String::new() } else { format!(" ({})", truncated_list(spares, 4)) };
     format!("a new member must be a spare node{known}, and {more}")
 }

@@ -3,7 +3,7 @@
 use super::Rules;
 use super::cluster::{finite, quorum};
 use crate::kernel::time::Span;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::protocol::config::{Fanout, ReadOrder};
 use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::spec::*;
@@ -141,7 +141,7 @@ fn longest_list(rules: &mut Rules<'_>, path: &str, n: Option<u32>) -> u32 {
     let holders = rules.name_table.holders();
     let longest = n.unwrap_or(usual);
     if longest > usual && longest as usize > holders {
-        rules.fail(format!("{path}.n"), format!("{longest} is more than the {}", counted(holders, "member")));
+        rules.fail(format!("{path}.n"), format!("{longest} is more than the {}", pluralize(holders, "member")));
     }
     longest
 }

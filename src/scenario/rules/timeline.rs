@@ -5,8 +5,8 @@ mod voided;
 use super::Rules;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::counted;
-use crate::protocol::config::Commands;
+use crate::measure::wording::pluralize;
+use crate::protocol::config::AdminCommandPolicy;
 use crate::scenario::spec::*;
 
 pub(super) fn check(rules: &mut Rules<'_>) {
@@ -283,7 +283,8 @@ fn membership(
     let Some(node) = rules.name_table.node(name) else { return };
     let state = &mut node_states[node];
     // A command that was refused may be given again.
-    let may_be_refused = state.changed_by.is_some() && rules.spec.cluster.membership.commands != Commands::Forced;
+    let may_be_refused =
+        state.changed_by.is_some() && rules.spec.cluster.membership.commands != AdminCommandPolicy::Forced;
     if state.member == member && !state.uncertain && !may_be_refused {
         let since = state.changed_by.map(|earlier| format!(", since step {}", rules.step_name(earlier)));
         let what = if member { "is already a member" } else { "is not a member" };
@@ -310,6 +311,6 @@ fn enough_left(rules: &mut Rules<'_>, path: &str, leaves: &[usize], node_states:
     }
     let names: Vec<&str> = leaves.iter().map(|number| rules.step_name(*number)).collect();
     let steps = if names.len() == 1 { format!("step {}", names[0]) } else { format!("steps {}", names.join(", ")) };
-    let message = format!("{steps} would leave {}, fewer than cluster.replication.n {n}", counted(left, "member"));
+    let message = format!("{steps} would leave {}, fewer than cluster.replication.n {n}", pluralize(left, "member"));
     rules.fail(path, message);
 }

@@ -8,7 +8,7 @@ use super::parts::Parts;
 use crate::check::expectation::Narrow;
 use crate::check::expectation::Query;
 use crate::check::query::QueryError;
-use crate::check::query::REGION;
+use crate::check::query::REGION_PREFIX;
 use crate::measure::metrics::{self, Distribution, Metric, MetricOp, OpClass, Topic};
 use crate::scenario::input_error::InputError;
 use crate::scenario::metrics::query;
@@ -114,7 +114,7 @@ impl Plotted {
     pub fn new(source: Source, narrow: Narrow) -> Plotted {
         let column = match &source {
             Source::Metric(metric) => metric.column(),
-            Source::Failures(class) => format!("{POOLED}{}.failed.fraction", class.word()),
+            Source::Failures(class) => format!("{POOLED}{}.failed.fraction", class.as_str()),
             Source::Samples(of) => of.path(),
             Source::Column => String::new(),
         };
@@ -127,7 +127,7 @@ impl Plotted {
         if let Some(of) = Distribution::from_path(name) {
             return Ok(Plotted::new(Source::Samples(of), narrow));
         }
-        let failing = OpClass::ALL.iter().find(|class| name == format!("{POOLED}{}.failed.fraction", class.word()));
+        let failing = OpClass::ALL.iter().find(|class| name == format!("{POOLED}{}.failed.fraction", class.as_str()));
         let other = other_columns
             .iter()
             .find(|column| ["", "_ms", "_bytes", "_per_s"].iter().any(|unit| column.strip_suffix(unit) == Some(name)));
@@ -182,14 +182,14 @@ impl Plotted {
     /// What runs must have measured; `None` for a column.
     pub fn within(&self, split: &Split) -> Option<Query> {
         let metric = match self.source {
-            Source::Failures(class) => class.success(),
+            Source::Failures(class) => class.success_metric(),
             Source::Samples(of) => of.p99(),
             _ => self.metric()?.clone(),
         };
         let mut query = Query { metric, narrow: self.narrow.clone() };
         for (dimension, value) in split {
             match dimension {
-                Dimension::Region => query.narrow.client = Some(format!("{REGION}{value}")),
+                Dimension::Region => query.narrow.client = Some(format!("{REGION_PREFIX}{value}")),
                 Dimension::Client => query.narrow.client = Some(value.clone()),
                 Dimension::Window => query.narrow.window = Some(value.clone()),
                 Dimension::Node => query.narrow.nodes = Some(vec![value.clone()]),

@@ -17,7 +17,7 @@ use super::sweep::{axis_called, axis_paths, points_of, written_name};
 use super::text;
 use super::{Loaded, Setting};
 use crate::check::expectation::Query;
-use crate::measure::wording::count;
+use crate::measure::wording::with_commas;
 use custom::{Abscissa, CustomFigure, OptionError, check_series};
 use name::{ShownName, successes};
 use options::{
@@ -176,9 +176,9 @@ impl Shown {
                 } else {
                     ""
                 };
-                let error = InputError::new(format!("{} buckets × {series} series{each}", count(buckets)));
+                let error = InputError::new(format!("{} buckets × {series} series{each}", with_commas(buckets)));
                 return Err(error
-                    .allowed(format!("at most {} values", count(SERIES_VALUES_MAX)))
+                    .allowed(format!("at most {} values", with_commas(SERIES_VALUES_MAX)))
                     .hint("raise `measure.bucket`"));
             }
         }
@@ -246,7 +246,7 @@ impl Loaded {
 fn reference(file: &str, source: &dyn Source) -> Result<(String, String), OptionError> {
     let read = || {
         let text = text::decode(source.file(file).map_err(InputError::new)?, REFERENCE_MAX)?.text;
-        curves::read(file, &text).map(|_| (file.into(), text::with_lf(&text).to_string()))
+        curves::read(file, &text).map(|_| (file.into(), text::crlf_to_lf(&text).to_string()))
     };
     read().map_err(|error: InputError| ("reference", error.in_file(file)))
 }

@@ -3,7 +3,7 @@
 use super::custom::OptionError;
 use super::layout::{Layout, length};
 use crate::encoding::record;
-use crate::plot::{STYLE_WORDS, Style};
+use crate::plot::{STYLE_NAMES, Style};
 use crate::scenario::containers::OneOrMany;
 use crate::scenario::input_error::InputError;
 use crate::scenario::numbers::parse_number;
@@ -194,9 +194,9 @@ impl StyleChange {
         let mut parts = [None; 3];
         for word in words.to_lowercase().split([',', ' ']).filter(|word| !word.is_empty()) {
             let found =
-                (0..3).find_map(|part| Some((part, STYLE_WORDS[part].iter().position(|known| *known == word)?)));
+                (0..3).find_map(|part| Some((part, STYLE_NAMES[part].iter().position(|known| *known == word)?)));
             let (part, number) = found.ok_or_else(|| {
-                let [colours, marks, dashes] = STYLE_WORDS.map(|words| words.join(", "));
+                let [colours, marks, dashes] = STYLE_NAMES.map(|words| words.join(", "));
                 InputError::new(format!("no colour, mark or dashes are called {word:?}"))
                     .allowed(format!("the colours {colours}; the marks {marks}; the dashes {dashes}"))
             })?;
@@ -211,9 +211,9 @@ impl StyleChange {
 
     /// Changes the number of a style.
     pub fn apply(&self, number: &mut usize) {
-        let mut style = Style::numbered(*number);
+        let mut style = Style::from_index(*number);
         style.0 = std::array::from_fn(|part| self.parts[part].unwrap_or(style.0[part]));
-        *number = style.number();
+        *number = style.index();
     }
 }
 

@@ -158,7 +158,7 @@ impl Parts {
             && match (metric.pooled_from(), narrow.window.as_deref()) {
                 (Some(Distribution::Latency(_) | Distribution::Visibility), None) => true,
                 (Some(Distribution::Latency(class)), Some("before" | "during" | "after")) => {
-                    !matches!(class.single(), Some(MetricOp::Delete | MetricOp::Ops))
+                    !matches!(class.single_op(), Some(MetricOp::Delete | MetricOp::Ops))
                 }
                 _ => false,
             }

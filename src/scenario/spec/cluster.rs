@@ -9,9 +9,9 @@ use super::super::scalars::{Position, Size, Token};
 use super::levels::{Level, PerRegion, WrittenAnswers, WrittenCopies};
 use super::mechanisms::*;
 use super::policy::{NamedPolicy, OrPolicy};
-use super::reads::{Reads, WrittenReads};
+use super::reads::{ReadConfig, WrittenReads};
 use crate::kernel::time::Span;
-use crate::protocol::config::{Counting, Pending, Quorum, StampClock};
+use crate::protocol::config::{Counting, PendingReplicaPolicy, Quorum, StampClock};
 use crate::ring::{Assignment, Boundary, HashKind, Spread};
 use crate::scenario::containers::Mechanism;
 use crate::version::NextCounter;
@@ -37,7 +37,7 @@ object! {
         /// N, R, W and the kind of quorum.
         replication: Replication = {},
         /// Which replicas a read asks, and for what.
-        reads: Reads as WrittenReads and order_policy: Option<NamedPolicy> = {},
+        reads: ReadConfig as WrittenReads and order_policy: Option<NamedPolicy> = {},
         /// How versions of a key are ordered. In version 2 the default is `"dotted"`.
         versioning: Versioning = "vector_clock",
         /// Which node coordinates, and its timeouts.
@@ -255,7 +255,7 @@ object! {
         /// Whether the coordinator's own copy counts.
         own_ack: Counting = "count",
         /// Whether each node that is receiving a key's range (a pending replica) raises W by one and counts towards it.
-        pending: Pending = "ignore",
+        pending: PendingReplicaPolicy = "ignore",
     }
 }
 

@@ -9,7 +9,7 @@ use super::super::json::{Node, Value};
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 pub use crate::workload::config::{Backoff, RetryRule};
-use crate::workload::config::{Budget, Jitter, Patience, ReplicaOrder, RetryTo};
+use crate::workload::config::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarget, UnresponsiveLimits};
 
 object! {
     /// Which failures a client retries, where and when.
@@ -19,7 +19,7 @@ object! {
         /// The outcomes that are retried.
         on: Vec<Outcome> = ["timeout", "too_few_replicas", "no_coordinator"],
         /// Where a retry goes: where a first attempt might, to the same node, or to one that has not been tried.
-        to: RetryTo = "any",
+        to: RetryTarget = "any",
         /// A wait before each retry.
         backoff: Mechanism<Backoff> = "off",
         /// A limit on the retries and hedges of the whole group.
@@ -53,15 +53,20 @@ object! {
 
 impl Retries {
     fn rule(self) -> RetryRule {
-        let budget =
-            |&RetryBudget { ratio, burst }| Budget { deposit: (ratio * Budget::TOKEN as f64).round() as u64, burst };
+        let budget = |&RetryBudget { ratio, burst }| RetryBudgetConfig {
+            deposit: (ratio * RetryBudgetConfig::UNITS_PER_TOKEN as f64).round() as u64,
+            burst,
+        };
         let backoff = self.backoff.as_on().copied();
         let budget = self.budget.as_on().map(budget);
         RetryRule { on: self.on, to: self.to, backoff, budget }
     }
 
     fn from_rule(times: u32, RetryRule { on, to, backoff, budget }: RetryRule) -> Retries {
-        let written = |Budget { deposit, burst }| RetryBudget { ratio: deposit as f64 / Budget::TOKEN as f64, burst };
+        let written = |RetryBudgetConfig { deposit, burst }| RetryBudget {
+            ratio: deposit as f64 / RetryBudgetConfig::UNITS_PER_TOKEN as f64,
+            burst,
+        };
         let budget = budget.map(written).map_or(Mechanism::Off, Mechanism::On);
         Retries { times, on, to, backoff: backoff.map_or(Mechanism::Off, Mechanism::On), budget }
     }
@@ -144,12 +149,17 @@ impl DriverKind {
     }
 
     /// By the defaults of each: a heartbeat follows 30 s of silence, and has a timeout of its own.
-    pub(crate) fn patience(self, timeout: Option<Span>) -> Patience {
-        let after = |seconds, more| Patience { silent_for: Span::from_secs(seconds) + more, ..Patience::default() };
+    pub(crate) fn patience(self, timeout: Option<Span>) -> UnresponsiveLimits {
+        let after = |seconds, more| UnresponsiveLimits {
+            max_silence: Span::from_secs(seconds) + more,
+            ..UnresponsiveLimits::default()
+        };
         match self {
-            DriverKind::Ideal => Patience::default(),
-            DriverKind::Java4 => Patience { abandoned_max: Some(256), ..after(35, Span::ZERO) },
-            DriverKind::Java3 => Patience { in_flight_max: Some(1_024), ..after(30, timeout.unwrap_or(Span::ZERO)) },
+            DriverKind::Ideal => UnresponsiveLimits::default(),
+            DriverKind::Java4 => UnresponsiveLimits { max_timed_out: Some(256), ..after(35, Span::ZERO) },
+            DriverKind::Java3 => {
+                UnresponsiveLimits { max_in_flight: Some(1_024), ..after(30, timeout.unwrap_or(Span::ZERO)) }
+            }
             // The driver's thread polls every 30 s, so the heartbeat is sent after 30 to 60 s. Its timeout is 30 s.
             DriverKind::Python => after(75, Span::ZERO),
         }
@@ -168,6 +178,6 @@ words! {
 
 words! {
     ReplicaOrder { Random = "random", List = "list", Nearest = "nearest", TwoChoices = "two_choices" }
-    RetryTo { Any = "any", Same = "same", Next = "next" }
+    RetryTarget { Any = "any", Same = "same", Next = "next" }
     Jitter { None = "none", Equal = "equal", Full = "full", Decorrelated = "decorrelated" }
 }

@@ -43,7 +43,7 @@ const UNNAMED: ConsistencyLevel = ConsistencyLevel::Named("other");
 impl ListedLevel {
     /// The consistency level as it is passed to a policy.
     pub fn name(self) -> ConsistencyLevel {
-        let named = NAMED.iter().find(|(_, need)| self.1 == Some(Level::of(need.count, need.of)));
+        let named = NAMED.iter().find(|(_, need)| self.1 == Some(Level::single(need.count, need.of)));
         let count = if self.1.is_none() { self.0.map(ConsistencyLevel::Count) } else { None };
         count.or(named.map(|(name, _)| ConsistencyLevel::Named(name))).unwrap_or(UNNAMED)
     }

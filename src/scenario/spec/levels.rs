@@ -6,7 +6,7 @@ use super::super::containers::Map;
 use super::super::decode::{Decode, Definitions, decode_word_or, object, words, words_schema, wrong};
 use super::super::errors::Errors;
 use super::super::json::{Node, Value};
-use crate::protocol::config::Pending;
+use crate::protocol::config::PendingReplicaPolicy;
 pub use crate::protocol::level::Level;
 use crate::protocol::level::{Count, Need, Scope};
 
@@ -156,10 +156,10 @@ impl Decode for Level {
             _ => vec![WrittenNeed::decode(node, cx)?],
         };
         let level = Level::new(&needs.iter().map(|need| need.0).collect::<Vec<_>>());
-        level.or_else(|| wrong(node, cx, "not a level", &format!("a list of 1 to {} needs", Level::NEEDS_MAX)))
+        level.or_else(|| wrong(node, cx, "not a level", &format!("a list of 1 to {} needs", Level::MAX_REQUIREMENTS)))
     }
     fn encode(&self) -> Json {
-        match self.needs().map(WrittenNeed).collect::<Vec<_>>() {
+        match self.requirements().map(WrittenNeed).collect::<Vec<_>>() {
             needs if needs.len() == 1 => needs[0].encode(),
             several => several.encode(),
         }
@@ -167,7 +167,7 @@ impl Decode for Level {
     fn schema(defs: &mut Definitions) -> Json {
         defs.define("Level", &|defs| {
             let mut cases = WrittenNeed::schema(defs);
-            let list = json!({ "type": "array", "items": cases, "minItems": 1, "maxItems": Level::NEEDS_MAX });
+            let list = json!({ "type": "array", "items": cases, "minItems": 1, "maxItems": Level::MAX_REQUIREMENTS });
             cases["oneOf"].as_array_mut().expect("a need has several spellings").push(list);
             cases["description"] =
                 json!("A count, the name of a consistency level, a need, or a list of needs that must all be met.");
@@ -210,5 +210,5 @@ impl<T: Decode + Default> Decode for WrittenAnswers<T> {
 
 words! {
     Scope { Any = "any", Local = "local", EachRegion = "each_region", Owners = "owners", HintsToo = "hints_too" }
-    Pending { Ignore = "ignore", Add = "add" }
+    PendingReplicaPolicy { Ignore = "ignore", Add = "add" }
 }

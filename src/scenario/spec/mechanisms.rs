@@ -13,9 +13,10 @@ use super::handoff_ticks::HandoffTicks;
 use super::policy::Pluggable;
 use crate::kernel::time::Span;
 use crate::protocol::config::{
-    AfterRestart, Commands, Conflicts, CrashedPeers, Deliver, Flush, GossipMode, Heartbeats, HintHolder, Idle, Joins,
-    KeptFrom, KeptHints, Leftovers, OwnCopy, Pairs, RemoteWrites, RepairMode, ReplacedNodes, Rounds, Sources, StandIns,
-    Suspects, Unavailable, WriteCoordinator,
+    AdminCommandPolicy, Conflicts, CrashVisibility, Deliver, Flush, GossipMode, HeartbeatMode, HintHolder,
+    HintRetention, Idle, JoinMode, LeftoverPolicy, LocalWriteOrder, Pairs, RemoteWriteMode, RepairMode,
+    ReplacedNodePolicy, RestartPeerState, Rounds, StandIns, StreamSources, SuspectPolicy, TombstoneTtlStart,
+    Unavailable, WriteCoordinator,
 };
 pub use crate::protocol::config::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
@@ -37,14 +38,14 @@ object! {
         /// asks the suspected nodes anyway.
         unavailable: Unavailable = "tried",
         /// Whether requests go to suspected replicas that have no stand-in, or skip them while the others suffice.
-        suspects: Suspects = "asked",
+        suspects: SuspectPolicy = "asked",
         /// Whether a write goes to each replica in another region, or to one of them, which forwards it.
-        remote_writes: RemoteWrites = "direct",
+        remote_writes: RemoteWriteMode = "direct",
         /// Whether a crashed peer is silent, or refuses a request after one round trip and is suspected for it; with
         /// `"known"` members also suspect it one message delay after its crash. A paused or cut-off peer is always silent.
-        crashed_peers: CrashedPeers = "silent",
+        crashed_peers: CrashVisibility = "silent",
         /// Whether a coordinator that is a replica sends a write to the others together with storing it, or stores it first.
-        own_copy: OwnCopy = "together",
+        own_copy: LocalWriteOrder = "together",
         /// How many requests a coordinator takes on.
         admission: AdmissionLimits = {},
         /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in time.
@@ -210,7 +211,7 @@ object! {
         /// A hint expires after this time; with `"as_tombstones"` after `deletes.tombstone.keep`.
         ttl: Option<Span> as HintTtl and ttl_follows_tombstones: bool = "never",
         /// Whether a hint replaces the older ones of its key, or all are kept and sent, as from a log.
-        keeps: KeptHints = "newest",
+        keeps: HintRetention = "newest",
         /// The most hints that a node holds.
         max_per_node: Option<u64> as OrUnlimited<u64> = "unlimited",
         /// How fast a node sends hints; with `{"shared": …}` how fast an owner receives them from all nodes.
@@ -265,14 +266,14 @@ object! {
         /// Seed nodes, which every node knows. Default: the first node.
         seeds: Option<Vec<Name>>,
         /// Whether members take the messages of a node that has been replaced, or drop them.
-        replaced_nodes: ReplacedNodes = "admitted",
+        replaced_nodes: ReplacedNodePolicy = "admitted",
         /// Whether a restarted node trusts members that it has not heard yet, or suspects them until they answer.
-        after_restart: AfterRestart = "trusts",
+        after_restart: RestartPeerState = "trusts",
         /// How long a restarted node serves its peers before groups of clients can connect to it.
         admits_clients_after: Span = "0s",
         /// Whether a join, leave, replace or repair is always carried out, or refused where Cassandra (`"checked"`) or
         /// ScyllaDB (`"queued"`) refuses it.
-        commands: Commands = "forced",
+        commands: AdminCommandPolicy = "forced",
         /// The longest that a node which stops cleanly waits for its requests in flight. Meanwhile it refuses new ones.
         drain_timeout: Span = "0s",
         /// How long a replacement waits before it announces itself.
@@ -305,7 +306,7 @@ choice! {
             /// Longer intervals between heartbeats are left out of their mean.
             longest_interval: Option<Span> as OrUnlimited<Span> = "unlimited",
             /// Whether each member sends its heartbeat to all others, or exchanges all that it knows with a few, as in Cassandra.
-            heartbeats: Heartbeats = "direct",
+            heartbeats: HeartbeatMode = "direct",
         },
         /// Each node pings all others, and suspects one that leaves pings unanswered.
         ping => Ping {
@@ -347,12 +348,12 @@ object! {
         /// How fast ranges are sent.
         throttle: Option<f64> as Throttle = "unlimited",
         /// Whether a node that joins becomes an owner when it has received its ranges, or immediately and empty.
-        joins: Joins = "with_data",
+        joins: JoinMode = "with_data",
         /// Whether a node deletes keys that it no longer owns once their owners have them, or keeps them until a `cleanup`.
-        leftovers: Leftovers = "handed_over",
+        leftovers: LeftoverPolicy = "handed_over",
         /// Whether each range of a replaced or dead node is taken from the first owner that offers it, from the nearest live one,
         /// or from all live ones (of its region, if any).
-        sources: Sources = "one",
+        sources: StreamSources = "one",
         /// How long nodes know of a change before they stream for it.
         wait: Span = "0s",
         /// A joining node that is suspected and has been silent this long gets no more writes, and does not raise W.
@@ -484,7 +485,7 @@ choice! {
             /// How long the tombstone is kept.
             keep: Option<Span> as OrForever = "forever",
             /// When that time begins: at the delete, or when a read has found the tombstone at all owners, as in Riak.
-            from: KeptFrom = "delete",
+            from: TombstoneTtlStart = "delete",
         },
         /// A delete leaves nothing.
         remove => Remove {},
@@ -507,20 +508,20 @@ words! {
     Unavailable { Tried = "tried", AtOnce = "at_once" }
     Conflicts { Kept = "kept", Refused = "refused" }
     RecoveredNode { Serves = "serves", Waits = "waits" }
-    KeptHints { Newest = "newest", All = "all" }
+    HintRetention { Newest = "newest", All = "all" }
     HintHolder { StandIn = "stand_in", Coordinator = "coordinator" }
-    Suspects { Asked = "asked", Skipped = "skipped" }
-    RemoteWrites { Direct = "direct", Relayed = "relayed" }
-    CrashedPeers { Silent = "silent", Refuse = "refuse", Known = "known" }
-    OwnCopy { Together = "together", First = "first" }
-    AfterRestart { Trusts = "trusts", Suspects = "suspects" }
-    Commands { Forced = "forced", Checked = "checked", Queued = "queued" }
-    Heartbeats { Direct = "direct", Gossiped = "gossiped" }
-    Sources { One = "one", All = "all", Nearest = "nearest" }
-    ReplacedNodes { Admitted = "admitted", Banned = "banned" }
-    Joins { WithData = "with_data", Empty = "empty" }
-    Leftovers { HandedOver = "handed_over", Kept = "kept" }
-    KeptFrom { Delete = "delete", AllHaveIt = "all_have_it" }
+    SuspectPolicy { Asked = "asked", Skipped = "skipped" }
+    RemoteWriteMode { Direct = "direct", Relayed = "relayed" }
+    CrashVisibility { Silent = "silent", Refuse = "refuse", Known = "known" }
+    LocalWriteOrder { Together = "together", First = "first" }
+    RestartPeerState { Trusts = "trusts", Suspects = "suspects" }
+    AdminCommandPolicy { Forced = "forced", Checked = "checked", Queued = "queued" }
+    HeartbeatMode { Direct = "direct", Gossiped = "gossiped" }
+    StreamSources { One = "one", All = "all", Nearest = "nearest" }
+    ReplacedNodePolicy { Admitted = "admitted", Banned = "banned" }
+    JoinMode { WithData = "with_data", Empty = "empty" }
+    LeftoverPolicy { HandedOver = "handed_over", Kept = "kept" }
+    TombstoneTtlStart { Delete = "delete", AllHaveIt = "all_have_it" }
     StandIns { Repaired = "repaired", PassedOver = "passed_over" }
     RepairMode { Async = "async", Blocking = "blocking" }
     Pairs { Random = "random", InTurn = "in_turn", All = "all", OneRange = "one_range" }

@@ -9,7 +9,9 @@ use super::super::json::{Node, Value};
 use super::super::numbers::Fraction;
 use super::policy::{NamedPolicy, OrPolicy, Pluggable};
 use crate::kernel::time::Span;
-pub use crate::protocol::config::{Fanout, Hedge, HedgePercentile, HedgeSamples, NotFound, OnError, ReadOrder, Reads};
+pub use crate::protocol::config::{
+    Fanout, Hedge, HedgePercentile, HedgeSamples, NotFoundPolicy, ReadConfig, ReadErrorPolicy, ReadOrder,
+};
 
 mod written {
     use super::*;
@@ -29,25 +31,25 @@ mod written {
             digests: bool = false,
             /// Whether the response "not found" counts towards R; or the read waits for values; or it waits until a majority has
             /// not found the key (Riak's `notfound_ok` and `basic_quorum`).
-            not_found: NotFound = "counts",
+            not_found: NotFoundPolicy = "counts",
             /// Whether another replica is asked for one that responds with an error, or a read that is left with too few of
             /// those asked ends as `refused`.
-            on_error: OnError = "another",
+            on_error: ReadErrorPolicy = "another",
         }
     }
 }
 
 /// Reads as a file has them, with the policy of their order if it names one.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WrittenReads(pub Reads, pub Option<NamedPolicy>);
+pub struct WrittenReads(pub ReadConfig, pub Option<NamedPolicy>);
 
 impl Decode for WrittenReads {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let written::Reads { ask, order, policy, hedge, digests, not_found, on_error } = Decode::decode(node, cx)?;
-        Some(WrittenReads(Reads { ask, order, hedge, digests, not_found, on_error }, policy))
+        Some(WrittenReads(ReadConfig { ask, order, hedge, digests, not_found, on_error }, policy))
     }
     fn encode(&self) -> Json {
-        let WrittenReads(Reads { ask, order, hedge, digests, not_found, on_error }, policy) = self.clone();
+        let WrittenReads(ReadConfig { ask, order, hedge, digests, not_found, on_error }, policy) = self.clone();
         written::Reads { ask, order, policy, hedge, digests, not_found, on_error }.encode()
     }
     fn schema(defs: &mut Definitions) -> Json {
@@ -167,7 +169,7 @@ impl Decode for Hedge {
 }
 
 words! {
-    NotFound { Counts = "counts", Waits = "waits", Majority = "majority" }
-    OnError { Another = "another", Fail = "fail" }
+    NotFoundPolicy { Counts = "counts", Waits = "waits", Majority = "majority" }
+    ReadErrorPolicy { Another = "another", Fail = "fail" }
     HedgeSamples { Reads = "reads", Replies = "replies" }
 }

@@ -10,7 +10,7 @@ use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{Deletes, Hedge, Joins};
+use crate::protocol::config::{Deletes, Hedge, JoinMode};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
@@ -341,7 +341,7 @@ fn skews_past_timeout(spec: &Spec) -> bool {
 /// Whether a driver may have reached its limit of requests in flight: at a silent node, or on average by Little's law.
 fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
     const IN_FLIGHT_MAX: f64 = 1_024.0;
-    let has_limit = config.groups.iter().any(|group| group.driver.patience.in_flight_max.is_some());
+    let has_limit = config.groups.iter().any(|group| group.driver.unresponsive_limits.max_in_flight.is_some());
     let latency_s = number(run, Metric::Latency(MetricOp::Ops, Stat::Mean)) / 1e3;
     let connections = (config.node_names.len() * config.groups.len()).max(1) as f64;
     has_limit && timeouts(run, MetricOp::Ops) >= IN_FLIGHT_MAX
@@ -393,7 +393,7 @@ fn joiners<'a>(spec: &'a Spec, name_table: &'a NameTable) -> impl Iterator<Item 
 /// Source: `StorageService.shouldBootstrap`.
 fn seed_joins(spec: &Spec) -> bool {
     let is_seed = |node: &NodeInfo| spec.cluster.membership.seeds.iter().flatten().any(|seed| seed.0 == node.name);
-    spec.cluster.transfer.joins == Joins::WithData && joiners(spec, &NameTable::of(spec)).any(is_seed)
+    spec.cluster.transfer.joins == JoinMode::WithData && joiners(spec, &NameTable::of(spec)).any(is_seed)
 }
 
 /// Source: `TokenAllocation.createStrategy`, which lets the first node of a new rack pass.

@@ -34,7 +34,7 @@ pub const BUILT_IN: &str = "@check";
 
 /// The default time for a file's cluster to converge: ten rounds of hints or anti-entropy, whichever is slower by
 /// default.
-const SETTLE: Span = crate::measure::judged::SETTLE_FOR_REPAIRS;
+const SETTLE: Span = crate::measure::judged::REPAIR_SETTLE_TIME;
 
 /// The built-in profile.
 pub fn built_in() -> Memory {

@@ -4,7 +4,7 @@ use super::draws::{Draws, exponential};
 use super::stores::{is_on, put};
 use crate::kernel::math::pow;
 use crate::kernel::time::Span;
-use crate::protocol::config::Heartbeats;
+use crate::protocol::config::HeartbeatMode;
 use crate::protocol::config::{
     Conflicts, Counting, Deliver, Flush, GossipMode, Pairs, Quorum, RepairMode, StampClock, StandIns, Unavailable,
     WriteCoordinator,
@@ -63,7 +63,7 @@ pub(super) fn draw_cluster(draws: &mut Draws) {
         window: 1_000,
         heartbeat_every: Span::from_secs(1),
         longest_interval: None,
-        heartbeats: Heartbeats::Direct,
+        heartbeats: HeartbeatMode::Direct,
     };
     draws.pick(
         "cluster.detector",

@@ -5,7 +5,7 @@ use super::{Arrow, BracketKind, Diagram, DiagramRow, Fate};
 use crate::kernel::time::SimTime;
 use crate::plot::{self, Align, At, BLACK, Canvas, GRAY, GRID, PAPER, SMALL, Sheet, TITLE, WHOLE};
 use crate::scenario::input_error::InputError;
-use dynamo_sim_data::narration::words::length;
+use dynamo_sim_data::narration::words::format_duration;
 
 const MARGIN: f64 = 6.0;
 /// The height of a line of text.
@@ -74,7 +74,7 @@ impl Diagram {
 impl DiagramRow {
     fn text(&self) -> String {
         match self {
-            DiagramRow::Time(at) => length(at.since(SimTime::ZERO)),
+            DiagramRow::Time(at) => format_duration(at.since(SimTime::ZERO)),
             DiagramRow::Rule(text) | DiagramRow::Note(_, text) | DiagramRow::Violation(_, text) => text.clone(),
             DiagramRow::Message(arrow) => arrow.text.clone(),
             DiagramRow::Arrival(..) => String::new(),

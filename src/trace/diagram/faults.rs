@@ -9,12 +9,12 @@ use crate::cluster::outcome::MoveResult;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::protocol::disk::DiskFate;
 use crate::trace::recording::{HintEnd, Recording, SpanKind, StateSpan};
 use crate::version::Version;
-use dynamo_sim_data::narration::names::Names;
-use dynamo_sim_data::narration::words::{length, listed};
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::words::{format_duration, join_truncated};
 
 /// A fault may repeat thousands of times. Beyond this number only the first and the last incidents are drawn.
 const INCIDENTS_MAX: usize = 60;
@@ -39,7 +39,7 @@ pub(super) enum IncidentKind {
 }
 
 struct Collector<'a> {
-    names: Names<'a>,
+    names: TraceFormatter<'a>,
     scope: &'a Scope,
     /// Descriptions of the copies that disappear at a node. The fault that destroyed the copies removes their entry.
     gone: BTreeMap<(SimTime, NodeId), Vec<String>>,
@@ -55,7 +55,7 @@ pub(super) fn incidents(
     moves: &[MoveResult],
     scope: &Scope,
 ) -> Vec<Incident> {
-    let names = Names { config };
+    let names = TraceFormatter { config };
     let crashes = recording.spans.iter().filter_map(|span| match span.what {
         SpanKind::Crashed(node, _) if span.from < span.to || !span.has_ended => Some((span.from, node)),
         _ => None,
@@ -71,13 +71,18 @@ pub(super) fn incidents(
         }
     }
     for ((at, node), copies) in std::mem::take(&mut collector.gone) {
-        collector.add(at, Some(node), format!("drops {}", listed(copies.into_iter(), ", ")), IncidentKind::Deletion);
+        collector.add(
+            at,
+            Some(node),
+            format!("drops {}", join_truncated(copies.into_iter(), ", ")),
+            IncidentKind::Deletion,
+        );
     }
     let mut incidents = collector.incidents;
     sort::by_key(&mut incidents, |incident| incident.at);
     if incidents.len() > INCIDENTS_MAX {
         let middle = INCIDENTS_MAX / 2..incidents.len() - INCIDENTS_MAX / 2;
-        let text = format!("not shown: {}", counted(middle.len(), "fault event"));
+        let text = format!("not shown: {}", pluralize(middle.len(), "fault event"));
         let gap = Incident { at: incidents[middle.start].at, node: None, text, kind: IncidentKind::Other };
         incidents.splice(middle, [gap]);
     }
@@ -85,7 +90,11 @@ pub(super) fn incidents(
 }
 
 /// Finds the versions and hints that disappear from a node without being replaced by a newer version.
-fn gone_copies(recording: &Recording, names: Names<'_>, scope: &Scope) -> BTreeMap<(SimTime, NodeId), Vec<String>> {
+fn gone_copies(
+    recording: &Recording,
+    names: TraceFormatter<'_>,
+    scope: &Scope,
+) -> BTreeMap<(SimTime, NodeId), Vec<String>> {
     let mut gone: BTreeMap<(SimTime, NodeId), Vec<String>> = BTreeMap::new();
     let mut add = |at, node, what: &str, key, version: &Version| {
         if scope.covers(at) && scope.nodes.contains(&node) {
@@ -174,12 +183,12 @@ impl Collector<'_> {
 
     fn with_losses(&mut self, text: &str, at: SimTime, node: NodeId) -> String {
         match self.gone.remove(&(at, node)) {
-            Some(copies) => format!("{text}, loses {}", listed(copies.into_iter(), ", ")),
+            Some(copies) => format!("{text}, loses {}", join_truncated(copies.into_iter(), ", ")),
             None => text.into(),
         }
     }
 }
 
 fn since(at: SimTime) -> String {
-    format!("since {}", length(at.since(SimTime::ZERO)))
+    format!("since {}", format_duration(at.since(SimTime::ZERO)))
 }

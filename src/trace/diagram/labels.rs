@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::KeyId;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::network::Leg;
 use crate::plot::{SMALL, fitting};
 use crate::protocol::operation::Outcome;
@@ -13,13 +13,13 @@ use crate::trace::recording::{Message, MessageEnd, Operation, Purpose, Recording
 use crate::trace::verb;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::Names;
-use dynamo_sim_data::narration::words::{cause_in_words, listed, outcome};
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::words::{drop_reason_label, format_outcome, join_truncated};
 
 /// The reason why a message was lost, if it was.
 fn loss(message: &Message) -> Option<&'static str> {
     match message.end {
-        MessageEnd::Lost(why) => Some(cause_in_words(why)),
+        MessageEnd::Lost(why) => Some(drop_reason_label(why)),
         MessageEnd::Arrived(Reception::Stopped) => Some("cut"),
         MessageEnd::Arrived(Reception::ReceiverDown) => Some("receiver down"),
         MessageEnd::Arrived(Reception::Taken | Reception::ReceiverPaused) | MessageEnd::UnderWay => None,
@@ -47,7 +47,7 @@ pub fn is_answer(recording: &Recording, message: &Message) -> bool {
 }
 
 /// The label of a message. Versions appear by their identities; values are shown only where they are written and read.
-pub fn message(recording: &Recording, names: Names<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
+pub fn message(recording: &Recording, names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
     let operation = message.operation.map(|at| &recording.operations[at as usize]);
     let carries = || identities(names, &message.carries);
     let text = match message.leg {
@@ -81,7 +81,7 @@ pub fn message(recording: &Recording, names: Names<'_>, message: &Message, keys:
 }
 
 /// The label of a background message, which names only the keys that the diagram is about.
-fn batch(names: Names<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
+fn batch(names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
     let all: BTreeSet<KeyId> = message.keys().collect();
     let mut shown: Vec<KeyId> = all.intersection(keys).copied().take(2).collect();
     if shown.is_empty() {
@@ -102,44 +102,46 @@ fn batch(names: Names<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String 
     };
     let more = match all.len() - shown.len() {
         0 => String::new(),
-        count => format!(" and {}", counted(count, "more key")),
+        count => format!(" and {}", pluralize(count, "more key")),
     };
-    format!("{}: {verb}{}{more}", message.leg.name().replace('_', "-"), listed(each, ", "))
+    format!("{}: {verb}{}{more}", message.leg.name().replace('_', "-"), join_truncated(each, ", "))
 }
 
-pub fn identities(names: Names<'_>, versions: &[Version]) -> String {
+pub fn identities(names: TraceFormatter<'_>, versions: &[Version]) -> String {
     if versions.is_empty() {
         return "not found".into();
     }
-    listed(versions.iter().map(|version| names.identity(version)), " | ")
+    join_truncated(versions.iter().map(|version| names.version_id(version)), " | ")
 }
 
 /// The value of a version, shortened since a set such as a shopping cart may be large.
-pub fn value(names: Names<'_>, version: &Version) -> String {
+pub fn value(names: TraceFormatter<'_>, version: &Version) -> String {
     /// The largest width of a value in pixels, so that it fits a column of a paper.
     const WIDTH_MAX: f64 = 160.0;
     fitting(&names.value(version.value()), SMALL, WIDTH_MAX)
 }
 
 /// A version with its value.
-pub fn version(names: Names<'_>, version: &Version) -> String {
-    format!("{} {}", value(names, version), names.identity(version))
+pub fn version(names: TraceFormatter<'_>, version: &Version) -> String {
+    format!("{} {}", value(names, version), names.version_id(version))
 }
 
 /// The label of a coordinator's response to a client.
-fn answer(names: Names<'_>, kind: OpKind, message: &Message) -> String {
+fn answer(names: TraceFormatter<'_>, kind: OpKind, message: &Message) -> String {
     let carries = message.carries.versions();
     match (kind, message.outcome) {
-        (OpKind::Get, _) if !carries.is_empty() => listed(carries.iter().map(|carried| version(names, carried)), " | "),
+        (OpKind::Get, _) if !carries.is_empty() => {
+            join_truncated(carries.iter().map(|carried| version(names, carried)), " | ")
+        }
         (_, _) if !carries.is_empty() => format!("ok {}", identities(names, carries)),
         (OpKind::Get, Some(Outcome::Ok)) => "not found".into(),
-        (_, Some(how)) => outcome(how),
+        (_, Some(how)) => format_outcome(how),
         (_, None) => "response".into(),
     }
 }
 
 /// The label of a client's request. A write also names the versions that the client had seen.
-fn request(recording: &Recording, names: Names<'_>, operation: &Operation) -> String {
+fn request(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> String {
     let asks = format!("{} {}", verb(operation.kind), names.key(operation.key));
     let Some(&made) = operation.made.first() else { return asks };
     let made = &recording.versions[made as usize];
@@ -154,14 +156,14 @@ fn request(recording: &Recording, names: Names<'_>, operation: &Operation) -> St
 }
 
 /// The note for an outcome that no response shows, such as a stale read or a client timeout.
-pub fn verdict(recording: &Recording, names: Names<'_>, operation: &Operation) -> Option<String> {
+pub fn verdict(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> Option<String> {
     if operation.missed > 0 {
         let missed = operation.missed_versions.iter().map(|index| &recording.versions[*index as usize].version);
         let missed: Vec<Version> = missed.cloned().collect();
         let missed = match missed.as_slice() {
-            [] => counted(operation.missed, "acknowledged write"),
+            [] => pluralize(operation.missed, "acknowledged write"),
             [only] => version(names, only),
-            several => listed(several.iter().map(|missed| names.identity(missed)), ", "),
+            several => join_truncated(several.iter().map(|missed| names.version_id(missed)), ", "),
         };
         return Some(format!("STALE: misses {missed}"));
     }

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::{Diagram, DiagramRow, Fate};
 use crate::kernel::time::SimTime;
-use dynamo_sim_data::narration::words::length;
+use dynamo_sim_data::narration::words::format_duration;
 
 /// Escapes a text for Mermaid: characters that would end the text or begin other syntax become entities.
 fn escaped(text: &str) -> String {
@@ -36,7 +36,7 @@ impl Diagram {
         };
         for row in &self.rows {
             match row {
-                DiagramRow::Time(at) => line(format!("Note over {all}: {}", length(at.since(SimTime::ZERO)))),
+                DiagramRow::Time(at) => line(format!("Note over {all}: {}", format_duration(at.since(SimTime::ZERO)))),
                 DiagramRow::Rule(said) => line(format!("Note over {all}: {}", escaped(said))),
                 DiagramRow::Note(at, said) => line(format!("Note over p{at}: {}", escaped(said))),
                 DiagramRow::Violation(at, said) => {

@@ -19,13 +19,13 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::network::Leg;
 use crate::scenario::input_error::InputError;
 use crate::trace::TraceFilter;
 use crate::trace::recording::{CreatedVersion, Message, Recording};
 use crate::version::{Scheme, Version};
-use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::names::TraceFormatter;
 use faults::{Incident, IncidentKind};
 use scope::Scope;
 
@@ -154,7 +154,7 @@ enum Item {
 /// Collects what a diagram shows.
 struct Draft<'a> {
     recording: &'a Recording,
-    names: Names<'a>,
+    names: TraceFormatter<'a>,
     flights: Vec<DrawnMessage<'a>>,
     scope: &'a Scope,
     items: BTreeMap<Slot, Item>,
@@ -182,7 +182,7 @@ impl Diagram {
         let flight = |(number, message)| DrawnMessage { message, number, is_late: false };
         let mut draft = Draft {
             recording,
-            names: Names { config },
+            names: TraceFormatter { config },
             flights: shown.enumerate().map(flight).collect(),
             scope: &scope,
             items: BTreeMap::new(),
@@ -236,7 +236,7 @@ impl<'a> Draft<'a> {
             }
             let clause = unseen.map_or(String::new(), |(earlier, _)| {
                 let earlier = &self.recording.versions[earlier as usize].version;
-                format!(", has not seen {}", self.names.identity(earlier))
+                format!(", has not seen {}", self.names.version_id(earlier))
             });
             let slot = self.add(made.at, NOTES, Item::Note(maker, format!("{version}{clause}")));
             self.brackets.extend(unseen.map(|(_, earlier)| (earlier, slot, BracketKind::Concurrent)));
@@ -384,7 +384,7 @@ impl<'a> Draft<'a> {
         if self.scope.omitted_count > 0 {
             diagram.rows.push(DiagramRow::Rule(format!(
                 "not shown: {}",
-                counted(self.scope.omitted_count, "background message")
+                pluralize(self.scope.omitted_count, "background message")
             )));
         }
         diagram
@@ -485,8 +485,8 @@ impl<'a> Draft<'a> {
 
 impl Diagram {
     /// The index of a client's or node's column, which is added if it does not exist yet.
-    fn column(&mut self, end: Endpoint, names: Names<'_>) -> usize {
-        let participant = Participant { name: names.end(end), is_client: end.as_client().is_some() };
+    fn column(&mut self, end: Endpoint, names: TraceFormatter<'_>) -> usize {
+        let participant = Participant { name: names.endpoint(end), is_client: end.as_client().is_some() };
         self.participants.iter().position(|known| *known == participant).unwrap_or_else(|| {
             self.participants.push(participant);
             self.participants.len() - 1

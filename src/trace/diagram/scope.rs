@@ -13,7 +13,7 @@ use crate::network::Leg;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{CreatedVersion, Message, Recording};
 use crate::trace::{Kind, TraceFilter};
-use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The largest number of selected messages that a reader can follow in a diagram.
 const MESSAGES_MAX: usize = 60;
@@ -60,7 +60,7 @@ impl Scope {
         asked: &TraceFilter,
         run: &RunResult,
     ) -> Result<Scope, InputError> {
-        let names = Names { config };
+        let names = TraceFormatter { config };
         let message = |index: &u32| &recording.messages[*index as usize];
         let selected = asked.messages(recording, config)?.into_iter().chain(client_messages(recording, config, asked)?);
         let messages: BTreeSet<u32> = selected.filter(|index| message(index).from != message(index).to).collect();
@@ -70,7 +70,7 @@ impl Scope {
         }
         let mut keys: BTreeSet<KeyId> = operations.iter().map(|of| recording.operations[*of as usize].key).collect();
         for name in &asked.keys {
-            keys.insert(names.key_named(name)?);
+            keys.insert(names.parse_key(name)?);
         }
         let mut scope = Scope {
             messages,
@@ -198,11 +198,16 @@ impl Scope {
 
     /// Selects the senders and receivers of the messages, the nodes that a violation names, and the nodes that own or
     /// hold the keys.
-    fn select_nodes(&mut self, recording: &Recording, names: Names<'_>, asked: &TraceFilter) -> Result<(), InputError> {
+    fn select_nodes(
+        &mut self,
+        recording: &Recording,
+        names: TraceFormatter<'_>,
+        asked: &TraceFilter,
+    ) -> Result<(), InputError> {
         let messages = self.messages.iter().map(|index| &recording.messages[*index as usize]);
         self.nodes = messages.flat_map(|message| [message.from, message.to]).filter_map(|end| end.as_node()).collect();
         for name in &asked.nodes {
-            self.nodes.insert(names.node_named(name)?);
+            self.nodes.insert(names.parse_node(name)?);
         }
         let all = (0..names.config.node_names.len() as u32).map(NodeId);
         let is_named = |node: &NodeId| self.violations.iter().any(|violation| violation.nodes.contains(node));
@@ -237,7 +242,7 @@ fn client_messages(recording: &Recording, config: &RunConfig, asked: &TraceFilte
 /// The error for too many messages, which suggests a narrower filter.
 fn too_many_messages_error(
     recording: &Recording,
-    names: Names<'_>,
+    names: TraceFormatter<'_>,
     count: usize,
     operations: &BTreeSet<u32>,
 ) -> InputError {

@@ -8,7 +8,7 @@ use crate::cluster::config::{Action, Inspect, RunConfig, Step};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::trace::recording::{Operation, Recording};
-use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::names::TraceFormatter;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Violation {
@@ -27,7 +27,7 @@ pub(crate) struct Violation {
 
 impl Violation {
     /// The name by which this violation mentions the operation, if it does.
-    pub fn name_of(&self, operation: &Operation, names: Names<'_>) -> Option<String> {
+    pub fn name_of(&self, operation: &Operation, names: TraceFormatter<'_>) -> Option<String> {
         match self.step {
             Some(step) => (operation.step == Some(step)).then(|| names.step(step)),
             None => (self.operation == Some(operation.id)).then(|| names.op(operation.id, None)),
@@ -37,7 +37,7 @@ impl Violation {
 
 /// The first violation of each property that was judged, and every step that did not go as expected.
 pub(crate) fn violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
-    let names = Names { config };
+    let names = TraceFormatter { config };
     let mut found = Vec::new();
     for (property, finding) in &run.findings {
         let Finding::Violated { example, .. } = finding else { continue };

@@ -4,14 +4,14 @@ use super::tracker::{Fate, Operation, WriteTracker};
 use super::{Cause, Event};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
-use crate::measure::wording::instant;
+use crate::measure::wording::timestamp;
 use crate::network::DropReason;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::operation::Outcome;
 use crate::trace::verb;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::whole;
+use dynamo_sim_data::narration::names::parent_op;
 
 /// `a`, `a and b`, `a, b and c`.
 pub(crate) fn with_and(mut words: Vec<String>) -> String {
@@ -26,10 +26,10 @@ impl WriteTracker<'_> {
 
     /// What each operation on the watched key has done, with the values, in the order in which they began.
     pub fn told(&self) -> Vec<String> {
-        let told = self.all().filter(|operation| operation.id == whole(operation.id)).map(|first| {
+        let told = self.all().filter(|operation| operation.id == parent_op(operation.id)).map(|first| {
             let values = Vec::from_iter(first.read.iter().map(|version| self.names.value(version.value())));
             let values = if values.is_empty() { "nothing".into() } else { with_and(values) };
-            let Some(put) = self.all().find(|other| other.id != first.id && whole(other.id) == first.id) else {
+            let Some(put) = self.all().find(|other| other.id != first.id && parent_op(other.id) == first.id) else {
                 let is_read = first.kind == OpKind::Get && first.outcome() == Some(Outcome::Ok);
                 let result = if is_read { format!(", and returns {values}") } else { String::new() };
                 return self.clause(first) + &result + &self.suspicions(first);
@@ -81,7 +81,7 @@ impl WriteTracker<'_> {
     fn distinct_subject(&self, operation: &Operation, other: &Operation) -> String {
         let subject = self.subject(operation);
         if subject == self.subject(other) {
-            format!("{subject} (sent at {})", instant(operation.began))
+            format!("{subject} (sent at {})", timestamp(operation.began))
         } else {
             subject
         }
@@ -139,7 +139,7 @@ impl WriteTracker<'_> {
         };
         let later =
             write.fates.iter().find(|(at, replica, fate)| *replica == node && *at > until && *fate == Fate::Stored);
-        let later = later.map_or(String::new(), |(at, ..)| format!("; it has it only at {}", instant(*at)));
+        let later = later.map_or(String::new(), |(at, ..)| format!("; it has it only at {}", timestamp(*at)));
         let clause = match fate {
             Fate::Sent => format!("the write to {name} is still on its way"),
             Fate::Dropped(DropReason::Cut) => format!("a network cut keeps the write from {name}"),

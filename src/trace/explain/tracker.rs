@@ -18,7 +18,7 @@ use crate::protocol::operation::{Outcome, operation_of};
 use crate::ring::Placement;
 use crate::version::Version;
 use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// The latest writes of each key that are remembered if all keys are watched.
 const REMEMBERED: usize = 8;
@@ -101,7 +101,7 @@ type Held = (OpId, Option<NodeId>);
 /// Watches one key, or all.
 #[derive(Debug)]
 pub(crate) struct WriteTracker<'a> {
-    pub(super) names: Names<'a>,
+    pub(super) names: TraceFormatter<'a>,
     only: Option<KeyId>,
     operations: Map<OpId, Operation>,
     /// The operations of each key, in the order in which they began. If all keys are watched, reads are left out.
@@ -125,7 +125,7 @@ impl<'a> WriteTracker<'a> {
     /// Remembers everything about the key `only`, or else the latest writes of each key.
     pub fn new(config: &'a RunConfig, only: Option<KeyId>) -> WriteTracker<'a> {
         WriteTracker {
-            names: Names { config },
+            names: TraceFormatter { config },
             only,
             operations: Map::default(),
             by_key: BTreeMap::new(),

@@ -7,17 +7,17 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::sort;
 use crate::measure::number::plain;
 use crate::results::tables::{csv, texts};
-use crate::scenario::files::cells::key_cell;
+use crate::scenario::files::cells::encode_key_cell;
 use crate::trace::recording::Recording;
 use crate::trace::verb;
 use crate::version::Version;
 use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::Names;
-use dynamo_sim_data::narration::words::listed;
+use dynamo_sim_data::narration::names::TraceFormatter;
+use dynamo_sim_data::narration::words::join_truncated;
 
 /// The CSV of the operations with the `chosen` indices. An update is one row.
 pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Vec<u8> {
-    let names = Names { config };
+    let names = TraceFormatter { config };
     let mut rows = vec![texts(&[
         "at_ms",
         "op",
@@ -48,11 +48,11 @@ pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTr
         };
         let size = operation.written.as_ref().map_or(String::new(), |version| version.size().to_string());
         let versions =
-            |versions: &[Version]| listed(versions.iter().map(|version| names.version_as_data(version)), " | ");
+            |versions: &[Version]| join_truncated(versions.iter().map(|version| names.export_version(version)), " | ");
         rows.push(vec![
             plain(operation.intended.as_ms()),
             verb(operation.kind).into(),
-            key_cell(&names.plain_key(operation.key)),
+            encode_key_cell(&names.raw_key(operation.key)),
             size,
             names.session(operation.session),
             names.op(operation.id, operation.step),

@@ -16,8 +16,8 @@ use crate::kernel::time::{SimTime, Span};
 use crate::trace::recording::{MessageEnd, Recording, SpanKind};
 use crate::trace::verb;
 use crate::workload::config::Routing;
-use dynamo_sim_data::narration::names::{Names, whole};
-use dynamo_sim_data::narration::words::cause;
+use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
+use dynamo_sim_data::narration::words::drop_reason_keyword;
 
 /// The duration of the slices at a message's ends. Sending and receiving take no time, but a flow must be bound to a
 /// slice.
@@ -77,7 +77,7 @@ struct Slice {
 
 struct Writer<'a> {
     recording: &'a Recording,
-    names: Names<'a>,
+    names: TraceFormatter<'a>,
     text: String,
     slices: Vec<Slice>,
     events: Vec<(SimTime, Event)>,
@@ -96,7 +96,7 @@ pub(crate) fn perfetto(
 ) -> String {
     let mut writer = Writer {
         recording,
-        names: Names { config },
+        names: TraceFormatter { config },
         text: String::from("{\"displayTimeUnit\":\"ms\",\"traceEvents\":[\n"),
         slices: Vec::new(),
         events: Vec::with_capacity(2 * messages.len()),
@@ -164,7 +164,7 @@ impl Writer<'_> {
     /// Adds the slices of the chosen operations, including the get and the put of each update.
     fn add_operations(&mut self, chosen: &BTreeSet<u32>) {
         let recording = self.recording;
-        let chosen: BTreeSet<OpId> = chosen.iter().map(|at| whole(recording.operations[*at as usize].id)).collect();
+        let chosen: BTreeSet<OpId> = chosen.iter().map(|at| parent_op(recording.operations[*at as usize].id)).collect();
         for operation in recording.operations.iter().filter(|operation| chosen.contains(&recording.whole(operation.id)))
         {
             let ends = operation.ends.unwrap_or(recording.end).max(operation.begins + INSTANT);
@@ -283,7 +283,7 @@ impl Writer<'_> {
         let fate = match message.end {
             _ if !is_sender => "taken",
             MessageEnd::UnderWay => "under way",
-            MessageEnd::Lost(why) => cause(why),
+            MessageEnd::Lost(why) => drop_reason_keyword(why),
             MessageEnd::Arrived(Reception::Taken) => "sent",
             MessageEnd::Arrived(Reception::Stopped) => "cut on its way",
             MessageEnd::Arrived(Reception::ReceiverDown) => "receiver down",

@@ -91,7 +91,7 @@ pub struct Recording {
 impl Recording {
     /// The id of the update that a get or put belongs to, or else the operation's own id.
     pub(crate) fn whole(&self, part: OpId) -> OpId {
-        let first = dynamo_sim_data::narration::names::whole(part);
+        let first = dynamo_sim_data::narration::names::parent_op(part);
         self.restarts.get(&first).copied().unwrap_or(first)
     }
 

@@ -30,7 +30,7 @@ use crate::store::HintKey;
 use crate::trace::messages::keys_of;
 use crate::version::{Siblings, Version};
 use crate::workload::OpKind;
-use dynamo_sim_data::narration::names::{Names, whole};
+use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
 
 /// The time and the node of an event.
 type At = (SimTime, NodeId);
@@ -112,15 +112,15 @@ impl<'a> Recorder<'a> {
     fn on_over(&mut self, ending: &Ending<'_>) {
         let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return };
         for (&(holder, key), &index) in &self.held {
-            if !forecast.delivers_copy(holder, key) {
+            if !forecast.will_deliver_copy(holder, key) {
                 self.stranded.copies.insert(index as usize);
-                self.stranded.arriving.extend(forecast.arriving(key).cloned());
+                self.stranded.arriving.extend(forecast.in_flight_versions(key).cloned());
             }
         }
         for (&(holder, _, hint), &index) in &self.hints {
-            if !forecast.delivers_hint(holder, hint.owner, hint.key) {
+            if !forecast.will_deliver_hint(holder, hint.owner, hint.key) {
                 self.stranded.hints.insert(index as usize);
-                self.stranded.arriving.extend(forecast.arriving(hint.key).cloned());
+                self.stranded.arriving.extend(forecast.in_flight_versions(hint.key).cloned());
             }
         }
     }
@@ -134,7 +134,7 @@ impl<'a> Recorder<'a> {
         let Started { op, kind, part, group, session, key } = started;
         let step = match self.next_step.remove(&session) {
             None if part => {
-                self.operations.get(&(whole(op), true)).and_then(|at| self.recording.operations[*at as usize].step)
+                self.operations.get(&(parent_op(op), true)).and_then(|at| self.recording.operations[*at as usize].step)
             }
             step => step,
         };
@@ -165,7 +165,7 @@ impl<'a> Recorder<'a> {
 
     fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
         let is_update = finished.kind == OpKind::Update;
-        let op = if is_update { whole(finished.op) } else { finished.op };
+        let op = if is_update { parent_op(finished.op) } else { finished.op };
         let Some(&at) = self.operations.get(&(op, is_update)) else { return };
         let operation = &mut self.recording.operations[at as usize];
         operation.ends = Some(now);
@@ -441,7 +441,9 @@ impl<'a> Recorder<'a> {
             further,
             listing: purpose(message).map(|purpose| Box::new(Listing { purpose, keys: keys.to_vec() })),
             summary: match message {
-                Sent::Exchange(step) if key.is_none() => Some(Names { config: self.config }.exchange(step).into()),
+                Sent::Exchange(step) if key.is_none() => {
+                    Some(TraceFormatter { config: self.config }.exchange(step).into())
+                }
                 _ => None,
             },
             hint_for: self.hint_for(header, message),
@@ -464,7 +466,7 @@ impl<'a> Recorder<'a> {
             Sent::Write { owner, .. } | Sent::Repair { owner, .. } => {
                 owner.filter(|&owner| header.to.as_node() != Some(owner))
             }
-            Sent::Relay(relay) => relay.copies.iter().find(|copy| header.to.as_node() == Some(copy.node))?.owner,
+            Sent::Relay(relay) => relay.recipients.iter().find(|copy| header.to.as_node() == Some(copy.node))?.owner,
             Sent::Hints { .. } | Sent::HintsOffer { .. } => self.hints_of.take(),
             _ => None,
         }
@@ -482,7 +484,9 @@ impl<'a> Recorder<'a> {
         // A client may begin its next operation as soon as a response arrives, but that response is not the cause.
         let is_own_request = |cause: &Message| {
             leg == Leg::ClientRequest
-                && cause.operation.is_none_or(|of| whole(self.recording.operations[of as usize].id) != whole(op))
+                && cause
+                    .operation
+                    .is_none_or(|of| parent_op(self.recording.operations[of as usize].id) != parent_op(op))
         };
         handled.filter(|cause| !is_own_request(&self.recording.messages[*cause as usize]))
     }
@@ -545,9 +549,9 @@ fn role(message: &Sent) -> Option<Role> {
         Sent::Read { part, .. } | Sent::ReadReply { part, .. } => match part {
             ReadPart::Data => None,
             ReadPart::Digest => Some(Role::Digest),
-            ReadPart::DataAgain => Some(Role::SecondRound),
+            ReadPart::DataAfterMismatch => Some(Role::SecondRound),
         },
-        Sent::Relay(relay) if relay.copies.len() > 1 => Some(Role::Relay),
+        Sent::Relay(relay) if relay.recipients.len() > 1 => Some(Role::Relay),
         Sent::Refused(_) => Some(Role::Refusal),
         Sent::Closed => Some(Role::Closing),
         Sent::Reap { .. } => Some(Role::Reap),

@@ -1,23 +1,23 @@
 //! The sentences below the table of cases: the repairs still needed, the legend, and the assumptions.
 
 use super::{NamedRow, rough_percent, time, two_digits};
-use crate::measure::wording::{count, list, share};
+use crate::measure::wording::{precise_percent, truncated_list, with_commas};
 use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable};
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 
 /// The most rows that a sentence names.
 const NAMED_MAX: usize = 6;
 
 /// Formats a count at the cluster's real size, which is only an estimate if the run was a sample.
 pub(super) fn amount(number: u64, row: &CaseRow) -> String {
-    if row.sample > 1 { format!("≈{}", two_digits(number as f64)) } else { count(number) }
+    if row.sample > 1 { format!("≈{}", two_digits(number as f64)) } else { with_commas(number) }
 }
 
 fn list_sentence(beginning: &str, items: &[String]) -> Option<String> {
     if items.is_empty() {
         return None;
     }
-    Some(format!("{beginning}: {}", list(items.iter().map(String::as_str), NAMED_MAX)))
+    Some(format!("{beginning}: {}", truncated_list(items.iter().map(String::as_str), NAMED_MAX)))
 }
 
 pub(super) fn losses(tables: &[&CaseTable], causes: &str) -> Option<String> {
@@ -26,7 +26,7 @@ pub(super) fn losses(tables: &[&CaseTable], causes: &str) -> Option<String> {
         for row in table.rows.iter().filter(|row| row.lost_writes > 0) {
             let candidate = if tables.len() > 1 { &table.candidate[..] } else { "" };
             let name = format!("{candidate} {} {}", row.name, if row.tried > 1 { &row.target[..] } else { "" });
-            all.push(format!("{} in {}", amount(row.lost_writes, row), printable(name.trim())));
+            all.push(format!("{} in {}", amount(row.lost_writes, row), escape_control_chars(name.trim())));
         }
     }
     list_sentence(&format!("Acknowledged writes lost{causes}"), &all)
@@ -47,7 +47,11 @@ pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
 /// The name of a row, with its target if other rows have the same name.
 fn unique_name(named: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
     let namesakes = rows.iter().filter(|other| other.name == named.name).count();
-    if namesakes > 1 { format!("{} {}", named.name, printable(&named.row.target)) } else { named.name.clone() }
+    if namesakes > 1 {
+        format!("{} {}", named.name, escape_control_chars(&named.row.target))
+    } else {
+        named.name.clone()
+    }
 }
 
 fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
@@ -73,7 +77,7 @@ fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
     match shares.iter().map(|(_, share)| *share).reduce(f64::min)? {
         1.0 => Some(format!("All stale reads {WHAT}")),
         only if shares.len() == 1 && only > 0.0 => {
-            Some(format!("In {}, {} of the stale reads {WHAT}", shares[0].0, share(only)))
+            Some(format!("In {}, {} of the stale reads {WHAT}", shares[0].0, precise_percent(only)))
         }
         least @ NEARLY_ALL.. => {
             Some(format!("In each row, at least {}% of the stale reads {WHAT}", (100.0 * least).floor()))
@@ -114,7 +118,7 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
 }
 
 pub(super) fn assumptions(assumed: &CaseAssumptions) -> String {
-    let keys = list(assumed.keys.iter().map(String::as_str), 2);
+    let keys = truncated_list(assumed.keys.iter().map(String::as_str), 2);
     let mut parts = vec![format!("{keys} (decides stale reads and differing keys)")];
     parts.push(match assumed.utilization {
         Some(0.0) => "requests take no disk or CPU time".into(),

@@ -2,10 +2,10 @@
 
 use super::{EVENTS_FEW, rough_percent, sentences, time, two_digits};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
-use crate::measure::wording::{capitalized, counted, share};
+use crate::measure::wording::{capitalize, pluralize, precise_percent};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SummaryOfSweep;
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 use crate::view::harm_words::per_run_sentence;
 use crate::view::place::place_words;
 
@@ -32,7 +32,11 @@ fn worst_group(sweep: &SummaryOfSweep) -> Option<String> {
     let shares =
         columns.flat_map(|column| column.cells.iter().filter_map(|cell| cell.value.zip(column.apart.as_ref())));
     let (most, place) = shares.max_by(|a, b| a.0.total_cmp(&b.0))?;
-    Some(format!("{}, up to {} of operations fail.", capitalized(&place_words(place, "`").join(", ")), share(most)))
+    Some(format!(
+        "{}, up to {} of operations fail.",
+        capitalize(&place_words(place, "`").join(", ")),
+        precise_percent(most)
+    ))
 }
 
 /// Describes the worst case, ranked by lost writes, then failures, stale reads and P99.
@@ -78,7 +82,7 @@ fn worst(sweep: &SummaryOfSweep) -> Option<String> {
 
 fn case_name(sweep: &SummaryOfSweep, table: &CaseTable, row: &CaseRow) -> String {
     let name = if sweep.cases.len() == 1 { row.name.clone() } else { format!("{} with {}", row.name, table.candidate) };
-    printable(&name).into_owned()
+    escape_control_chars(&name).into_owned()
 }
 
 fn failures_at_full_load(row: &CaseRow) -> u64 {
@@ -109,7 +113,7 @@ fn failures(row: &CaseRow) -> String {
         (0, _) => "No failure is seen in a sample".into(),
         (1, 1) => "1 operation fails".into(),
         (failed @ 2..EVENTS_FEW, 1) => format!("{failed} operations fail"),
-        (failed @ 1..EVENTS_FEW, _) => format!("A sample has {}", counted(failed, "failure")),
+        (failed @ 1..EVENTS_FEW, _) => format!("A sample has {}", pluralize(failed, "failure")),
         _ => {
             let share = rough_percent(row.failed_fraction);
             format!("Up to {share} of {}operations fail for {}", whose(row), time(row.outage_s))

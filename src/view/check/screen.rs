@@ -10,7 +10,7 @@ use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
 use crate::campaign::harms::uncounted_losses;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
-use crate::measure::wording::{count, counted, list, share};
+use crate::measure::wording::{pluralize, precise_percent, truncated_list, with_commas};
 use crate::scenario::swarm::FaultKind;
 use crate::view::check_wording::{coverage, inconclusive, last_line, ruling_line, short};
 
@@ -67,13 +67,13 @@ impl Report<'_> {
     }
 
     fn answer_of_the_runs(&self) -> String {
-        let runs = counted(self.seeds.runs, "run");
+        let runs = pluralize(self.seeds.runs, "run");
         let untested =
             self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling)).map(|ruling| ruling.text.as_str());
         let untested = BTreeSet::from_iter(untested);
         match self.outcome.verdict {
             Status::Passed if !untested.is_empty() => {
-                format!("No violation in {runs}, but not tested: {}.", list(untested, VIOLATIONS_SHOWN))
+                format!("No violation in {runs}, but not tested: {}.", truncated_list(untested, VIOLATIONS_SHOWN))
             }
             Status::Passed => match self.own_expectations {
                 _ if self.is_built_in => format!("Passed: the simulator's own checks found nothing in {runs}."),
@@ -84,14 +84,15 @@ impl Report<'_> {
             },
             Status::Inconclusive => {
                 let unjudged = self.seeds.unjudged.values().map(|(runs, _)| *runs).max();
-                let some = unjudged.filter(|some| *some < self.seeds.runs).map(|some| format!("{} of ", count(some)));
+                let some =
+                    unjudged.filter(|some| *some < self.seeds.runs).map(|some| format!("{} of ", with_commas(some)));
                 format!("Inconclusive: an expectation could not be judged in {}{runs}.", some.unwrap_or_default())
             }
             Status::Failed => "Failed: the program failed in a run.".into(),
             Status::Violated => match self.seeds.violations().first() {
                 Some((what, failures)) => match self.harm_of_violation(what) {
                     Some(harm) if harm.runs_with == failures.len() as u64 => format!("Failed: {}.", amount(harm)),
-                    _ => format!("Failed: {what} was violated in {} of {runs}.", count(failures.len() as u64)),
+                    _ => format!("Failed: {what} was violated in {} of {runs}.", with_commas(failures.len() as u64)),
                 },
                 None if self.outcome.coverage_broken().is_empty() => {
                     format!("Failed: an expectation about all {runs} together was violated.")
@@ -170,8 +171,8 @@ impl Report<'_> {
             let failure = runs[0].0;
             let harm = self.harm_of_violation(what);
             if number > 0 {
-                let runs = count(runs.len() as u64);
-                let among = counted(self.seeds.runs, "run");
+                let runs = with_commas(runs.len() as u64);
+                let among = pluralize(self.seeds.runs, "run");
                 let seed = failure.seed;
                 lines.push(format!("✗ {what}: violated in {runs} of {among}, first with seed {seed}"));
             }
@@ -202,7 +203,7 @@ impl Report<'_> {
         };
         let passed = self.passed(&is_open);
         if self.outcome.verdict != Status::Passed && !passed.is_empty() {
-            lines.extend(wrapped("✓ passed: ", &list(passed.iter().map(String::as_str), VIOLATIONS_SHOWN)));
+            lines.extend(wrapped("✓ passed: ", &truncated_list(passed.iter().map(String::as_str), VIOLATIONS_SHOWN)));
         }
         lines.extend(self.self_check_lines(&is_open).0);
         lines
@@ -270,11 +271,16 @@ fn amount(harm: &CheckHarm) -> String {
         // Missed own writes get no share: it would count only reads after an own write, and seem to contradict the
         // share of stale reads.
         Some(all) if harm.kind != CheckHarmKind::OwnWritesMissed => {
-            format!("{} of {}s", share(harm.total as f64 / all as f64), super::unit(harm.kind))
+            format!("{} of {}s", precise_percent(harm.total as f64 / all as f64), super::unit(harm.kind))
         }
-        _ => format!("{} in all", count(harm.total)),
+        _ => format!("{} in all", with_commas(harm.total)),
     };
-    format!("{}{setting} in {} of {} ({size})", harm.kind.words(), count(harm.runs_with), counted(harm.runs, "run"))
+    format!(
+        "{}{setting} in {} of {} ({size})",
+        harm.kind.words(),
+        with_commas(harm.runs_with),
+        pluralize(harm.runs, "run")
+    )
 }
 
 fn cause_lines(harm: &CheckHarm) -> Vec<String> {

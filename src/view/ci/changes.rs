@@ -2,7 +2,7 @@
 
 use super::markdown::sign;
 use super::{Markdown, Suite, TestCase};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::view::compare_wording::{answer, cells, changed_and_unchanged_rows, heading, in_setting, replays};
 use crate::view::omissions::sentences;
@@ -18,7 +18,7 @@ pub(crate) fn markdown(changes: &Changes) -> String {
     changes.caveat().inspect(|text| page.paragraph(text));
     page.list(sentences(&changes.left_out).iter().chain(&changes.notes));
     if !quiet.is_empty() {
-        let summary = format!("{} with no change seen", counted(quiet.len(), "row"));
+        let summary = format!("{} with no change seen", pluralize(quiet.len(), "row"));
         page.collapsible(&summary, |page| page.table(HEADER, quiet.into_iter().map(cells)));
     }
     page.finish()

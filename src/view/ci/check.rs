@@ -10,7 +10,7 @@ use crate::campaign::check::{ADDED_FAULTS, CheckHarm, Outcome, Seeds, is_over_se
 use crate::campaign::verdicts::ruling::Ruling;
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
-use crate::measure::wording::{capitalized, counted};
+use crate::measure::wording::{capitalize, pluralize};
 use crate::protocol::coverage::CoveragePoint;
 use crate::view::check::{Report, harm_lines};
 
@@ -53,7 +53,7 @@ pub(crate) fn suite(report: &Report<'_>) -> Suite {
     }));
     let property = |CheckHarm { kind, setting, runs_with, runs, .. }: &CheckHarm| {
         let setting = if setting.is_empty() { String::new() } else { format!(" ({setting})") };
-        (format!("{}{setting}", kind.key()), format!("in {runs_with} of {}", counted(*runs, "run")))
+        (format!("{}{setting}", kind.key()), format!("in {runs_with} of {}", pluralize(*runs, "run")))
     };
     let mut properties = Vec::from_iter(report.harms.iter().map(property));
     if report.has_added_faults {
@@ -74,7 +74,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
         page.paragraph(text);
     }
     if report.has_added_faults {
-        page.paragraph(&format!("{}.", capitalized(ADDED_FAULTS)));
+        page.paragraph(&format!("{}.", capitalize(ADDED_FAULTS)));
     }
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
     page.code(&report.explanation_lines().join("\n"));
@@ -120,7 +120,7 @@ fn cases(
     for (what, (runs, because)) in &seeds.unjudged {
         let seed = seeds.first_unjudged_seeds[what];
         cases.entry(what.clone()).or_default().open =
-            Some(format!("inconclusive in {}: {because} (first in seed {seed})", counted(*runs, "run")));
+            Some(format!("inconclusive in {}: {because} (first in seed {seed})", pluralize(*runs, "run")));
     }
     for failure in &seeds.failures {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };

@@ -2,9 +2,9 @@
 
 use super::junit::TestCase;
 use crate::campaign::Status;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::provenance::program;
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 
 /// The size limit of one table, list or code block, in bytes. A report has at most six blocks, and GitHub allows 65,536
 /// characters in a comment.
@@ -44,7 +44,7 @@ impl Markdown {
     pub fn numbers(&mut self, table: &crate::plot::table::Table) {
         let (head, rows) = crate::view::table_files::markdown_lines(table);
         self.block(&head, rows, "");
-        self.paragraph(&[std::slice::from_ref(&table.about), &table.notes].concat().join(" "));
+        self.paragraph(&[std::slice::from_ref(&table.subtitle), &table.notes].concat().join(" "));
     }
 
     /// A table of the cases that did not pass, the violated ones first.
@@ -60,7 +60,7 @@ impl Markdown {
 
     pub fn code(&mut self, text: &str) {
         let fence = fence(text, 3);
-        let lines = text.lines().map(|line| printable(line).into()).collect();
+        let lines = text.lines().map(|line| escape_control_chars(line).into()).collect();
         self.block(&format!("{fence}text\n"), lines, &format!("{fence}\n"));
     }
 
@@ -97,7 +97,7 @@ impl Markdown {
         }
         if shown < lines.len() {
             self.0 +=
-                &format!("… and {}; `--format json` has all numbers.\n\n", counted(lines.len() - shown, "more line"));
+                &format!("… and {}; `--format json` has all numbers.\n\n", pluralize(lines.len() - shown, "more line"));
         }
     }
 }
@@ -127,7 +127,7 @@ pub(in crate::view) fn line(text: &str) -> String {
 
 /// Escapes all markup in a text. `pipe` replaces `|` within code spans, since tables need it escaped.
 pub(in crate::view) fn literal(text: &str, pipe: &str) -> String {
-    let text = printable(text);
+    let text = escape_control_chars(text);
     let (kept, rest) = text.split_at(text.char_indices().nth(TEXT_MAX).map_or(text.len(), |(end, _)| end));
     Vec::from_iter(kept.split_whitespace().map(|word| literal_word(pipe, word))).join(" ")
         + if rest.is_empty() { "" } else { " …" }

@@ -3,7 +3,7 @@
 use super::{Markdown, Suite, TestCase};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
-use crate::measure::wording::{count, counted};
+use crate::measure::wording::{pluralize, with_commas};
 use crate::plot::table::Table;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};
@@ -141,18 +141,20 @@ impl Report<'_> {
             Status::Passed if with_status < cases.len() => {
                 format!(
                     "{} of {} not tested",
-                    count((cases.len() - with_status) as u64),
-                    counted(cases.len(), "expectation")
+                    with_commas((cases.len() - with_status) as u64),
+                    pluralize(cases.len(), "expectation")
                 )
             }
             status if matches!(self.summary, Summary::Sweep(sweep) if sweep.settings.len() > 1) => {
                 format!(
                     "{} of {} {status} (each setting counts)",
-                    count(with_status as u64),
-                    counted(cases.len(), "expectation")
+                    with_commas(with_status as u64),
+                    pluralize(cases.len(), "expectation")
                 )
             }
-            status => format!("{} of {} {status}", count(with_status as u64), counted(cases.len(), "expectation")),
+            status => {
+                format!("{} of {} {status}", with_commas(with_status as u64), pluralize(cases.len(), "expectation"))
+            }
         }
     }
 
@@ -180,11 +182,11 @@ impl Report<'_> {
             Summary::Sweep(sweep) => {
                 let headline = sweep.harms.iter().filter(|harm| harm.total > 0).map(|harm| {
                     let total = harm.kind.counted(harm.total);
-                    let runs = counted(harm.runs, "run");
+                    let runs = pluralize(harm.runs, "run");
                     (
                         harm.kind.in_catalogue(),
                         harm.setting,
-                        format!("{total} in {} of {runs}", count(harm.runs_with as u64)),
+                        format!("{total} in {} of {runs}", with_commas(harm.runs_with as u64)),
                     )
                 });
                 let others = sweep.settings.iter();

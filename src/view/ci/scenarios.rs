@@ -13,10 +13,10 @@ use super::{Markdown, Suite, TestCase, changes, check, junit, markdown_of_error,
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::encoding::{Encoded, record};
-use crate::measure::wording::{counted, list};
+use crate::measure::wording::{pluralize, truncated_list};
 use crate::results::compare::{ChangeVerdict, Changes};
 use crate::results::files::pretty;
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 use crate::view::compare_wording::{answer, in_setting};
 
 /// The bytes of Markdown after which no scenario's own report is added. GitHub takes 65,536 characters in a comment.
@@ -227,7 +227,9 @@ impl ScenarioReport {
             |harm: &&str| suite.cases.iter().any(|case| case.name.starts_with(&TestCase::harm(harm, "").name));
         let harms = Vec::from_iter(CheckHarmKind::ALL.into_iter().map(CheckHarmKind::words).filter(is_seen));
         let verdict = match status {
-            Status::Passed if !harms.is_empty() => format!("{verdict}; seen: {}", list(harms.iter().copied(), 2)),
+            Status::Passed if !harms.is_empty() => {
+                format!("{verdict}; seen: {}", truncated_list(harms.iter().copied(), 2))
+            }
             _ => verdict.into(),
         };
         let junit = Suite { name: file.into(), ..suite };
@@ -283,7 +285,7 @@ impl SuiteReport {
             *counts.entry((Reverse(report.status), report.is_untested, &report.counted_as)).or_insert(0) += 1;
         }
         let parts = counts.iter().map(|((.., counted_as), count)| format!("{count} {counted_as}"));
-        format!("{}: {}.", counted(self.0.len(), "scenario"), Vec::from_iter(parts).join(", "))
+        format!("{}: {}.", pluralize(self.0.len(), "scenario"), Vec::from_iter(parts).join(", "))
     }
 
     pub fn text(&self, has_details: bool) -> String {
@@ -292,18 +294,18 @@ impl SuiteReport {
         let mut text = format!("{} {}\n", mark(self.status()), self.verdict());
         for report in &self.0 {
             let place = report.directory.as_ref().map_or(String::new(), |path| format!(" → {path}"));
-            text += &printable(&format!(
+            text += &escape_control_chars(&format!(
                 "  {} {:width$}  {}{place}",
                 report.marked(mark),
                 report.junit.name,
                 report.verdict
             ));
             text.push('\n');
-            text.extend(report.left_out.iter().map(|sentence| format!("      ! {}\n", printable(sentence))));
-            text.extend(report.advice.iter().map(|line| format!("      {}\n", printable(line))));
+            text.extend(report.left_out.iter().map(|sentence| format!("      ! {}\n", escape_control_chars(sentence))));
+            text.extend(report.advice.iter().map(|line| format!("      {}\n", escape_control_chars(line))));
         }
         for report in self.0.iter().filter(|report| has_details && !report.details.is_empty()) {
-            text += &format!("\n{}:\n{}", printable(&report.junit.name), report.details);
+            text += &format!("\n{}:\n{}", escape_control_chars(&report.junit.name), report.details);
         }
         text
     }

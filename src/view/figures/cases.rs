@@ -1,7 +1,7 @@
 //! The figure of a sweep's cases over time, with a strip for each drill.
 
-use crate::measure::wording::list;
-use crate::plot::strips::{Group, Slice, Strip, Strips};
+use crate::measure::wording::truncated_list;
+use crate::plot::strips::{Strip, StripChart, StripGroup, TimeSlice};
 use crate::results::reader::SweepFiles;
 use crate::results::region_timelines::{Phase, WorstBucket, worst_buckets};
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
@@ -12,7 +12,7 @@ const MOST_STRIPS: usize = 30;
 
 /// Draws the cases of the setting that the answer recommends, or else of the first setting. Among cases with the same
 /// name, the worst is drawn.
-pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
+pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart> {
     let values = &sweep.values;
     let best = values.answer.iter().flat_map(|answer| &answer.best).filter_map(|best| values.settings.get(*best));
     let first = best.chain(&values.settings).find(|setting| request.chooses(setting))?;
@@ -33,7 +33,7 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
         };
         let Some(buckets) = worst_buckets.remove(&setting.setting) else { continue };
         let strip = Strip { label, setting: setting.setting as u64, slices: buckets.iter().map(slice).collect() };
-        let shows_anything = strip.slices.iter().any(|slice| slice.shares != [0.0; 2] || slice.latency.is_some());
+        let shows_anything = strip.slices.iter().any(|slice| slice.fractions != [0.0; 2] || slice.latency.is_some());
         if shows_anything {
             strips.push(strip);
         } else {
@@ -56,7 +56,7 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
     if strips.iter().any(|strip| strip.slices.iter().all(|slice| slice.latency.is_none())) {
         notes.push("Strips without P99 have too few reads, or simulate a sample, which misses brief failures.".into());
     }
-    let empty = list(empty.iter().map(|strip| strip.label.as_str()), 8);
+    let empty = truncated_list(empty.iter().map(|strip| strip.label.as_str()), 8);
     if !empty.is_empty() {
         notes.push(format!("No failures, stale reads or P99 to draw: {empty}."));
     }
@@ -64,10 +64,10 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
         notes.push(format!("Not drawn: {more} more."));
     }
     let choice = if choice.is_empty() { choice } else { format!(", {choice}") };
-    Some(Strips {
+    Some(StripChart {
         name: "drills".into(),
         title: format!("What clients get in each {}", values.axes.iter().find(|axis| axis.cases)?.name),
-        about: format!(
+        subtitle: format!(
             "{}{choice}, seed {}. The worst region at each moment.",
             super::common::scenario_label(&values.scenario, values.setup.as_ref()),
             values.seeds.first()?
@@ -86,18 +86,18 @@ fn labels(sweep: &SummaryOfSweep, setting: &SettingOfSweep, of_cases: bool) -> S
     labels.collect::<Vec<_>>().join(" ")
 }
 
-fn slice(bucket: &WorstBucket) -> Slice {
-    Slice {
+fn slice(bucket: &WorstBucket) -> TimeSlice {
+    TimeSlice {
         from: bucket.from_ms / 1e3,
         to: bucket.to_ms / 1e3,
         shade: bucket.phase.map(|phase| usize::from(phase == Phase::Recovery)),
-        shares: [bucket.failed, bucket.stale],
+        fractions: [bucket.failed, bucket.stale],
         latency: bucket.read_p99_ms,
     }
 }
 
 /// Splits the strips into a group measured in seconds and a group measured in hours.
-fn groups(strips: Vec<Strip>) -> Vec<Group> {
+fn groups(strips: Vec<Strip>) -> Vec<StripGroup> {
     let (short, mut long): (Vec<_>, Vec<_>) =
         strips.into_iter().partition(|strip| strip.slices.iter().all(|slice| slice.to <= SHORT));
     for slice in long.iter_mut().flat_map(|strip| &mut strip.slices) {
@@ -105,5 +105,5 @@ fn groups(strips: Vec<Strip>) -> Vec<Group> {
     }
     let groups =
         [("Virtual time (s)", short), ("Virtual time (h)", long)].into_iter().filter(|(_, strips)| !strips.is_empty());
-    groups.map(|(label, strips)| Group { x_label: label.into(), strips }).collect()
+    groups.map(|(label, strips)| StripGroup { x_label: label.into(), strips }).collect()
 }

@@ -6,7 +6,7 @@ use super::settings::{Setting, Settings};
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
 pub(crate) use crate::results::numbers::Estimate;
 use crate::results::numbers::{Cell, Gap};
@@ -99,7 +99,7 @@ pub fn tail_latency(settings: &Settings, op: &str, window: &str) -> Option<Strin
 /// A note that names the settings which cannot be plotted because their percentile falls among failed operations.
 pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) -> Option<String> {
     let failing = settings.list.iter().filter_map(|setting| {
-        Some(format!("{} ({})", settings.label(setting), share(setting.column(column, window).failures()?)))
+        Some(format!("{} ({})", settings.label(setting), precise_percent(setting.column(column, window).failures()?)))
     });
     let failing: Vec<String> = failing.collect();
     if failing.is_empty() {

@@ -12,7 +12,7 @@ use crate::view::cell::{NO_DATA, ZERO_LABELS, remarks, shelf};
 
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{beside, count, counted, duration, limit, quantity};
+use crate::measure::wording::{distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit};
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
 use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, Window};
 use crate::results::settings_table::{Average, Column as StoredColumn};
@@ -198,7 +198,7 @@ fn failure_criteria(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
             title: Concern::Harm(KIND).title(),
             details: vec![window_words("during")],
             bounds: Vec::new(),
-            most: full_bar(&cells, None, Unit::Fraction),
+            bar_max: full_bar(&cells, None, Unit::Fraction),
         };
         criteria.push(Criterion { column, cells, source: Source::Pooled, is_latency: false, complaint: String::new() });
     }
@@ -285,13 +285,13 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
     };
     let mut details = [vec![explanation.into()], narrow_words(&query.narrow), vec![statistic.into()]].concat();
     details.retain(|line| !line.is_empty());
-    let column = Column { title: capital(title), details, bounds: Vec::new(), most };
+    let column = Column { title: capital(title), details, bounds: Vec::new(), bar_max: most };
     Some(Criterion { column, cells, source: Source::Named, is_latency: false, complaint: String::new() })
 }
 
 /// The bar of any metric, whose times may range from milliseconds to hours.
 pub(super) fn metric_bar(cell: &Cell, unit: Unit) -> Bar {
-    let number = |value: f64| if unit == Unit::Ms { duration(value) } else { quantity(value, unit) };
+    let number = |value: f64| if unit == Unit::Ms { duration_ms(value) } else { with_unit(value, unit) };
     Bar { note: remarks(cell, &number).join("; "), ..bar(cell, &number) }
 }
 
@@ -320,10 +320,12 @@ fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, concern:
     let window = settings.latency_window();
     let percentile = tail(settings, op, window, false)?;
     let metric = percentile.column();
-    let cells =
-        Vec::from_iter(drawn.iter().map(|setting| bar(&setting.column(&metric, window), &|ms| quantity(ms, Unit::Ms))));
+    let cells = Vec::from_iter(
+        drawn.iter().map(|setting| bar(&setting.column(&metric, window), &|ms| with_unit(ms, Unit::Ms))),
+    );
     let details = vec![format!("{} {}", percentile.label(""), window_words(window))];
-    let column = Column { title: concern.title(), details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Ms) };
+    let column =
+        Column { title: concern.title(), details, bounds: Vec::new(), bar_max: full_bar(&cells, None, Unit::Ms) };
     let source = if percentile.is_median_of_runs { Source::Medians } else { Source::Pooled };
     Some(Criterion { column, cells, source, is_latency: true, complaint: String::new() })
 }
@@ -344,11 +346,11 @@ fn stored_column_criterion(
         (Concern::Harm(kind), _) if kind.key() == stored.of => (place.into(), Unit::Fraction),
         _ => return None,
     };
-    let number = |value: f64| if unit == Unit::Fraction { share_text(value) } else { quantity(value, unit) };
+    let number = |value: f64| if unit == Unit::Fraction { share_text(value) } else { with_unit(value, unit) };
     let cells =
         Vec::from_iter(drawn.iter().map(|setting| bar(&settings.files.values.cell(stored, setting.number), &number)));
     let most = full_bar(&cells, None, unit);
-    let column = Column { title: concern.title(), details: vec![detail], bounds: Vec::new(), most };
+    let column = Column { title: concern.title(), details: vec![detail], bounds: Vec::new(), bar_max: most };
     Some(Criterion { column, cells, source: Source::Pooled, is_latency: unit == Unit::Ms, complaint: String::new() })
 }
 
@@ -361,14 +363,19 @@ fn harm_criterion(drawn: &[&Setting], kind: HarmKind, window: &str) -> Option<Cr
     let cells: Vec<Bar> = drawn.iter().map(|setting| harm_bar(kind, setting).unwrap_or_else(empty_cell)).collect();
     let title = Concern::Harm(kind).title();
     let details = vec![window_words(window)];
-    let column = Column { title, details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Fraction) };
+    let column = Column { title, details, bounds: Vec::new(), bar_max: full_bar(&cells, None, Unit::Fraction) };
     Some(Criterion { column, cells, source: Source::Harm(kind), is_latency: false, complaint: String::new() })
 }
 
 fn harm_bar(kind: HarmKind, setting: &Setting) -> Option<Bar> {
     let harm = setting.harm(kind)?;
     let is_rare = (1..harm.runs).contains(&harm.runs_with);
-    let note = format!("{} in {} of {}", count(harm.total), count(harm.runs_with as u64), counted(harm.runs, "run"));
+    let note = format!(
+        "{} in {} of {}",
+        with_commas(harm.total),
+        with_commas(harm.runs_with as u64),
+        pluralize(harm.runs, "run")
+    );
     let note = if is_rare { note } else { String::new() };
     Some(Bar { note, ..bar(&setting.stored.harm_cell(harm), &share_text) })
 }
@@ -390,7 +397,7 @@ impl Display {
 
     fn cell(self, setting: &Setting, fit: &BoundFit, bound: &Bound) -> Bar {
         let seeds = setting.fit.as_ref().map_or(0, |fit| fit.seeds);
-        let runs = format!("in {} of {}", count(fit.violated_runs as u64), counted(seeds, "run"));
+        let runs = format!("in {} of {}", with_commas(fit.violated_runs as u64), pluralize(seeds, "run"));
         let is_beyond = |(value, limit): (f64, f64)| value != limit && (value > limit) == bound.is_upper;
         let has_failed = setting.fit.as_ref().is_some_and(|fit| fit.fit == Fit::Fails);
         let verdict = match fit.fit {
@@ -417,7 +424,7 @@ impl Display {
             None if fit.violated_runs > 0 => runs.clone(),
             None => "none".into(),
             Some(limit) if self.unit == Unit::Fraction && (value - limit).abs() > 0.1 * limit => share_text(value),
-            Some(limit) => beside(value, limit, self.unit),
+            Some(limit) => distinct_from_limit(value, limit, self.unit),
         };
         let is_on_average = fit.fit == Fit::Meets && fit.violated_runs > 0 && !has_failed;
         Bar {
@@ -479,12 +486,13 @@ fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, concern: Option
     };
 
     let sign = bound.sign(display.is_inverted).unwrap_or_default();
-    let said = display.limit.map(|value| format!("bound {sign}\u{a0}{}", limit(value, unit).replace(' ', "\u{a0}")));
+    let said =
+        display.limit.map(|value| format!("bound {sign}\u{a0}{}", exact_with_unit(value, unit).replace(' ', "\u{a0}")));
     let column = Column {
         title: if concern.is_none() && title.contains('.') { title } else { capital(&title) },
         details: std::iter::once(detail).chain(said).collect(),
         bounds: display.limit.into_iter().collect(),
-        most: if bound.limit.is_some() { full_bar(&cells, display.limit, unit) } else { Some(1.0) },
+        bar_max: if bound.limit.is_some() { full_bar(&cells, display.limit, unit) } else { Some(1.0) },
     };
     let complaint = concern.map_or_else(|| format!("violates {name}"), |concern| concern.complaint().into());
     Some(Criterion { column, cells, source: Source::Bound(at), is_latency: unit == Unit::Ms, complaint })

@@ -11,7 +11,7 @@ use crate::campaign::advice::answer::Bound;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::kernel::sort;
 use crate::measure::metrics::{Metric, MetricOp, Unit};
-use crate::measure::wording::{limit, share};
+use crate::measure::wording::{exact_with_unit, precise_percent};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
 use crate::results::numbers::Statistic;
 use crate::results::tables::POOLED;
@@ -186,7 +186,11 @@ fn latencies(settings: &Settings, lines: &Lines<'_>) -> Latencies {
 /// operations.
 fn failing_bound_note(settings: &Settings, at: usize, bound: &Bound) -> Option<String> {
     let failing = |setting: &Setting| {
-        Some(format!("{} ({})", settings.label(setting), share(setting.fit.as_ref()?.bounds.get(at)?.failed?)))
+        Some(format!(
+            "{} ({})",
+            settings.label(setting),
+            precise_percent(setting.fit.as_ref()?.bounds.get(at)?.failed?)
+        ))
     };
     let failing: Vec<String> = settings.list.iter().filter_map(failing).collect();
     if failing.is_empty() {
@@ -205,7 +209,7 @@ fn bound_panel(lines: &Lines, at: usize, bound: &Bound) -> Option<Panel> {
     let places = || drawn.iter().flat_map(|series| &series.points).map(|point| point.x);
     let ends = [places().reduce(f64::min)?, places().reduce(f64::max)?];
     let line = ends.map(|x| Point { x, y: most, ..Point::default() }).to_vec();
-    drawn.push(series(format!("bound: {}", limit(most, Unit::Ms)), BOUND_COLOR, SeriesStyle::Dashed, line));
+    drawn.push(series(format!("bound: {}", exact_with_unit(most, Unit::Ms)), BOUND_COLOR, SeriesStyle::Dashed, line));
     let window = bound.window.as_deref().map_or(String::new(), |window| format!(", {}", window_words(window)));
     Some(panel(metric_label(&format!("{POOLED}{metric}")) + &window, drawn))
 }

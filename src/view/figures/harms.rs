@@ -5,7 +5,7 @@ use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
-use crate::measure::wording::{count, counted, share, significant};
+use crate::measure::wording::{pluralize, precise_percent, round_significant, with_commas};
 use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
 use crate::results::numbers::{Cell, Zero};
 use crate::view::cell::{limit_of_zeros, text};
@@ -87,17 +87,17 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         1 => format!(
             "worst: {}, with {} in {} of {}",
             settings.label(worst),
-            count(most.total),
-            count(most.runs_with as u64),
-            counted(most.runs, "run")
+            with_commas(most.total),
+            with_commas(most.runs_with as u64),
+            pluralize(most.runs, "run")
         ),
         _ => format!("{tied} are tied for worst, with {}", share_text(most.fraction)),
     };
     let title = format!(
         "{} in {} of {}; {worst}",
         capital(kind.words()),
-        count(harmed as u64),
-        counted(harms.len(), "setting")
+        with_commas(harmed as u64),
+        pluralize(harms.len(), "setting")
     );
 
     let causes = harm_words::loss_causes(|metric| settings.files.values.total(metric));
@@ -106,7 +106,7 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         notes.push(format!("Writes were lost{causes}."));
     }
     if harms.len() > NAMES_MAX {
-        notes.push(format!("Not drawn: {} with a smaller share.", counted(harms.len() - NAMES_MAX, "setting")));
+        notes.push(format!("Not drawn: {} with a smaller share.", pluralize(harms.len() - NAMES_MAX, "setting")));
         harms.truncate(NAMES_MAX);
     }
     sort::by_key(&mut harms, |(setting, _)| setting.number);
@@ -128,12 +128,12 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         let reach = harm.cell(false).interval.map_or(harm.fraction, |(_, high)| high.min(2.0 * most.fraction));
         longest = longest.max(reach);
     }
-    let column = |title: String, most| Column { title, most, ..Column::default() };
+    let column = |title: String, most| Column { title, bar_max: most, ..Column::default() };
     Some(Scorecard {
         name: name.into(),
         title,
-        about: settings.about("Shares are pooled over all runs, with 95 % confidence intervals."),
-        keys: settings.keys(),
+        subtitle: settings.about("Shares are pooled over all runs, with 95 % confidence intervals."),
+        label_headings: settings.keys(),
         columns: vec![
             column(format!("Share of {}", denominator_name(kind)), Some(longest)),
             column("Runs with any".into(), Some(1.0)),
@@ -147,12 +147,12 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
 fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> ScorecardRow {
     let cell = setting.stored.harm_cell(harm);
     let is_open = matches!(cell.zero(), Some(Zero::Unseen { .. }));
-    let bound = if is_open { format!(" (≤ {})", share(harm.high)) } else { String::new() };
-    let runs = format!("{} of {}{bound}", count(harm.runs_with as u64), count(harm.runs as u64));
+    let bound = if is_open { format!(" (≤ {})", precise_percent(harm.high)) } else { String::new() };
+    let runs = format!("{} of {}{bound}", with_commas(harm.runs_with as u64), with_commas(harm.runs as u64));
     let cells = vec![
         bar(&cell, &share_text),
         Bar { value: Some(harm.runs_with as f64 / harm.runs as f64), text: runs, ..Bar::default() },
-        Bar { value: Some(harm.total as f64), text: count(harm.total), ..Bar::default() },
+        Bar { value: Some(harm.total as f64), text: with_commas(harm.total), ..Bar::default() },
     ];
     ScorecardRow {
         labels: settings.parts(setting),
@@ -166,7 +166,7 @@ fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> ScorecardRow {
 pub fn share_text(fraction: f64) -> String {
     match fraction {
         0.0 => "0".into(),
-        ..0.1 => share(significant(fraction, 2)),
-        _ => share(fraction),
+        ..0.1 => precise_percent(round_significant(fraction, 2)),
+        _ => precise_percent(fraction),
     }
 }

@@ -5,7 +5,7 @@ use super::common::{listed, not_drawn_note, series, value_label};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 use crate::results::numbers::FAILED_MIN;
 use crate::results::reader::RunFiles;
@@ -54,7 +54,7 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
         let failed = failure_rate(setting, op);
         has_failures |= failed > 0.0;
         if failed >= FAILED_MIN {
-            failing.push(format!("{} ({})", settings.label(setting), share(failed)));
+            failing.push(format!("{} ({})", settings.label(setting), precise_percent(failed)));
         }
         // Failures rank last. Otherwise a setting whose slow requests fail would look fastest.
         let point = |&[x, slower]: &[f64; 2]| Point { x, y: failed + (1.0 - failed) * slower, ..setting.point() };

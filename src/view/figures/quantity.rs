@@ -27,8 +27,8 @@ impl Plotted {
     fn name(&self) -> (String, &'static str) {
         match &self.source {
             Source::Metric(metric) => metric_name(&format!("{POOLED}{}", metric.column())),
-            Source::Failures(class) if class.single() == Some(MetricOp::Ops) => ("Failed operations".into(), ""),
-            Source::Failures(class) => (format!("Failed {}", plural(class.word())), ""),
+            Source::Failures(class) if class.single_op() == Some(MetricOp::Ops) => ("Failed operations".into(), ""),
+            Source::Failures(class) => (format!("Failed {}", plural(class.as_str())), ""),
             Source::Samples(of) => {
                 (capital(of.p99().label().trim_start_matches("P99 ")), metric_name(&of.p99().column()).1)
             }

@@ -8,10 +8,10 @@ use super::phases::{self, Stage, Stages};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::check::evaluate::median;
-use crate::measure::wording::significant;
+use crate::measure::wording::round_significant;
 use crate::plot::apart;
-use crate::plot::grids::{Cell as GridCell, Grid, Grids, Section, Side};
-use crate::plot::legend::{Key, Sign};
+use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
+use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::numbers::{Cell, Zero};
 use crate::view::numbers::failed_range;
 
@@ -48,7 +48,7 @@ fn stages_figure(settings: &Settings, file: Stages) -> Grids {
         let [reads, writes] = [Parameter::R, Parameter::W].map(|side| stage.percentile(side));
         let names = if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
         let stale = stage_section(stage, HarmKind::StaleReads, Some(stage));
-        sections.push(Section { aside: format!("Margins: {names} (ms)"), ..stale });
+        sections.push(Section { margin_note: format!("Margins: {names} (ms)"), ..stale });
 
         let mut failures = stage.settings.iter().filter_map(|setting| stage.harm(setting, HarmKind::FailedOperations));
         if failures.any(|harm| harm.zero().is_none()) {
@@ -60,7 +60,7 @@ fn stages_figure(settings: &Settings, file: Stages) -> Grids {
     let mut losses = last.iter().filter_map(|setting| setting.harm_cell(HarmKind::LostWrites));
     if losses.any(|harm| harm.zero().is_none()) {
         let grids = grids_by_n(last, None, &|setting| harm_cell(setting, setting.harm_cell(HarmKind::LostWrites)));
-        sections.push(Section { title: "Whole runs: lost writes (%)".into(), aside: String::new(), grids });
+        sections.push(Section { title: "Whole runs: lost writes (%)".into(), margin_note: String::new(), grids });
     }
 
     let mut notes = file.notes;
@@ -68,11 +68,11 @@ fn stages_figure(settings: &Settings, file: Stages) -> Grids {
     notes.extend(zero_note(&file.settings, &[HarmKind::StaleReads]));
     Grids {
         name: file.name,
-        darkest: 0.0,
-        lightest: 0.0,
-        has_shares: true,
+        scale_max: 0.0,
+        scale_min: 0.0,
+        is_percent: true,
         title: format!("Stale reads by R and W, without and with the fault{}", file.with),
-        about: settings.about("Darker is worse."),
+        subtitle: settings.about("Darker is worse."),
         legend: legend(&file.settings, &sections),
         sections,
         notes,
@@ -82,7 +82,7 @@ fn stages_figure(settings: &Settings, file: Stages) -> Grids {
 fn stage_section(stage: &Stage, kind: HarmKind, margins: Option<&dyn Measures>) -> Section {
     Section {
         title: format!("{}: {} (%)", stage.title, kind.words()),
-        aside: String::new(),
+        margin_note: String::new(),
         grids: grids_by_n(&stage.settings, margins, &|setting| harm_cell(setting, stage.harm(setting, kind))),
     }
 }
@@ -103,7 +103,7 @@ fn with_shared_shades(mut figures: Vec<Grids>) -> Vec<Grids> {
         .flat_map(|grid| &grid.cells);
     let darkest = cells.flatten().flatten().filter_map(|cell| cell.value).fold(0.0, f64::max);
     for figure in &mut figures {
-        figure.darkest = darkest;
+        figure.scale_max = darkest;
     }
     figures
 }
@@ -126,10 +126,10 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
         if kind == HarmKind::FailedOperations && failures.iter().any(|worst| worst.share > 0.0) {
             let run = if failures.iter().all(|worst| worst.is_pooled) { "" } else { ", median run" };
             let title = format!("{harm} {}{run} (%)", fault_words(all));
-            sections.push(Section { title, aside, grids: grids_by_n(all, margins, &failures_cell) });
+            sections.push(Section { title, margin_note: aside, grids: grids_by_n(all, margins, &failures_cell) });
         } else {
             let grids = grids_by_n(all, margins, &|setting| harm_cell(setting, setting.harm_cell(kind)));
-            sections.push(Section { title: format!("{harm} (%)"), aside, grids });
+            sections.push(Section { title: format!("{harm} (%)"), margin_note: aside, grids });
         }
     }
 
@@ -137,11 +137,11 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
     let with = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
     Some(Grids {
         name: String::new(),
-        darkest: 0.0,
-        lightest: 0.0,
-        has_shares: true,
+        scale_max: 0.0,
+        scale_min: 0.0,
+        is_percent: true,
         title: format!("{} by R and W{with}", capital(kinds.first()?.words())),
-        about: settings.about("Darker is worse."),
+        subtitle: settings.about("Darker is worse."),
         legend: legend(all, &sections),
         sections,
         notes,
@@ -159,8 +159,8 @@ fn grid(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Se
     Grid { title: settings[0].stored.n_label(), cells, rows, columns }
 }
 
-fn side(settings: &[&Setting], parameter: Parameter, operation: &str, margins: Option<&dyn Measures>) -> Side {
-    let mut side = Side {
+fn side(settings: &[&Setting], parameter: Parameter, operation: &str, margins: Option<&dyn Measures>) -> GridAxis {
+    let mut side = GridAxis {
         key: parameter.letter().into(),
         labels: parameter.values(settings),
         margin_title: operation.into(),
@@ -194,7 +194,7 @@ fn margin(tails: &[Cell]) -> String {
 
 /// Formats a value with two significant digits: `0.40`, `6.0`, `170`.
 fn two_digits(value: f64) -> String {
-    let rounded = significant(value, 2);
+    let rounded = round_significant(value, 2);
     let scaled = std::iter::successors(Some(rounded), |value| Some(value * 10.0));
     apart(&format!("{rounded:.*}", scaled.take_while(|value| *value > 0.0 && *value < 9.95).count()))
 }
@@ -212,7 +212,7 @@ fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> GridCell {
         interval: interval.flatten(),
         text,
         detail: String::new(),
-        is_beyond: setting.overlaps(),
+        is_past_boundary: setting.overlaps(),
         setting: setting.number as u64,
     }
 }
@@ -233,14 +233,14 @@ fn failures_cell(setting: &Setting) -> GridCell {
     )
 }
 
-fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<Key> {
+fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<LegendEntry> {
     let grids = sections.iter().flat_map(|section| &section.grids);
     let cells = Vec::from_iter(grids.flat_map(|grid| &grid.cells).flatten().flatten());
     let rule = if has_named_levels(settings) { "reads and writes always overlap" } else { "R+W>N" };
-    let overlap = match cells.iter().filter(|cell| cell.is_beyond).count() {
-        0 => Sign::None.means("in every cell, a read may miss a write's replicas"),
-        beyond if beyond == cells.len() => Sign::None.means(format!("{rule} in every cell")),
-        _ => Sign::Border.means(format!("beyond it, {rule}")),
+    let overlap = match cells.iter().filter(|cell| cell.is_past_boundary).count() {
+        0 => LegendSymbol::None.with_label("in every cell, a read may miss a write's replicas"),
+        beyond if beyond == cells.len() => LegendSymbol::None.with_label(format!("{rule} in every cell")),
+        _ => LegendSymbol::Border.with_label(format!("beyond it, {rule}")),
     };
 
     let mut keys = vec![overlap];
@@ -250,13 +250,13 @@ fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<Key> {
         (MEDIAN_ZERO, "some failed, but at other times or in few runs"),
     ] {
         if cells.iter().any(|cell| cell.text == text) {
-            keys.push(Sign::None.means(format!("{text}: {meaning}")));
+            keys.push(LegendSymbol::None.with_label(format!("{text}: {meaning}")));
         }
     }
     let overlapping = settings.iter().filter(|setting| setting.overlaps());
     let reasons = distinct(overlapping.filter_map(|setting| setting.guarantee(HarmKind::StaleReads)?.err())).join("; ");
     if !reasons.is_empty() {
-        keys.push(Sign::None.means(format!("Overlap is no guarantee here: {reasons}.")));
+        keys.push(LegendSymbol::None.with_label(format!("Overlap is no guarantee here: {reasons}.")));
     }
     keys
 }

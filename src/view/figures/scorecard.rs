@@ -7,7 +7,7 @@ use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::harms::HarmKind;
 use crate::kernel::sort;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::plot::scorecard::{Scorecard, ScorecardRow, Verdict};
 
 /// The largest number of rows that can be read at a glance.
@@ -29,8 +29,8 @@ pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
     Some(Scorecard {
         name: "scorecard".into(),
         title,
-        about: about.trim().into(),
-        keys: settings.keys(),
+        subtitle: about.trim().into(),
+        label_headings: settings.keys(),
         rows: drawn.iter().enumerate().map(|(at, setting)| row(settings, setting, &criteria, at)).collect(),
         notes: notes(settings, &drawn, &criteria),
         columns: criteria.into_iter().map(|criterion| criterion.column).collect(),
@@ -116,7 +116,7 @@ fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec
     if settings.list.len() > drawn.len() {
         notes.push(format!(
             "Not drawn: {}; summary.csv has all.",
-            counted(settings.list.len() - drawn.len(), "more setting")
+            pluralize(settings.list.len() - drawn.len(), "more setting")
         ));
     }
     notes

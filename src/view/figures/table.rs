@@ -2,9 +2,9 @@
 
 use super::settings::{guarantee, overlaps};
 use crate::campaign::harms::HarmKind;
-use crate::measure::wording::significant;
+use crate::measure::wording::round_significant;
 use crate::plot::Drawing;
-use crate::plot::data::{Coordinate, Datum};
+use crate::plot::data::{Coordinate, DataRecord};
 use crate::results::summary::SettingOfSweep;
 
 const BEFORE_AXES: [&str; 3] = ["panel", "series", "setting"];
@@ -23,7 +23,7 @@ pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> 
         header.push(name);
     }
     header.extend(AFTER_AXES.map(String::from));
-    let row = |datum: Datum| {
+    let row = |datum: DataRecord| {
         let setting = datum.setting.and_then(|number| settings.get(number as usize));
         let mut row = vec![datum.panel, datum.series, datum.setting.map_or(String::new(), |number| number.to_string())];
         row.extend(
@@ -43,7 +43,7 @@ pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> 
 
 fn cells(coordinate: &Coordinate) -> [String; 3] {
     // Rounding removes the floating-point error of shares that were subtracted from 1.
-    let number = |value: Option<f64>| value.map_or(String::new(), |value| significant(value, 10).to_string());
+    let number = |value: Option<f64>| value.map_or(String::new(), |value| round_significant(value, 10).to_string());
     let (low, high) = coordinate.interval.unzip();
     [coordinate.name.clone().unwrap_or_else(|| number(coordinate.value)), number(low), number(high)]
 }

@@ -4,8 +4,8 @@ use super::common::{NAMES_MAX, capital, file_name, plural, run_subtitle};
 use super::request::Request;
 use super::settings::Settings;
 use crate::kernel::sort;
-use crate::measure::wording::{brief, count, share};
-use crate::plot::stacks::{Layer, StackPanel, StackRow, StackedBar, Stacks};
+use crate::measure::wording::{compact_number, precise_percent, with_commas};
+use crate::plot::stacks::{Layer, StackPanel, StackRow, StackedBar, StackedBarChart};
 use crate::plot::{Drawing, Style};
 use crate::results::reader::Results;
 use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
@@ -26,26 +26,26 @@ pub(crate) fn figure(
     request: &Request,
     window: &str,
 ) -> Result<Drawing, InputError> {
-    let mut figure = Stacks {
+    let mut figure = StackedBarChart {
         name: if window == "all" { NAME.into() } else { format!("{NAME}-in-{}", file_name(window)) },
         title: format!("Where the slowest requests spend their time{}", window_suffix(window)),
         x_label: "Mean latency (ms)".into(),
         notes: gap_notes(tail, window),
-        ..Stacks::default()
+        ..StackedBarChart::default()
     };
     match results {
         Results::Run(run) => {
-            figure.about = run_subtitle(run, METHOD);
+            figure.subtitle = run_subtitle(run, METHOD);
             add_band_bars(&mut figure, &by_operation(tail, window, |_| true).concat());
         }
         Results::Sweep(sweep) => {
             let settings = Settings::new(sweep, request);
             let operations = by_operation(tail, window, |setting| settings.numbered(setting).is_some());
             if settings.list.len() == 1 {
-                figure.about = settings.about(METHOD);
+                figure.subtitle = settings.about(METHOD);
                 add_band_bars(&mut figure, &operations.concat());
             } else {
-                figure.about = settings.subtitle_with_keys(METHOD);
+                figure.subtitle = settings.subtitle_with_keys(METHOD);
                 add_setting_bars(&mut figure, &settings, &operations);
             }
         }
@@ -59,7 +59,7 @@ pub(crate) fn figure(
     Ok(Drawing::Stacks(figure))
 }
 
-fn add_band_bars(figure: &mut Stacks, breakdowns: &[&LatencyBreakdown]) {
+fn add_band_bars(figure: &mut StackedBarChart, breakdowns: &[&LatencyBreakdown]) {
     let Some(most_bands) = breakdowns.iter().map(|breakdown| &breakdown.bands).max_by_key(|bands| bands.len()) else {
         return;
     };
@@ -75,7 +75,7 @@ fn add_band_bars(figure: &mut Stacks, breakdowns: &[&LatencyBreakdown]) {
     }
 }
 
-fn add_setting_bars(figure: &mut Stacks, settings: &Settings<'_>, operations: &[Vec<&LatencyBreakdown>]) {
+fn add_setting_bars(figure: &mut StackedBarChart, settings: &Settings<'_>, operations: &[Vec<&LatencyBreakdown>]) {
     let drawn = &settings.list[..settings.list.len().min(NAMES_MAX)];
     if drawn.len() < settings.list.len() {
         figure.notes.push(format!("Only the first {NAMES_MAX} settings are drawn; --where selects others."));
@@ -86,7 +86,7 @@ fn add_setting_bars(figure: &mut Stacks, settings: &Settings<'_>, operations: &[
     let bands = Vec::from_iter(operations.iter().flat_map(|breakdowns| compared_bands(breakdowns)));
     let components = add_layers(figure, bands.iter().copied());
     if let Some(fewest) = bands.iter().map(|band| band.operations).min() {
-        figure.notes.push(format!("Requests in each bar: {} or more.", count(fewest)));
+        figure.notes.push(format!("Requests in each bar: {} or more.", with_commas(fewest)));
     }
 
     for breakdowns in operations {
@@ -111,11 +111,11 @@ fn compared_bands<'a>(breakdowns: &[&'a LatencyBreakdown]) -> Vec<&'a LatencyBan
 }
 
 /// Adds a layer for each component of the bands, and returns the components in the same order.
-fn add_layers<'a>(figure: &mut Stacks, bands: impl Iterator<Item = &'a LatencyBand>) -> Vec<LatencyComponent> {
+fn add_layers<'a>(figure: &mut StackedBarChart, bands: impl Iterator<Item = &'a LatencyBand>) -> Vec<LatencyComponent> {
     let mut components = ranked_components(bands);
     sort::ascending(&mut components);
     for &component in &components {
-        figure.layers.push(Layer { name: component.name().into(), style: style(component).number() });
+        figure.layers.push(Layer { name: component.name().into(), style: style(component).index() });
     }
     components
 }
@@ -124,12 +124,12 @@ fn bar(breakdown: &LatencyBreakdown, band_index: usize, components: &[LatencyCom
     let mut bar = StackedBar::default();
     if let Some(band) = breakdown.bands.get(band_index) {
         bar.values = components.iter().map(|&component| band.component_ms(component)).collect();
-        bar.label = brief(band.mean_ms);
+        bar.label = compact_number(band.mean_ms);
     } else if breakdown.succeeded > breakdown.failed {
         bar.label = "too few".into();
     }
     if failing_percentile(breakdown).is_some() {
-        bar.warning = format!("{} failed", share(breakdown.failure_rate()));
+        bar.warning = format!("{} failed", precise_percent(breakdown.failure_rate()));
     }
     bar
 }
@@ -153,7 +153,7 @@ fn style(component: LatencyComponent) -> Style {
         LatencyComponent::Pause => (black, true),
         _ => (black, false),
     };
-    let mut style = Style::numbered(color);
+    let mut style = Style::from_index(color);
     style.0[1] = usize::from(is_hatched);
     style
 }

@@ -10,9 +10,9 @@ use super::styles::Styles;
 use crate::campaign::harms::HarmKind::StaleReads;
 use crate::check::evaluate::median;
 use crate::kernel::sort;
-use crate::plot::facets::{Dot, Facet, Facets, Guide, Line, Naming, PanelRow, Stroke};
+use crate::plot::facets::{Dot, Facet, Facets, Guide, LabelPlacement, Line, LineKind, PanelRow};
 use crate::plot::figure::{Form, Point, Scale};
-use crate::plot::legend::Sign;
+use crate::plot::legend::LegendSymbol;
 use crate::view::cell::{ZERO_LABELS, shelf};
 use crate::view::numbers::failed_range;
 
@@ -127,7 +127,11 @@ fn figure(
     let y = Settings::in_window_of(&all, "Stale reads", settings.harm_window());
     let mut figure = frame(settings, &all, rows, sides.iter().map(x).collect(), y)?;
     if figure.panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
-        figure.legend.push(Sign::None.means(format!("† over {}% fail {}", MANY_FAILURES * 100.0, fault_words(&all))));
+        figure.legend.push(LegendSymbol::None.with_label(format!(
+            "† over {}% fail {}",
+            MANY_FAILURES * 100.0,
+            fault_words(&all)
+        )));
     }
     let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
     let with =
@@ -158,7 +162,7 @@ fn frame(
 
     let mut x_axes = Vec::new();
     for (number, mut label) in x_labels.into_iter().enumerate() {
-        let dots = panels.clone().filter(|panel| panel.x == number).flat_map(Facet::dots);
+        let dots = panels.clone().filter(|panel| panel.x_axis_index == number).flat_map(Facet::dots);
         let latencies = Vec::from_iter(dots.map(|dot| dot.point.x));
         if latencies.contains(&f64::INFINITY) {
             label += ", or share that fails";
@@ -176,13 +180,13 @@ fn frame(
     Some(Facets {
         name: String::new(),
         title: String::new(),
-        about: settings.about(bars),
+        subtitle: settings.about(bars),
         x: x_axes,
         y: axis(y_label, if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear }, Form::Percent),
         rows,
-        shelves: ZERO_LABELS.map(String::from).into(),
-        naming: Naming::Start,
-        legend: vec![Sign::Hollow.means(apart), Sign::Filled.means(overlap)],
+        zero_bands: ZERO_LABELS.map(String::from).into(),
+        label_placement: LabelPlacement::Start,
+        legend: vec![LegendSymbol::Hollow.with_label(apart), LegendSymbol::Filled.with_label(overlap)],
         notes,
     })
 }
@@ -201,7 +205,7 @@ impl PanelBuilder<'_> {
     fn panels<'a>(&self, settings: &[&'a Setting<'a>], sides: &[Parameter], title: &str) -> Vec<Facet> {
         let panel = |(x, &raised): (usize, &Parameter)| Facet {
             title: format!("{title}: raising {}", raised.letter()),
-            x,
+            x_axis_index: x,
             ..self.panel(settings, raised)
         };
         sides.iter().enumerate().map(panel).filter(|panel| !panel.guides.is_empty()).collect()
@@ -221,7 +225,7 @@ impl PanelBuilder<'_> {
                 lines.push(Line {
                     name: fixed.label(value),
                     style: self.styles.of(&[(fixed.letter(), value)]),
-                    stroke: Stroke::Joined,
+                    kind: LineKind::ConnectedMarkers,
                     dots,
                 });
             }
@@ -249,11 +253,11 @@ impl PanelBuilder<'_> {
                 value.clone()
             };
             if !times.is_empty() {
-                steps.push((Guide { x: median(&times), label, foot: String::new() }, members));
+                steps.push((Guide { x: median(&times), label, tick_label: String::new() }, members));
             }
             let foot = foot(&Vec::from_iter(failing.iter().filter_map(|setting| tail(setting)?.failures())));
             if let Some(foot) = foot {
-                beyond.push((Guide { x: f64::INFINITY, label: value, foot }, failing));
+                beyond.push((Guide { x: f64::INFINITY, label: value, tick_label: foot }, failing));
             }
         }
         if has_named_levels(settings) {
@@ -272,7 +276,7 @@ impl PanelBuilder<'_> {
         Some(Dot {
             point: Point { x, y, x_interval, y_interval, label, ..setting.point() },
             is_hollow: !setting.overlaps(),
-            shelf: stale.zero().map(shelf),
+            zero_band: stale.zero().map(shelf),
             guide: None,
         })
     }

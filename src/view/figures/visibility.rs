@@ -11,9 +11,9 @@ use crate::campaign::harms::HarmKind::StaleReads;
 use crate::kernel::math::ln;
 use crate::measure::share::percent;
 use crate::plot::Drawing;
-use crate::plot::facets::{self, Dot, Facet, Facets, Line, Naming, Stroke};
+use crate::plot::facets::{self, Dot, Facet, Facets, LabelPlacement, Line, LineKind};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
-use crate::plot::legend::{Key, Sign};
+use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::results::reader::{Row, RunFiles};
 use crate::view::cell::{GUARANTEED, UNSEEN, ZERO_LABELS, shelf};
 
@@ -120,7 +120,7 @@ fn stale_reads(row: &Row<'_>) -> Option<f64> {
 fn dot(setting: &Setting, fresh: &Point) -> Dot {
     let shelf = if fresh.y >= 1.0 { Some(UNSEEN) } else { None };
     let y_interval = if shelf.is_none() { fresh.y_interval.map(|(low, high)| (1.0 - high, 1.0 - low)) } else { None };
-    Dot { shelf, ..Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() }.into() }
+    Dot { zero_band: shelf, ..Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() }.into() }
 }
 
 /// Extends the lines that end high until they have dropped, even where few reads are stale.
@@ -147,7 +147,8 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
         lines_by_setting = curves(settings, 1.0);
     }
     extend_high_curves(settings, &mut lines_by_setting);
-    let mut rows = rows(settings, &lines_by_setting, if is_sparse { Stroke::Joined } else { Stroke::Band });
+    let mut rows =
+        rows(settings, &lines_by_setting, if is_sparse { LineKind::ConnectedMarkers } else { LineKind::Band });
     let more = rows.split_off(rows.len().min(MOST_ROWS));
     let most = lines(&rows).filter_map(time_of_fall).reduce(f64::max)?;
 
@@ -165,7 +166,7 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     let has_bands = !is_sparse && lines(&rows).flat_map(|line| &line.dots).any(|dot| dot.point.y_interval.is_some());
     let mut legend = missing_line_keys(settings, &lines_by_setting);
     if has_bands {
-        legend.insert(0, Sign::Band.means("simulated, 95% CI"));
+        legend.insert(0, LegendSymbol::Band.with_label("simulated, 95% CI"));
     }
 
     let band = band(settings.files.staleness.rows(), if is_sparse { "Bars" } else { "Band" });
@@ -174,15 +175,15 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     Some(Facets {
         name: NAME.into(),
         title: TITLE.into(),
-        about: settings.about(&format!("Reads pooled over all seeds. {band}")),
+        subtitle: settings.about(&format!("Reads pooled over all seeds. {band}")),
         x: vec![Axis { least: Some(0.0), most: (most > 0.0 && !is_sparse).then_some(most), ..time }],
         y: Axis {
             most: (highest > 0.1).then_some(1.0),
             ..axis(settings.in_window("Stale reads", "all"), Scale::Log, Form::Percent)
         },
         rows,
-        shelves: ZERO_LABELS.map(String::from).into(),
-        naming: Naming::Along,
+        zero_bands: ZERO_LABELS.map(String::from).into(),
+        label_placement: LabelPlacement::AlongLine,
         legend,
         notes,
     })
@@ -207,7 +208,7 @@ fn lines(rows: &[facets::PanelRow]) -> impl Iterator<Item = &Line> {
 }
 
 /// A row for each N, a panel for each W and a line for each R. Without such axes, a panel has the next few settings.
-fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<facets::PanelRow> {
+fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: LineKind) -> Vec<facets::PanelRow> {
     let has_curve = |setting: &&Setting| curves.get(&setting.number).is_some_and(|dots| !dots.is_empty());
     let drawn = Vec::from_iter(settings.list.iter().filter(has_curve));
     let groups = levels::groups(settings);
@@ -225,7 +226,12 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<
                 let lines = reads.iter().filter_map(|r| {
                     let setting = with_w.iter().find(|setting| Parameter::R.value_in(setting) == r)?;
                     let style = settings.styles.of(&[(Parameter::R.letter(), r)]);
-                    Some(Line { name: Parameter::R.label(r), style, stroke, dots: curves[&setting.number].clone() })
+                    Some(Line {
+                        name: Parameter::R.label(r),
+                        style,
+                        kind: stroke,
+                        dots: curves[&setting.number].clone(),
+                    })
                 });
                 panels.push(Facet { title: Parameter::W.label(&w), lines: lines.collect(), ..Facet::default() });
             }
@@ -238,18 +244,18 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<
 }
 
 /// One panel with a line for each member.
-fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, stroke: Stroke) -> facets::PanelRow {
+fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, stroke: LineKind) -> facets::PanelRow {
     let lines = members.iter().map(|setting| Line {
         name: if settings.axes.is_empty() { String::new() } else { settings.label_on(setting, &settings.axes) },
         style: settings.style_on(setting, &settings.axes),
-        stroke,
+        kind: stroke,
         dots: curves[&setting.number].clone(),
     });
     facets::PanelRow { title: String::new(), panels: vec![Facet { lines: lines.collect(), ..Facet::default() }] }
 }
 
 /// Legend entries that explain why some settings have no line.
-fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<Key> {
+fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<LegendEntry> {
     let measured: Vec<&Setting> = settings.list.iter().filter(|setting| setting.harm(StaleReads).is_some()).collect();
     let kinds = [(Some(GUARANTEED), "never stale"), (Some(UNSEEN), "none seen"), (None, "too few to draw")];
     let mut keys = Vec::new();
@@ -272,7 +278,7 @@ fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<Key> {
         } else {
             format!("with {}", listed(&labels))
         };
-        keys.push(Sign::None.means(format!("{words} {which}")));
+        keys.push(LegendSymbol::None.with_label(format!("{words} {which}")));
     }
     keys
 }
@@ -290,13 +296,13 @@ pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(
     };
     let crosses = |line: &Line| {
         let Point { x: end, setting, .. } =
-            line.dots.iter().rfind(|dot| dot.shelf.is_none() && line.stroke != Stroke::Crosses)?.point;
+            line.dots.iter().rfind(|dot| dot.zero_band.is_none() && line.kind != LineKind::Crosses)?.point;
         let points = predicted(setting? as usize).into_iter().filter(|(x, _)| *x <= end);
         let dots: Vec<Dot> = points.map(|(x, y)| Point { x, y, setting, ..Point::default() }.into()).collect();
         if dots.is_empty() {
             return None;
         }
-        Some(Line { name: MODEL.into(), style: line.style, stroke: Stroke::Crosses, dots })
+        Some(Line { name: MODEL.into(), style: line.style, kind: LineKind::Crosses, dots })
     };
     let mut is_added = false;
     for panel in figure.panels_mut() {
@@ -305,7 +311,7 @@ pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(
         panel.lines.extend(added);
     }
     if is_added {
-        figure.legend.insert(figure.legend.len().min(1), Sign::Cross.means(MODEL));
+        figure.legend.insert(figure.legend.len().min(1), LegendSymbol::Cross.with_label(MODEL));
         figure.notes.push(LIMIT.into());
     }
     is_added

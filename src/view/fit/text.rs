@@ -1,7 +1,7 @@
 //! The result of a fit on a terminal.
 
 use crate::campaign::fit::{FORECAST, Fitted, percentile};
-use crate::measure::wording::brief;
+use crate::measure::wording::compact_number;
 use crate::view::terminal::{BOLD, RESET, align, notices, paragraph, table};
 
 /// The comparison, the fitted delays, the forecasts, the warnings and the notes.
@@ -65,7 +65,7 @@ fn milliseconds(ms: f64) -> String {
         ..1.0 => format!("{ms:.3}"),
         ..10.0 => format!("{ms:.2}"),
         ..100.0 => format!("{ms:.1}"),
-        _ => brief(ms),
+        _ => compact_number(ms),
     }
 }
 

@@ -3,7 +3,7 @@
 use super::clients::ClientRows;
 use super::measure::{Measure, RowSource, milliseconds};
 use super::{Contents, Sheet, SheetColumn, SheetRow};
-use crate::measure::wording::{counted, share};
+use crate::measure::wording::{pluralize, precise_percent};
 use crate::results::outcomes::{ALL_CLIENTS, Window, find, windows};
 use crate::results::summary::SummaryOfSweep;
 use crate::view::cell::remarks;
@@ -20,7 +20,7 @@ pub(in crate::view) fn take_agreeing_phases(sheet: &mut Sheet, sweep: &SummaryOf
     let mut collapsed = Sheet { labels: vec![String::new()], ..Sheet::default() };
     for &group in &groups {
         let label = match group {
-            ALL_CLIENTS => format!("all {}", counted(sweep.settings.len(), "setting")),
+            ALL_CLIENTS => format!("all {}", pluralize(sweep.settings.len(), "setting")),
             _ => format!("  {group}"),
         };
         collapsed.rows.push(SheetRow { labels: vec![label], setting: None });
@@ -70,14 +70,14 @@ fn range(measure: Measure, rows: &[RowSource<'_>]) -> Option<String> {
     let format = match measure {
         Measure::Count => return None,
         Measure::Latency(..) => milliseconds,
-        Measure::FailedOperations | Measure::Failed(_) | Measure::Stale => share,
+        Measure::FailedOperations | Measure::Failed(_) | Measure::Stale => precise_percent,
     };
     let mut values = Vec::new();
     for row in rows {
         let RowSource::OfSetting(outcome, setting) = row else { return None };
         let cell = measure.cell(outcome);
         // A range has no room for remarks about single settings.
-        let has_remarks = matches!(measure, Measure::Latency(..)) && !remarks(&cell, &share).is_empty();
+        let has_remarks = matches!(measure, Measure::Latency(..)) && !remarks(&cell, &precise_percent).is_empty();
         if has_remarks || measure.some_runs(outcome, setting.runs) != column.some_runs {
             return None;
         }

@@ -6,7 +6,7 @@ use super::measure::{self, Measure, RowSource};
 use super::selection::shown_settings;
 use super::{Contents, Sheet, SheetColumn, findings, legend, run_harms, whole_run};
 use crate::measure::metrics::OpClass;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::outcomes::{ALL_CLIENTS, OPERATIONS_MIN, Outcome, Window, evidence, find, windows};
 use crate::results::summary::SummaryOfSweep;
 
@@ -41,7 +41,7 @@ pub(in crate::view) fn sweep_sheet(sweep: &SummaryOfSweep, contents: Contents) -
     }
     let unlisted = sweep.settings.len() - settings.len();
     if unlisted > 0 {
-        sheet.legend.push(format!("{} with --details", counted(unlisted, "more setting")));
+        sheet.legend.push(format!("{} with --details", pluralize(unlisted, "more setting")));
     }
 
     sheet.findings = findings::below_table(sweep, has_outcomes);

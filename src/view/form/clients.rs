@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::Contents;
-use crate::check::query::REGION;
+use crate::check::query::REGION_PREFIX;
 use crate::measure::metrics::Stat;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, of_setting};
 use crate::results::overview::exceeds;
 
@@ -27,7 +27,7 @@ impl<'a> ClientRows<'a> {
         let mut regions = Vec::new();
         let mut seen = BTreeSet::new();
         for outcome in table.iter().filter(|outcome| !outcome.is_of_all_clients()) {
-            let names = if outcome.clients.starts_with(REGION) { &mut regions } else { &mut groups };
+            let names = if outcome.clients.starts_with(REGION_PREFIX) { &mut regions } else { &mut groups };
             if seen.insert(outcome.clients.as_str()) {
                 names.push(outcome.clients.as_str());
             }
@@ -73,7 +73,7 @@ impl<'a> ClientRows<'a> {
     /// Says which groups have no row.
     pub fn note(&self) -> Option<String> {
         if self.unlisted_groups > 0 {
-            Some(format!("{} saw no harm", counted(self.unlisted_groups, "further group")))
+            Some(format!("{} saw no harm", pluralize(self.unlisted_groups, "further group")))
         } else {
             None
         }

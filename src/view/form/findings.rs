@@ -6,7 +6,7 @@ use crate::campaign::harms::{CheckHarmKind, HarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::HasNotices;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
-use crate::measure::wording::{counted, share};
+use crate::measure::wording::{pluralize, precise_percent};
 use crate::results::outcomes::{Outcome, of_setting};
 use crate::results::summary::{SettingOfSweep, SummaryOfRun, SummaryOfSweep};
 use crate::view::harm_words::{SomeRuns, counted_per_run, loss_causes, lost_to, per_run, per_run_sentence};
@@ -105,7 +105,7 @@ pub(super) fn in_setting(sweep: &SummaryOfSweep, setting: &SettingOfSweep, has_t
         for harm in TABLED.into_iter().filter_map(seen) {
             let events = counted_per_run(harm.total, setting.runs, harm.kind.in_catalogue().declaration().noun[0]);
             let runs = in_some_runs(SomeRuns::new(harm.runs_with, setting.runs));
-            harms.push(format!("{events} ({}){runs}.", share(harm.fraction)));
+            harms.push(format!("{events} ({}){runs}.", precise_percent(harm.fraction)));
         }
     }
 
@@ -144,7 +144,7 @@ pub(in crate::view) fn below_grids(sweep: &SummaryOfSweep, has_all_settings: boo
     for column in sweep.mechanisms.iter().filter(|column| column.is_recovery_time()) {
         let unfinished = column.cells.iter().filter(|cell| cell.never || cell.runs_unfinished.is_some()).count();
         if unfinished > 0 {
-            let settings = counted(column.cells.len(), "setting");
+            let settings = pluralize(column.cells.len(), "setting");
             findings.harms.push(format!(
                 "In {unfinished} of {settings}, runs ended before the acknowledged writes were in sync."
             ));
@@ -182,7 +182,7 @@ impl Totals<'_> {
         let mut sentence = counted_per_run(lost, self.runs, "acknowledged write");
         // A file may have rounded a small share down to 0.
         if fraction > 0.0 {
-            sentence += &format!(" ({})", share(fraction));
+            sentence += &format!(" ({})", precise_percent(fraction));
         }
         sentence += if lost == self.runs as u64 { " was lost" } else { " were lost" };
 
@@ -219,7 +219,7 @@ impl Totals<'_> {
         }
         let mut sentence = format!("Failures{qualifier}: {}", phrases.join(", "));
         if let Some(writes) = (self.sum)(&Metric::PhantomWrites).filter(|writes| *writes > 0.0) {
-            sentence += &format!("; {} took effect", counted(writes, "failed write"));
+            sentence += &format!("; {} took effect", pluralize(writes, "failed write"));
         }
         Some(sentence + ".")
     }

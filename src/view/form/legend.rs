@@ -4,7 +4,7 @@ use super::measure::{Measure, class_word};
 use super::{Contents, SheetColumn, peer_timeouts};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::measure::metrics::{OpClass, Stat};
-use crate::measure::wording::{count, counted};
+use crate::measure::wording::{pluralize, with_commas};
 use crate::results::numbers::Gap;
 use crate::results::outcomes::evidence::Counted;
 use crate::results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, evidence};
@@ -120,7 +120,7 @@ pub(super) fn sample_note(run: &SummaryOfRun) -> Option<String> {
     }
     Some(format!(
         "1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown",
-        count(sample)
+        with_commas(sample)
     ))
 }
 
@@ -129,7 +129,7 @@ pub(super) fn seeds_note(sweep: &SummaryOfSweep, runs: usize) -> Option<String> 
     if runs <= 1 {
         return None;
     }
-    Some(format!("{} combined{sampled}", counted(runs, "seed")))
+    Some(format!("{} combined{sampled}", pluralize(runs, "seed")))
 }
 
 /// Says why a run has no column for P99.9. How to get more gets depends on its clients and its script.

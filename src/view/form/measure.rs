@@ -5,7 +5,7 @@ use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
-use crate::measure::wording::{brief, count, share, significant};
+use crate::measure::wording::{compact_number, precise_percent, round_significant, with_commas};
 use crate::results::numbers::{Cell, Statistic};
 use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window, evidence};
 use crate::results::summary::SettingOfSweep;
@@ -80,11 +80,11 @@ pub(super) fn latencies(table: &[Outcome], shown: &[&Outcome], compared: &[&Outc
 }
 
 pub(super) fn class_word(class: OpClass) -> String {
-    class.word().replace('_', "-")
+    class.as_str().replace('_', "-")
 }
 
 pub(super) fn milliseconds(ms: f64) -> String {
-    brief(if ms < 1.0 { significant(ms, 3) } else { ms })
+    compact_number(if ms < 1.0 { round_significant(ms, 3) } else { ms })
 }
 
 /// Whether the rows are those of a single run with very few failures.
@@ -160,12 +160,12 @@ impl Measure {
             (_, Err(_)) => column.cells.push(NO_DATA.into()),
             (Measure::Count, Ok(operations)) => column.cells.push(per_run(operations, row.runs())),
             (Measure::Latency(..), Ok(ms)) => column.cells.push(milliseconds(ms) + &in_brackets(&cell, &milliseconds)),
-            (_, Ok(0.0)) => column.cells.push(text(&cell, &brief)),
+            (_, Ok(0.0)) => column.cells.push(text(&cell, &compact_number)),
             (Measure::Failed(class), Ok(_)) if counts_failures => {
-                column.push_harm(count(outcome.of(class).map_or(0, |operations| operations.failed)), None);
+                column.push_harm(with_commas(outcome.of(class).map_or(0, |operations| operations.failed)), None);
             }
             (Measure::FailedOperations | Measure::Failed(_) | Measure::Stale, Ok(fraction)) => {
-                column.push_harm(share(fraction), self.some_runs(outcome, row.runs()));
+                column.push_harm(precise_percent(fraction), self.some_runs(outcome, row.runs()));
             }
         }
     }
@@ -189,13 +189,13 @@ impl Measure {
         match self {
             Measure::Count => vec![Metric::Count(MetricOp::Ops)],
             Measure::FailedOperations => vec![Metric::Success(MetricOp::Ops)],
-            Measure::Failed(class) => vec![class.success()],
+            Measure::Failed(class) => vec![class.success_metric()],
             Measure::Stale => vec![Metric::StaleFraction, Metric::StaleReads],
             Measure::Latency(class, stat) => {
-                let mut metrics = Vec::from_iter(class.single().map(|op| Metric::LatencyOk(op, stat)));
+                let mut metrics = Vec::from_iter(class.single_op().map(|op| Metric::LatencyOk(op, stat)));
                 let in_window = outcomes.iter().filter(|outcome| outcome.window == window);
                 if in_window.filter_map(|outcome| outcome.of(class)).all(|operations| operations.failed == 0) {
-                    metrics.push(class.latency(stat));
+                    metrics.push(class.latency_metric(stat));
                 }
                 metrics
             }

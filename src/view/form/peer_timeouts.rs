@@ -1,7 +1,7 @@
 //! The note on percentiles that show the peer timeout rather than the speed of the replicas.
 
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
 use crate::view::place::window_words;
 
@@ -32,7 +32,7 @@ pub(in crate::view) fn note(
 
         let Some(highest) = affected.iter().map(|(_, fraction)| *fraction).reduce(f64::max) else { continue };
         let is_maximum = affected.len() > 1 || shown.iter().any(|row| row.setting != shown[0].setting);
-        phrases.push(format!("{}{} of {noun}", if is_maximum { "up to " } else { "" }, share(highest)));
+        phrases.push(format!("{}{} of {noun}", if is_maximum { "up to " } else { "" }, precise_percent(highest)));
         windows.extend(affected.iter().map(|(window, _)| *window));
     }
 
@@ -57,6 +57,6 @@ fn waiting_fraction(outcome: &Outcome, class: OpClass) -> Option<f64> {
 }
 
 fn reaches_percentile(outcome: &Outcome, class: OpClass, stat: Stat, fraction: f64) -> bool {
-    let quantile = class.latency(stat).quantile().expect("it is a percentile");
+    let quantile = class.latency_metric(stat).quantile().expect("it is a percentile");
     outcome.latency(class, stat).value.is_ok() && fraction > 1.0 - quantile
 }

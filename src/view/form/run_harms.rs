@@ -5,7 +5,7 @@ use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind};
 use crate::check::expectation::{Narrow, Query};
-use crate::measure::wording::{capitalized, list, share};
+use crate::measure::wording::{capitalize, precise_percent, truncated_list};
 use crate::results::numbers::{Cell, Statistic};
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 use crate::view::cell::{NO_DATA, text};
@@ -115,11 +115,11 @@ fn column(sheet: &Sheet, sweep: &SummaryOfSweep, kind: CheckHarmKind) -> SheetCo
             _ if total.events == 0 && !total.setting.has_checker() => column.cells.push(NO_DATA.into()),
             _ if total.events == 0 => {
                 let zero = total.setting.with_zero(&declared.metric, Cell::new((0.0, None), Statistic::Pooled));
-                column.cells.push(text(&zero, &share));
+                column.cells.push(text(&zero, &precise_percent));
             }
             Some(writes) if is_share => {
                 let fraction = total.events as f64 / writes.operations.max(total.events) as f64;
-                column.push_harm(share(fraction), total.some_runs);
+                column.push_harm(precise_percent(fraction), total.some_runs);
             }
             _ => column.push_harm(total.per_run(), total.some_runs),
         }
@@ -138,6 +138,7 @@ pub(super) fn sentence(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<St
 
     let phrases = Vec::from_iter(totals.iter().map(Total::with_setting));
     let letters: usize = phrases.iter().take(NAMED_MAX).map(String::len).sum();
-    let named = list(phrases.iter().map(String::as_str), if letters > NAMES_LETTERS_MAX { 1 } else { NAMED_MAX });
-    Some(format!("{}{}: {named}.", capitalized(kind.declaration().noun[1]), per_run_words(sweep)))
+    let named =
+        truncated_list(phrases.iter().map(String::as_str), if letters > NAMES_LETTERS_MAX { 1 } else { NAMED_MAX });
+    Some(format!("{}{}: {named}.", capitalize(kind.declaration().noun[1]), per_run_words(sweep)))
 }

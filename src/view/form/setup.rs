@@ -1,7 +1,7 @@
 //! The lines that say what ran.
 
 use crate::encoding::Named;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::setup::Setup;
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
@@ -35,12 +35,12 @@ pub(in crate::view) fn run_lines(run: &SummaryOfRun) -> Vec<String> {
 
 pub(in crate::view) fn sweep_lines(sweep: &SummaryOfSweep) -> Vec<String> {
     let most_runs = sweep.settings.iter().map(|setting| setting.runs).max().unwrap_or(0);
-    let mut seeds = counted(most_runs, "seed");
+    let mut seeds = pluralize(most_runs, "seed");
     if sweep.settings.iter().any(|setting| setting.runs < most_runs) {
         seeds.insert_str(0, "up to ");
     }
     let size = match sweep.settings.len() {
-        settings @ 2.. if !sweep.has_cases() => format!("{} × {seeds}", counted(settings, "setting")),
+        settings @ 2.. if !sweep.has_cases() => format!("{} × {seeds}", pluralize(settings, "setting")),
         1 => with_values(&sweep.settings[0].values, seeds),
         _ => seeds,
     };
@@ -84,6 +84,6 @@ fn steps_line(steps: &[String]) -> String {
     }
     match steps.len() - named {
         0 | 1 => steps.join("; "),
-        more => format!("{}; and {}", steps[..named].join("; "), counted(more, "more step")),
+        more => format!("{}; and {}", steps[..named].join("; "), pluralize(more, "more step")),
     }
 }

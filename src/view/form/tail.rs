@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::labels::{RowKey, labelled_sheet};
 use super::{Sheet, SheetColumn, SheetRow};
 use crate::kernel::sort;
-use crate::measure::wording::{count, counted, share};
+use crate::measure::wording::{pluralize, precise_percent, with_commas};
 use crate::plot::apart;
 use crate::results::outcomes::ALL_CLIENTS;
 use crate::results::summary::tail::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};
@@ -59,7 +59,7 @@ fn bands_table(breakdown: &LatencyBreakdown) -> TailTable {
     let suffix = window_suffix(&breakdown.window);
     let mut table = TailTable::default();
     let Some(slowest) = breakdown.bands.last() else {
-        table.above.push(format!("No {noun} succeeded{suffix}: {} failed.", count(breakdown.failed)));
+        table.above.push(format!("No {noun} succeeded{suffix}: {} failed.", with_commas(breakdown.failed)));
         return table;
     };
 
@@ -68,9 +68,9 @@ fn bands_table(breakdown: &LatencyBreakdown) -> TailTable {
     if breakdown.bands.len() == 1 {
         table.below.push(format!("A tail needs 100 successful {noun}s."));
     }
-    let failures = counted(breakdown.failed, &noun);
+    let failures = pluralize(breakdown.failed, &noun);
     if let Some(percentile) = failing_percentile(breakdown) {
-        let rate = share(breakdown.failure_rate());
+        let rate = precise_percent(breakdown.failure_rate());
         table
             .above
             .push(format!("{failures} failed ({rate}), so {percentile} is a failure. The table covers successes."));
@@ -98,7 +98,7 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
 
     let decimals = decimals(&bands);
     for band in &bands {
-        let mut cells = vec![count(band.operations)];
+        let mut cells = vec![with_commas(band.operations)];
         cells.extend(components.iter().map(|&component| milliseconds(band.component_ms(component), decimals)));
         cells.push(milliseconds(band.mean_ms, decimals));
         sheet.columns.push(column(&[&band_name(band)], cells));
@@ -124,8 +124,8 @@ fn largest_components(band: &LatencyBand, noun: &str) -> Option<String> {
     sort::by_key(&mut times, |time| Reverse(time.largest_in));
     let (first, others) = times.split_first()?;
 
-    let mut counts = vec![format!("{} in {}", first.component.name(), counted(first.largest_in, noun))];
-    counts.extend(others.iter().map(|time| format!("{} in {}", time.component.name(), count(time.largest_in))));
+    let mut counts = vec![format!("{} in {}", first.component.name(), pluralize(first.largest_in, noun))];
+    counts.extend(others.iter().map(|time| format!("{} in {}", time.component.name(), with_commas(time.largest_in))));
     let scope = if band.slowest < 1.0 { format!(" in the {}", band_name(band)) } else { String::new() };
     Some(format!("Largest component{scope}: {}.", counts.join(", ")))
 }
@@ -143,7 +143,7 @@ fn settings_table(sweep: &SummaryOfSweep, breakdowns: &[&LatencyBreakdown]) -> T
 
     let failing = breakdowns.iter().filter(|breakdown| failing_percentile(breakdown).is_some()).count();
     if failing > 0 {
-        let settings = counted(failing, "setting");
+        let settings = pluralize(failing, "setting");
         table
             .above
             .push(format!("In {settings}, so many {noun}s failed that P99.9 is a failure. Times cover successes."));
@@ -156,7 +156,7 @@ fn settings_table(sweep: &SummaryOfSweep, breakdowns: &[&LatencyBreakdown]) -> T
     let keys = breakdowns.iter().map(|breakdown| RowKey { setting: breakdown.setting, clients: ALL_CLIENTS });
     table.sheet = labelled_sheet(sweep, &Vec::from_iter(keys), false);
     if breakdowns.iter().any(|breakdown| breakdown.failed > 0) {
-        let rates = breakdowns.iter().map(|breakdown| share(breakdown.failure_rate()));
+        let rates = breakdowns.iter().map(|breakdown| precise_percent(breakdown.failure_rate()));
         table.sheet.columns.push(column(&["failed"], rates.collect()));
     }
     table.sheet.columns.extend(band_columns(&bands, &noun));
@@ -171,7 +171,7 @@ fn band_columns(bands: &[Option<&LatencyBand>], noun: &str) -> Vec<SheetColumn> 
         |cell: &dyn Fn(&LatencyBand) -> String| bands.iter().map(|band| band.map_or("–".into(), cell)).collect();
 
     let mut columns = vec![
-        column(&[&format!("{noun}s")], cells(&|band| count(band.operations))),
+        column(&[&format!("{noun}s")], cells(&|band| with_commas(band.operations))),
         column(&["total"], cells(&|band| milliseconds(band.mean_ms, decimals))),
     ];
     for component in ranked_components(present) {

@@ -3,7 +3,7 @@
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::results::outcomes::{ALL_CLIENTS, Outcome, Window, find};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 
@@ -57,6 +57,6 @@ fn hidden_outage<'a>(outages: Vec<Outage<'a>>, table: &[Outcome]) -> Option<Outa
 
 impl Outage<'_> {
     fn words(&self) -> String {
-        format!("During `{}`, {} of operations failed", self.step, share(self.failed))
+        format!("During `{}`, {} of operations failed", self.step, precise_percent(self.failed))
     }
 }

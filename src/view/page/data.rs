@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use crate::encoding::Encoded;
-use crate::measure::wording::capitalized;
+use crate::measure::wording::capitalize;
 use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summary::SummaryOfSweep;
@@ -36,7 +36,7 @@ fn of_run(run: &RunFiles) -> Json {
         "notices": notices(Caveats::of_run(&run.values)),
         "ran": form::setup::run_lines(&run.values),
         "seen": sheet(form::by_phase::run_sheet(&run.values, Contents::Usual)),
-        "replicas": replicas::describe(&run.values).map(|(_, text)| capitalized(&text)),
+        "replicas": replicas::describe(&run.values).map(|(_, text)| capitalize(&text)),
         "topics": crate::view::topics::lines(&run.values, Contents::Usual),
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER),
         "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),

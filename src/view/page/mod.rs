@@ -78,10 +78,10 @@ pub(crate) fn page_of(
 fn chart(figure: &Drawing) -> String {
     let caption = figure.caption();
     let class = if matches!(figure, Drawing::Chart(_)) { "chart" } else { "chart scorecard" };
-    let [name, title, about] = [caption.name, caption.title, caption.about].map(escaped);
+    let [name, title, about] = [caption.name, caption.title, caption.subtitle].map(escaped);
     // The answer's table must be whole on a phone, where the wide one would scroll.
     let narrow = if caption.name == "scorecard" {
-        Some(format!("<div class=\"narrow\">{}</div>\n", figure.element_of_width(PHONE)))
+        Some(format!("<div class=\"narrow\">{}</div>\n", figure.svg_element_with_width(PHONE)))
     } else {
         None
     };
@@ -90,7 +90,7 @@ fn chart(figure: &Drawing) -> String {
     format!(
         "<figure class=\"{class}\" id=\"figure-{name}\" data-figure=\"{name}\">\n<h3>{title}</h3>\n<p class=\"about\">{about}</p>\n\
          <div class=\"plot\">{}</div>\n{narrow}<ul class=\"notes\">{notes}</ul>\n</figure>\n",
-        figure.element()
+        figure.svg_element()
     )
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
 use crate::measure::metrics::{Metric, OpClass, Stat, Unit};
-use crate::measure::wording::quantity;
+use crate::measure::wording::with_unit;
 use crate::results::numbers::{Cell, Files, Gap, Numbers, Statistic, Zero};
 use crate::results::reader::{Results, RunFiles, SweepFiles};
 use crate::results::settings_table::Column;
@@ -42,7 +42,7 @@ pub(super) fn add(data: &mut Json, results: &Results) {
 
 /// A plain value is a list with the ends of its interval, since a large sweep has very many.
 fn encoded(cell: &Cell, unit: Unit) -> Json {
-    let number = &|value| quantity(value, unit);
+    let number = &|value| with_unit(value, unit);
     let ends = cell.estimate().and_then(|(_, ends)| ends);
     let remarks = remarks(cell, number);
     match (cell.value, ends) {
@@ -94,7 +94,7 @@ fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
         return Map::new();
     }
     let classes = OpClass::ALL.iter();
-    let metrics = Vec::from_iter(classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency(*stat))));
+    let metrics = Vec::from_iter(classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency_metric(*stat))));
     let windows = ["all"].into_iter().chain(run.values.windows.names());
     let all = Vec::from_iter(
         windows.flat_map(|window| metrics.iter().map(move |metric| (window, in_window(metric.clone(), window)))),
@@ -217,7 +217,7 @@ fn harm_entries(sweep: &SweepFiles, numbers: &Numbers) -> Vec<(String, Json)> {
 
 /// The numbers that screens and figures have too. Other metrics are shown with the medians of the files.
 fn shown_queries(sweep: &SweepFiles, names: &[String]) -> Vec<Query> {
-    let rates = OpClass::ALL.iter().map(|class| class.success());
+    let rates = OpClass::ALL.iter().map(|class| class.success_metric());
     let shown = sweep.values.columns.iter().filter_map(Column::query).map(|query| query.metric);
     let criteria =
         sweep.values.frontier.iter().flat_map(|frontier| &frontier.of).filter_map(|name| Metric::from_column(name));
@@ -231,10 +231,10 @@ fn shown_queries(sweep: &SweepFiles, names: &[String]) -> Vec<Query> {
 fn worst_success_rates(numbers: &Numbers, settings: usize) -> impl Iterator<Item = (String, Json)> {
     numbers.prepare_success_rates();
     OpClass::ALL.iter().map(move |class| {
-        let all = Vec::from_iter((0..settings).map(|at| numbers.worst_window(&class.success(), at)));
+        let all = Vec::from_iter((0..settings).map(|at| numbers.worst_window(&class.success_metric(), at)));
         let cells = all.iter().map(|worst| worst.map_or(Cell::gap(Gap::NoData, Statistic::Median), |(_, cell)| cell));
         let mut json = entry(&Vec::from_iter(cells), Unit::Fraction, numbers.files);
         json["windows"] = all.iter().map(|worst| worst.map(|(window, _)| window)).collect();
-        (format!("worst.{}", class.word()), json)
+        (format!("worst.{}", class.as_str()), json)
     })
 }

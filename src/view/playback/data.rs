@@ -20,9 +20,9 @@ use crate::trace::recording::{
     FindKind, Hint, HintEnd, Message, MessageEnd, Operation, Recording, Role, SpanKind, Stored,
 };
 use crate::version::Scheme;
-use dynamo_sim_data::narration::names::Names;
-use dynamo_sim_data::page_columns::Form::{Plain, Rising, Signed, Walking};
-use dynamo_sim_data::page_columns::{VersionNumbers, lists, table, texts};
+use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, Signed, SignedDelta};
+use dynamo_sim_data::column_encoding::{VersionNumbers, encode_lists, encode_strings, encode_table};
+use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// In runs with more messages than this, times are cut to whole microseconds, which halves their encoded size.
 const EXACT_TIMES_MESSAGES_MAX: usize = 50_000;
@@ -31,7 +31,7 @@ const EXACT_TIMES_MESSAGES_MAX: usize = 50_000;
 pub(super) struct Numbers<'a> {
     pub config: &'a RunConfig,
     pub recording: &'a Recording,
-    pub names: Names<'a>,
+    pub names: TraceFormatter<'a>,
     pub lanes: Lanes<'a>,
     /// The length of a tick in nanoseconds.
     tick: u64,
@@ -70,7 +70,7 @@ impl<'a> Numbers<'a> {
         }
         Numbers {
             lanes: Lanes::new(config, &recording.operations),
-            names: Names { config },
+            names: TraceFormatter { config },
             tick: if recording.messages.len() > EXACT_TIMES_MESSAGES_MAX { 1_000 } else { 1 },
             versions,
             config,
@@ -117,7 +117,7 @@ impl<'a> Numbers<'a> {
             "legs": Leg::ALL.map(|leg| json!([leg.name().replace('_', " "), class(leg)])),
             "roles": Role::ALL.map(|role| json!([role.words(), role.stands_alone()])),
             "actors": self.actors.keys().map(|actor| self.names.actor(*actor)).collect::<Vec<_>>(),
-            "keys": texts(self.keys.keys().map(|key| self.names.key(*key))),
+            "keys": encode_strings(self.keys.keys().map(|key| self.names.key(*key))),
             "steps": (0..self.config.steps.len() as u32).map(|step| self.names.step(step)).collect::<Vec<_>>(),
             "messages": self.messages(&kept.messages), "operations": self.operations(),
             "versions": self.versions_made(), "stored": self.stored(), "hints": self.hints(), "lists": self.lists(),
@@ -154,7 +154,7 @@ impl<'a> Numbers<'a> {
             ]
         });
         let columns = [
-            ("sent", Rising),
+            ("sent", Delta),
             ("takes", Plain),
             ("from", Plain),
             ("to", Plain),
@@ -164,26 +164,27 @@ impl<'a> Numbers<'a> {
             ("key", Plain),
             ("owner", Plain),
         ];
-        let mut json = table(columns, rows);
+        let mut json = encode_table(columns, rows);
         if shown.iter().any(|message| message.role.is_some()) {
             let roles = shown.iter().map(|message| [message.role.map_or(0, |role| role as i64 + 1)]);
-            json["role"] = table([("role", Plain)], roles)["role"].take();
+            json["role"] = encode_table([("role", Plain)], roles)["role"].take();
         }
         let abouts = Vec::from_iter(operations.iter().map(|operation| self.reference_version(operation)));
-        json["carries"] = lists(Signed, shown.iter().map(|message| self.carried_version_offsets(message, &abouts)));
+        json["carries"] =
+            encode_lists(Signed, shown.iter().map(|message| self.carried_version_offsets(message, &abouts)));
         let mut kept_indices = vec![None; messages.len()];
         for (original, index) in kept.iter().zip(0..) {
             kept_indices[*original] = Some(index);
         }
         let causes = kept.iter().map(|&original| [cause(&kept_indices, original, &messages[original])]);
-        json["cause"] = table([("cause", Plain)], causes)["cause"].take();
+        json["cause"] = encode_table([("cause", Plain)], causes)["cause"].take();
         json
     }
 
     /// The versions in a message, as offsets from its operation's reference version, which most messages carry.
     fn carried_version_offsets(&self, message: &Message, abouts: &[i64]) -> Vec<i64> {
         let Some(key) = message.key else { return Vec::new() };
-        self.versions.counted_from(message.operation.map_or(0, |at| abouts[at as usize]), key, &message.carries)
+        self.versions.relative_to(message.operation.map_or(0, |at| abouts[at as usize]), key, &message.carries)
     }
 
     /// The version that an operation wrote, or else the first that it read, or else the first of its key.
@@ -223,7 +224,7 @@ impl<'a> Numbers<'a> {
             ]
         });
         let columns = [
-            ("begins", Rising),
+            ("begins", Delta),
             ("lasts", Plain),
             ("waited", Plain),
             ("lane", Plain),
@@ -237,14 +238,14 @@ impl<'a> Numbers<'a> {
             ("missedFor", Plain),
             ("written", Plain),
         ];
-        let mut json = table(columns, rows);
+        let mut json = encode_table(columns, rows);
         let read = |operation: &Operation| {
-            self.versions.counted_from(self.first_version_of(operation.key), operation.key, &operation.read)
+            self.versions.relative_to(self.first_version_of(operation.key), operation.key, &operation.read)
         };
-        json["read"] = lists(Plain, operations.iter().map(read));
+        json["read"] = encode_lists(Plain, operations.iter().map(read));
         let counted =
             |operation: &Operation| operation.counted.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>();
-        json["counted"] = lists(Plain, operations.iter().map(counted));
+        json["counted"] = encode_lists(Plain, operations.iter().map(counted));
         json
     }
 
@@ -259,9 +260,11 @@ impl<'a> Numbers<'a> {
                 entry.by.map_or(0, |by| 1 + applied_by_number(by)),
             ]
         });
-        let mut json = table([("key", Rising), ("at", Walking), ("lane", Plain), ("by", Plain)], rows);
-        json["versions"] =
-            lists(Walking, entries.iter().map(|entry| self.versions.counted_from(0, entry.key, &entry.versions)));
+        let mut json = encode_table([("key", Delta), ("at", SignedDelta), ("lane", Plain), ("by", Plain)], rows);
+        json["versions"] = encode_lists(
+            SignedDelta,
+            entries.iter().map(|entry| self.versions.relative_to(0, entry.key, &entry.versions)),
+        );
         json
     }
 
@@ -289,24 +292,24 @@ impl<'a> Numbers<'a> {
             ]
         });
         let columns = [
-            ("key", Rising),
-            ("at", Walking),
+            ("key", Delta),
+            ("at", SignedDelta),
             ("lasts", Plain),
             ("holder", Plain),
             ("owner", Plain),
-            ("version", Walking),
+            ("version", SignedDelta),
             ("end", Plain),
         ];
-        table(columns, rows)
+        encode_table(columns, rows)
     }
 
     fn lists(&self) -> Json {
         let mut all: Vec<_> = self.recording.lists.iter().filter(|list| self.keys.contains_key(&list.key)).collect();
         sort::by_key(&mut all, |list| (list.key, list.at));
         let rows = all.iter().map(|list| [self.keys[&list.key], self.at(list.at), i64::from(list.owners)]);
-        let mut json = table([("key", Rising), ("at", Walking), ("owners", Plain)], rows);
+        let mut json = encode_table([("key", Delta), ("at", SignedDelta), ("owners", Plain)], rows);
         let nodes = all.iter().map(|list| list.nodes.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>());
-        json["nodes"] = lists(Plain, nodes);
+        json["nodes"] = encode_lists(Plain, nodes);
         json
     }
 
@@ -321,7 +324,7 @@ impl<'a> Numbers<'a> {
             };
             [self.at(find.at), kind, self.keys[&find.key], i64::from(find.operation)]
         });
-        table([("at", Walking), ("kind", Plain), ("key", Plain), ("operation", Walking)], rows)
+        encode_table([("at", SignedDelta), ("kind", Plain), ("key", Plain), ("operation", SignedDelta)], rows)
     }
 
     fn suspicions(&self) -> Json {
@@ -334,7 +337,7 @@ impl<'a> Numbers<'a> {
             ]),
             _ => None,
         });
-        table([("at", Walking), ("lasts", Plain), ("who", Plain), ("whom", Plain)], rows)
+        encode_table([("at", SignedDelta), ("lasts", Plain), ("who", Plain), ("whom", Plain)], rows)
     }
 
     /// The time spans of faults, and of crashed or paused nodes.

@@ -11,7 +11,7 @@ use crate::kernel::sort;
 use crate::network::{CutSpec, EndpointSet, Site};
 use crate::trace::recording::Operation;
 use crate::workload::config::{GroupConfig, Routing};
-use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::names::TraceFormatter;
 
 /// Up to this total number of sessions, each session has its own lane. With more, each client group has one lane.
 const SESSION_LANES_MAX: u32 = 6;
@@ -163,7 +163,7 @@ impl<'a> Lanes<'a> {
 
     /// The description of each lane as JSON for the page.
     pub fn described(&self) -> Json {
-        let names = Names { config: self.config };
+        let names = TraceFormatter { config: self.config };
         let regions = &self.config.region_names;
         let describe = |who: &LaneOwner| match *who {
             LaneOwner::Node(node) => {

@@ -101,12 +101,12 @@ impl Recorder<'_> {
     }
 
     fn view(&mut self, now: SimTime, step: &NodeStep<'_>) {
-        let node = step.here.id();
-        let view = step.here.view();
+        let node = step.node.id();
+        let view = step.node.view();
         if self.views.insert(node, view.hash()) == Some(view.hash()) {
             return;
         }
-        let known = step.changes.structural().iter().filter(|number| view.contains(**number));
+        let known = step.changes.topology_changes().iter().filter(|number| view.contains(**number));
         let news = known.map(|&number| ms(step.changes.get(number).issued_at));
         let members = node_numbers(&step.changes.members(view));
         self.add(now, json!({ "is": "view", "node": node.index(), "members": members, "news": Vec::from_iter(news) }));
@@ -178,7 +178,7 @@ impl Observer for Recorder<'_> {
             Observation::DataLost { nodes, .. } => nodes.iter().for_each(|node| self.stored(now, node, nodes.keys)),
             Observation::Handled(step) => {
                 self.view(now, step);
-                self.stored(now, step.here, step.nodes.keys);
+                self.stored(now, step.node, step.nodes.keys);
             }
             Observation::Sent { header, message, fate, .. } => self.sent(now, header, message, fate),
             _ => {}

@@ -24,7 +24,7 @@ use crate::scenario::sweep::AxisValue;
 use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::Recording;
 use data::Numbers;
-use dynamo_sim_data::page_columns::packed;
+use dynamo_sim_data::column_encoding::deflate_base64;
 pub(crate) use mechanisms::record_mechanisms;
 pub use runs::page;
 pub(crate) use runs::{SeedRuns, is_idle, recorded, simulate_seed};
@@ -81,7 +81,7 @@ pub(crate) fn data(
     let kept = thin::select_messages(recording, stretch, Limits::for_recording(recording));
     let numbers = Numbers::new(config, recording);
     let number_of = |name: &str| {
-        let key = numbers.names.key_named(name)?;
+        let key = numbers.names.parse_key(name)?;
         numbers.key(key).ok_or_else(|| InputError::new(format!("nothing happens with the key {name}")))
     };
     let find = violation.map_or_else(|| opening::first_find(recording), |found| opening::find_of(recording, found));
@@ -100,7 +100,7 @@ pub(crate) fn data(
 /// Packs the runs of one seed in all settings. Runs of neighbouring settings are similar, so several are packed
 /// together.
 pub(crate) fn together(runs: Vec<Json>) -> Json {
-    if runs.len() == 1 { json!(runs) } else { json!(packed(json!(runs).to_string().as_bytes())) }
+    if runs.len() == 1 { json!(runs) } else { json!(deflate_base64(json!(runs).to_string().as_bytes())) }
 }
 
 /// The content of a playback page.

@@ -4,8 +4,8 @@ use serde_json::{Value as Json, json};
 
 use super::data::Numbers;
 use crate::ring::RingKind;
-use dynamo_sim_data::page_columns::Form::{Plain, Rising, Walking};
-use dynamo_sim_data::page_columns::table;
+use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
+use dynamo_sim_data::column_encoding::encode_table;
 
 impl Numbers<'_> {
     pub(super) fn tokens(&self) -> Json {
@@ -14,11 +14,12 @@ impl Numbers<'_> {
             .changes
             .iter()
             .map(|change| [self.at(change.at), i64::from(change.token.0), self.node(change.owner)]);
-        let mut json = table([("at", Rising), ("token", Walking), ("owner", Plain)], changes);
-        json["angle"] = table([("angle", Walking)], tokens.positions().map(|at| [angle(at)]))["angle"].take();
+        let mut json = encode_table([("at", Delta), ("token", SignedDelta), ("owner", Plain)], changes);
+        json["angle"] =
+            encode_table([("angle", SignedDelta)], tokens.positions().map(|at| [angle(at)]))["angle"].take();
         let keys = self.keys.keys().map_while(|key| tokens.keys.get(key.index()));
         let keys = keys.map(|&at| [angle(at), i64::from(tokens.first_for(at).0)]);
-        let mut keys = table([("angle", Plain), ("first", Plain)], keys);
+        let mut keys = encode_table([("angle", Plain), ("first", Plain)], keys);
         json["keyAngle"] = keys["angle"].take();
         json["keyFirst"] = keys["first"].take();
         json["kind"] = json!(match self.config.ring.kind {

@@ -8,8 +8,8 @@ use super::data::Numbers;
 use crate::kernel::ids::KeyId;
 use crate::trace::recording::CreatedVersion;
 use crate::version::{Entry, Order, Scheme, Value, WriteId, order};
-use dynamo_sim_data::page_columns::Form::{Plain, Rising, Walking};
-use dynamo_sim_data::page_columns::{lists, table, texts};
+use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, SignedDelta};
+use dynamo_sim_data::column_encoding::{encode_lists, encode_strings, encode_table};
 
 /// Each version is compared with this many preceding versions, both by the store's clocks and by true ancestry.
 const COMPARED: usize = 16;
@@ -36,32 +36,33 @@ impl<'a> Numbers<'a> {
             ]
         });
         let columns = [
-            ("key", Rising),
-            ("at", Walking),
-            ("operation", Walking),
+            ("key", Delta),
+            ("at", SignedDelta),
+            ("operation", SignedDelta),
             ("actor", Plain),
-            ("counter", Walking),
+            ("counter", SignedDelta),
             ("acked", Plain),
             ("lost", Plain),
         ];
-        let mut json = table(columns, rows);
+        let mut json = encode_table(columns, rows);
         let pairs = |entries: &[Entry]| {
             entries.iter().flat_map(|entry| [self.actors[&entry.actor], i64::from(entry.counter)]).collect::<Vec<_>>()
         };
-        json["clock"] = lists(Plain, self.made().map(|made| pairs(made.version.clock().entries())));
-        json["truncated"] = lists(Plain, self.made().map(|made| pairs(made.version.evicted())));
+        json["clock"] = encode_lists(Plain, self.made().map(|made| pairs(made.version.clock().entries())));
+        json["truncated"] = encode_lists(Plain, self.made().map(|made| pairs(made.version.evicted())));
         if self.config.node.versioning.scheme == Scheme::LastWriteWins {
             json["stamp"] =
-                table([("stamp", Walking)], self.made().map(|made| [made.version.stamp() as i64]))["stamp"].take();
+                encode_table([("stamp", SignedDelta)], self.made().map(|made| [made.version.stamp() as i64]))["stamp"]
+                    .take();
         }
         let parents = self.parents();
         let back = parents
             .iter()
             .enumerate()
             .map(|(at, of)| of.iter().map(move |parent| at as i64 - parent).collect::<Vec<_>>());
-        json["parents"] = lists(Plain, back);
-        json["compared"] = lists(Plain, self.compared(&parents).into_iter());
-        json["values"] = texts(self.made().map(|made| self.value(made.version.value())));
+        json["parents"] = encode_lists(Plain, back);
+        json["compared"] = encode_lists(Plain, self.compared(&parents).into_iter());
+        json["values"] = encode_strings(self.made().map(|made| self.value(made.version.value())));
         json
     }
 

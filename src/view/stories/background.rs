@@ -10,7 +10,7 @@ use crate::protocol::node_event::{AppliedBy, NodeEvent};
 use crate::protocol::operation::operation_of;
 use crate::trace::explain::with_and;
 use crate::version::Version;
-use dynamo_sim_data::narration::names::{Names, whole};
+use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
 
 /// Something that has happened, as the end of a sentence about some nodes.
 pub(super) struct Happening {
@@ -36,7 +36,7 @@ pub(super) struct Timed {
 }
 
 pub(super) struct Background<'a> {
-    names: Names<'a>,
+    names: TraceFormatter<'a>,
     key: Option<KeyId>,
     pub operations: Vec<Timed>,
     /// When each step of the script began.
@@ -57,7 +57,7 @@ impl<'a> Background<'a> {
         let (operations, losses, happenings, writes, repairs, first_forward) = Default::default();
         let steps = vec![SimTime::ZERO; config.steps.len()];
         Background {
-            names: Names { config },
+            names: TraceFormatter { config },
             key,
             operations,
             steps,
@@ -138,7 +138,7 @@ impl<'a> Background<'a> {
 
     /// Whether a later write was coordinated in a later step. Concurrent updates reach their replicas in any order.
     fn is_outdated(&self, version: &Version) -> bool {
-        let of = |write: OpId| self.operations.iter().find(|operation| operation.op == whole(write));
+        let of = |write: OpId| self.operations.iter().find(|operation| operation.op == parent_op(write));
         let ended = of(operation_of(version.write())).map_or(Some(SimTime::ZERO), |operation| operation.ended);
         self.writes.last().and_then(|last| of(*last)).is_some_and(|last| ended.is_some_and(|ended| ended < last.began))
     }
@@ -171,7 +171,7 @@ impl<'a> Background<'a> {
         };
         let [from, to] =
             [header.from, header.to].map(|end| end.as_node().map_or(String::new(), |node| self.names.node(node)));
-        self.losses.push((whole(header.op), format!("the {what} from {from} to {to} is lost")));
+        self.losses.push((parent_op(header.op), format!("the {what} from {from} to {to} is lost")));
     }
 }
 
@@ -186,7 +186,7 @@ impl Observer for Background<'_> {
                 self.operations.push(Timed { op, began: now, ended: None })
             }
             Observation::Finished(finished) => {
-                for operation in self.operations.iter_mut().filter(|operation| operation.op == whole(finished.op)) {
+                for operation in self.operations.iter_mut().filter(|operation| operation.op == parent_op(finished.op)) {
                     operation.ended = Some(now);
                 }
                 // A repair follows from the answers of a read, so it is told after them.

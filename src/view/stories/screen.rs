@@ -2,9 +2,9 @@
 
 use super::{Report, StoryFinding};
 use crate::campaign::Status;
-use crate::measure::wording::{count, counted, list};
+use crate::measure::wording::{pluralize, truncated_list, with_commas};
 use crate::scenario::swarm::FaultKind;
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 use crate::trace::explain::with_and;
 use crate::view::check::{WIDTH, mark, numbered, paragraphs, wrapped, wrapped_list};
 use crate::view::omissions;
@@ -13,7 +13,7 @@ use crate::view::omissions;
 const TOLD: usize = 2;
 
 fn stories(number: u64) -> String {
-    format!("{} {}", count(number), if number == 1 { "story" } else { "stories" })
+    format!("{} {}", with_commas(number), if number == 1 { "story" } else { "stories" })
 }
 
 pub(super) fn subject(property: &str, setting: &str) -> String {
@@ -34,7 +34,7 @@ impl StoryFinding {
             (Some(1), ..) => format!("1 fault violates {subject}, and no story without one does"),
             (Some(faults), ..) => format!("{faults} faults violate {subject}, and no story with {} does", faults - 1),
             (None, Some(0), _) => format!("no story without a fault violates {subject}"),
-            (None, Some(faults), _) => format!("no story with up to {} violates {subject}", counted(faults, "fault")),
+            (None, Some(faults), _) => format!("no story with up to {} violates {subject}", pluralize(faults, "fault")),
             (None, None, _) => format!("no story that was tried violates {subject}"),
         }
     }
@@ -72,7 +72,7 @@ impl Report {
                 format!("{}{}.", self.answer_of_the_stories().trim_end_matches('.'), omissions::reservation(left_out))
             }
             _ if !self.unfinished.is_empty() => {
-                let properties = list(self.unfinished.iter().map(String::as_str), 8);
+                let properties = truncated_list(self.unfinished.iter().map(String::as_str), 8);
                 let settings = if self.has_one_setting { "" } else { " in some settings" };
                 format!("{} Left unfinished by --fail-fast{settings}: {properties}.", self.answer_of_the_stories())
             }
@@ -90,7 +90,7 @@ impl Report {
         let named = Vec::from_iter(self.findings.iter().filter(|finding| finding.is_named));
         let had_faults = self.limits.faults > 0 && self.tried().next().is_some();
         let up_to = if had_faults {
-            format!("with up to {}", counted(self.limits.faults, "fault"))
+            format!("with up to {}", pluralize(self.limits.faults, "fault"))
         } else {
             "without a fault".into()
         };
@@ -159,7 +159,7 @@ impl Report {
             table.push("--details tells each story.".into());
         }
         let text = paragraphs([lines, table, self.scope()]);
-        text.lines().map(|line| format!("{}\n", printable(line))).collect()
+        text.lines().map(|line| format!("{}\n", escape_control_chars(line))).collect()
     }
 
     /// The fewest faults, with a row for each setting and a column for each property if that fits.

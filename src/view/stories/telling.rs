@@ -3,13 +3,13 @@
 use super::background::{Background, Timed};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
-use crate::protocol::config::Joins;
+use crate::protocol::config::JoinMode;
 use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
 use crate::campaign::stories::{Choice, Goal, KEY, Next, Onset, Outage, Phase, Scope, Story};
-use crate::measure::wording::length;
+use crate::measure::wording::span;
 use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::input_error::InputError;
@@ -169,7 +169,7 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
             let whose = node.map_or(scripted?.client.name(), |_| name);
             format!(
                 "The clock of {whose} is {} {} during the following {operation}, and is then set right.",
-                length(scope.pace.skew),
+                span(scope.pace.skew),
                 if is_ahead { "ahead" } else { "behind" }
             )
         }
@@ -179,10 +179,10 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
         }
         Choice::Crash(_, DiskFate::Lost) => format!("{name} crashes, and restarts with an empty disk."),
         Choice::Wipe(_) => format!("{name} loses its disk."),
-        Choice::Join(_) if scope.spec.cluster.transfer.joins == Joins::Empty => {
+        Choice::Join(_) if scope.spec.cluster.transfer.joins == JoinMode::Empty => {
             format!("{name} joins the ring without data.")
         }
         Choice::Join(_) => format!("{name} begins to join the ring."),
-        Choice::Wait(_) => format!("A wait of {} begins.", length(scope.wait_in(story, phase).unwrap_or_default())),
+        Choice::Wait(_) => format!("A wait of {} begins.", span(scope.wait_in(story, phase).unwrap_or_default())),
     })
 }

@@ -6,7 +6,7 @@ use super::caption;
 use crate::plot;
 use crate::plot::grids::Cell;
 use crate::plot::table::{Table, TableRow};
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 
 /// With more columns of numbers, LaTeX has the intervals below the values, so that the table fits a page.
 const SIDE_BY_SIDE_MAX: usize = 3;
@@ -73,7 +73,7 @@ fn blocks_of_columns(table: &Table, room: f64, is_stacked: bool) -> Vec<Range<us
 /// About how wide the labels and these columns are in a text of 10 pt.
 fn width_pt(table: &Table, columns: Range<usize>, is_stacked: bool) -> f64 {
     let mut width = 0.0;
-    for (index, key) in table.keys.iter().enumerate() {
+    for (index, key) in table.label_headings.iter().enumerate() {
         width += column_width_pt(key, table.rows.iter().map(|row| plot::width(&row.labels[index], NORMAL_FONT_PT)));
     }
     for index in columns {
@@ -109,9 +109,12 @@ fn tabular(table: &Table, rows: &[TableRow], columns: Range<usize>, is_stacked: 
         "" => String::new(),
         detail => format!("{{\\scriptsize {open}{}{close}}}", escaped(detail)),
     };
-    let mut text =
-        format!("\\begin{{tabular}}{{{}{}}}\n\\toprule\n", "l".repeat(table.keys.len()), "r".repeat(columns.len()));
-    let keys = table.keys.iter().map(|key| heading(key, 'l'));
+    let mut text = format!(
+        "\\begin{{tabular}}{{{}{}}}\n\\toprule\n",
+        "l".repeat(table.label_headings.len()),
+        "r".repeat(columns.len())
+    );
+    let keys = table.label_headings.iter().map(|key| heading(key, 'l'));
     let headings = table.columns[columns.clone()].iter().map(|column| heading(&column.heading, 'r'));
     text += &(line(keys.chain(headings).collect()) + "\\midrule\n");
     for TableRow { labels, cells, .. } in rows {
@@ -168,7 +171,7 @@ const SYMBOLS: [(&str, &str); 2] = [
 /// Escapes a text for any engine and font encoding of LaTeX.
 fn escaped(text: &str) -> String {
     // Two hyphens would become one dash.
-    String::from_iter(printable(text).chars().map(escaped_character))
+    String::from_iter(escape_control_chars(text).chars().map(escaped_character))
         .replace("--", "-{}-")
         .replace("--", "-{}-")
         .replace('–', "--")

@@ -9,7 +9,7 @@ use crate::campaign::advice::precision::{FIRST_ANALYSIS, Precision};
 use crate::campaign::harms::total::missed_problem_note;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{beside, counted, interval, limit, share};
+use crate::measure::wording::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, precise_percent};
 use crate::results::summary::SummaryOfSweep;
 use crate::view::form::labels::shown_fit;
 
@@ -88,7 +88,7 @@ pub(super) fn others(
     if lists_all {
         let mut notes = Vec::new();
         if !answer.order.is_empty() {
-            notes.push(format!("{} by {}", counted(listed.len(), "setting"), answer.order));
+            notes.push(format!("{} by {}", pluralize(listed.len(), "setting"), answer.order));
         }
         notes.extend_from_slice(&answer.notes);
         if sweep.chooses_its_seeds
@@ -118,7 +118,7 @@ fn as_in_table(sweep: &SummaryOfSweep, setting: &SettingFit) -> SettingFit {
             && fit.violated_runs > 0
         {
             shown.text =
-                format!("{} is violated in {} of {}", bound.text, fit.violated_runs, counted(setting.seeds, "run"));
+                format!("{} is violated in {} of {}", bound.text, fit.violated_runs, pluralize(setting.seeds, "run"));
             shown.first_reason = None;
         }
     }
@@ -144,12 +144,12 @@ fn chosen(out: &mut String, answer: &Answer, choice: &SettingFit, width: usize) 
 fn measured(bound: &Bound, fit: &BoundFit) -> String {
     let Some((column, limit)) = bound.metric.as_deref().zip(bound.limit) else { return "not violated".into() };
     let unit = Metric::from_column(column).map_or(Unit::Ratio, |metric| metric.unit());
-    let shown = |value: f64| beside(value, limit, unit);
+    let shown = |value: f64| distinct_from_limit(value, limit, unit);
     match (fit.value, fit.low.zip(fit.high)) {
         (Some(value), Some((low, high))) if low < high => {
             // A single failure gives an upper end with a dozen nines, which is uninformative.
             let is_all = unit == Unit::Fraction && 1.0 - high < (1.0 - value) / 1e3;
-            format!("{} {}", shown(value), interval(value, (low, if is_all { 1.0 } else { high }), &shown))
+            format!("{} {}", shown(value), confidence_interval(value, (low, if is_all { 1.0 } else { high }), &shown))
         }
         (value, _) => shown(value.unwrap_or(f64::INFINITY)),
     }
@@ -177,7 +177,7 @@ fn settings(out: &mut String, all: &[&SettingFit], verbosity: Verbosity, width: 
         }
         let more = all.iter().filter(|setting| setting.fit == fit).count() - shown.len();
         if more > 0 {
-            let _ = writeln!(out, "  {color}{sign}{RESET} {DIM}{}{RESET}", counted(more, "more setting"));
+            let _ = writeln!(out, "  {color}{sign}{RESET} {DIM}{}{RESET}", pluralize(more, "more setting"));
         }
     }
 }
@@ -204,7 +204,7 @@ fn paragraph_keeping_units(out: &mut String, begins: &str, indent: usize, text: 
 
 /// Writes whether the requested precision was reached.
 pub(super) fn precision(out: &mut String, precision: &Precision, width: usize) {
-    let target = limit(precision.target, Unit::Fraction);
+    let target = exact_with_unit(precision.target, Unit::Fraction);
     let all = precision.settings.len();
     let short: Vec<_> = precision.settings.iter().filter(|setting| !setting.reached).collect();
     let latencies = || short.iter().flat_map(|setting| &setting.latencies);
@@ -219,13 +219,16 @@ pub(super) fn precision(out: &mut String, precision: &Precision, width: usize) {
             format!("the headline latencies{place} are known to within {target}")
         }
         (Some((failed, metric)), _) => {
-            format!("no precision{which}: {} of the operations failed, so {metric} is no time", share(failed))
+            format!("no precision{which}: {} of the operations failed, so {metric} is no time", precise_percent(failed))
         }
         (None, None) => format!("no precision{which}: too few operations to measure latency"),
         _ if seeds < FIRST_ANALYSIS => format!("no precision from {seeds} seeds: it takes {FIRST_ANALYSIS}"),
         (None, Some(f64::INFINITY)) => format!("no precision{which}: failed operations may reach a percentile; {MORE}"),
         (None, Some(worst)) => {
-            format!("the budget ended before a precision of {target}{which}: the worst is ±{}; {MORE}", share(worst))
+            format!(
+                "the budget ended before a precision of {target}{which}: the worst is ±{}; {MORE}",
+                precise_percent(worst)
+            )
         }
     };
     let (color, sign) = sign(if short.is_empty() { Fit::Meets } else { Fit::Undecided });

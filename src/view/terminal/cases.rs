@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::{DIM, RED, RESET, Verbosity, columns, padding, paragraph};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::summary::SummaryOfSweep;
 use crate::view::cases::{CaseSheet, Selection};
 
@@ -32,7 +32,7 @@ pub(super) fn cases(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, v
         paragraph(out, "  ", 2, text, width, DIM);
     }
     if sheet.more > 0 {
-        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", counted(sheet.more, "more setting"));
+        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(sheet.more, "more setting"));
     }
 }
 

@@ -4,9 +4,9 @@ use std::fmt::Write;
 
 use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, columns, notices, paragraph};
 use crate::campaign::Status;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::compare::{ChangeVerdict, Changes};
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 use crate::view::compare_wording::{answer, cells, changed_and_unchanged_rows, heading, replays};
 
 const ROWS_ON_A_SCREEN: usize = 8;
@@ -22,7 +22,7 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
         Status::Inconclusive => (YELLOW, "?"),
         Status::Passed => (GREEN, "✓"),
     };
-    paragraph(&mut out, &format!("{color}{sign}{RESET} "), 2, &printable(&answer(changes)), width, BOLD);
+    paragraph(&mut out, &format!("{color}{sign}{RESET} "), 2, &escape_control_chars(&answer(changes)), width, BOLD);
     paragraph(&mut out, "  ", 2, &heading(changes, verbosity.item_limit(3)), width, "");
     let (mut shown, quiet) = changed_and_unchanged_rows(changes);
     let hidden = if shown.len() > ROWS_ON_A_SCREEN { "" } else { ", with no change seen" };
@@ -32,7 +32,7 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
     }
     shown.truncate(verbosity.item_limit(ROWS_ON_A_SCREEN));
     let header = if !shown.is_empty() { Some((["", "old", "new", ""].map(String::from), "")) } else { None };
-    let rows = shown.iter().map(|row| (cells(row).map(|cell| printable(&cell).into()), style(row.verdict)));
+    let rows = shown.iter().map(|row| (cells(row).map(|cell| escape_control_chars(&cell).into()), style(row.verdict)));
     let rows: Vec<([String; 4], &str)> = header.into_iter().chain(rows).collect();
     let [first, second, third] = [0, 1, 2].map(|at| rows.iter().map(|(row, _)| columns(&row[at])).max().unwrap_or(0));
     for ([name, old, new, verdict], style) in &rows {
@@ -45,7 +45,7 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
     }
     if let more @ 1.. = row_count - shown.len() {
         let noun = if shown.is_empty() { "row" } else { "more row" };
-        let _ = writeln!(out, "  {DIM}--details prints {}{hidden}{RESET}", counted(more, noun));
+        let _ = writeln!(out, "  {DIM}--details prints {}{hidden}{RESET}", pluralize(more, noun));
     }
     out.push('\n');
     if changes.status() != Status::Violated || verbosity == Verbosity::Details {
@@ -54,7 +54,7 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
     super::omissions(&mut out, &changes.left_out, width);
     notices(&mut out, "", changes.notes.iter().take(verbosity.item_limit(NOTES_ON_A_SCREEN)), width);
     if let more @ 1.. = changes.notes.len().saturating_sub(verbosity.item_limit(NOTES_ON_A_SCREEN)) {
-        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", counted(more, "more note"));
+        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(more, "more note"));
     }
     replays(&shown).take(verbosity.item_limit(1)).for_each(|command| _ = writeln!(out, "Repeat: {command}"));
     out.trim_end().to_string() + "\n"

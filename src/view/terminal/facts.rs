@@ -5,7 +5,7 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
-use crate::measure::wording::{brief, capitalized, count, counted, duration, percent};
+use crate::measure::wording::{capitalize, compact_number, duration_ms, percent, pluralize, with_commas};
 use crate::results::overview::{BusiestNode, RunOverview};
 use crate::results::summary::replicas::SyncState;
 use crate::results::summary::{FaultOutcome, SummaryOfRun, Value};
@@ -68,7 +68,7 @@ pub(super) fn write(out: &mut String, facts: &[(String, String)], columns: usize
 fn by_reason<'a>(reasons: impl Iterator<Item = (&'a str, Option<f64>)>) -> String {
     let some = reasons.filter_map(|(word, number)| Some((word, number.filter(|number| *number > 0.0)?)));
     let some: Vec<String> =
-        some.map(|(word, number)| format!("{} {}", brief(number), word.replace('_', " "))).collect();
+        some.map(|(word, number)| format!("{} {}", compact_number(number), word.replace('_', " "))).collect();
     if some.is_empty() { "0".into() } else { format!("{RED}{}{RESET}", some.join(", ")) }
 }
 
@@ -86,7 +86,7 @@ fn losses(run: &SummaryOfRun) -> Facts {
     let of = |metric: Metric| run.metric(&metric);
     if of(Metric::Count(MetricOp::Ops)) > Some(0.0) {
         let applied = of(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
-        let applied = applied.map(|writes| format!("; {} took effect", counted(writes, "failed write")));
+        let applied = applied.map(|writes| format!("; {} took effect", pluralize(writes, "failed write")));
         facts.push(("failed".into(), failures(of) + &applied.unwrap_or_default()));
     }
     facts.extend(harm_fact(
@@ -104,10 +104,10 @@ fn losses(run: &SummaryOfRun) -> Facts {
     }
     if let (Some(stale), Some(share)) = (of(Metric::StaleReads), of(Metric::StaleFraction)) {
         let age = of(Metric::StaleAge(Stat::Max))
-            .map_or(String::new(), |ms| format!(", missing writes up to {} old", duration(ms)));
+            .map_or(String::new(), |ms| format!(", missing writes up to {} old", duration_ms(ms)));
         // The file may have rounded the share to 0.
         let share = if stale > 0.0 { format!(" ({}){age}", percent(share.max(1e-9))) } else { String::new() };
-        facts.push(("stale reads".into(), format!("{}{share}", brief(stale))));
+        facts.push(("stale reads".into(), format!("{}{share}", compact_number(stale))));
     }
     facts
 }
@@ -115,7 +115,7 @@ fn losses(run: &SummaryOfRun) -> Facts {
 /// A red line for a harm, if it occurred.
 fn harm_fact(name: &str, number: Option<f64>, meaning: &str) -> Option<(String, String)> {
     let number = number.filter(|number| *number > 0.0)?;
-    Some((name.to_string(), format!("{RED}{}{RESET}{meaning}", brief(number))))
+    Some((name.to_string(), format!("{RED}{}{RESET}{meaning}", compact_number(number))))
 }
 
 /// The requests that were sent in addition. The details also have those of coordinators, and those that were shed.
@@ -160,7 +160,7 @@ pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
             clauses.push(NOT_RECOVERED.into());
             color = YELLOW;
         }
-        Some(ms) => clauses.push(format!("recovered after {}", duration(ms))),
+        Some(ms) => clauses.push(format!("recovered after {}", duration_ms(ms))),
         None => {}
     }
     if let Some((state, text)) = replicas::describe(run) {
@@ -174,7 +174,7 @@ pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
     if clauses.is_empty() {
         return None;
     }
-    Some(format!("{color}{}.{RESET}", capitalized(&clauses.join("; "))))
+    Some(format!("{color}{}.{RESET}", capitalize(&clauses.join("; "))))
 }
 
 /// What a fault did, to whom, and how long its effects lasted.
@@ -184,19 +184,19 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
         // In a sampled run, the count of hits mixes sampled messages with unsampled ones such as heartbeats, so it is
         // omitted.
         _ if run.metric(&Metric::RunSample).is_some() => "took effect".into(),
-        (_, hits) if fault.loses_data => format!("affected {} keys and messages", count(hits)),
-        (_, hits) if fault.holds_messages => format!("delayed or dropped {}", counted(hits, "message")),
-        ("cut", hits) => format!("dropped {}", counted(hits, "message")),
-        ("slow", hits) => format!("affected {} messages and disk accesses", count(hits)),
-        ("link" | "crash" | "pause", hits) => format!("affected {}", counted(hits, "message")),
-        ("wipe", hits) => format!("deleted {}", counted(hits, "key")),
-        ("skew", hits) => format!("changed {}", counted(hits, "timestamp")),
-        ("disk_error", hits) => format!("caused {}", counted(hits, "disk error")),
-        (_, hits) => format!("affected {}", counted(hits, "request")),
+        (_, hits) if fault.loses_data => format!("affected {} keys and messages", with_commas(hits)),
+        (_, hits) if fault.holds_messages => format!("delayed or dropped {}", pluralize(hits, "message")),
+        ("cut", hits) => format!("dropped {}", pluralize(hits, "message")),
+        ("slow", hits) => format!("affected {} messages and disk accesses", with_commas(hits)),
+        ("link" | "crash" | "pause", hits) => format!("affected {}", pluralize(hits, "message")),
+        ("wipe", hits) => format!("deleted {}", pluralize(hits, "key")),
+        ("skew", hits) => format!("changed {}", pluralize(hits, "timestamp")),
+        ("disk_error", hits) => format!("caused {}", pluralize(hits, "disk error")),
+        (_, hits) => format!("affected {}", pluralize(hits, "request")),
     };
     let whom = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(", ")) };
-    let from = duration(fault.from_ms);
-    let to = fault.to_ms.map_or("the end".into(), duration);
+    let from = duration_ms(fault.from_ms);
+    let to = fault.to_ms.map_or("the end".into(), duration_ms);
     let when = if fault.to_ms == Some(fault.from_ms) { format!("at {from}") } else { format!("{from} to {to}") };
     format!("{whom}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
 }
@@ -206,12 +206,12 @@ fn failed_during(fault: &FaultOutcome) -> String {
     let Some(failed) = fault.failures.filter(|failed| *failed > 0) else { return String::new() };
     // If this fault had no effect, other faults caused the failures.
     let begins =
-        format!("{} {} failed", if fault.hits == 0 { "; meanwhile" } else { "," }, counted(failed, "operation"));
+        format!("{} {} failed", if fault.hits == 0 { "; meanwhile" } else { "," }, pluralize(failed, "operation"));
     let warm_up = if fault.in_warmup { ", warm-up included" } else { "" };
     match fault.failures_begun_before {
         0 => format!("{begins}{warm_up}"),
         earlier if earlier == failed => format!("{begins} (begun before the fault{warm_up})"),
-        earlier => format!("{begins} ({} begun before the fault{warm_up})", count(earlier)),
+        earlier => format!("{begins} ({} begun before the fault{warm_up})", with_commas(earlier)),
     }
 }
 
@@ -220,7 +220,7 @@ fn recovered(fault: &FaultOutcome) -> String {
     match fault.recovered_ms.map(Value::number) {
         None => String::new(),
         Some(None) => format!(", {YELLOW}{NOT_RECOVERED}{RESET}"),
-        Some(Some(ms)) => format!(", recovered after {}", duration(ms)),
+        Some(Some(ms)) => format!(", recovered after {}", duration_ms(ms)),
     }
 }
 
@@ -229,12 +229,12 @@ fn restored(fault: &FaultOutcome) -> String {
     let mut text = match fault.sync_ms.map(Value::number) {
         None => String::new(),
         Some(Some(0.0)) => ", no copies missing when it ended".into(),
-        Some(Some(ms)) => format!(", acknowledged writes in sync after {}", duration(ms)),
+        Some(Some(ms)) => format!(", acknowledged writes in sync after {}", duration_ms(ms)),
         Some(None) => format!(", {YELLOW}acknowledged writes not in sync when the run ended{RESET}"),
     };
     if fault.recovery_ms != fault.sync_ms {
         match fault.recovery_ms.and_then(Value::number) {
-            Some(ms) => text += &format!(", all copies on disk after {}", duration(ms)),
+            Some(ms) => text += &format!(", all copies on disk after {}", duration_ms(ms)),
             None => text += ", not all copies on disk when the run ended",
         }
     }

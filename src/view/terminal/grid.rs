@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use super::harms::{caveat, is_guaranteed};
 use super::{Verbosity, align, columns, table};
 use crate::campaign::harms::HarmKind;
-use crate::check::query::REGION;
+use crate::check::query::REGION_PREFIX;
 use crate::encoding::Named;
 use crate::measure::metrics::{OpClass, Stat};
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::results::numbers::Cell;
 use crate::results::outcomes::evidence::Counted;
 use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, SIDES, Window, evidence, windows};
@@ -259,7 +259,7 @@ impl<'a> Grids<'a> {
     fn whole_run_has_higher_percentile(&self, panel: &[&'a SettingOfSweep]) -> bool {
         let samples_needed = |window: Window, class: OpClass| {
             let outcomes = Vec::from_iter(panel.iter().filter_map(|setting| self.outcome(setting.setting, window)));
-            evidence::common_percentile(&outcomes, class).map_or(0, |stat| class.latency(stat).samples_needed())
+            evidence::common_percentile(&outcomes, class).map_or(0, |stat| class.latency_metric(stat).samples_needed())
         };
         let phases = self.windows_of(panel);
         SIDES.into_iter().any(|class| {
@@ -377,7 +377,7 @@ impl<'a> Grids<'a> {
                 let cell = if stat == Stat::Max { outcome.latency(class, stat) } else { outcome.tail(class, stat) };
                 cells[outcome.setting] = Some(cell);
             }
-            margins.push(Margin { name: format!("{} {}", class.word(), name_of(stat)), cells });
+            margins.push(Margin { name: format!("{} {}", class.as_str(), name_of(stat)), cells });
         }
         margins
     }
@@ -398,7 +398,7 @@ impl<'a> Grids<'a> {
     }
 
     fn cell(&self, setting: usize, block: Block, with_verdict: bool) -> String {
-        let number = |value: f64| if value == 0.0 { "0".into() } else { share(value) };
+        let number = |value: f64| if value == 0.0 { "0".into() } else { precise_percent(value) };
         let text = match self.harm(setting, block) {
             None => NO_DATA.into(),
             Some(GridHarm { share, some_runs: None }) => text(&share, &number),
@@ -444,14 +444,14 @@ impl Margin {
             .into_iter()
             .flatten()
             .reduce(|time, failed| format!("{time} or {failed}"))
-            .unwrap_or_else(|| cells().next().map_or(NO_DATA.into(), |cell| text(&cell, &share)))
+            .unwrap_or_else(|| cells().next().map_or(NO_DATA.into(), |cell| text(&cell, &precise_percent)))
     }
 }
 
 /// A grid has no place for a group of clients, or for other operations than reads and writes.
 fn needs_rows(outcome: &Outcome) -> bool {
-    let is_of_a_group = !outcome.clients.is_empty() && !outcome.clients.starts_with(REGION);
-    let sides = SIDES.map(|class| class.word());
+    let is_of_a_group = !outcome.clients.is_empty() && !outcome.clients.starts_with(REGION_PREFIX);
+    let sides = SIDES.map(|class| class.as_str());
     is_of_a_group || outcome.operations.iter().any(|operations| !sides.contains(&operations.op.as_str()))
 }
 

@@ -6,7 +6,7 @@ use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::{count, counted, interval, list, share};
+use crate::measure::wording::{confidence_interval, pluralize, precise_percent, truncated_list, with_commas};
 use crate::results::summary::SummaryOfSweep;
 
 /// Writes a table for each kind of harm, then their causes.
@@ -85,11 +85,11 @@ fn table_of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> Str
         let rough = if harm.is_rough() { "~" } else { "" };
         rows.add_row([
             format!("#{} {}", harm.setting, sweep.name_of(harm.setting)),
-            count(harm.total),
-            format!("{} of {}", count(harm.runs_with as u64), count(harm.runs as u64)),
-            share(harm.fraction),
+            with_commas(harm.total),
+            format!("{} of {}", with_commas(harm.runs_with as u64), with_commas(harm.runs as u64)),
+            precise_percent(harm.fraction),
             if harm.runs > 1 {
-                format!("{rough}{}", interval(harm.fraction, (harm.low, harm.high), &share))
+                format!("{rough}{}", confidence_interval(harm.fraction, (harm.low, harm.high), &precise_percent))
             } else {
                 "–".into()
             },
@@ -100,12 +100,12 @@ fn table_of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> Str
 
 /// Describes the rarer harms, and the causes of the others.
 fn causes(sweep: &SummaryOfSweep) -> Vec<String> {
-    let runs = counted(sweep.settings.iter().map(|setting| setting.runs).sum::<usize>(), "run");
+    let runs = pluralize(sweep.settings.iter().map(|setting| setting.runs).sum::<usize>(), "run");
     let total = |metric: Metric| sweep.total(&metric);
     let reasons = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter();
     let reasons = reasons.filter(|(_, reasons)| reasons != "0");
     let unfinished = total(Metric::Unfinished(MetricOp::Ops));
-    let unfinished = unfinished.map(|all| format!("{} unfinished, over {runs}.", counted(all, "operation")));
+    let unfinished = unfinished.map(|all| format!("{} unfinished, over {runs}.", pluralize(all, "operation")));
     let others = CheckHarmKind::others().filter_map(|kind| {
         // Earlier formats have only the sum over all settings.
         let sum = kind.total(&|metric| sweep.total(metric)).filter(|sum| *sum > 0.0)? as u64;
@@ -130,7 +130,7 @@ fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<Strin
             .map(|(setting, _)| setting.name.as_str()),
     );
     let others = if harmed.clone().count() > tied.len() {
-        format!(" (worst of {})", counted(harmed.count(), "setting"))
+        format!(" (worst of {})", pluralize(harmed.count(), "setting"))
     } else {
         String::new()
     };
@@ -138,8 +138,8 @@ fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<Strin
     // Tables have the mean per run.
     let mean = Some(total as f64 / worst.runs as f64).filter(|mean| *mean >= 1.0);
     let mean = mean.map_or(String::new(), |mean| {
-        format!(" ({} a run)", crate::measure::wording::quantity(mean, crate::measure::metrics::Unit::Count))
+        format!(" ({} a run)", crate::measure::wording::with_unit(mean, crate::measure::metrics::Unit::Count))
     });
-    let runs = if worst.runs > 1 { format!(" over {}{mean}", counted(worst.runs, "run")) } else { String::new() };
-    Some(format!("{},{runs} with {each}{}{others}.", kind.sentence(total), list(tied, 2)))
+    let runs = if worst.runs > 1 { format!(" over {}{mean}", pluralize(worst.runs, "run")) } else { String::new() };
+    Some(format!("{},{runs} with {each}{}{others}.", kind.sentence(total), truncated_list(tied, 2)))
 }

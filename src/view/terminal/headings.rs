@@ -4,7 +4,7 @@ use super::{NO_BREAK_SPACE, wrapped};
 use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
 use crate::measure::metrics::{Kind, Unit};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::outcomes::windows;
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SummaryOfSweep;
@@ -95,7 +95,7 @@ impl<'a> Headings<'a> {
     pub fn note(&self, shown: &[&Column]) -> Vec<String> {
         let runs = self.sweep.settings.first().map_or(0, |setting| setting.runs);
         let seeds = if self.sweep.settings.iter().all(|setting| setting.runs == runs) {
-            counted(runs, "seed")
+            pluralize(runs, "seed")
         } else {
             "all seeds".into()
         };

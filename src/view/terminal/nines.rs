@@ -7,7 +7,7 @@ use crate::campaign::nines::{Bias, Check, Finding, Goal, SettingRisks, distinct_
 use crate::measure::metrics::RiskKind::{
     self, AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
 };
-use crate::measure::wording::{brief, count, duration};
+use crate::measure::wording::{compact_number, duration_ms, with_commas};
 use crate::view::numbers::bytes;
 
 const NONE: &str = "–";
@@ -21,9 +21,10 @@ pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[SettingRisks]) -> String {
         let header =
             ["lost write", "nines", "any loss", "nines", "share lost", "nines", "mean loss", "repair", "main cause"];
         section(&mut out, "Durability in a year", &header, rows, |row| {
-            let size =
-                row.loss_size.map(|share| if row.data > 0.0 { bytes(share * row.data, brief) } else { number(share) });
-            let repair = row.repair_time.map(|time| duration(time.as_ms()));
+            let size = row
+                .loss_size
+                .map(|share| if row.data > 0.0 { bytes(share * row.data, compact_number) } else { number(share) });
+            let repair = row.repair_time.map(|time| duration_ms(time.as_ms()));
             let others = [size, repair, cause(row, AnyLoss)].map(|cell| cell.unwrap_or_else(|| NONE.into()));
             [&cells(row, LostWrite)[..], &cells(row, AnyLoss), &cells(row, LostShare), &others].concat()
         });
@@ -123,13 +124,13 @@ fn checked(check: &Check) -> Vec<String> {
         let seen = check.risks[at].map(|risk| format!("{} ±{:.0}%", number(risk.value), 100.0 * risk.precision()));
         [number(check.sums[at]), seen.unwrap_or_else(|| "?".into())]
     };
-    [0, 1].into_iter().flat_map(pair).chain([count(check.episodes)]).collect()
+    [0, 1].into_iter().flat_map(pair).chain([with_commas(check.episodes)]).collect()
 }
 
 /// Formats a value with two significant digits, or with three if it is at least 1.
 fn number(value: f64) -> String {
     match value {
-        0.0 | 1.0.. => brief(value),
+        0.0 | 1.0.. => compact_number(value),
         0.0995.. => format!("{value:.2}"),
         _ => format!("{value:.1e}"),
     }

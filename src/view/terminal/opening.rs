@@ -5,7 +5,7 @@ use crate::campaign::Status;
 use crate::campaign::verdicts::checklist::Omission;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
-use crate::measure::wording::{count, counted};
+use crate::measure::wording::{pluralize, with_commas};
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::view::form::setup;
@@ -41,8 +41,8 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, wid
             Some((Verdict::Held, "all expectations passed".into()))
         }
         (Status::Violated, violated @ 1.., _) => {
-            let violated = count(violated as u64);
-            let all = counted(runs, "run");
+            let violated = with_commas(violated as u64);
+            let all = pluralize(runs, "run");
             Some((Verdict::Broken, format!("a step did not come out as expected in {violated} of {all}")))
         }
         (status, ..) => verdict(status, &verdicts, untested),
@@ -105,7 +105,7 @@ fn property(subject: Option<&ExpectationSubject>, decision: Option<Decision>) ->
 }
 
 fn not_violated(property: &str, runs: usize) -> (Verdict, String) {
-    (Verdict::Held, format!("{property} was not violated in {}", counted(runs, "run")))
+    (Verdict::Held, format!("{property} was not violated in {}", pluralize(runs, "run")))
 }
 
 fn of_step(held: bool) -> Verdict {
@@ -118,12 +118,12 @@ fn verdict(status: Status, all: &[Verdict], untested: usize) -> Ruling {
         Status::Passed if all.is_empty() => return None,
         Status::Passed if untested > 0 => {
             let rest = if untested < all.len() {
-                format!(", {} passed", count((all.len() - untested) as u64))
+                format!(", {} passed", with_commas((all.len() - untested) as u64))
             } else {
                 String::new()
             };
-            let untested = count(untested as u64);
-            let all = counted(all.len(), "expectation");
+            let untested = with_commas(untested as u64);
+            let all = pluralize(all.len(), "expectation");
             return Some((Verdict::NotJudged, format!("{untested} of {all} not tested{rest}")));
         }
         Status::Passed => Verdict::Held,
@@ -133,7 +133,7 @@ fn verdict(status: Status, all: &[Verdict], untested: usize) -> Ruling {
     };
     let text = match all.iter().filter(|verdict| **verdict == worst).count() {
         0 => status.to_string(),
-        such => format!("{} of {} {status}", count(such as u64), counted(all.len(), "expectation")),
+        such => format!("{} of {} {status}", with_commas(such as u64), pluralize(all.len(), "expectation")),
     };
     Some((worst, text))
 }

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use super::{DIM, align, paragraph, table};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass};
-use crate::measure::wording::{brief, count, percent};
+use crate::measure::wording::{compact_number, percent, with_commas};
 use crate::results::overview::{OperationRow, RunOverview, STATS};
 use crate::results::summary::{SummaryOfRun, Value};
 use crate::view::percentile::WITH_FAILURES;
@@ -29,7 +29,7 @@ pub(super) fn operations(out: &mut String, run: &SummaryOfRun, overview: &RunOve
             "an update is a get and a put, which count in their rows too".into(),
         ),
         (
-            rows.iter().any(|row| row.op == OpClass::MultiGet.word()),
+            rows.iter().any(|row| row.op == OpClass::MultiGet.as_str()),
             "a multi_get waits for all its gets, which count in their row too".into(),
         ),
         (
@@ -58,11 +58,13 @@ fn lines(run: &SummaryOfRun, row: &OperationRow, ok_only: Option<&OperationRow>)
     let plain = match ok_only {
         Some(successes) => latencies(successes),
         None if row.success == 1.0 => all.clone(),
-        None => STATS.into_iter().take(all.len()).map(|stat| measured(stat).map_or("–".into(), brief)).collect(),
+        None => {
+            STATS.into_iter().take(all.len()).map(|stat| measured(stat).map_or("–".into(), compact_number)).collect()
+        }
     };
 
     let do_failures_matter = plain != all;
-    let mut lines = vec![[vec![label, count(row.count), percent(row.success)], plain].concat()];
+    let mut lines = vec![[vec![label, with_commas(row.count), percent(row.success)], plain].concat()];
     if do_failures_matter {
         lines.push([vec![format!("{indent}{WITH_FAILURES}"), String::new(), String::new()], all].concat());
     }
@@ -71,8 +73,8 @@ fn lines(run: &SummaryOfRun, row: &OperationRow, ok_only: Option<&OperationRow>)
 
 fn latencies(row: &OperationRow) -> Vec<String> {
     let latency = |(at, latency): (usize, &Value)| match latency.number() {
-        Some(least) if row.lower_bounds.contains(&at) => format!("≥ {}", brief(least)),
-        number => number.map_or("–".into(), brief),
+        Some(least) if row.lower_bounds.contains(&at) => format!("≥ {}", compact_number(least)),
+        number => number.map_or("–".into(), compact_number),
     };
     row.latencies_ms.iter().enumerate().map(latency).collect()
 }

@@ -6,9 +6,9 @@ use std::fmt::Write;
 
 use super::{BOLD, RESET, YELLOW, paragraph, sign};
 use crate::check::Verdict;
-use crate::measure::wording::{count, counted, list};
+use crate::measure::wording::{pluralize, truncated_list, with_commas};
 use crate::results::compare::files::{Difference, Differences};
-use crate::scenario::text::printable;
+use crate::scenario::text::escape_control_chars;
 
 /// The most runs, and the most values, that the short screen lists.
 const LISTED_MAX: usize = 5;
@@ -72,7 +72,7 @@ impl Replays {
             let parts = counts.into_iter().zip(["not reproduced", "unfinished", "not replayed", "reproduced"]);
             let parts = parts.filter(|(number, _)| *number > 0).map(|(number, words)| format!("{number} {words}"));
             let text =
-                format!("{}: {}.", counted(counts.iter().sum::<usize>(), "result"), Vec::from_iter(parts).join(", "));
+                format!("{}: {}.", pluralize(counts.iter().sum::<usize>(), "result"), Vec::from_iter(parts).join(", "));
             paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &text, width, BOLD);
         }
         for (name, found) in self.names.iter().zip(&self.found) {
@@ -89,17 +89,17 @@ impl Reproduction {
     }
 
     fn verdict(&self) -> String {
-        let runs = counted(self.runs, "run");
-        let numbers = counted(self.differences.numbers, "number");
+        let runs = pluralize(self.runs, "run");
+        let numbers = pluralize(self.differences.numbers, "number");
         let differ = match self.differences.list.len() {
             1 => "1 value differs".into(),
-            many => format!("{} values differ", count(many as u64)),
+            many => format!("{} values differ", with_commas(many as u64)),
         };
         match self.other_runs.len() {
             0 if self.differences.list.is_empty() => format!("Reproduced: the digests of {runs} and all {numbers}."),
             0 if self.is_same_build => format!("Not reproduced: the digests of {runs} are the same, but {differ}."),
             0 => format!("Reproduced: the digests of {runs}. {differ}, which another build may measure differently."),
-            other => format!("Not reproduced: another digest in {} of {runs}.", count(other as u64)),
+            other => format!("Not reproduced: another digest in {} of {runs}.", with_commas(other as u64)),
         }
     }
 
@@ -107,7 +107,7 @@ impl Reproduction {
     fn screen(&self, name: Option<&str>, has_details: bool, width: usize) -> String {
         let (color, mark) = sign(if self.is_confirmed() { Verdict::Held } else { Verdict::Broken });
         let mut out = String::new();
-        let name = name.map_or(String::new(), |name| format!("{}: ", printable(name)));
+        let name = name.map_or(String::new(), |name| format!("{}: ", escape_control_chars(name)));
         paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &(name + &self.verdict()), width, BOLD);
 
         let mut lines =
@@ -119,17 +119,17 @@ impl Reproduction {
             }
         }
         let most = if has_details { usize::MAX } else { LISTED_MAX };
-        lines.iter().take(most).for_each(|line| _ = writeln!(out, "    {}", printable(line)));
+        lines.iter().take(most).for_each(|line| _ = writeln!(out, "    {}", escape_control_chars(line)));
         if lines.len() > most {
-            _ = writeln!(out, "    and {} more, with --details", count((lines.len() - most) as u64));
+            _ = writeln!(out, "    and {} more, with --details", with_commas((lines.len() - most) as u64));
         }
 
         for caveat in &self.caveats {
             paragraph(&mut out, "  ", 2, caveat, width, YELLOW);
         }
         if !self.left_out.is_empty() {
-            let files = list(self.left_out.iter().map(String::as_str), LISTED_MAX);
-            paragraph(&mut out, "  ", 2, &format!("Not compared: {}.", printable(&files)), width, YELLOW);
+            let files = truncated_list(self.left_out.iter().map(String::as_str), LISTED_MAX);
+            paragraph(&mut out, "  ", 2, &format!("Not compared: {}.", escape_control_chars(&files)), width, YELLOW);
         }
         out
     }

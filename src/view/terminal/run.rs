@@ -8,7 +8,7 @@ use super::{
     script, settings, sheet, sign, step_label,
 };
 use crate::check::Verdict;
-use crate::measure::wording::{counted, duration, list};
+use crate::measure::wording::{duration_ms, pluralize, truncated_list};
 use crate::results::summary::SummaryOfRun;
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::view::caveats::Caveats;
@@ -109,10 +109,10 @@ pub fn replayed(
 fn size(out: &mut String, run: &SummaryOfRun, width: usize) {
     let overview = run.overview.as_ref();
     let about = [
-        Some(counted(run.nodes.0.len(), "node")),
-        overview.map(|overview| counted(overview.sessions, "session")),
-        Some(format!("{} of virtual time", duration(run.virtual_ms))),
-        overview.map(|overview| counted(overview.events, "event")),
+        Some(pluralize(run.nodes.0.len(), "node")),
+        overview.map(|overview| pluralize(overview.sessions, "session")),
+        Some(format!("{} of virtual time", duration_ms(run.virtual_ms))),
+        overview.map(|overview| pluralize(overview.events, "event")),
     ];
     paragraph(out, "  ", 2, &about.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
 }
@@ -125,8 +125,11 @@ pub(super) fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, 
     let most = verbosity.item_limit(LISTED_MAX);
     let passed: Vec<&str> = with(Some(true)).map(|step| step.step.as_str()).collect();
     if !passed.is_empty() && verbosity == Verbosity::Details {
-        let text =
-            if let [only] = passed[..] { step_label(only, &[]) } else { format!("steps {}", list(passed, most)) };
+        let text = if let [only] = passed[..] {
+            step_label(only, &[])
+        } else {
+            format!("steps {}", truncated_list(passed, most))
+        };
         paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
     }
     for step in with(Some(false)).take(most) {
@@ -134,7 +137,7 @@ pub(super) fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, 
         paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
     if let more @ 1.. = with(Some(false)).skip(most).count() {
-        let _ = writeln!(out, "  {RED}✗{RESET} and {}", counted(more, "more step"));
+        let _ = writeln!(out, "  {RED}✗{RESET} and {}", pluralize(more, "more step"));
     }
     for step in with(None).filter(|step| step.inspects) {
         let found = step.values.as_ref().map_or("not found".into(), |values| values.join(", "));

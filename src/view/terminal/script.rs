@@ -5,12 +5,12 @@ use std::fmt::Write;
 use super::{BOLD, RESET, columns, paragraph, sign};
 use crate::check::Verdict;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::instant;
+use crate::measure::wording::timestamp;
 use crate::results::summary::SummaryOfSweep;
 use crate::results::summary::script::ScriptLine;
 
 pub(super) fn lines(out: &mut String, all: &[&ScriptLine], width: usize) {
-    let at = |line: &ScriptLine| instant(SimTime((line.at_ms * 1e6).round() as u64));
+    let at = |line: &ScriptLine| timestamp(SimTime((line.at_ms * 1e6).round() as u64));
     let times = all.iter().map(|line| columns(&at(line))).max().unwrap_or(0);
     for line in all {
         let (color, mark) =

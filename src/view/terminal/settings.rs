@@ -5,7 +5,9 @@ use super::{align, columns, paragraph, sheet, table as plain_table};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{Topic, Unit};
-use crate::measure::wording::{beside, brief, counted, duration, quantity, share, significant};
+use crate::measure::wording::{
+    compact_number, distinct_from_limit, duration_ms, pluralize, precise_percent, round_significant, with_unit,
+};
 use crate::results::numbers::{Cell, Gap, Zero};
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::{AxisOfSweep, SummaryOfSweep};
@@ -300,9 +302,9 @@ pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[
         let value = with_unit(column, &sweep.cell(column, 0), has_units(sweep, column));
         let reach = column.cells.first().and_then(|cell| cell.reach);
         let remark = match (column.average, reach) {
-            (_, Some(reach)) => format!(" ±{}%", significant(100.0 * reach, 2)),
-            (Average::Mean, _) if runs > 1 => format!(" (mean of {})", counted(runs, "seed")),
-            (Average::Median, _) if runs > 1 => format!(" (median of {})", counted(runs, "seed")),
+            (_, Some(reach)) => format!(" ±{}%", round_significant(100.0 * reach, 2)),
+            (Average::Mean, _) if runs > 1 => format!(" (mean of {})", pluralize(runs, "seed")),
+            (Average::Median, _) if runs > 1 => format!(" (median of {})", pluralize(runs, "seed")),
             _ => String::new(),
         };
         let label = match column.query() {
@@ -337,7 +339,7 @@ fn name(column: &Column) -> String {
 }
 
 fn with_unit(column: &Column, cell: &Cell, is_a_duration: bool) -> String {
-    let number = &|value: f64| if is_a_duration { duration(value) } else { quantity(value, unit(column)) };
+    let number = &|value: f64| if is_a_duration { duration_ms(value) } else { with_unit(value, unit(column)) };
     let value = text(cell, number) + &in_brackets(cell, number);
     if value == NO_DATA { "no data".into() } else { value }
 }
@@ -367,17 +369,17 @@ fn cell(sweep: &SummaryOfSweep, column: &Column, setting: usize) -> String {
     let cell = sweep.cell(column, setting);
     let reach = column.cells.get(setting).and_then(|stored| stored.reach);
     let number = |value: f64| match unit(column) {
-        _ if has_units(sweep, column) => duration(value),
-        Unit::Fraction => share(value),
-        _ if value.abs() < 1.0 => brief(significant(value, 3)),
-        _ => brief(value),
+        _ if has_units(sweep, column) => duration_ms(value),
+        Unit::Fraction => precise_percent(value),
+        _ if value.abs() < 1.0 => compact_number(round_significant(value, 3)),
+        _ => compact_number(value),
     };
     let with_digits = |value: f64| match (column.limit, unit(column), reach) {
         _ if cell.value.is_err() => number(value),
-        (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => beside(value, limit, unit),
-        (Some(limit), ..) => beside(value, limit, Unit::Ratio),
-        (_, _, Some(reach)) => format!("{} ±{}%", brief(value), significant(100.0 * reach, 2)),
-        _ if column.average == Average::Precise => format!("{} ±∞", brief(value)),
+        (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => distinct_from_limit(value, limit, unit),
+        (Some(limit), ..) => distinct_from_limit(value, limit, Unit::Ratio),
+        (_, _, Some(reach)) => format!("{} ±{}%", compact_number(value), round_significant(100.0 * reach, 2)),
+        _ if column.average == Average::Precise => format!("{} ±∞", compact_number(value)),
         _ => number(value),
     };
     text(&cell, &with_digits) + &in_brackets(&cell, &number)

@@ -10,7 +10,7 @@ use super::{
 use crate::campaign::Status;
 use crate::campaign::advice::frontier::Frontier;
 use crate::check::expectation::Query;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::summary::{SummaryOfSweep, ViolatedStep};
 use crate::view::form::{self, Contents};
 
@@ -185,7 +185,7 @@ pub(super) fn violated_steps(out: &mut String, sweep: &SummaryOfSweep, verbosity
         paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
     if steps.len() > most {
-        let _ = writeln!(out, "  {RED}✗{RESET} and steps of {}", counted(steps.len() - most, "more run"));
+        let _ = writeln!(out, "  {RED}✗{RESET} and steps of {}", pluralize(steps.len() - most, "more run"));
     }
 }
 

@@ -3,7 +3,7 @@
 use super::{RunNumbers, counted_as};
 use crate::measure::Metric;
 use crate::measure::metrics::{LossCause, Stat};
-use crate::measure::wording::{brief, count, counted};
+use crate::measure::wording::{compact_number, pluralize, with_commas};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::from_iter(siblings(run));
@@ -21,7 +21,7 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
 
     let shadowed = match run.count(Metric::ShadowedLost) {
         0 => "shadowed by the timestamp of an earlier one".into(),
-        lost => format!("shadowed by the timestamp of an earlier one ({} of them lost)", count(lost)),
+        lost => format!("shadowed by the timestamp of an earlier one ({} of them lost)", with_commas(lost)),
     };
     let losers = [
         (run.count(Metric::Lost(LossCause::LastWriteWins)), "lost to a higher timestamp"),
@@ -30,7 +30,7 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     ];
     for (writes, fate) in losers {
         if writes > 0 {
-            clauses.push(format!("{} {fate}", counted(writes, "write")));
+            clauses.push(format!("{} {fate}", pluralize(writes, "write")));
         }
     }
     clauses
@@ -43,6 +43,6 @@ fn siblings(run: &RunNumbers) -> Option<String> {
         return None;
     }
     // Two decimals would round rare siblings away.
-    let mean = if mean < 1.005 { "under 1.01".into() } else { brief(mean) };
-    Some(format!("{mean} siblings per non-empty read, at most {}", count(most)))
+    let mean = if mean < 1.005 { "under 1.01".into() } else { compact_number(mean) };
+    Some(format!("{mean} siblings per non-empty read, at most {}", with_commas(most)))
 }

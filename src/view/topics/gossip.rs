@@ -3,7 +3,7 @@
 use super::{RunNumbers, Time};
 use crate::measure::Metric;
 use crate::measure::metrics::Stat;
-use crate::measure::wording::{count, counted, duration, share};
+use crate::measure::wording::{duration_ms, pluralize, precise_percent, with_commas};
 
 const RUNNING: [Metric; 3] = [Metric::SuspicionsCutOff, Metric::SuspicionsDegraded, Metric::SuspicionsHealthy];
 
@@ -22,14 +22,16 @@ fn detection(run: &RunNumbers) -> Option<String> {
         Time::Unfinished => Some(format!("the run ended before all nodes had noticed {outage}")),
         Time::Ms(mean) => {
             let noticed = match run.number(Metric::DetectionNoticed) {
-                Some(fraction) if fraction < 1.0 => format!("{outage} was noticed by {} of the nodes", share(fraction)),
+                Some(fraction) if fraction < 1.0 => {
+                    format!("{outage} was noticed by {} of the nodes", precise_percent(fraction))
+                }
                 _ => format!("{outage} was noticed"),
             };
             let longest = run.number(Metric::DetectionLatency(Stat::Max))?;
             if longest == 0.0 {
                 return Some(format!("{noticed} at once"));
             }
-            Some(format!("{noticed} after {} on average, at most {}", duration(mean), duration(longest)))
+            Some(format!("{noticed} after {} on average, at most {}", duration_ms(mean), duration_ms(longest)))
         }
     }
 }
@@ -56,12 +58,12 @@ fn suspicions(run: &RunNumbers) -> Option<String> {
         if metric == Metric::SuspicionsHealthy
             && let (Some(last), late @ 1..) = (phrases.last_mut(), run.count(Metric::SuspicionsAfterFault))
         {
-            *last += &format!(" ({} began after their fault had ended)", count(late));
+            *last += &format!(" ({} began after their fault had ended)", with_commas(late));
         }
         match run.number(metric)? as u64 {
             0 => {}
-            number if phrases.is_empty() => phrases.push(format!("{} {condition}", counted(number, "suspicion"))),
-            number => phrases.push(format!("{} {condition}", count(number))),
+            number if phrases.is_empty() => phrases.push(format!("{} {condition}", pluralize(number, "suspicion"))),
+            number => phrases.push(format!("{} {condition}", with_commas(number))),
         }
     }
     if !phrases.is_empty() {
@@ -79,7 +81,7 @@ fn mistakes(run: &RunNumbers) -> Option<String> {
     match run.time(Metric::DetectionMistake(Stat::Max)) {
         Time::NotMeasured => None,
         Time::Unfinished => Some("running nodes were still suspected at the end".into()),
-        Time::Ms(ms) => Some(format!("running nodes were suspected for up to {}", duration(ms))),
+        Time::Ms(ms) => Some(format!("running nodes were suspected for up to {}", duration_ms(ms))),
     }
 }
 
@@ -87,6 +89,6 @@ fn dissemination(run: &RunNumbers) -> Option<String> {
     match run.time(Metric::GossipConvergenceTime) {
         Time::NotMeasured => None,
         Time::Unfinished => Some("the run ended before all running nodes knew of the change".into()),
-        Time::Ms(ms) => Some(format!("all running nodes knew of the change after {}", duration(ms))),
+        Time::Ms(ms) => Some(format!("all running nodes knew of the change after {}", duration_ms(ms))),
     }
 }

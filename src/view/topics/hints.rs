@@ -3,7 +3,7 @@
 use super::{RunNumbers, Time, listed_counts};
 use crate::measure::Metric;
 use crate::measure::metrics::HintTotal;
-use crate::measure::wording::duration;
+use crate::measure::wording::duration_ms;
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let total = |what| run.count(Metric::HintsTotal(what));
@@ -27,7 +27,7 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
 
     let mut clauses: Vec<String> = [origins, outcomes, not_stored].into_iter().flatten().collect();
     if let Time::Ms(ms) = run.time(Metric::HintsDrainTime) {
-        clauses.push(format!("the fault's backlog was gone after {}", duration(ms)));
+        clauses.push(format!("the fault's backlog was gone after {}", duration_ms(ms)));
     }
     clauses
 }

@@ -4,7 +4,7 @@ use super::{RunNumbers, counted_as};
 use crate::measure::Metric;
 use crate::measure::metrics::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{count, counted, quantity};
+use crate::measure::wording::{pluralize, with_commas, with_unit};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::from_iter(exchanges(run));
@@ -24,16 +24,16 @@ fn exchanges(run: &RunNumbers) -> Option<String> {
         return None;
     }
 
-    let mut text = counted(total(Rounds), run.terms.exchange);
+    let mut text = pluralize(total(Rounds), run.terms.exchange);
     if total(Hashes) > 0 {
         text += &format!(" compared {} and", counted_as(total(Hashes), "hash", "hashes"));
     }
-    text += &format!(" {} {}", run.terms.sent, counted(total(Keys), "key"));
+    text += &format!(" {} {}", run.terms.sent, pluralize(total(Keys), "key"));
     if total(Unneeded) > 0 {
-        text += &format!(" ({} not needed)", count(total(Unneeded)));
+        text += &format!(" ({} not needed)", with_commas(total(Unneeded)));
     }
     if let Some(bytes) = run.number(Metric::AntiEntropyTotalBytes) {
-        text += &format!(", with {} of traffic", quantity(bytes, Unit::Bytes));
+        text += &format!(", with {} of traffic", with_unit(bytes, Unit::Bytes));
     }
     Some(text)
 }

@@ -11,7 +11,7 @@ mod ring;
 
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Topic};
-use crate::measure::wording::count;
+use crate::measure::wording::with_commas;
 use crate::results::outcomes::OPERATIONS_MIN;
 use crate::results::summary::{SummaryOfRun, Value};
 use crate::scenario::spec::Store;
@@ -118,7 +118,7 @@ pub(super) fn listed_counts(counts: &[(u64, &str)]) -> Option<String> {
     let mut phrases = Vec::new();
     for &(number, words) in counts {
         if number > 0 {
-            phrases.push(format!("{} {words}", count(number)));
+            phrases.push(format!("{} {words}", with_commas(number)));
         }
     }
     (!phrases.is_empty()).then(|| phrases.join(", "))
@@ -126,5 +126,5 @@ pub(super) fn listed_counts(counts: &[(u64, &str)]) -> Option<String> {
 
 /// `1 copy`, `2 copies`.
 fn counted_as(number: u64, singular: &str, plural: &str) -> String {
-    format!("{} {}", count(number), if number == 1 { singular } else { plural })
+    format!("{} {}", with_commas(number), if number == 1 { singular } else { plural })
 }

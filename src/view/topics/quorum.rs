@@ -2,27 +2,27 @@
 
 use super::RunNumbers;
 use crate::measure::Metric;
-use crate::measure::wording::{count, counted, share};
+use crate::measure::wording::{pluralize, precise_percent, with_commas};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::new();
     if let Some(fraction) = run.number(Metric::StandInsFraction)
         && fraction > 0.0
     {
-        let mut text = format!("{} took part in {} of all requests", run.terms.stand_ins, share(fraction));
+        let mut text = format!("{} took part in {} of all requests", run.terms.stand_ins, precise_percent(fraction));
         if let Some(during) = run.number_during_faults(Metric::StandInsFraction)
             && during > fraction
         {
-            text += &format!(" ({} during faults)", share(during));
+            text += &format!(" ({} during faults)", precise_percent(during));
         }
         clauses.push(text);
     }
     let repairs = run.count(Metric::ReadRepairTotal);
     if repairs > 0 {
-        let mut text = counted(repairs, "read repair");
+        let mut text = pluralize(repairs, "read repair");
         let to_stand_ins = run.count(Metric::ReadRepairTotalToStandIns);
         if to_stand_ins > 0 {
-            text += &format!(" ({} to {})", count(to_stand_ins), run.terms.stand_ins);
+            text += &format!(" ({} to {})", with_commas(to_stand_ins), run.terms.stand_ins);
         }
         clauses.push(text);
     }

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use super::{RunNumbers, counted_as, has_load};
 use crate::measure::Metric;
 use crate::measure::metrics::LoadKind;
-use crate::measure::wording::{brief, count, counted, duration, share};
+use crate::measure::wording::{compact_number, duration_ms, pluralize, precise_percent, with_commas};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::new();
@@ -24,10 +24,10 @@ fn has_changes(run: &RunNumbers) -> bool {
 
 fn request_balance(run: &RunNumbers) -> Option<String> {
     let when = if has_changes(run) { "at first " } else { "" };
-    let requests = brief(run.number(Metric::RequestImbalance)?);
+    let requests = compact_number(run.number(Metric::RequestImbalance)?);
     let node = busiest_node(run, LoadKind::Load, &requests);
     let mut text = format!("{when}the busiest node{node} served {requests} times the mean load");
-    if let Some(by_capacity) = run.number(Metric::RequestImbalanceByCapacity).map(brief)
+    if let Some(by_capacity) = run.number(Metric::RequestImbalanceByCapacity).map(compact_number)
         && by_capacity != requests
     {
         let node = busiest_node(run, LoadKind::LoadPerCapacity, &by_capacity);
@@ -48,7 +48,7 @@ fn busiest_node(run: &RunNumbers, kind: LoadKind, imbalance: &str) -> String {
 }
 
 fn key_balance(run: &RunNumbers) -> Option<String> {
-    let imbalance = |kind| run.number(Metric::MaxOverMean(kind)).map(brief);
+    let imbalance = |kind| run.number(Metric::MaxOverMean(kind)).map(compact_number);
     let keys = imbalance(LoadKind::Stored)?;
     if !has_changes(run) {
         return Some(format!("the fullest has {keys} times the mean keys"));
@@ -63,10 +63,10 @@ fn movement(run: &RunNumbers) -> Option<String> {
     let copies = run.number(Metric::MovementTotalKeys)? as u64;
     let sent = format!("{} {}", counted_as(copies, "copy was", "copies were"), run.terms.sent);
     if moved.incomplete > 0 {
-        return Some(format!("{} not complete when the run ended; {sent}", counted(moved.incomplete, "change")));
+        return Some(format!("{} not complete when the run ended; {sent}", pluralize(moved.incomplete, "change")));
     }
 
-    let took = duration(run.number(Metric::MovementTime)?);
+    let took = duration_ms(run.number(Metric::MovementTime)?);
     let time = match moved.changes {
         1 => format!("in {took}"),
         changes => format!("in {changes} changes of up to {took}"),
@@ -78,8 +78,8 @@ fn movement(run: &RunNumbers) -> Option<String> {
     };
     let reassigned = reassigned as u64;
     // Fewer are sent if some keys were never written, and those have no copies to count.
-    let number = if reassigned <= copies { format!(" ({})", count(reassigned)) } else { String::new() };
-    let text = format!("{} of the copies{number} moved {time}", share(fraction));
+    let number = if reassigned <= copies { format!(" ({})", with_commas(reassigned)) } else { String::new() };
+    let text = format!("{} of the copies{number} moved {time}", precise_percent(fraction));
     Some(match copies.cmp(&reassigned) {
         Ordering::Equal => text,
         Ordering::Less => format!("{text}; {sent}"),

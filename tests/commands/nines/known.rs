@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use dynamo_sim::kernel::math;
-use dynamo_sim::measure::models::cut_sets::ln_none_of;
+use dynamo_sim::measure::models::cut_sets::ln_survival_probability;
 use dynamo_sim::{Nines, Scenario};
 use serde_json::{Value as Json, json};
 
@@ -116,7 +116,7 @@ fn of_lynch_and_snyder() -> Vec<Case> {
 
 /// Cidon et al. 2013: 50 of 5,000 nodes die, and so each set of three with the chance C(50, 3) / C(5,000, 3).
 fn of_cidon(about: &'static str, copysets: f64, known: f64, tolerance: f64) -> Line {
-    let ours = -math::exp_m1(ln_none_of(copysets, 50.0 * 49.0 * 48.0 / (5_000.0 * 4_999.0 * 4_998.0)));
+    let ours = -math::exp_m1(ln_survival_probability(copysets, 50.0 * 49.0 * 48.0 / (5_000.0 * 4_999.0 * 4_998.0)));
     Line { about, number: "loss in a power outage", known, ours, tolerance }
 }
 

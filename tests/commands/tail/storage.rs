@@ -59,7 +59,11 @@ fn sums_of_a_ten_times_longer_run_are_at_most_twice_as_large() {
         let mut recorder = TailRecorder::new(&config);
         let end = run(&config, &mut [&mut recorder]);
         let sums = recorder.finish(&config, &end);
-        sums.groups.values().flat_map(|group| group.buckets.values()).map(|bucket| bucket.times().len()).sum::<usize>()
+        sums.groups
+            .values()
+            .flat_map(|group| group.buckets.values())
+            .map(|bucket| bucket.component_times().len())
+            .sum::<usize>()
     });
     assert!(short > 0 && long <= 2 * short, "{short} {long}");
 }

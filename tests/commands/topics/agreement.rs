@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use dynamo_sim::measure::Metric;
 use dynamo_sim::measure::metrics::{Topic, Unit};
-use dynamo_sim::measure::wording::{brief, duration, share};
+use dynamo_sim::measure::wording::{compact_number, duration_ms, precise_percent};
 use serde_json::Value as Json;
 
 use super::{TOPICS, line, page_data};
@@ -39,9 +39,9 @@ fn assert_same(found: &Numbers, expected: &Numbers, scenario: &str) {
 /// The digits with which a line writes a value.
 fn digits(metric: &Metric, value: f64) -> String {
     match metric.unit() {
-        Unit::Ms => duration(value).split(' ').next().unwrap().into(),
-        Unit::Fraction => share(value),
-        _ => brief(value),
+        Unit::Ms => duration_ms(value).split(' ').next().unwrap().into(),
+        Unit::Fraction => precise_percent(value),
+        _ => compact_number(value),
     }
 }
 
@@ -50,7 +50,7 @@ fn assert_line_has_only(text: &str, topic: Topic, numbers: &Numbers, summary: &J
     for metric in topic.metrics() {
         allowed.extend(numbers.get(&metric.to_string()).map(|value| digits(&metric, *value)));
     }
-    allowed.extend(summary["windows"]["during"]["stand_ins.fraction"].as_f64().map(share));
+    allowed.extend(summary["windows"]["during"]["stand_ins.fraction"].as_f64().map(precise_percent));
 
     for word in text.replace("under 1.01", "1").split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {
         if word.starts_with(|first: char| first.is_ascii_digit()) {

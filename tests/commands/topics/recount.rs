@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim::measure::wording::{brief, count, duration, share};
+use dynamo_sim::measure::wording::{compact_number, duration_ms, precise_percent, with_commas};
 use serde_json::Value as Json;
 
 use super::{inputs, line};
@@ -36,12 +36,12 @@ fn keys(message: &Json) -> Vec<&str> {
 fn imbalance<'a>(nodes: impl Iterator<Item = &'a str>) -> String {
     let mut counts: BTreeMap<&str, f64> = BTreeMap::new();
     nodes.for_each(|node| *counts.entry(node).or_default() += 1.0);
-    brief(counts.values().copied().fold(0.0, f64::max) * counts.len() as f64 / counts.values().sum::<f64>())
+    compact_number(counts.values().copied().fold(0.0, f64::max) * counts.len() as f64 / counts.values().sum::<f64>())
 }
 
 /// Lines leave out a count of zero.
 fn positive<const N: usize>(counts: [usize; N]) -> Vec<String> {
-    counts.into_iter().filter(|number| *number > 0).map(|number| count(number as u64)).collect()
+    counts.into_iter().filter(|number| *number > 0).map(|number| with_commas(number as u64)).collect()
 }
 
 impl Trace {
@@ -82,9 +82,9 @@ impl Trace {
         let mut numbers = vec![
             imbalance(self.served().into_iter()),
             imbalance(held.iter().map(|(node, _)| *node)),
-            share(moved as f64 / COPIES),
+            precise_percent(moved as f64 / COPIES),
             moved.to_string(),
-            duration(at(self.events("change_in_place").next().unwrap()) - JOIN_MS),
+            duration_ms(at(self.events("change_in_place").next().unwrap()) - JOIN_MS),
         ];
         if sent.len() != moved {
             numbers.push(sent.len().to_string());
@@ -122,7 +122,7 @@ impl Trace {
         let mut numbers = positive([own.len() + remote, to_stand_ins]);
         let shares = [0.0..LOAD_ENDS_MS, FAULTS_MS].map(|ms| self.share_with_stand_ins(&ms));
         if shares[0] > 0.0 {
-            numbers.splice(..0, shares.map(share));
+            numbers.splice(..0, shares.map(precise_percent));
         }
         numbers
     }
@@ -136,7 +136,7 @@ impl Trace {
             let words = field(put, "version").split([' ', '{']);
             BTreeSet::from_iter(words.filter_map(|word| Some(word.split_once(':')?.0))).len()
         });
-        vec![brief(mean), siblings.iter().max().unwrap().to_string(), entries.max().unwrap().to_string()]
+        vec![compact_number(mean), siblings.iter().max().unwrap().to_string(), entries.max().unwrap().to_string()]
     }
 
     fn hints(&self) -> Vec<String> {
@@ -147,7 +147,7 @@ impl Trace {
         let lost = self.events("hint_stored").count() - delivered - replaced as usize - expired;
         let mut numbers =
             positive([stored("write"), stored("read_repair"), delivered, replaced as usize, expired, lost]);
-        numbers.push(duration(self.drain_ms()));
+        numbers.push(duration_ms(self.drain_ms()));
         numbers
     }
 
@@ -212,9 +212,9 @@ impl Trace {
         }
         let news = self.events("view_changed").filter(|view| field(view, "text").contains("n6 joins"));
         let mean = detections.iter().sum::<f64>() / detections.len() as f64;
-        let mut numbers = vec![duration(mean), duration(detections.into_iter().fold(0.0, f64::max))];
+        let mut numbers = vec![duration_ms(mean), duration_ms(detections.into_iter().fold(0.0, f64::max))];
         numbers.extend(positive(conditions));
-        numbers.extend([duration(longest_mistake), duration(at(news.last().unwrap()) - JOIN_MS)]);
+        numbers.extend([duration_ms(longest_mistake), duration_ms(at(news.last().unwrap()) - JOIN_MS)]);
         numbers
     }
 

@@ -1,6 +1,6 @@
 //! The numbers of repair, and of the other mechanisms, count what their labels say.
 
-use dynamo_sim::measure::wording::{brief, count, share};
+use dynamo_sim::measure::wording::{compact_number, precise_percent, with_commas};
 use serde_json::Value as Json;
 
 use super::{column_values, line, number_before, page_data};
@@ -44,7 +44,7 @@ fn keys_still_being_repaired_are_not_shown_as_zero() {
     let run = Run::new(&format!("sweep wipe.json --seeds 1 --set clients.0.rate=100/s {axis}"));
     let keys: u64 = run.place.table("out/runs.csv")[0]["divergent_keys.end"].parse().unwrap();
     assert!(keys > 0);
-    assert!(run.screen.contains(&format!("{} (repairing)", count(keys))), "{}", run.screen);
+    assert!(run.screen.contains(&format!("{} (repairing)", with_commas(keys))), "{}", run.screen);
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn harms_of_unchecked_runs_are_not_shown_as_zero() {
 fn sync_time_excludes_the_wait_for_a_flush() {
     let run = Run::new(&format!("run cas-slow.json {LIGHT_LOAD} --set script.0.slow.storage=1.01 --set expect=[]"));
     assert!(run.metric("sync.time_ms") < 10.0);
-    let durable = format!("{} s", brief(run.metric("recovery.time_ms") / 1e3));
+    let durable = format!("{} s", compact_number(run.metric("recovery.time_ms") / 1e3));
     assert!(!run.screen.contains(&durable), "{}", run.screen);
     run.place.exits("report out --text --details", 0, &[&durable]);
 }
@@ -135,14 +135,17 @@ fn each_imbalance_names_its_own_node() {
     let ring = run.line("ring");
     let (by_load, by_capacity) = ring.split_once("capacity").unwrap();
     assert!(by_load.contains("(big") && by_capacity.contains("(small"), "{ring}");
-    assert_eq!(number_before(by_capacity, "times").to_string(), brief(run.metric("load_per_capacity.max_over_mean")));
+    assert_eq!(
+        number_before(by_capacity, "times").to_string(),
+        compact_number(run.metric("load_per_capacity.max_over_mean"))
+    );
 }
 
 #[test]
 fn stand_in_warning_agrees_with_the_quorum_line() {
     let run = Run::new("run hedge.json --where hedge=off --seed 1");
     let warning = run.screen.lines().find(|line| line.starts_with("  !") && line.contains("stand-ins")).unwrap();
-    assert!(warning.contains(&share(run.metric("stand_ins.fraction"))), "{warning}");
+    assert!(warning.contains(&precise_percent(run.metric("stand_ins.fraction"))), "{warning}");
 }
 
 #[test]

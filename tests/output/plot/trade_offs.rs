@@ -90,7 +90,10 @@ fn guaranteed_zero_stale_reads_are_marked_differently_from_none_observed() {
     let (curves, grids) = curves_and_grids(&all);
     for dot in curves.panels().flat_map(|panel| panel.dots()) {
         let words = zero(dot.point.setting.expect("of a setting")).map(|(words, _)| words);
-        assert_eq!((dot.shelf.map(|shelf| &curves.shelves[shelf][..]), dot.is_hollow), (words, words != Some("never")));
+        assert_eq!(
+            (dot.zero_band.map(|shelf| &curves.zero_bands[shelf][..]), dot.is_hollow),
+            (words, words != Some("never"))
+        );
     }
     let Drawing::Scorecard(card) = &all[0] else { panic!("the scorecard comes first") };
     for cell in grids.sections[0].grids.iter().flat_map(|grid| &grid.cells).flatten().flatten() {
@@ -118,12 +121,14 @@ fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
         assert!(panel.guides.is_sorted_by_key(|guide| guide.x), "{:?}", panel.guides);
         assert_eq!(panel.guides.last().expect("a guide").label, "all†", "ALL fails while a node is down");
         assert!(
-            panel.dots().all(|dot| dot.shelf != Some(1)) && panel.lines.iter().any(|line| line.name.ends_with("=all")),
+            panel.dots().all(|dot| dot.zero_band != Some(1))
+                && panel.lines.iter().any(|line| line.name.ends_with("=all")),
             "{panel:?}"
         );
     }
     // Of six copies, LOCAL_QUORUM reads two of one region's three. Only EACH_QUORUM and ALL must have written one of them.
-    let overlap: Vec<bool> = grids.sections[0].grids[0].cells[2].iter().flatten().map(|cell| cell.is_beyond).collect();
+    let overlap: Vec<bool> =
+        grids.sections[0].grids[0].cells[2].iter().flatten().map(|cell| cell.is_past_boundary).collect();
     assert_eq!(overlap, [false, false, false, false, true, true]);
     assert!(grids.legend.iter().any(|key| key.text.starts_with("Overlap is no guarantee here: ")));
     folder.ok("plot out --figure visibility --format svg -o figures");

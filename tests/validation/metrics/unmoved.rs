@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 
 use dynamo_sim::measure::Metric;
-use dynamo_sim::measure::metrics::Edit;
+use dynamo_sim::measure::metrics::NeutralEdit;
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
 use crate::common::{Dice, folder, read, root, search_size};
 
-const EDITS: [(Edit, &str); 6] = [
-    (Edit::VoidFault, "a fault without effect"),
-    (Edit::Spares, "idle spares"),
-    (Edit::Settle, "a longer `settle`"),
-    (Edit::Inspection, "an inspection"),
-    (Edit::Buckets, "other buckets"),
-    (Edit::LateFault, "a fault long after all is calm"),
+const EDITS: [(NeutralEdit, &str); 6] = [
+    (NeutralEdit::VoidFault, "a fault without effect"),
+    (NeutralEdit::Spares, "idle spares"),
+    (NeutralEdit::Settle, "a longer `settle`"),
+    (NeutralEdit::Inspection, "an inspection"),
+    (NeutralEdit::Buckets, "other buckets"),
+    (NeutralEdit::LateFault, "a fault long after all is calm"),
 ];
 
 fn scenario(dice: &mut Dice) -> Json {
@@ -57,19 +57,19 @@ fn scenario(dice: &mut Dice) -> Json {
     })
 }
 
-fn edited(file: &Json, edit: Edit, dice: &mut Dice) -> Json {
+fn edited(file: &Json, edit: NeutralEdit, dice: &mut Dice) -> Json {
     let (mut file, at) = (file.clone(), format!("{}ms", dice.between(100, 9_000)));
     let mut add = |step: Json| file["script"].as_array_mut().unwrap().push(step);
     match edit {
-        Edit::VoidFault => add(dice.pick(&[
+        NeutralEdit::VoidFault => add(dice.pick(&[
             json!({ "after": "start", "plus": at, "for": "10ms", "slow": { "nodes": "n3", "storage": 1 } }),
             json!({ "after": "start", "plus": at, "for": "10ms", "skew": { "nodes": "n3", "by": "0s" } }),
         ])),
-        Edit::Inspection => add(json!({ "after": "start", "plus": at, "inspect": { "key": "k1" } })),
-        Edit::LateFault => add(json!({ "after": "start", "plus": "35s", "for": "1s", "pause": "n3" })),
-        Edit::Spares => file["cluster"]["spares"] = dice.between(1, 3).into(),
-        Edit::Settle => file["settle"] = "70s".into(),
-        Edit::Buckets => file["measure"] = json!({ "bucket": dice.pick(&["70ms", "3s"]) }),
+        NeutralEdit::Inspection => add(json!({ "after": "start", "plus": at, "inspect": { "key": "k1" } })),
+        NeutralEdit::LateFault => add(json!({ "after": "start", "plus": "35s", "for": "1s", "pause": "n3" })),
+        NeutralEdit::Spares => file["cluster"]["spares"] = dice.between(1, 3).into(),
+        NeutralEdit::Settle => file["settle"] = "70s".into(),
+        NeutralEdit::Buckets => file["measure"] = json!({ "bucket": dice.pick(&["70ms", "3s"]) }),
         _ => unreachable!("{edit:?} is not drawn"),
     }
     file
@@ -82,7 +82,7 @@ fn metrics(file: &Json) -> Json {
 }
 
 /// Each edit of a drawn scenario with the columns that it moves.
-fn moves(draw: u64) -> Vec<(Edit, Metric, String)> {
+fn moves(draw: u64) -> Vec<(NeutralEdit, Metric, String)> {
     let mut dice = Dice::new(draw);
     let file = scenario(&mut dice);
     let before = metrics(&file);
@@ -95,9 +95,9 @@ fn moves(draw: u64) -> Vec<(Edit, Metric, String)> {
     let has_news = before.get("movement.time_ms").is_some()
         || detector.get("phi").is_some()
         || detector == "local" && before.get("detection.false_share").is_some();
-    let is_unnoticed = |edit: &Edit| match edit {
-        Edit::Settle | Edit::LateFault => is_calm,
-        Edit::Spares => !has_news,
+    let is_unnoticed = |edit: &NeutralEdit| match edit {
+        NeutralEdit::Settle | NeutralEdit::LateFault => is_calm,
+        NeutralEdit::Spares => !has_news,
         _ => true,
     };
     for edit in EDITS.map(|(edit, _)| edit).into_iter().filter(is_unnoticed) {
@@ -112,7 +112,7 @@ fn moves(draw: u64) -> Vec<(Edit, Metric, String)> {
     found
 }
 
-fn assert_only_declared_moves(draws: u64) -> Vec<(Edit, Metric, String)> {
+fn assert_only_declared_moves(draws: u64) -> Vec<(NeutralEdit, Metric, String)> {
     let found: Vec<_> = (1..=draws).into_par_iter().flat_map(moves).collect();
     let wrong = Vec::from_iter(found.iter().filter(|(edit, metric, _)| !metric.is_moved_by(*edit)).map(|it| &it.2[..]));
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

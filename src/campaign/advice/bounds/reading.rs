@@ -93,8 +93,8 @@ fn failures_in_sample(
     if for_bound(metric) != Some(MetricValue::Never) {
         return None;
     }
-    let operations = for_bound(&op.count())?.number()? / row.sample() as f64;
-    let count = (operations * (1.0 - for_bound(&op.success())?.number()?)).round() as u64;
+    let operations = for_bound(&op.count_metric())?.number()? / row.sample() as f64;
+    let count = (operations * (1.0 - for_bound(&op.success_metric())?.number()?)).round() as u64;
     Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count, time_ns: None })
 }
 
@@ -139,8 +139,8 @@ impl Requirement {
         let from = ((limit * 1e6).round() as u64)
             .saturating_add(u64::from(matches!(kind, BoundKind::AtMost | BoundKind::Above)));
         let times = latencies.times(percentile)?;
-        let beyond = Events { count: times.count_from(from, self.bound.is_upper), operations: times.operations() };
-        Some(Reading::Slow { beyond, near: times.count_near(from), time_ns: times.quantile(percentile.q) })
+        let beyond = Events { count: times.count_at_least(from, self.bound.is_upper), operations: times.total_count() };
+        Some(Reading::Slow { beyond, near: times.count_above_midpoint(from), time_ns: times.quantile(percentile.q) })
     }
 
     /// Extracts a run's measurement for this bound.

@@ -127,7 +127,7 @@ impl Requirement {
             BoundKind::Equals | BoundKind::CloseTo => return None,
         };
         let bound = Bound {
-            text: format!("{} {sign} {}", subject(query), wording::limit(limit, unit)),
+            text: format!("{} {sign} {}", subject(query), wording::exact_with_unit(limit, unit)),
             expectation,
             metric: Some(query.metric.column()),
             window: query.narrow.window.clone(),

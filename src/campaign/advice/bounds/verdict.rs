@@ -341,7 +341,7 @@ impl Requirement {
         let gap = readings.iter().find_map(|reading| match *reading {
             Reading::Impossible => Some("cannot hold with this configuration".into()),
             Reading::TooFewSamples if !judged.pools_samples => {
-                Some(format!("too few samples: a run needs {}", wording::count(needed)))
+                Some(format!("too few samples: a run needs {}", wording::with_commas(needed)))
             }
             Reading::AtLeast(least) if self.judges_each_run() && is_undecided(least) => Some(self.unfinished_note()),
             Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
@@ -374,11 +374,15 @@ impl Requirement {
         } else {
             "add seeds".into()
         };
-        Some(format!("too few samples: {} of {}; {remedy}", wording::count(operations), wording::count(needed)))
+        Some(format!(
+            "too few samples: {} of {}; {remedy}",
+            wording::with_commas(operations),
+            wording::with_commas(needed)
+        ))
     }
 
     fn unfinished_note(&self) -> String {
-        match self.query().and_then(|query| query.metric.distribution()?.operations()) {
+        match self.query().and_then(|query| query.metric.distribution()?.op_class()) {
             Some(_) => "operations that never ended decide it".into(),
             None => {
                 let cause = self.query().and_then(|query| query.metric.cause_of_lower_bound());

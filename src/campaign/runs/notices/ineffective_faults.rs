@@ -8,7 +8,7 @@ use crate::campaign::runs::names::{step_name, step_words};
 use crate::cluster::config::{Action, Fault, RunConfig, When, WindowSpan};
 use crate::cluster::notice::Notice;
 use crate::cluster::outcome::{FaultResult, RunEnd};
-use crate::measure::wording::{count, counted, list};
+use crate::measure::wording::{pluralize, truncated_list, with_commas};
 use crate::protocol::config::StampClock;
 use crate::scenario::Setting;
 use crate::version::Scheme;
@@ -31,14 +31,14 @@ fn is_after_the_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> b
 pub(crate) fn notice_of_late_ones(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     let late = Vec::from_iter(end.faults.iter().filter(|fault| is_after_the_load(config, end, fault)));
     let first = step_words(config, late.first()?.step);
-    let all = counted(end.faults.len(), "fault");
+    let all = pluralize(end.faults.len(), "fault");
     let remedy = match config.after_recovery {
         Some(_) => "raise `duration.at_most`",
         None => r#""duration": { "after_recovery": "1s", "at_most": "1h" } keeps the load going"#,
     };
     let text = format!(
         "{} of {all} began after the load had ended, first of `{first}`, which waits for an earlier step; {remedy}",
-        count(late.len() as u64)
+        with_commas(late.len() as u64)
     );
     Some(Notice::new(NoticeKind::Untested, text))
 }
@@ -63,16 +63,20 @@ pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
         match std::mem::take(&mut times[step_of(fault)]) {
             (0, _) => {}
             (idle, all) if idle == all => names.push(step_words(config, fault.step)),
-            (idle, all) => {
-                names.push(format!("{} ({} of {} times)", step_words(config, fault.step), count(idle), count(all)))
-            }
+            (idle, all) => names.push(format!(
+                "{} ({} of {} times)",
+                step_words(config, fault.step),
+                with_commas(idle),
+                with_commas(all)
+            )),
         }
     }
     names.dedup();
     if names.is_empty() {
         return None;
     }
-    let mut text = format!("faults that had no effect: {}", list(names.iter().map(String::as_str), NAMED_MAX));
+    let mut text =
+        format!("faults that had no effect: {}", truncated_list(names.iter().map(String::as_str), NAMED_MAX));
     if let Some(reason) = idle().find_map(|fault| reason_for_idle_skew(config, fault)) {
         text += &format!("; {reason}");
     }

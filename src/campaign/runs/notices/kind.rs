@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-pub(crate) use crate::cluster::notice::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSubject, Weight};
+pub(crate) use crate::cluster::notice::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSeverity, NoticeSubject};
 use crate::encoding::{Encoded, Json, Mismatch, Named};
 
 /// A key that is equal for notices that differ only in their numbers, or in the faults or windows that they list.
@@ -109,12 +109,12 @@ impl Encoded for NoticeKinds {
         let stored = Named::<Vec<String>>::decode(json)?;
         let mut kinds = NoticeKinds::default();
         for (kind, key) in KEYS {
-            stored.get(key).into_iter().flatten().for_each(|text| _ = kinds.tag(kind, text.clone()));
+            stored.get(key).into_iter().flatten().for_each(|text| _ = kinds.record_kind(kind, text.clone()));
         }
         for (key, texts) in &stored.0 {
             let Some(subject) = parse_subject(key) else { continue };
             for text in texts {
-                kinds.record(kinds.notice(text).about(subject.clone()));
+                kinds.record(kinds.notice(text).with_subject(subject.clone()));
             }
         }
         Ok(kinds)

@@ -8,7 +8,7 @@ use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::wording::{self, count, counted};
+use crate::measure::wording::{self, pluralize, with_commas};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Fanout, Quorum, Storage};
 use crate::scenario::spec::Store;
@@ -153,7 +153,7 @@ fn strained(
         text += &format!("; also over {} {}", whole_percent(threshold), in_windows(&windows[1..]));
     }
     let kind = if is_strained_overall { NoticeKind::Saturated } else { NoticeKind::Other };
-    Some(Notice::new(kind, text).about(utilization_subject(resource, share, windows)))
+    Some(Notice::new(kind, text).with_subject(utilization_subject(resource, share, windows)))
 }
 
 fn window_name(config: &RunConfig, window: u32) -> &str {
@@ -198,7 +198,7 @@ fn is_unnoticed(config: &RunConfig, measured: &Measured, window: u32) -> bool {
 fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> {
     let limit = config.node.coordination.admission.limit?;
     let cause =
-        format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", count(limit.into()));
+        format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", with_commas(limit.into()));
     if !measured.has_full_load() {
         let windows = (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= BRIEF);
         let mut shares =
@@ -213,12 +213,12 @@ fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> 
     let wait = wait.map_or_else(String::new, |ms| format!(", {ms:.1} ms on average"));
     let what = match (stats.admission_waited, stats.admission_refused) {
         (0, 0) => return None,
-        (0, refused) => format!("admission was refused to {}", counted(refused, "request")),
-        (waited, 0) => format!("{} waited for admission{wait}", counted(waited, "request")),
+        (0, refused) => format!("admission was refused to {}", pluralize(refused, "request")),
+        (waited, 0) => format!("{} waited for admission{wait}", pluralize(waited, "request")),
         (waited, refused) => format!(
             "{} waited for admission{wait}, and it was refused to {}",
-            counted(waited, "request"),
-            count(refused)
+            pluralize(waited, "request"),
+            with_commas(refused)
         ),
     };
     Some(format!("{what}: {cause}"))
@@ -249,7 +249,7 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
         Some(fraction) if fraction > 0.0 => {
             format!(
                 "busy replicas were late, and stand-ins added to the load in {} of the requests",
-                wording::share(fraction)
+                wording::precise_percent(fraction)
             )
         }
         _ => {
@@ -286,7 +286,7 @@ fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     const SHARE_OF_LATENCY_MIN: f64 = 0.1;
     let Arrival::Trace(trace) = &group.arrival else { return None };
     let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
-    let (rows, waited) = measured.end().activities.get(id.index())?.waited;
+    let (rows, waited) = measured.end().activities.get(id.index())?.lock_waits;
     let matters = rows > 0 && waited.0 as f64 >= SHARE_OF_LATENCY_MIN * latency.mean() * latency.count() as f64;
     if group.one_at_a_time || trace.rows.len() < ROWS_MIN || !matters {
         return None;
@@ -294,7 +294,7 @@ fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     Some(format!(
         "{} of clients {} waited for their session, {:.1} ms on average, which counts as latency; if a client of the \
              trace is a whole service, set `\"trace_overlaps\": true`",
-        counted(rows, "row"),
+        pluralize(rows, "row"),
         group.name,
         waited.as_ms() / rows as f64
     ))

@@ -4,7 +4,7 @@ use crate::campaign::runs::names::{is_unnamed, step_name};
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::FaultResult;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::judged::SETTLE_MIN;
+use crate::measure::judged::MIN_SETTLE;
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 use crate::protocol::config::Flush;
 
@@ -49,8 +49,7 @@ fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_en
         faults.iter().map(|fault| (fault, fault.to.unwrap_or(SimTime(u64::MAX)))).max_by_key(|(_, to)| *to)?;
     let after = |to: SimTime| over < to && to <= load_ends;
     let were_delivered = measured.timeline().iter().any(|row| after(row.to) && row.hints_pending == 0);
-    let was_whole =
-        matches!(measured.sync_after(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
+    let was_whole = matches!(measured.sync_time_after(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
     let are_pending = measured.stats(&Scope::default()).hints_held > 0;
     if last.to.is_some() && are_pending && !were_delivered && !was_whole { Some(last.step) } else { None }
 }
@@ -65,7 +64,7 @@ fn hardly_read_since(measured: &Measured, load_ends: SimTime) -> Option<u32> {
     for fault in &measured.end().faults {
         let Some(over) = fault.to.filter(|over| fault.hits > 0 && *over < load_ends) else { continue };
         let load_since = load_ends.since(over).as_ms();
-        let lacks_copies = match measured.sync_after(fault) {
+        let lacks_copies = match measured.sync_time_after(fault) {
             Some(MetricValue::Number(took)) => took > load_since,
             other => other == Some(MetricValue::Never),
         };
@@ -98,7 +97,7 @@ pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &Faul
     let is_repairing = end.hints_pending > 0 || config.has_anti_entropy() || is_moving;
 
     // A write may still be on its way, become a hint when it times out, or wait for the next flush.
-    let mut delay = SETTLE_MIN + config.longest_hint_delay();
+    let mut delay = MIN_SETTLE + config.longest_hint_delay();
     let mut last_copy_at = over;
     if let Flush::Every(period) = storage.flush {
         let draining = measured.value(&Metric::HintsDrainTime, &Scope::default()).number().unwrap_or(0.0);

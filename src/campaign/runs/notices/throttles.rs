@@ -1,7 +1,7 @@
 //! Throttles that hardly act. A sender waits after a batch and not before it, so its work ends one batch too early.
 
 use crate::cluster::config::RunConfig;
-use crate::measure::wording::duration;
+use crate::measure::wording::duration_ms;
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::stats::Stats;
 
@@ -45,7 +45,7 @@ fn notice(mechanism: &str, cause: &str, batch_ms: f64, whole_ms: f64) -> Option<
         Some(format!(
             "{cause} too large for `cluster.{mechanism}.throttle` to act: the first batch does not wait, so the data \
              arrives up to {} too early",
-            duration(batch_ms)
+            duration_ms(batch_ms)
         ))
     } else {
         None

@@ -5,12 +5,12 @@
 
 use std::ops::Range;
 
-use super::step::EndpointAt;
+use super::step::AuditContext;
 use crate::check::judge::Violations;
 use crate::check::properties::Property;
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::observation::{Ending, Finished};
-use crate::cluster::outcome::Activity;
+use crate::cluster::outcome::GroupActivity;
 use crate::kernel::ids::{GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
@@ -160,7 +160,7 @@ impl Ledger {
 }
 
 /// The second account of one run.
-pub(super) struct Account {
+pub(super) struct MetricsAudit {
     ledgers: [Ledger; 2],
     /// By operation, and whether it is a whole update.
     open: Map<(OpId, bool), Operation>,
@@ -168,31 +168,31 @@ pub(super) struct Account {
     windows: Vec<(Option<SimTime>, Vec<Range<u64>>)>,
 }
 
-impl Account {
-    pub fn new(config: &RunConfig) -> Account {
+impl MetricsAudit {
+    pub fn new(config: &RunConfig) -> MetricsAudit {
         let windows = config.windows.len().max(1) as u64;
         let groups = (config.groups.len() + config.scripted.len()) as u64;
         let client = if groups > 0 { Some(GroupId((config.seed / windows % groups) as u16)) } else { None };
         // Which of these two windows an operation counts in is not yet known when it ends.
-        let undecided = config.mask_of(WindowSpan::Before) | config.mask_of(WindowSpan::During);
+        let undecided = config.window_mask(WindowSpan::Before) | config.window_mask(WindowSpan::During);
         let window = Some((config.seed % windows) as u32).filter(|window| undecided >> window & 1 == 0).unwrap_or(0);
         let scopes = [Scope::default(), Scope { window, client, ..Scope::default() }];
-        Account {
+        MetricsAudit {
             ledgers: scopes.map(|scope| Ledger { scope, columns: Default::default(), siblings: Series::default() }),
             open: Map::default(),
             windows: vec![(None, Vec::new()); windows as usize],
         }
     }
 
-    pub fn on_window(&mut self, now: SimTime, window: u32, opens: bool) {
+    pub fn on_window_change(&mut self, now: SimTime, window: u32, opens: bool) {
         let (since, before) = &mut self.windows[window as usize];
         before.extend(since.map(|since| since.0..now.0));
         *since = opens.then_some(now);
     }
 
-    pub fn started(
+    pub fn on_op_started(
         &mut self,
-        at: &EndpointAt<'_>,
+        at: &AuditContext<'_>,
         (op, kind, is_part): (OpId, OpKind, bool),
         (group, windows): (GroupId, u64),
         intended_at: SimTime,
@@ -213,7 +213,7 @@ impl Account {
         self.open.insert((op, kind == OpKind::Update), operation);
     }
 
-    pub fn finished(&mut self, at: &EndpointAt<'_>, finished: &Finished<'_>, is_stale: bool) {
+    pub fn on_op_finished(&mut self, at: &AuditContext<'_>, finished: &Finished<'_>, is_stale: bool) {
         let is_whole = finished.kind == OpKind::Update;
         // A whole update began under the id of its get.
         let op = if is_whole { OpId(finished.op.0 & !1) } else { finished.op };
@@ -256,9 +256,9 @@ impl Account {
         }
     }
 
-    pub fn at_the_end(&mut self, now: SimTime, ending: &Ending<'_>) {
+    pub fn on_run_end(&mut self, now: SimTime, ending: &Ending<'_>) {
         for window in 0..self.windows.len() as u32 {
-            self.on_window(now, window, false);
+            self.on_window_change(now, window, false);
         }
         let waiting = ending.unfinished.iter().filter(|op| !op.has_started).map(|op| Operation {
             kind: op.kind,
@@ -277,7 +277,7 @@ impl Account {
     }
 
     /// The time of a window in which a group of the scope was active, or all of it if there is none.
-    fn seconds(&self, scope: &Scope, run: &crate::cluster::outcome::RunEnd, end: fn(&Activity) -> SimTime) -> f64 {
+    fn seconds(&self, scope: &Scope, run: &crate::cluster::outcome::RunEnd, end: fn(&GroupActivity) -> SimTime) -> f64 {
         let chosen =
             run.activities.iter().enumerate().filter(|(id, _)| scope.client.is_none_or(|client| client.index() == *id));
         let active: Vec<Range<u64>> = chosen.map(|(_, activity)| activity.from.0..end(activity).0).collect();
@@ -296,12 +296,12 @@ impl Account {
         (if part > 0 { part } else { whole }) as f64 / 1e9
     }
 
-    pub fn compare(&self, config: &RunConfig, measured: &Measured, found: &mut Violations) {
+    pub fn check_against(&self, config: &RunConfig, measured: &Measured, found: &mut Violations) {
         for ledger in self.ledgers.iter().filter(|ledger| measured.was_open(ledger.scope.window)) {
             let scope = &ledger.scope;
             let seconds = |end| self.seconds(scope, measured.end(), end);
-            let entries = ledger.entries(seconds(|activity| activity.offered_to), seconds(|activity| activity.to));
-            let values = measured.values_of(entries.iter().map(|(metric, ..)| metric.clone()), scope);
+            let entries = ledger.entries(seconds(|activity| activity.offered_until), seconds(|activity| activity.to));
+            let values = measured.unscaled_values(entries.iter().map(|(metric, ..)| metric.clone()), scope);
             for ((metric, expected, error), value) in entries.iter().zip(values) {
                 if !matches!(value, MetricValue::Number(value) if (value - expected).abs() <= expected.abs() * (error + 1e-9))
                 {

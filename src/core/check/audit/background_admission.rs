@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::step::AuditedStep;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::outputs::{BackgroundTimer, Input};
-use crate::node::storage::admission::POLL_EVERY;
+use crate::node::storage::admission::POLL_INTERVAL;
 use crate::protocol::config::Background;
 
 /// The controller's buckets are an eighth wide, so it may err within this factor of its target.
@@ -15,16 +15,16 @@ const SLOTS: u64 = 60;
 
 /// The controller of one process.
 #[derive(Default)]
-pub(super) struct Admission {
+pub(super) struct BackgroundAdmissionAudit {
     /// When reads ended, and how long they took.
     reads: VecDeque<(SimTime, Span)>,
     /// The sum of all grants of the node, and the last of this process.
     granted: (u64, Option<u32>),
 }
 
-impl Admission {
+impl BackgroundAdmissionAudit {
     pub fn on_read(&mut self, at: &AuditedStep<'_>, latency: Span) {
-        if matches!(at.protocol().storage.background, Background::Admission { .. }) && !at.is_instant {
+        if matches!(at.protocol().storage.background, Background::Admission { .. }) && !at.is_storage_instant {
             self.reads.push_back((at.now, latency));
         }
     }
@@ -33,7 +33,7 @@ impl Admission {
         let Background::Admission { target, percentile, over, slices } = at.protocol().storage.background else {
             return;
         };
-        let sum = at.here.stats().slices_granted;
+        let sum = at.node.stats().slices_granted;
         if matches!(at.input, Input::Start) {
             self.granted = (sum, None);
         }
@@ -43,7 +43,7 @@ impl Admission {
         let before = self.granted.1.unwrap_or(slices);
         let granted = (sum - self.granted.0) as u32;
         self.granted = (sum, Some(granted));
-        let slot = (over.0 / SLOTS).max(POLL_EVERY.0);
+        let slot = (over.0 / SLOTS).max(POLL_INTERVAL.0);
         while self.reads.front().is_some_and(|(ended_at, _)| at.now.since(*ended_at).0 > over.0 + 2 * slot) {
             self.reads.pop_front();
         }

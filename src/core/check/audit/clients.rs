@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::fault_log::FaultLog;
 use super::restarts::is_conflict;
-use super::step::{AuditedStep, EndpointAt};
+use super::step::{AuditContext, AuditedStep};
 use crate::check::judge::Violations;
 use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
@@ -13,7 +13,7 @@ use crate::cluster::observation::{Finished, Header, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::length;
+use crate::measure::wording::span;
 use crate::network::Leg;
 use crate::node::message::Message;
 use crate::protocol::operation::Outcome;
@@ -44,7 +44,7 @@ struct Operation {
 
 /// The operations in progress.
 #[derive(Default)]
-pub(super) struct Clients {
+pub(super) struct ClientAudit {
     open: BTreeMap<OpId, Operation>,
     fetched_at: Map<GroupId, SimTime>,
 }
@@ -68,8 +68,8 @@ impl Operation {
     }
 }
 
-impl Clients {
-    pub fn started(&mut self, now: SimTime, op: OpId, kind: OpKind, group: GroupId) {
+impl ClientAudit {
+    pub fn on_op_started(&mut self, now: SimTime, op: OpId, kind: OpKind, group: GroupId) {
         if kind != OpKind::Update && !op.is_scripted() {
             self.open
                 .insert(op, Operation { group, is_get: kind == OpKind::Get, began_at: now, attempt: None, refused: 0 });
@@ -89,12 +89,12 @@ impl Clients {
 
     /// A client that coordinates hands its request to its own coordinator.
     pub fn on_step(&mut self, at: &AuditedStep<'_>) {
-        if let Some(mail) = at.received.filter(|mail| at.is_within_client() && mail.peer.as_client().is_some()) {
-            self.on_attempt(&EndpointAt { who: mail.peer, ..**at }, (mail.op, mail.attempt));
+        if let Some(mail) = at.received.filter(|mail| at.is_client_coordinator() && mail.peer.as_client().is_some()) {
+            self.on_attempt(&AuditContext { actor: mail.peer, ..**at }, (mail.op, mail.attempt));
         }
     }
 
-    pub fn on_sent(&mut self, at: &EndpointAt<'_>, header: Header, message: &Message, fault_log: &FaultLog) {
+    pub fn on_sent(&mut self, at: &AuditContext<'_>, header: Header, message: &Message, fault_log: &FaultLog) {
         if !matches!(message, Message::Get { .. } | Message::Put { .. }) {
             return;
         }
@@ -113,7 +113,7 @@ impl Clients {
         }
     }
 
-    fn on_attempt(&mut self, at: &EndpointAt<'_>, (op, number): (OpId, u16)) {
+    fn on_attempt(&mut self, at: &AuditContext<'_>, (op, number): (OpId, u16)) {
         let Some(operation) = self.open.get_mut(&op) else { return };
         let group = &at.config.groups[operation.group.index()];
         if let Some(last) = operation.attempt.as_ref().map(|attempt| attempt.number) {
@@ -133,7 +133,7 @@ impl Clients {
         operation.attempt = Some(Attempt { number, sent_at: at.now, reply: None });
     }
 
-    pub fn on_arrived(&mut self, at: &EndpointAt<'_>, header: Header, message: &Message, end: Reception) {
+    pub fn on_arrived(&mut self, at: &AuditContext<'_>, header: Header, message: &Message, end: Reception) {
         if end != Reception::Taken || header.leg != Leg::ClientResponse {
             return;
         }
@@ -149,7 +149,7 @@ impl Clients {
             Message::PutReply { outcome, version } => {
                 (*outcome, version.clone().map(Siblings::one).unwrap_or_default(), at.now)
             }
-            Message::Closed if !at.config.groups[group.index()].driver.resends(*is_get) => {
+            Message::Closed if !at.config.groups[group.index()].driver.resends_on_close(*is_get) => {
                 (Outcome::Timeout, Siblings::new(), at.now)
             }
             _ => {
@@ -159,7 +159,7 @@ impl Clients {
         });
     }
 
-    pub fn finished(&mut self, at: &EndpointAt<'_>, finished: &Finished<'_>, fault_log: &FaultLog) {
+    pub fn on_op_finished(&mut self, at: &AuditContext<'_>, finished: &Finished<'_>, fault_log: &FaultLog) {
         let Some(operation) = self.open.remove(&finished.op) else { return };
         let group = &at.config.groups[operation.group.index()];
         let outcome = finished.outcome;
@@ -174,7 +174,7 @@ impl Clients {
                 } else {
                     SimTime(operation.began_at.0.saturating_sub(at.protocol().membership.admits_clients_after.0))
                 }) || has_no_nodes(at.config, group));
-            let waited = length(at.now.since(operation.began_at));
+            let waited = span(at.now.since(operation.began_at));
             return require!(
                 at,
                 FailuresAreExplained,
@@ -197,13 +197,13 @@ impl Clients {
         }
     }
 
-    pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
+    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
         for (op, operation) in &self.open {
             let group = &at.config.groups[operation.group.index()];
             let pauses = Span(REFUSAL.0 * (u64::from(group.retries) + 1));
             let is_over = operation.end(at.now, group).is_some_and(|(_, ended_at)| at.now > ended_at + pauses);
             require!(
-                EndpointAt { who: Endpoint::client(op.session()), ..*at },
+                AuditContext { actor: Endpoint::client(op.session()), ..*at },
                 TimeoutsAreKept,
                 !is_over,
                 "still waits after its reply or timeout"

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use smallvec::SmallVec;
 
-use super::step::{AuditedStep, EndpointAt};
-use super::transfers::Transfers;
+use super::step::{AuditContext, AuditedStep};
+use super::transfers::TransferAudit;
 use crate::cluster::config::{Action, Fault, WipeWhat};
 use crate::cluster::inspector::Inspected;
 use crate::kernel::ids::KeyId;
@@ -16,16 +16,16 @@ use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input};
-use crate::protocol::config::{Deletes, Flush, KeptFrom};
+use crate::protocol::config::{Deletes, Flush, TombstoneTtlStart};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::{AppliedBy, NodeEvent};
-use crate::store::Share;
-use crate::version::siblings::not_among;
+use crate::store::NodeInitialValues;
+use crate::version::siblings::difference_by_ptr;
 use crate::version::{Siblings, Version};
 
 /// One key at one node.
 #[derive(Clone, Default)]
-pub(super) struct Copy {
+pub(super) struct ShadowEntry {
     held: Siblings,
     /// What a crash that loses all it can would leave.
     durable: Siblings,
@@ -39,10 +39,10 @@ pub(super) struct Copy {
 
 /// The copies of one node.
 #[derive(Default)]
-pub(super) struct Copies {
+pub(super) struct ShadowTable {
     /// What the node began with, and still has of the keys that are not listed.
-    initial: Option<Share>,
-    copies: Map<KeyId, Copy>,
+    initial: Option<NodeInitialValues>,
+    copies: Map<KeyId, ShadowEntry>,
     /// The keys in `copies`.
     keys: Vec<KeyId>,
     /// Keys whose versions are not durable.
@@ -74,52 +74,55 @@ fn key_of(node_event: &NodeEvent) -> Option<KeyId> {
 
 /// Whether the step has a write that need not bypass the buffer.
 fn has_buffered_write(at: &AuditedStep<'_>) -> bool {
-    at.received.iter().chain(at.sent.iter().filter(|mail| mail.peer == at.who)).any(|mail| match mail.message {
+    at.received.iter().chain(at.sent.iter().filter(|mail| mail.peer == at.actor)).any(|mail| match mail.message {
         Message::Write { durable, .. } => !durable,
-        Message::Relay(relay) => relay.copies.iter().any(|copy| copy.node == at.me && !copy.durable),
+        Message::Relay(relay) => relay.recipients.iter().any(|copy| copy.node == at.node_id && !copy.durable),
         _ => false,
     })
 }
 
-impl Copies {
+impl ShadowTable {
     /// Takes what a node holds at the beginning.
-    pub fn begin(&mut self, here: Inspected<'_>) {
+    pub fn init(&mut self, here: Inspected<'_>) {
         self.initial = here.table().initial().cloned();
     }
 
-    fn entry(&mut self, key: KeyId) -> &mut Copy {
+    fn entry(&mut self, key: KeyId) -> &mut ShadowEntry {
         self.copies.entry(key).or_insert_with(|| {
             self.keys.push(key);
-            Copy::at_first(self.initial.as_ref(), key).unwrap_or_default()
+            ShadowEntry::at_first(self.initial.as_ref(), key).unwrap_or_default()
         })
     }
 
     /// Lists the keys that the node has changed, whether or not it has said so.
     fn list_changed(&mut self, here: Inspected<'_>) {
-        let mut changed = here.table().changed_since(self.initial.as_ref());
+        let mut changed = here.table().keys_changed_since(self.initial.as_ref());
         changed.retain(|key| !self.copies.contains_key(key));
         changed.sort_unstable();
         changed.into_iter().for_each(|key| _ = self.entry(key));
     }
 
-    pub fn get(&self, key: KeyId) -> Option<Cow<'_, Copy>> {
-        self.copies.get(&key).map(Cow::Borrowed).or_else(|| Copy::at_first(self.initial.as_ref(), key).map(Cow::Owned))
+    pub fn get(&self, key: KeyId) -> Option<Cow<'_, ShadowEntry>> {
+        self.copies
+            .get(&key)
+            .map(Cow::Borrowed)
+            .or_else(|| ShadowEntry::at_first(self.initial.as_ref(), key).map(Cow::Owned))
     }
 
     /// The versions of a key after the last step that was audited.
-    pub fn held(&self, key: KeyId) -> &[Version] {
+    pub fn versions(&self, key: KeyId) -> &[Version] {
         let first = || self.initial.as_ref().and_then(|share| share.get(key)).map_or(&[][..], std::slice::from_ref);
         self.copies.get(&key).map_or_else(first, |copy| &copy.held)
     }
 
     /// The node has lost a hint for a key.
-    pub fn on_hint_gone(&mut self, now: SimTime, key: KeyId) {
+    pub fn on_hint_removed(&mut self, now: SimTime, key: KeyId) {
         self.entry(key).lost_at = Some(now);
     }
 
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, is_idle: bool, transfers: &Transfers) {
-        if at.here.hardware().skew != self.skew.0 {
-            self.skew = (at.here.hardware().skew, at.now);
+    pub fn on_step(&mut self, at: &AuditedStep<'_>, is_idle: bool, transfers: &TransferAudit) {
+        if at.node.hardware().skew != self.skew.0 {
+            self.skew = (at.node.hardware().skew, at.now);
         }
         if !at.node_events.is_empty() {
             let mut node_events: SmallVec<[(KeyId, &NodeEvent); 4]> = SmallVec::new();
@@ -136,18 +139,18 @@ impl Copies {
                 if let NodeEvent::HintDelivered { key, .. } | NodeEvent::HintDropped { key, expired: true, .. } =
                     **node_event
                 {
-                    self.on_hint_gone(at.now, key);
+                    self.on_hint_removed(at.now, key);
                 }
             }
         }
         if let Some(Message::Read { key, .. }) = at.received.map(|mail| mail.message) {
-            self.is_unchanged(at, at.here, *key);
+            self.is_unchanged(at, at.node, *key);
         }
         let storage = &at.protocol().storage;
         let flushes = at.background_timer == Some(BackgroundTimer::Flush);
         if flushes || matches!(at.input, Input::Stop) {
             for key in self.volatile.clone() {
-                self.record_durability(at.here, key);
+                self.record_durability(at.node, key);
             }
         }
         if is_idle && (flushes || storage.flush == Flush::BeforeAck) || flushes && storage.buffer.is_none() {
@@ -164,11 +167,11 @@ impl Copies {
             );
         }
         if !self.expiries.is_empty() {
-            self.tombstones_go(at, at.here);
+            self.tombstones_go(at, at.node);
         }
     }
 
-    fn on_node_events(&mut self, at: &AuditedStep<'_>, node_events: &[(KeyId, &NodeEvent)], transfers: &Transfers) {
+    fn on_node_events(&mut self, at: &AuditedStep<'_>, node_events: &[(KeyId, &NodeEvent)], transfers: &TransferAudit) {
         let key = node_events[0].0;
         let mut change = Change::default();
         let name = at.names().key(key);
@@ -178,23 +181,28 @@ impl Copies {
                     change.arrived.push(version);
                     change.is_by_exchange = *by == AppliedBy::AntiEntropy;
                     change.may_be_buffered |= *by == AppliedBy::Write && has_buffered_write(at);
-                    self.expiries.extend(at.end_of(version).map(|end| (end, key)));
+                    self.expiries.extend(at.tombstone_expiry(version).map(|end| (end, key)));
                 }
                 NodeEvent::Reaped { .. } => change.is_reaped = true,
                 NodeEvent::WrittenOut { .. } => change.is_written_out = true,
                 _ => {
                     change.is_removed = true;
                     let is_safe =
-                        matches!(at.input, Input::Cleanup) || transfers.has_handed_over(at, key, self.held(key));
+                        matches!(at.input, Input::Cleanup) || transfers.has_handed_over(at, key, self.versions(key));
                     require!(at, LossesAreExplained, is_safe, "deleted {name} before its owners had confirmed it");
-                    require!(at, LossesAreExplained, !at.owners(key).contains(&at.me), "deleted {name}, which it owns");
+                    require!(
+                        at,
+                        LossesAreExplained,
+                        !at.owners(key).contains(&at.node_id),
+                        "deleted {name}, which it owns"
+                    );
                 }
             }
         }
         let copy = self.entry(key);
         copy.change(at, key, &change);
         let before = copy.durable.clone();
-        self.record_durability(at.here, key);
+        self.record_durability(at.node, key);
         if change.is_reaped || change.is_removed || change.is_written_out {
             return;
         }
@@ -219,20 +227,20 @@ impl Copies {
         }
     }
 
-    fn is_unchanged(&self, at: &EndpointAt<'_>, here: Inspected<'_>, key: KeyId) {
-        let is_same = self.held(key) == here.versions(key);
+    fn is_unchanged(&self, at: &AuditContext<'_>, here: Inspected<'_>, key: KeyId) {
+        let is_same = self.versions(key) == here.versions(key);
         require!(at, LossesAreExplained, is_same, "has changed its copy of {} without a cause", at.names().key(key));
     }
 
     /// No tombstone outlasts its lifetime.
-    fn tombstones_go(&mut self, at: &EndpointAt<'_>, here: Inspected<'_>) {
+    fn tombstones_go(&mut self, at: &AuditContext<'_>, here: Inspected<'_>) {
         while let Some(&(end, key)) = self.expiries.first()
-            && at.clock_of(here) > end
+            && at.local_time(here) > end
             && at.now > self.skew.1
             && !at.is_catching_up()
         {
             self.expiries.pop_first();
-            let is_gone = here.versions(key).iter().all(|version| at.end_of(version) != Some(end));
+            let is_gone = here.versions(key).iter().all(|version| at.tombstone_expiry(version) != Some(end));
             require!(at, LifetimesAreKept, is_gone, "keeps an expired tombstone of {}", at.names().key(key));
         }
     }
@@ -240,7 +248,7 @@ impl Copies {
     /// A crash or the wipe of a step has happened. Returns whether it took any version.
     pub fn on_data_lost(
         &mut self,
-        at: &EndpointAt<'_>,
+        at: &AuditContext<'_>,
         here: Inspected<'_>,
         crash: Option<DiskFate>,
         wipe: Option<u32>,
@@ -253,7 +261,7 @@ impl Copies {
         let mut has_lost = false;
         self.list_changed(here);
         if crash == Some(DiskFate::Lost) || wiped.is_some() {
-            self.initial.clone().iter().flat_map(Share::keys).for_each(|&key| _ = self.entry(key));
+            self.initial.clone().iter().flat_map(NodeInitialValues::keys).for_each(|&key| _ = self.entry(key));
         }
         for &key in &self.keys {
             let copy = self.copies.get_mut(&key).expect("it is listed");
@@ -283,7 +291,8 @@ impl Copies {
                 copy.lost_at = Some(at.now);
                 copy.changed_at = at.now;
                 copy.held_since = at.now;
-                self.expiries.extend(left.iter().filter_map(|version| at.end_of(version)).map(|end| (end, key)));
+                self.expiries
+                    .extend(left.iter().filter_map(|version| at.tombstone_expiry(version)).map(|end| (end, key)));
             }
             copy.durable = here.undone_by_crash(key).map_or_else(|| copy.held.clone(), Siblings::from);
         }
@@ -291,7 +300,7 @@ impl Copies {
         has_lost
     }
 
-    pub fn at_the_end(&mut self, at: &EndpointAt<'_>, here: Inspected<'_>, is_up: bool) {
+    pub fn on_run_end(&mut self, at: &AuditContext<'_>, here: Inspected<'_>, is_up: bool) {
         self.list_changed(here);
         for &key in &self.keys {
             self.is_unchanged(at, here, key);
@@ -302,23 +311,23 @@ impl Copies {
     }
 }
 
-impl Copy {
+impl ShadowEntry {
     /// The copy of a key that a node began with.
-    fn at_first(initial: Option<&Share>, key: KeyId) -> Option<Copy> {
+    fn at_first(initial: Option<&NodeInitialValues>, key: KeyId) -> Option<ShadowEntry> {
         let held = Siblings::one(initial?.get(key)?.clone());
-        Some(Copy { durable: held.clone(), held, ..Copy::default() })
+        Some(ShadowEntry { durable: held.clone(), held, ..ShadowEntry::default() })
     }
 
     fn change(&mut self, at: &AuditedStep<'_>, key: KeyId, change: &Change<'_>) {
         let name = at.names().key(key);
-        let after = at.here.table().siblings(key);
+        let after = at.node.table().siblings(key);
         let known = || self.held.iter().chain(change.arrived.iter().copied());
-        let is_known = not_among(&after, &self.held).all(|version| known().any(|known| known == version));
+        let is_known = difference_by_ptr(&after, &self.held).all(|version| known().any(|known| known == version));
         require!(at, ReplicasAnswerHonestly, is_known, "holds a version of {name} that it was never sent");
         let is_by_order =
-            matches!(at.protocol().deletes, Deletes::Tombstone { keep: Some(_), from: KeptFrom::AllHaveIt });
+            matches!(at.protocol().deletes, Deletes::Tombstone { keep: Some(_), from: TombstoneTtlStart::AllHaveIt });
         let mut has_lost = change.is_removed;
-        let unseen = not_among(&self.held, &after).chain(change.arrived.iter().copied());
+        let unseen = difference_by_ptr(&self.held, &after).chain(change.arrived.iter().copied());
         for gone in unseen.filter(|version| !change.is_removed && !after.contains(version)) {
             let is_newer = |newer: &&Version| *newer != gone && at.is_covered(gone, std::slice::from_ref(newer));
             if change.arrived.iter().any(is_newer) {
@@ -332,7 +341,7 @@ impl Copy {
                 gone.is_tombstone() && change.is_reaped,
                 "lost version {dot} of {name} without a cause"
             );
-            let is_due = !gone.is_tombstone() || is_by_order || at.has_expired(gone, at.here);
+            let is_due = !gone.is_tombstone() || is_by_order || at.has_expired(gone, at.node);
             require!(at, LifetimesAreKept, is_due, "removed a tombstone of {name} before its time");
         }
         if has_lost {

@@ -5,14 +5,14 @@ use super::step::AuditedStep;
 use crate::kernel::ids::OpId;
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::length;
+use crate::measure::wording::span;
 use crate::node::message::Message;
 
 /// When each request of a process must end, by operation and attempt.
 #[derive(Default)]
-pub(super) struct Deadlines(Map<(OpId, u16), SimTime>);
+pub(super) struct DeadlineAudit(Map<(OpId, u16), SimTime>);
 
-impl Deadlines {
+impl DeadlineAudit {
     pub fn on_step(&mut self, at: &AuditedStep<'_>) {
         let Some(limit) = at.admission().timeout else { return };
         if let Some(mail) = at.received {
@@ -30,8 +30,8 @@ impl Deadlines {
                 Message::Poll { .. } | Message::Put { .. } => self.0.get(&(mail.op, mail.attempt)).copied(),
                 _ => None,
             };
-            let is_late = deadline.is_some_and(|deadline| at.is_past(deadline));
-            require!(at, TimeoutsAreKept, !is_late, "kept a request for longer than its limit of {}", length(limit));
+            let is_late = deadline.is_some_and(|deadline| at.is_overdue(deadline));
+            require!(at, TimeoutsAreKept, !is_late, "kept a request for longer than its limit of {}", span(limit));
         }
     }
 }

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use smallvec::SmallVec;
 
 use super::fault_log::FaultLog;
-use super::step::{AuditedStep, Mail};
+use super::step::{AuditedStep, PeerMessage};
 use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
@@ -49,14 +49,14 @@ impl Peer {
 
 /// The evidence that one process has.
 #[derive(Default)]
-pub(super) struct Suspicions {
+pub(super) struct DetectorAudit {
     peers: Map<NodeId, Peer>,
     /// The peers that have timed out in this step.
     timed_out: SmallVec<[NodeId; 4]>,
     /// Rounds of pings that wait for their timeout.
     pings: VecDeque<(SimTime, Vec<NodeId>)>,
     /// Suspects that are to be named in rumours.
-    pub rumoured: Vec<NodeId>,
+    pub suspects_to_gossip: Vec<NodeId>,
 }
 
 fn rumours_in<'a>(at: &AuditedStep<'a>) -> &'a [crate::node::members::detector::Rumour] {
@@ -69,9 +69,9 @@ fn rumours_in<'a>(at: &AuditedStep<'a>) -> &'a [crate::node::members::detector::
     }
 }
 
-impl Suspicions {
+impl DetectorAudit {
     /// A peer has not answered in time; `is_sure` unless it may have been another one.
-    pub fn is_silent(&mut self, peer: NodeId, is_sure: bool) {
+    pub fn record_timeout(&mut self, peer: NodeId, is_sure: bool) {
         let (sure, possible) = &mut self.peers.entry(peer).or_default().timeouts;
         *sure += u32::from(is_sure);
         *possible += 1;
@@ -95,7 +95,7 @@ impl Suspicions {
                 require!(
                     at,
                     SuspicionsFollowEvidence,
-                    at.here.suspects().all(is_probed),
+                    at.node.suspects().all(is_probed),
                     "did not probe all its suspects"
                 );
             }
@@ -105,8 +105,8 @@ impl Suspicions {
         }
     }
 
-    fn on_message(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>) {
-        let from = mail.node();
+    fn on_message(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>) {
+        let from = mail.peer_node();
         let detector = at.protocol().detector;
         let name = at.names().node(from);
         if let Message::Probe { .. } = mail.message {
@@ -148,7 +148,7 @@ impl Suspicions {
         let is_announced = matches!(mail.message, Message::Announcement { .. });
         let may_be_old = peer.has_shut_down && !matches!(mail.message, Message::ProbeAck) && !is_announced;
         let must_wait = detector.announces_within().is_some()
-            && !at.is_within_client()
+            && !at.is_client_coordinator()
             && !is_announced
             && peer.suspected_at.is_some();
         require!(at, SuspicionsFollowEvidence, !(must_wait && is_trusted), "trusts {name} before its announcement");
@@ -166,20 +166,20 @@ impl Suspicions {
 
     /// Heartbeats or pings go to all members, and phi accrual checks the heartbeats received from them.
     fn on_round(&mut self, at: &AuditedStep<'_>, fault_log: &FaultLog) {
-        let watched = at.placement.watched(at.protocol().watches_joiners());
+        let watched = at.placement.monitored_nodes(at.protocol().monitors_joiners());
         let detector = at.protocol().detector;
-        let others = watched.iter().copied().filter(|&node| node != at.me);
+        let others = watched.iter().copied().filter(|&node| node != at.node_id);
         // Heartbeats at second hand are not followed here.
         if at.protocol().gossips_heartbeats() {
             return;
         }
         let beats =
             at.sent.iter().filter(|mail| matches!(mail.message, Message::Heartbeat { .. } | Message::Probe { .. }));
-        let reached = beats.map(Mail::node);
+        let reached = beats.map(PeerMessage::peer_node);
         if let Detector::Ping { .. } = detector {
             let pinged: Vec<NodeId> = reached.collect();
             for node in others.filter(|node| pinged.binary_search(node).is_err()) {
-                let is_sure = at.trusts(node) && fault_log.connects(at, at.me, node);
+                let is_sure = at.trusts(node) && fault_log.is_reachable(at, at.node_id, node);
                 require!(at, SuspicionsFollowEvidence, is_sure, "did not ping {}", at.names().node(node));
             }
             if !pinged.is_empty() {
@@ -187,7 +187,7 @@ impl Suspicions {
             }
             return;
         }
-        if !watched.contains(&at.me) {
+        if !watched.contains(&at.node_id) {
             return;
         }
         require!(at, SuspicionsFollowEvidence, others.clone().eq(reached), "did not send its heartbeat to all members");
@@ -215,7 +215,7 @@ impl Suspicions {
         require!(at, TimeoutsAreKept, at.is_on_time(sent_at + timeout), "gave up its pings at the wrong time");
         for node in peers {
             if self.peers.get(&node).and_then(|peer| peer.pong_at).is_none_or(|pong_at| pong_at < sent_at) {
-                self.is_silent(node, true);
+                self.record_timeout(node, true);
             }
         }
     }
@@ -255,7 +255,7 @@ impl Suspicions {
                         "trusts {} again without a cause",
                         at.names().node(peer)
                     );
-                    self.rumoured.retain(|node| *node != peer);
+                    self.suspects_to_gossip.retain(|node| *node != peer);
                     self.peers.entry(peer).or_default().suspected_at = None;
                 }
                 _ => {}
@@ -263,7 +263,7 @@ impl Suspicions {
         }
         while let Some(node) = self.timed_out.pop() {
             let count = self.peers.get(&node).map_or(0, |peer| peer.timeouts.0);
-            let is_due = node != at.me && limit.is_some_and(|limit| count >= limit);
+            let is_due = node != at.node_id && limit.is_some_and(|limit| count >= limit);
             require!(
                 at,
                 SuspicionsFollowEvidence,
@@ -295,12 +295,12 @@ impl Suspicions {
         require!(
             at,
             SuspicionsFollowEvidence,
-            has_evidence && node != at.me,
+            has_evidence && node != at.node_id,
             "suspects {} without enough evidence",
             at.names().node(node)
         );
         if matches!(detector, Detector::Gossiped { .. }) && !is_down {
-            self.rumoured.push(node);
+            self.suspects_to_gossip.push(node);
         }
     }
 }

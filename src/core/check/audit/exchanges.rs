@@ -1,9 +1,9 @@
 //! Anti-entropy (Dynamo §4.7): a round begins an exchange, and one that nothing disturbs leaves both replicas equal.
 
-use super::copies::Copies;
-use super::detector::Suspicions;
-use super::step::{AuditedStep, Mail};
-use super::throttle::Throttle;
+use super::copies::ShadowTable;
+use super::detector::DetectorAudit;
+use super::step::{AuditedStep, PeerMessage};
+use super::throttle::ThrottleAudit;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::anti_entropy::ExchangeMessage;
@@ -19,7 +19,7 @@ const WINDOW: u64 = 16;
 /// Keys that are compared after one exchange; the next one goes on from there.
 const COMPARED: u32 = 128;
 
-fn exchange_of<'a>(mail: &Mail<'a>) -> Option<&'a ExchangeMessage> {
+fn exchange_of<'a>(mail: &PeerMessage<'a>) -> Option<&'a ExchangeMessage> {
     match mail.message {
         Message::Exchange(message) => Some(message),
         _ => None,
@@ -35,7 +35,7 @@ fn covers(at: &AuditedStep<'_>, owners: &[NodeId], node: NodeId) -> bool {
 
 /// The exchanges of one process.
 #[derive(Default)]
-pub(super) struct OpenExchanges {
+pub(super) struct ExchangeAudit {
     /// Those that may be open: the peer, and when it last sent something or the exchange began.
     heard: Vec<(OpId, NodeId, SimTime)>,
     /// Those begun here that have had no answer.
@@ -44,20 +44,20 @@ pub(super) struct OpenExchanges {
     open: usize,
     /// When one has last ended.
     closed_at: SimTime,
-    throttle: Throttle,
+    throttle: ThrottleAudit,
 }
 
-impl OpenExchanges {
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, suspicions: &mut Suspicions) {
+impl ExchangeAudit {
+    pub fn on_step(&mut self, at: &AuditedStep<'_>, suspicions: &mut DetectorAudit) {
         let Some(config) = at.protocol().anti_entropy else { return };
-        let open_before = std::mem::replace(&mut self.open, at.here.exchanges_open());
+        let open_before = std::mem::replace(&mut self.open, at.node.exchanges_open());
         if self.open < open_before {
             self.closed_at = at.now;
         }
         if let Some(mail) = at.received.filter(|mail| exchange_of(mail).is_some()) {
             self.heard.retain(|(op, ..)| *op != mail.op);
             self.unanswered.retain(|op| *op != mail.op);
-            self.heard.push((mail.op, mail.node(), at.now));
+            self.heard.push((mail.op, mail.peer_node(), at.now));
         }
         let mut has_begun = false;
         for mail in &at.sent {
@@ -65,13 +65,17 @@ impl OpenExchanges {
                 Some(ExchangeMessage::Roots(_)) => {
                     has_begun = true;
                     self.unanswered.push(mail.op);
-                    self.heard.push((mail.op, mail.node(), at.now));
-                    let is_able = at.background_timer.is_none() || at.trusts(mail.node());
+                    self.heard.push((mail.op, mail.peer_node(), at.now));
+                    let is_able = at.background_timer.is_none() || at.trusts(mail.peer_node());
                     require!(at, ExchangesRepair, is_able, "began an exchange with a suspect");
                 }
                 Some(ExchangeMessage::Keys { items, .. }) => {
                     let Some(rate) = config.throttle else { continue };
-                    self.throttle.admits(at, if at.is_instant { 0 } else { WINDOW * self.heard.len() as u64 }, "keys");
+                    self.throttle.check_send_allowed(
+                        at,
+                        if at.is_storage_instant { 0 } else { WINDOW * self.heard.len() as u64 },
+                        "keys",
+                    );
                     let bytes = items.iter().map(|(key, held)| siblings_bytes(held) * at.config.keys.weight(*key));
                     self.throttle.charge(at.now, bytes.sum(), rate);
                 }
@@ -80,10 +84,10 @@ impl OpenExchanges {
         }
         match at.background_timer {
             Some(BackgroundTimer::AntiEntropy)
-                if open_before == 0 && !has_begun && at.here.suspects().next().is_none() =>
+                if open_before == 0 && !has_begun && at.node.suspects().next().is_none() =>
             {
-                let keys = (0..at.nodes.keys.len().min(COMPARED)).map(|key| at.owners(KeyId(key)));
-                let shares = keys.filter(|owners| owners.len() > 1).any(|owners| covers(at, owners, at.me));
+                let keys = (0..at.cluster.keys.len().min(COMPARED)).map(|key| at.owners(KeyId(key)));
+                let shares = keys.filter(|owners| owners.len() > 1).any(|owners| covers(at, owners, at.node_id));
                 // The repair of the last round may be between two exchanges.
                 let is_repairing = config.pairs == Pairs::All && self.closed_at == at.now;
                 // The turn may be the peer's, and all vnodes of a random range may be on this node.
@@ -106,7 +110,7 @@ impl OpenExchanges {
                 require!(at, TimeoutsAreKept, silent().count() > 0, "gave up an exchange before the timeout");
                 // A peer that has answered once is no suspect for falling silent.
                 for &(_, peer, _) in silent().filter(|(op, ..)| self.unanswered.contains(op)) {
-                    suspicions.is_silent(peer, silent().count() == 1);
+                    suspicions.record_timeout(peer, silent().count() == 1);
                 }
             }
             _ => {}
@@ -131,32 +135,32 @@ struct Undisturbed {
 
 /// The exchanges of all nodes.
 #[derive(Default)]
-pub(super) struct Exchanges {
+pub(super) struct ExchangeOutcomeAudit {
     undisturbed: Vec<Undisturbed>,
     next_key: u32,
 }
 
-impl Exchanges {
+impl ExchangeOutcomeAudit {
     /// The exchanges of a node may no longer be complete.
-    pub fn disturb(&mut self, node: NodeId) {
+    pub fn mark_disturbed(&mut self, node: NodeId) {
         self.undisturbed.retain(|exchange| !exchange.nodes.contains(&node));
     }
 
     /// Call it after `copies` has seen the step.
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &[Copies]) {
+    pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &[ShadowTable]) {
         for mail in at.received.iter().chain(&at.sent).filter(|mail| exchange_of(mail).is_some()) {
-            self.undisturbed.retain(|exchange| exchange.op == mail.op || !exchange.nodes.contains(&at.me));
+            self.undisturbed.retain(|exchange| exchange.op == mail.op || !exchange.nodes.contains(&at.node_id));
         }
         for mail in &at.sent {
             match exchange_of(mail) {
                 Some(ExchangeMessage::Roots(roots)) => {
                     let has_one = at.protocol().anti_entropy.is_some_and(|settings| settings.pairs == Pairs::OneRange);
-                    let peer = at.nodes.of(mail.node());
-                    let view = at.here.view().hash();
-                    if at.here.exchanges_open() == 1 && peer.exchanges_open() == 0 && peer.view().hash() == view {
+                    let peer = at.cluster.node(mail.peer_node());
+                    let view = at.node.view().hash();
+                    if at.node.exchanges_open() == 1 && peer.exchanges_open() == 0 && peer.view().hash() == view {
                         self.undisturbed.push(Undisturbed {
                             op: mail.op,
-                            nodes: [at.me, mail.node()],
+                            nodes: [at.node_id, mail.peer_node()],
                             began_at: at.now,
                             view,
                             only: if has_one { roots.first().map(|root| root.range) } else { None },
@@ -175,12 +179,12 @@ impl Exchanges {
         }
     }
 
-    fn compare(&mut self, at: &AuditedStep<'_>, exchange: &Undisturbed, copies: &[Copies]) {
-        let [left, right] = exchange.nodes.map(|node| at.nodes.of(node));
-        if [left, right].iter().any(|node| node.view().hash() != exchange.view) || !at.is_order_transitive() {
+    fn compare(&mut self, at: &AuditedStep<'_>, exchange: &Undisturbed, copies: &[ShadowTable]) {
+        let [left, right] = exchange.nodes.map(|node| at.cluster.node(node));
+        if [left, right].iter().any(|node| node.view().hash() != exchange.view) || !at.is_version_order_transitive() {
             return;
         }
-        let count = at.nodes.keys.len();
+        let count = at.cluster.keys.len();
         for key in (0..count.min(COMPARED)).map(|step| KeyId((self.next_key + step) % count)) {
             if !exchange.nodes.iter().all(|node| at.owners(key).contains(node))
                 || !covers(at, at.owners(key), exchange.nodes[0])

@@ -1,13 +1,13 @@
 //! The faults of a run: every lost message has one as its cause, and without one a membership change does not stall.
 
-use super::step::EndpointAt;
-use crate::check::judge::{lies_between, stalled_until};
+use super::step::AuditContext;
+use crate::check::judge::{is_cut_between, stalled_until};
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::{Ending, Header, Reception};
 use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::instant;
+use crate::measure::wording::timestamp;
 use crate::network::{DropReason, MessageFate};
 use crate::node::message::Message;
 use crate::ring::Placement;
@@ -34,7 +34,7 @@ pub(super) struct FaultLog {
     /// When a fault last began or ended.
     changed_at: Option<SimTime>,
     /// When a view last changed, or a batch of a transfer was acknowledged.
-    pub moved_at: SimTime,
+    pub membership_progress_at: SimTime,
     /// By when the throttles have let all batches of transfers through.
     pub throttled_until: SimTime,
 }
@@ -58,7 +58,7 @@ impl FaultLog {
             crashed: vec![false; config.node_names.len()],
             is_lossy: config.network.loss > 0.0 || config.network.links.iter().any(|link| link.loss.is_some()),
             changed_at: None,
-            moved_at: SimTime::ZERO,
+            membership_progress_at: SimTime::ZERO,
             throttled_until: SimTime::ZERO,
         }
     }
@@ -73,12 +73,12 @@ impl FaultLog {
         }
     }
 
-    pub fn on_process(&mut self, node: NodeId, has_crashed: bool) {
+    pub fn set_crashed(&mut self, node: NodeId, has_crashed: bool) {
         self.crashed[node.index()] = has_crashed;
     }
 
     /// The step of the fault that began last. A wipe happens as it begins.
-    pub fn wipe(&self) -> Option<u32> {
+    pub fn latest_fault_step(&self) -> Option<u32> {
         self.faults.last().map(|fault| fault.step)
     }
 
@@ -88,21 +88,23 @@ impl FaultLog {
 
     /// Whether a fault has been active at some time since this one, or the members have ever changed.
     pub fn is_disturbed_since(&self, since: SimTime) -> bool {
-        !self.active.is_empty() || self.changed_at.is_some_and(|at| at >= since) || self.moved_at > SimTime::ZERO
+        !self.active.is_empty()
+            || self.changed_at.is_some_and(|at| at >= since)
+            || self.membership_progress_at > SimTime::ZERO
     }
 
     /// Whether a peer has not crashed, and no cut lies between it and a node.
-    pub fn connects(&self, at: &EndpointAt<'_>, node: NodeId, peer: NodeId) -> bool {
+    pub fn is_reachable(&self, at: &AuditContext<'_>, node: NodeId, peer: NodeId) -> bool {
         let endpoint = Endpoint::node(node);
         let other = Endpoint::node(peer);
         let cuts =
-            |step| lies_between(at.config, step, endpoint, other) || lies_between(at.config, step, other, endpoint);
+            |step| is_cut_between(at.config, step, endpoint, other) || is_cut_between(at.config, step, other, endpoint);
         !self.crashed[peer.index()] && !self.active.iter().any(|&fault| cuts(self.faults[fault].step))
     }
 
-    pub fn on_sent(&self, at: &EndpointAt<'_>, header: Header, message: &Message, fate: MessageFate) {
+    pub fn on_sent(&self, at: &AuditContext<'_>, header: Header, message: &Message, fate: MessageFate) {
         if let Some(node) = header.from.as_node()
-            && message.is_from_machine()
+            && message.is_sent_by_host()
         {
             let is_down = self.crashed[node.index()] || self.changed_at == Some(at.now);
             require!(at, FailuresAreExplained, is_down, "refused or closed a connection without having crashed");
@@ -111,7 +113,7 @@ impl FaultLog {
             MessageFate::Deliver(_) | MessageFate::Twice(..) => return,
             MessageFate::Lost(DropReason::Script) => header.op.is_scripted(),
             MessageFate::Lost(DropReason::Cut) => {
-                self.active_steps().any(|step| lies_between(at.config, step, header.from, header.to))
+                self.active_steps().any(|step| is_cut_between(at.config, step, header.from, header.to))
             }
             MessageFate::Lost(DropReason::Chance) => {
                 !at.config.network.recovers_losses()
@@ -121,14 +123,14 @@ impl FaultLog {
         require!(at, FailuresAreExplained, has_cause, "lost a message ({}) without a cause", header.leg.name());
     }
 
-    pub fn on_arrived(&self, at: &EndpointAt<'_>, header: Header, sent_at: SimTime, end: Reception) {
+    pub fn on_arrived(&self, at: &AuditContext<'_>, header: Header, sent_at: SimTime, end: Reception) {
         let has_cause = match end {
             Reception::Taken | Reception::ReceiverPaused => return,
             // A connection that recovers losses drops what it holds when it is given up.
             Reception::Stopped if at.config.network.recovers_losses() && self.is_lossy => true,
             Reception::Stopped => self.faults.iter().rev().any(|fault| {
                 fault.ended_at.is_none_or(|end| stalled_until(at.config, fault.step, end) >= sent_at)
-                    && (lies_between(at.config, fault.step, header.from, header.to)
+                    && (is_cut_between(at.config, fault.step, header.from, header.to)
                         || at.config.network.recovers_losses() && loses_packets(at.config, fault.step))
             }),
             // The inbox of a paused process is lost as its crash begins.
@@ -146,7 +148,7 @@ impl FaultLog {
     }
 
     /// A pending change makes progress unless a fault keeps it from the nodes that stay.
-    pub fn moves_go_on(&self, at: &EndpointAt<'_>, ending: &Ending<'_>) {
+    pub fn check_membership_progress(&self, at: &AuditContext<'_>, ending: &Ending<'_>) {
         let config = at.protocol();
         let (Some(placement), Some(period)) = (ending.placement, config.membership.gossip_every) else { return };
         let patience = Span(STALL.0.max(ROUNDS * period.0))
@@ -156,7 +158,7 @@ impl FaultLog {
                 .handoff_ticks
                 .map_or(Span::ZERO, |ticks| ticks.time_for(placement.ring.segments() as usize))
             + config.detector.announces_within().unwrap_or_default();
-        let since = self.moved_at.max(self.throttled_until).max(self.changed_at.unwrap_or_default());
+        let since = self.membership_progress_at.max(self.throttled_until).max(self.changed_at.unwrap_or_default());
         let stalls = self.faults.iter().filter_map(|fault| Some(stalled_until(at.config, fault.step, fault.ended_at?)));
         let since = stalls.fold(since, SimTime::max);
         let are_faults_harmless = self.active_steps().all(|step| match fault_of(at.config, step) {
@@ -165,8 +167,8 @@ impl FaultLog {
         });
         let is_free = !self.is_lossy && at.config.network.bandwidth.is_none() && are_faults_harmless;
         if !placement.pending.is_empty() && is_free && at.now > since + patience {
-            let text = format!("a membership change has made no progress since {}", instant(since));
-            at.violated_by_all(Property::MovesComplete, text);
+            let text = format!("a membership change has made no progress since {}", timestamp(since));
+            at.report_cluster_violation(Property::MovesComplete, text);
         }
     }
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use smallvec::SmallVec;
 
-use super::detector::Suspicions;
-use super::step::{AuditedStep, EndpointAt};
+use super::detector::DetectorAudit;
+use super::step::{AuditContext, AuditedStep};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::instant;
+use crate::measure::wording::timestamp;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, Timer};
 use crate::protocol::config::{
@@ -41,7 +41,7 @@ impl Forward {
 
 /// The writes that one process has forwarded.
 #[derive(Default)]
-pub(super) struct Forwards(BTreeMap<RequestId, Forward>);
+pub(super) struct ForwardingAudit(BTreeMap<RequestId, Forward>);
 
 /// The first N nodes that pass a test; in a strict quorum only owners.
 fn candidates(
@@ -54,7 +54,7 @@ fn candidates(
     let segment = at.segment(key);
     if ring.has_vnodes() {
         let within = if profile.quorum == Quorum::Strict { profile.n.into() } else { usize::MAX };
-        return ring.vnodes(segment).take(within).filter(|&node| passes(node)).take(profile.n.into()).collect();
+        return ring.vnode_owners(segment).take(within).filter(|&node| passes(node)).take(profile.n.into()).collect();
     }
     let owners = ring.replicas_of(segment, profile.n.into());
     let list = if profile.quorum == Quorum::Strict { owners } else { ring.list(segment) };
@@ -62,15 +62,15 @@ fn candidates(
 }
 
 /// Whether the input is a write that this node is to coordinate.
-pub(super) fn is_to_coordinate(at: &AuditedStep<'_>) -> bool {
+pub(super) fn should_coordinate(at: &AuditedStep<'_>) -> bool {
     let Input::Message { message: Message::Put { key, profile, forwarded, .. }, .. } = *at.input else { return false };
     let able = || candidates(at, key, &at.protocol().profiles[usize::from(profile.0)], |node| at.trusts(node));
     match at.protocol().coordination.write_coordinator {
-        _ if forwarded != RequestId::NONE || at.is_within_client() => true,
+        _ if forwarded != RequestId::NONE || at.is_client_coordinator() => true,
         WriteCoordinator::Contacted => true,
-        WriteCoordinator::First => able().first() == Some(&at.me),
+        WriteCoordinator::First => able().first() == Some(&at.node_id),
         WriteCoordinator::AnyOfList | WriteCoordinator::Polled | WriteCoordinator::FastestReader => {
-            able().contains(&at.me)
+            able().contains(&at.node_id)
         }
     }
 }
@@ -82,13 +82,13 @@ fn reply_of(at: &AuditedStep<'_>) -> Option<Outcome> {
     })
 }
 
-impl Forwards {
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, suspicions: &mut Suspicions) {
+impl ForwardingAudit {
+    pub fn on_step(&mut self, at: &AuditedStep<'_>, suspicions: &mut DetectorAudit) {
         match at.input {
             Input::Message { from, message: Message::Put { key, profile, put, .. }, .. } => {
                 let coordinates =
                     at.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::Coordinated { .. }));
-                if !is_to_coordinate(at) {
+                if !should_coordinate(at) {
                     require!(
                         at,
                         RequestsReachReplicas,
@@ -121,7 +121,7 @@ impl Forwards {
                 let Some(forward) = self.0.remove(request) else { return };
                 // After a second try the first node may be coordinating it.
                 let outcome = refused.map(|outcome| if forward.tried.len() > 1 { Outcome::Timeout } else { outcome });
-                let is_done = reply_of(at) == outcome && !at.here.is_open(*request);
+                let is_done = reply_of(at) == outcome && !at.node.is_request_pending(*request);
                 require!(at, RepliesFollowAnswers, is_done, "did not act on the answer to a forwarded write");
             }
             Input::Message { message: Message::Refused(refused), .. } => {
@@ -141,7 +141,7 @@ impl Forwards {
                 let is_on_time = forward.due.is_some_and(|due| at.is_on_time(due));
                 require!(at, TimeoutsAreKept, is_on_time, "gave up a forwarded write at the wrong time");
                 if let (Input::Timer(Timer::Peer(_)), Some(&node)) = (at.input, forward.tried.last()) {
-                    suspicions.is_silent(node, true);
+                    suspicions.record_timeout(node, true);
                 }
                 self.send_again(at, forward);
             }
@@ -149,14 +149,14 @@ impl Forwards {
         }
     }
 
-    pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
+    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
         for due in self.0.values().filter_map(|forward| forward.due) {
             require!(
                 at,
                 TimeoutsAreKept,
-                !at.is_past(due),
+                !at.is_overdue(due),
                 "missed the timeout of a forwarded write at {}",
-                instant(due)
+                timestamp(due)
             );
         }
     }
@@ -208,7 +208,7 @@ impl Forwards {
             _ => {}
         }
         let sent = at.sent.iter().find_map(|mail| match *mail.message {
-            Message::Put { forwarded, .. } => Some((mail.node(), forwarded)),
+            Message::Put { forwarded, .. } => Some((mail.peer_node(), forwarded)),
             _ => None,
         });
         let Some((to, id)) = sent else {

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use smallvec::SmallVec;
 
-use super::copies::Copies;
-use super::detector::Suspicions;
-use super::step::{AuditedStep, EndpointAt, Mail};
-use super::throttle::Throttle;
+use super::copies::ShadowTable;
+use super::detector::DetectorAudit;
+use super::step::{AuditContext, AuditedStep, PeerMessage};
+use super::throttle::ThrottleAudit;
 use crate::cluster::inspector::Inspected;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
@@ -33,19 +33,19 @@ struct Hint {
 
 /// The hints on the disk of one node, by owner and key.
 #[derive(Default)]
-pub(super) struct KeptHints {
+pub(super) struct ShadowHints {
     hints: BTreeMap<(NodeId, KeyId), Vec<Hint>>,
     count: u64,
 }
 
-impl KeptHints {
+impl ShadowHints {
     fn of(&self, owner: NodeId) -> impl Iterator<Item = (KeyId, &Hint)> {
         let of_owner = self.hints.range((owner, KeyId(0))..=(owner, KeyId(u32::MAX)));
         of_owner.flat_map(|(&(_, key), hints)| hints.iter().map(move |hint| (key, hint)))
     }
 
     /// Whether the step has refused a hint. The node events that report this are themselves audited.
-    pub fn may_refuse(&self, at: &AuditedStep<'_>, owner: Option<NodeId>) -> bool {
+    pub fn has_refused_hint(&self, at: &AuditedStep<'_>, owner: Option<NodeId>) -> bool {
         let refuses = |node_event: &&NodeEvent| {
             matches!(node_event, NodeEvent::HintPastWindow { .. } | NodeEvent::HintDropped { expired: false, .. })
         };
@@ -55,7 +55,7 @@ impl KeptHints {
     fn store(&mut self, at: &AuditedStep<'_>, place: (NodeId, KeyId), version: &Version) {
         let hints = self.hints.entry(place).or_default();
         self.count -= hints.len() as u64;
-        if at.protocol().hints.is_none_or(|hints| hints.keeps == config::KeptHints::Newest) {
+        if at.protocol().hints.is_none_or(|hints| hints.keeps == config::HintRetention::Newest) {
             hints.retain(|older| !at.is_covered(&older.version, std::slice::from_ref(version)));
         }
         hints.push(Hint { version: version.clone(), stored_at: at.now, taken_by: SmallVec::new() });
@@ -92,7 +92,7 @@ impl KeptHints {
             }
             NodeEvent::HintDropped { expired: false, .. } => {
                 let most = at.protocol().hints.and_then(|hints| hints.max_per_node);
-                let held = if at.config.sample > 1 { at.here.hints().real_len() } else { self.count };
+                let held = if at.config.sample > 1 { at.node.hints().weighted_len() } else { self.count };
                 require!(
                     at,
                     LimitsAreKept,
@@ -105,7 +105,7 @@ impl KeptHints {
                 let is_old =
                     self.take((owner, key), version).zip(ttl).is_some_and(|(hint, ttl)| at.now > hint.stored_at + ttl);
                 let is_due = is_old
-                    || at.has_expired(version, at.here)
+                    || at.has_expired(version, at.node)
                     || !at.protocol().membership.redirects_hints && at.has_left(owner);
                 require!(at, LifetimesAreKept, is_due, "dropped a hint for {} before its time", names.node(owner));
             }
@@ -116,16 +116,16 @@ impl KeptHints {
     /// Hints survive a crash that keeps the disk, and a wipe of some keys.
     pub fn on_data_lost(
         &mut self,
-        at: &EndpointAt<'_>,
+        at: &AuditContext<'_>,
         here: Inspected<'_>,
         crash: Option<DiskFate>,
-        copies: &mut Copies,
+        copies: &mut ShadowTable,
     ) {
         if crash == Some(DiskFate::Lost) || crash.is_none() && here.hints().is_empty() {
             for &(_, key) in self.hints.keys() {
-                copies.on_hint_gone(at.now, key);
+                copies.on_hint_removed(at.now, key);
             }
-            *self = KeptHints::default();
+            *self = ShadowHints::default();
         }
         require!(at, LossesAreExplained, here.hints().len() == self.count, "has other hints than the fault leaves");
     }
@@ -144,10 +144,10 @@ struct Batch {
 
 /// The deliveries of one process.
 #[derive(Default)]
-pub(super) struct Deliveries {
+pub(super) struct HandoffAudit {
     batches: BTreeMap<u32, Batch>,
     /// By receiver where the throttle is shared, otherwise under the node's own id.
-    throttles: Map<NodeId, Throttle>,
+    throttles: Map<NodeId, ThrottleAudit>,
     /// The last scan at which each owner could take its hints.
     scanned_at: Map<NodeId, SimTime>,
     /// The last of those scans that has certainly closed the owner's hint file, because no delivery was in progress.
@@ -156,9 +156,9 @@ pub(super) struct Deliveries {
     callers: Vec<NodeId>,
 }
 
-impl Deliveries {
+impl HandoffAudit {
     #[inline(always)]
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, hints: &mut KeptHints, suspicions: &mut Suspicions) {
+    pub fn on_step(&mut self, at: &AuditedStep<'_>, hints: &mut ShadowHints, suspicions: &mut DetectorAudit) {
         let Some(config) = &at.protocol().hints else { return };
         let received = at.received.map(|mail| mail.message);
         let is_quiet = hints.count == 0 && at.node_events.is_empty() && self.batches.is_empty();
@@ -174,8 +174,8 @@ impl Deliveries {
     fn on_busy_step(
         &mut self,
         at: &AuditedStep<'_>,
-        hints: &mut KeptHints,
-        suspicions: &mut Suspicions,
+        hints: &mut ShadowHints,
+        suspicions: &mut DetectorAudit,
         config: Hints,
     ) {
         // Owners whose hints from some key on are due in this step.
@@ -185,7 +185,7 @@ impl Deliveries {
         }
         if let Input::Start = at.input {
             // A restart closes all hint files.
-            for owner in at.here.hints().owners() {
+            for owner in at.node.hints().owners() {
                 self.scanned_at.insert(owner, at.now);
                 self.closed_at.insert(owner, at.now);
             }
@@ -194,7 +194,7 @@ impl Deliveries {
         let mut batches = at.node_events.iter().filter(|node_event| matches!(node_event, NodeEvent::HintsSent { .. }));
         for &mail in &at.sent {
             match *mail.message {
-                Message::HintsAck { batch } if mail.peer == at.who => self.on_ack(at, batch, hints, &mut due),
+                Message::HintsAck { batch } if mail.peer == at.actor => self.on_ack(at, batch, hints, &mut due),
                 Message::Hints { batch, .. } if self.batches.contains_key(&batch) => self.charge(at, mail, config),
                 Message::Hints { batch, .. } | Message::HintsOffer { batch, .. } => {
                     if let Some(node_event) = batches.next() {
@@ -203,15 +203,15 @@ impl Deliveries {
                     self.charge(at, mail, config);
                 }
                 Message::NoHints { .. } => {
-                    let is_true = hints.of(mail.node()).next().is_none()
-                        || at.here.hints().of_owner(mail.node()).next().is_none();
+                    let is_true = hints.of(mail.peer_node()).next().is_none()
+                        || at.node.hints().of_owner(mail.peer_node()).next().is_none();
                     require!(
                         at,
                         RecoveryWaitsForHints,
-                        is_true || at.has_left(mail.node()),
+                        is_true || at.has_left(mail.peer_node()),
                         "denied that it keeps hints"
                     );
-                    self.callers.retain(|caller| *caller != mail.node());
+                    self.callers.retain(|caller| *caller != mail.peer_node());
                 }
                 _ => {}
             }
@@ -220,13 +220,13 @@ impl Deliveries {
             keeps_window(at, node_event, suspicions);
             hints.on_node_event(at, node_event);
         }
-        require!(at, LossesAreExplained, at.here.hints().len() == hints.count, "lost or made a hint without a cause");
+        require!(at, LossesAreExplained, at.node.hints().len() == hints.count, "lost or made a hint without a cause");
         if let Some(BackgroundTimer::HintRetry(number)) = at.background_timer
             && let Some(batch) =
                 self.batches.get_mut(&number).filter(|batch| !batch.is_late && at.now >= batch.news_at + PATIENCE)
         {
             batch.is_late = true;
-            suspicions.is_silent(batch.to, true);
+            suspicions.record_timeout(batch.to, true);
         }
         let may_fall_due =
             |event: &&NodeEvent| matches!(event, NodeEvent::Trusted { .. } | NodeEvent::ChangeInPlace { .. });
@@ -240,7 +240,7 @@ impl Deliveries {
 
     /// Returns the owners whose hint files this scan certainly closes. Call before the step's batches are recorded.
     fn files_closed_by_scan(&mut self, at: &AuditedStep<'_>, config: Hints) -> Vec<NodeId> {
-        let mut owners = at.here.hints().owners();
+        let mut owners = at.node.hints().owners();
         owners.retain(|&owner| {
             let is_in_flight = self.batches.values().any(|batch| batch.owner == owner && !batch.is_late);
             let may_be_queued = self.throttle(at, owner, config).is_busy(at.now) || at.is_catching_up();
@@ -252,26 +252,28 @@ impl Deliveries {
     fn on_message(
         &mut self,
         at: &AuditedStep<'_>,
-        mail: Mail<'_>,
-        hints: &mut KeptHints,
+        mail: PeerMessage<'_>,
+        hints: &mut ShadowHints,
         due: &mut SmallVec<[(NodeId, KeyId); 2]>,
     ) {
         match mail.message {
             Message::HintsAck { batch } => self.on_ack(at, *batch, hints, due),
             Message::HintsCall { .. } => {
-                self.callers.push(mail.node());
-                due.push((mail.node(), KeyId(0)));
-                let is_answered = at.has_sent(mail.node(), |message| matches!(message, Message::NoHints { .. }));
-                let has_hints = hints.of(mail.node()).next().is_some();
+                self.callers.push(mail.peer_node());
+                due.push((mail.peer_node(), KeyId(0)));
+                let is_answered = at.has_sent(mail.peer_node(), |message| matches!(message, Message::NoHints { .. }));
+                let has_hints = hints.of(mail.peer_node()).next().is_some();
                 require!(at, RecoveryWaitsForHints, is_answered || has_hints, "did not say that it keeps no hints");
             }
             Message::HintsWanted { batch, .. } => {
                 let Some(batch) = self.batches.get_mut(batch) else { return };
                 batch.news_at = at.now;
-                let is_sent = at.has_sent(mail.node(), |message| matches!(message, Message::Hints { .. }));
+                let is_sent = at.has_sent(mail.peer_node(), |message| matches!(message, Message::Hints { .. }));
                 require!(at, HintsAreHandedOver, is_sent, "did not send the hints that were wanted");
             }
-            Message::InProgress { batch } if *batch == crate::kernel::ids::OpId::background(at.me, batch.number()) => {
+            Message::InProgress { batch }
+                if *batch == crate::kernel::ids::OpId::background(at.node_id, batch.number()) =>
+            {
                 if let Some(batch) = self.batches.get_mut(&batch.number()) {
                     batch.news_at = at.now;
                 }
@@ -279,9 +281,9 @@ impl Deliveries {
             Message::HintsOffer { hints, .. } => {
                 let lacking = (0..)
                     .zip(hints.iter())
-                    .filter(|(_, (key, version))| !at.is_covered(version, at.here.versions(*key)));
+                    .filter(|(_, (key, version))| !at.is_covered(version, at.node.versions(*key)));
                 let lacking: Vec<u32> = lacking.map(|(place, _)| place).collect();
-                let is_honest = at.has_sent(mail.node(), |message| match message {
+                let is_honest = at.has_sent(mail.peer_node(), |message| match message {
                     Message::HintsWanted { wanted, .. } => lacking.iter().all(|place| wanted.contains(place)),
                     Message::HintsAck { .. } => lacking.is_empty(),
                     _ => false,
@@ -296,7 +298,7 @@ impl Deliveries {
         &mut self,
         at: &AuditedStep<'_>,
         number: u32,
-        kept: &mut KeptHints,
+        kept: &mut ShadowHints,
         due: &mut SmallVec<[(NodeId, KeyId); 2]>,
     ) {
         let Some(Batch { owner, to, hints, sent_at, is_late, .. }) = self.batches.remove(&number) else { return };
@@ -309,7 +311,7 @@ impl Deliveries {
                     && !is_late
                     && hint.stored_at < sent_at
                     && at
-                        .here
+                        .node
                         .hints()
                         .iter_key(*key)
                         .any(|(place, held)| place.owner == owner && held.version == *version);
@@ -334,7 +336,7 @@ impl Deliveries {
         &mut self,
         at: &AuditedStep<'_>,
         (number, node_event): (u32, &NodeEvent),
-        kept: &KeptHints,
+        kept: &ShadowHints,
         config: Hints,
     ) {
         let &NodeEvent::HintsSent { owner, to, ref hints } = node_event else { return };
@@ -370,24 +372,25 @@ impl Deliveries {
             .batches
             .values()
             .any(|batch| is_same_way(batch) && !batch.is_late && at.now < batch.news_at + PATIENCE);
-        require!(at, TimeoutsAreKept, !is_waiting || to == at.me, "sent hints to {name} again before the timeout");
+        require!(at, TimeoutsAreKept, !is_waiting || to == at.node_id, "sent hints to {name} again before the timeout");
         self.batches.retain(|_, batch| !is_same_way(batch));
         self.batches.insert(
             number,
             Batch { owner, to, hints: hints.clone(), sent_at: at.now, news_at: at.now, is_late: false },
         );
-        self.throttle(at, to, config).admits(at, 0, "hints");
+        self.throttle(at, to, config).check_send_allowed(at, 0, "hints");
     }
 
-    fn throttle(&mut self, at: &AuditedStep<'_>, to: NodeId, config: Hints) -> &mut Throttle {
-        self.throttles.entry(if config.throttle_is_shared { to } else { at.me }).or_default()
+    fn throttle(&mut self, at: &AuditedStep<'_>, to: NodeId, config: Hints) -> &mut ThrottleAudit {
+        self.throttles.entry(if config.throttle_is_shared { to } else { at.node_id }).or_default()
     }
 
-    fn charge(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, config: Hints) {
-        if let (Message::Hints { hints, .. }, Some(rate), true) = (mail.message, config.throttle, mail.peer != at.who) {
+    fn charge(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>, config: Hints) {
+        if let (Message::Hints { hints, .. }, Some(rate), true) = (mail.message, config.throttle, mail.peer != at.actor)
+        {
             let shares = if config.throttle_is_shared { at.placement.ring.members().len().max(2) - 1 } else { 1 };
-            let bytes = hints.iter().map(|(key, version)| version.wire_bytes() * at.here.hints().weight(*key)).sum();
-            self.throttle(at, mail.node(), config).charge(at.now, bytes, rate / shares as f64);
+            let bytes = hints.iter().map(|(key, version)| version.wire_bytes() * at.node.hints().weight(*key)).sum();
+            self.throttle(at, mail.peer_node(), config).charge(at.now, bytes, rate / shares as f64);
         }
     }
 
@@ -395,12 +398,12 @@ impl Deliveries {
     fn due_hints_go(
         &mut self,
         at: &AuditedStep<'_>,
-        kept: &KeptHints,
+        kept: &ShadowHints,
         config: Hints,
         mut due: SmallVec<[(NodeId, KeyId); 2]>,
     ) {
         if is_scan(at) {
-            due.extend(at.here.hints().owners().into_iter().map(|owner| (owner, KeyId(0))));
+            due.extend(at.node.hints().owners().into_iter().map(|owner| (owner, KeyId(0))));
             let is_young = |hint: &Hint| config.ttl.is_none_or(|ttl| at.now <= hint.stored_at + ttl);
             require!(at, LifetimesAreKept, kept.hints.values().flatten().all(is_young), "keeps an expired hint");
         }
@@ -411,8 +414,8 @@ impl Deliveries {
                     NodeEvent::Trusted { .. }
                         if at.received.is_some_and(|mail| matches!(mail.message, Message::HintsAck { .. })) => {}
                     NodeEvent::Trusted { peer } if !at.has_left(*peer) => due.push((*peer, KeyId(0))),
-                    NodeEvent::ChangeInPlace { .. } if !at.nodes.keys.is_empty() => {
-                        let gone = at.here.hints().owners().into_iter().filter(|owner| at.has_left(*owner));
+                    NodeEvent::ChangeInPlace { .. } if !at.cluster.keys.is_empty() => {
+                        let gone = at.node.hints().owners().into_iter().filter(|owner| at.has_left(*owner));
                         due.extend(gone.map(|owner| (owner, KeyId(0))));
                     }
                     _ => {}
@@ -442,7 +445,7 @@ impl Deliveries {
                     }
                 }
             }
-            for to in receivers.into_iter().filter(|&to| to != at.me && at.trusts(to) && !at.is_catching_up()) {
+            for to in receivers.into_iter().filter(|&to| to != at.node_id && at.trusts(to) && !at.is_catching_up()) {
                 let mut batches = self.batches.values().filter(|batch| batch.owner == owner && batch.to == to);
                 let is_sent = batches.any(|batch| at.now <= batch.news_at + PATIENCE);
                 let goes = is_sent || self.throttle(at, to, config).is_busy(at.now);
@@ -462,11 +465,11 @@ impl Deliveries {
 }
 
 /// Hints are refused exactly when their owner has been suspected, or has had hints here, for longer than the window.
-fn keeps_window(at: &AuditedStep<'_>, node_event: &NodeEvent, suspicions: &Suspicions) {
+fn keeps_window(at: &AuditedStep<'_>, node_event: &NodeEvent, suspicions: &DetectorAudit) {
     let (NodeEvent::HintStored { owner, .. } | NodeEvent::HintPastWindow { owner, .. }) = *node_event else { return };
     let window = at.protocol().hints.and_then(|hints| hints.window);
     let suspected_at = if !at.trusts(owner) { suspicions.suspected_at(owner) } else { None };
-    let mut away_since = suspected_at.into_iter().chain(at.here.hints().oldest_of(owner));
+    let mut away_since = suspected_at.into_iter().chain(at.node.hints().oldest_of(owner));
     let is_past = window.is_some_and(|window| away_since.any(|since| at.now > since + window));
     let is_refused = matches!(node_event, NodeEvent::HintPastWindow { .. });
     require!(at, LifetimesAreKept, is_past == is_refused, "ignored the hint window of {}", at.names().node(owner));

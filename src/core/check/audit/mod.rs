@@ -23,7 +23,7 @@ macro_rules! require {
     ($at:expr, $property:ident, $holds:expr, $($text:tt)+) => {{
         let holds: bool = $holds;
         if !holds {
-            $at.violated($crate::check::properties::Property::$property, &|| format!($($text)+));
+            $at.report_violation($crate::check::properties::Property::$property, &|| format!($($text)+));
         }
     }};
 }
@@ -64,47 +64,47 @@ use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::time::SimTime;
 use crate::measure::measured::Measured;
 use crate::node::outputs::Input;
-use crate::protocol::config::AfterRestart;
+use crate::protocol::config::RestartPeerState;
 use crate::protocol::disk::DiskFate;
 
-use account::Account;
-use clients::Clients;
-use copies::Copies;
-use deadlines::Deadlines;
-use detector::Suspicions;
-use exchanges::{Exchanges, OpenExchanges};
+use account::MetricsAudit;
+use clients::ClientAudit;
+use copies::ShadowTable;
+use deadlines::DeadlineAudit;
+use detector::DetectorAudit;
+use exchanges::{ExchangeAudit, ExchangeOutcomeAudit};
 use fault_log::FaultLog;
-use forwards::Forwards;
-use gossip::Pushes;
-use handoff::{Deliveries, KeptHints};
-use pacing::Pacing;
-use periods::Periods;
-use reaping::Reaping;
-use recovery::Recovery;
-use replicas::Replica;
-use request_admission::Places;
-use requests::{Requests, SharedRecords};
-use stale::StaleReads;
-use step::{AuditedStep, EndpointAt, Pause};
-use transfers::{Rings, Transfers};
-use versions::Versions;
+use forwards::ForwardingAudit;
+use gossip::GossipPushAudit;
+use handoff::{HandoffAudit, ShadowHints};
+use pacing::PacingAudit;
+use periods::PeriodicTaskAudit;
+use reaping::ReapingAudit;
+use recovery::RecoveryAudit;
+use replicas::ReplicaAudit;
+use request_admission::RequestAdmissionAudit;
+use requests::{RequestAudit, SharedRequestState};
+use stale::StaleReadAudit;
+use step::{AuditContext, AuditedStep, Pause};
+use transfers::{RingHistory, TransferAudit};
+use versions::VersionAudit;
 
 /// The records of one incarnation of a node.
 #[derive(Default)]
 struct Process {
-    periods: Periods,
-    places: Places,
-    deadlines: Deadlines,
-    requests: Requests,
-    forwards: Forwards,
-    replica: Replica,
-    deliveries: Deliveries,
-    pushes: Pushes,
-    reaping: Reaping,
-    recovery: Recovery,
-    suspicions: Suspicions,
-    open_exchanges: OpenExchanges,
-    transfers: Transfers,
+    periods: PeriodicTaskAudit,
+    places: RequestAdmissionAudit,
+    deadlines: DeadlineAudit,
+    requests: RequestAudit,
+    forwards: ForwardingAudit,
+    replica: ReplicaAudit,
+    deliveries: HandoffAudit,
+    pushes: GossipPushAudit,
+    reaping: ReapingAudit,
+    recovery: RecoveryAudit,
+    suspicions: DetectorAudit,
+    open_exchanges: ExchangeAudit,
+    transfers: TransferAudit,
 }
 
 /// The records of one node, or of the coordinator within a group of clients.
@@ -115,9 +115,9 @@ struct Records {
     crashes: u32,
     /// The number under which it has last denied a suspicion.
     denied: Option<u32>,
-    hints: KeptHints,
-    rings: Rings,
-    versions: Versions,
+    hints: ShadowHints,
+    rings: RingHistory,
+    versions: VersionAudit,
 }
 
 /// The auditor of one run.
@@ -126,19 +126,19 @@ pub struct Auditor<'a> {
     found: RefCell<Violations>,
     nodes: Vec<Records>,
     /// By node.
-    copies: Vec<Copies>,
-    shared: SharedRecords,
-    exchanges: Exchanges,
+    copies: Vec<ShadowTable>,
+    shared: SharedRequestState,
+    exchanges: ExchangeOutcomeAudit,
     fault_log: FaultLog,
-    clients: Clients,
-    pacing: Option<Pacing>,
-    stale: StaleReads,
-    account: Account,
+    clients: ClientAudit,
+    pacing: Option<PacingAudit>,
+    stale: StaleReadAudit,
+    account: MetricsAudit,
 }
 
 impl<'a> Auditor<'a> {
     /// Whether it takes an auditor to check a property.
-    pub fn checks(property: Property) -> bool {
+    pub fn is_required_for(property: Property) -> bool {
         use Property::*;
         let explains = matches!(property, LossesAreExplained | StaleReadsAreExplained | FailuresAreExplained);
         explains
@@ -153,14 +153,14 @@ impl<'a> Auditor<'a> {
             config,
             found: RefCell::default(),
             nodes: (0..count).map(|_| Records::default()).collect(),
-            copies: (0..count).map(|_| Copies::default()).collect(),
-            shared: SharedRecords::default(),
-            exchanges: Exchanges::default(),
+            copies: (0..count).map(|_| ShadowTable::default()).collect(),
+            shared: SharedRequestState::default(),
+            exchanges: ExchangeOutcomeAudit::default(),
             fault_log: FaultLog::new(config),
-            clients: Clients::default(),
-            pacing: Pacing::of(config),
-            stale: StaleReads::default(),
-            account: Account::new(config),
+            clients: ClientAudit::default(),
+            pacing: PacingAudit::from_config(config),
+            stale: StaleReadAudit::default(),
+            account: MetricsAudit::new(config),
         }
     }
 
@@ -168,7 +168,7 @@ impl<'a> Auditor<'a> {
     pub fn finish(self, measured: Option<&Measured>) -> Violations {
         let mut found = self.found.into_inner();
         if let Some(measured) = measured {
-            self.account.compare(self.config, measured, &mut found);
+            self.account.check_against(self.config, measured, &mut found);
         }
         found
     }
@@ -176,44 +176,44 @@ impl<'a> Auditor<'a> {
     // Inlined, its frame would be set up for every other observation too.
     #[inline(never)]
     fn on_step(&mut self, now: SimTime, step: &NodeStep<'_>) {
-        let me = step.here.id();
+        let me = step.node.id();
         let Records { process, pause, crashes, denied, hints, rings, versions } = &mut self.nodes[me.index()];
-        let endpoint = EndpointAt {
+        let endpoint = AuditContext {
             config: self.config,
             protocol: step.protocol,
-            found: &self.found,
+            violations: &self.found,
             now,
-            who: Endpoint::node(me),
+            actor: Endpoint::node(me),
             pause: *pause,
         };
         let mut audited = AuditedStep::new(endpoint, step);
-        audited.gather(step.local);
+        audited.collect_outputs(step.local_messages);
         let at = &audited;
-        if at.is_from_banned() {
+        if at.is_from_banned_node() {
             require!(at, GossipIsExchanged, step.outputs.is_empty(), "acted on a message of a banned node");
             return;
         }
         if let Input::Start = step.input {
             starts_afresh(at);
-            require!(at, GossipIsExchanged, at.here.number_of(me) >= *denied, "has forgotten its incarnation number");
+            require!(at, GossipIsExchanged, at.node.number_of(me) >= *denied, "has forgotten its incarnation number");
         } else if at.received.is_some_and(|mail| mail.op.is_background()) {
-            *denied = at.here.number_of(me).filter(|number| *number > 0);
+            *denied = at.node.number_of(me).filter(|number| *number > 0);
         }
         let copies = &mut self.copies[me.index()];
         let Process { periods, requests, forwards, replica, deliveries, recovery, suspicions, .. } = process;
         suspicions.on_input(at, &self.fault_log);
         periods.on_step(at);
         if at.is_idle() {
-            gossip::on_step(at, suspicions);
+            gossip::check_step(at, suspicions);
             process.pushes.on_step(at);
             return suspicions.after_step(at);
         }
-        if at.concerns_requests() {
+        if at.is_request_related() {
             self.clients.on_step(at);
             process.deadlines.on_step(at);
-            let called = process.places.called_by(step.input);
+            let called = process.places.dequeue_if_woken(step.input);
             let mut audit_request = |at: &AuditedStep<'_>| {
-                if !process.places.holds_back(at, called.is_some(), requests.unanswered) {
+                if !process.places.defer_or_reject(at, called.is_some(), requests.pending_replies) {
                     forwards.on_step(at, suspicions);
                     requests.on_step(at, (&mut self.shared, &mut self.stale), copies, suspicions);
                     versions.on_step(at, copies, replica);
@@ -221,11 +221,11 @@ impl<'a> Auditor<'a> {
             };
             match &called {
                 Some((arrived_at, input)) => {
-                    audit_request(&AuditedStep::of_admitted(endpoint, step, input, *arrived_at))
+                    audit_request(&AuditedStep::for_admitted_request(endpoint, step, input, *arrived_at))
                 }
                 None => audit_request(at),
             }
-            process.places.after_step(at, requests.unanswered);
+            process.places.after_step(at, requests.pending_replies);
         }
         rings.on_step(at);
         replica.on_step(at, rings, hints, &mut self.shared);
@@ -233,7 +233,7 @@ impl<'a> Auditor<'a> {
         recovery.on_step(at, *crashes);
         let is_foreground = at.is_foreground();
         if !is_foreground {
-            gossip::on_step(at, suspicions);
+            gossip::check_step(at, suspicions);
             process.pushes.on_step(at);
             process.open_exchanges.on_step(at, suspicions);
             process.transfers.on_step(at, copies, &mut self.fault_log);
@@ -249,18 +249,18 @@ impl<'a> Auditor<'a> {
     /// Whatever was due at a node that runs has been done.
     fn nothing_is_overdue(&self, now: SimTime, node: NodeId) {
         let Records { process, pause, .. } = &self.nodes[node.index()];
-        let at = &EndpointAt { pause: *pause, ..self.endpoint_at(now, Endpoint::node(node)) };
-        process.periods.nothing_is_overdue(at);
-        process.places.nothing_is_overdue(at);
-        process.requests.nothing_is_overdue(at);
-        process.forwards.nothing_is_overdue(at);
-        process.recovery.nothing_is_overdue(at);
+        let at = &AuditContext { pause: *pause, ..self.endpoint_at(now, Endpoint::node(node)) };
+        process.periods.check_deadlines(at);
+        process.places.check_deadlines(at);
+        process.requests.check_deadlines(at);
+        process.forwards.check_deadlines(at);
+        process.recovery.check_deadlines(at);
     }
 
     fn on_down(&mut self, now: SimTime, node: NodeId, crashed: bool) {
         self.nothing_is_overdue(now, node);
-        self.fault_log.on_process(node, crashed);
-        self.exchanges.disturb(node);
+        self.fault_log.set_crashed(node, crashed);
+        self.exchanges.mark_disturbed(node);
         let records = &mut self.nodes[node.index()];
         if crashed {
             records.process = Process::default();
@@ -275,22 +275,22 @@ impl<'a> Auditor<'a> {
         let node = here.id();
         let config = self.config;
         let records = &mut self.nodes[node.index()];
-        let at = &EndpointAt {
+        let at = &AuditContext {
             config,
             protocol: &config.node,
-            found: &self.found,
+            violations: &self.found,
             now,
-            who: Endpoint::node(node),
+            actor: Endpoint::node(node),
             pause: records.pause,
         };
         let copies = &mut self.copies[node.index()];
-        let has_lost = copies.on_data_lost(at, here, crash, self.fault_log.wipe());
+        let has_lost = copies.on_data_lost(at, here, crash, self.fault_log.latest_fault_step());
         records.hints.on_data_lost(at, here, crash, copies);
         records.versions.on_data_lost(has_lost, crash);
         if crash == Some(DiskFate::Lost) {
             records.denied = None;
         }
-        self.exchanges.disturb(node);
+        self.exchanges.mark_disturbed(node);
     }
 
     fn at_the_end(&mut self, now: SimTime, ending: &Ending<'_>) {
@@ -298,51 +298,51 @@ impl<'a> Auditor<'a> {
             self.nothing_is_overdue(now, node);
             let Some(here) = ending.nodes.get(node) else { continue };
             let Records { process, pause, rings, .. } = &self.nodes[node.index()];
-            let at = &EndpointAt {
+            let at = &AuditContext {
                 config: self.config,
                 protocol: &self.config.node,
-                found: &self.found,
+                violations: &self.found,
                 now,
-                who: Endpoint::node(node),
+                actor: Endpoint::node(node),
                 pause: *pause,
             };
             let is_up = ending.up[node.index()];
-            self.copies[node.index()].at_the_end(at, here, is_up);
+            self.copies[node.index()].on_run_end(at, here, is_up);
             if is_up {
-                process.transfers.at_the_end(at, (here, ending.nodes), rings, &self.copies[node.index()]);
+                process.transfers.on_run_end(at, (here, ending.nodes), rings, &self.copies[node.index()]);
             }
         }
         let at = &self.endpoint_at(now, Endpoint::node(NodeId(0)));
-        self.fault_log.moves_go_on(at, ending);
-        self.shared.repairs_follow_their_chance(at);
-        self.clients.nothing_is_overdue(at);
-        self.account.at_the_end(now, ending);
+        self.fault_log.check_membership_progress(at, ending);
+        self.shared.check_read_repair_rate(at);
+        self.clients.check_deadlines(at);
+        self.account.on_run_end(now, ending);
     }
 
-    fn endpoint_at(&self, now: SimTime, who: Endpoint) -> EndpointAt<'_> {
-        EndpointAt {
+    fn endpoint_at(&self, now: SimTime, who: Endpoint) -> AuditContext<'_> {
+        AuditContext {
             config: self.config,
             protocol: &self.config.node,
-            found: &self.found,
+            violations: &self.found,
             now,
-            who,
+            actor: who,
             pause: Pause::default(),
         }
     }
 
     /// The run begins with what the nodes hold now.
     fn on_first_placement(&mut self, nodes: Inspector<'_>) {
-        self.stale.first = nodes.initial_values().cloned();
+        self.stale.initial_values = nodes.initial_values().cloned();
         for (here, copies) in nodes.iter().zip(&mut self.copies) {
-            copies.begin(here);
+            copies.init(here);
         }
     }
 }
 
 /// A process begins without the memory of its predecessor.
 fn starts_afresh(at: &AuditedStep<'_>) {
-    let here = at.here;
-    let may_suspect = at.protocol().membership.after_restart == AfterRestart::Suspects;
+    let here = at.node;
+    let may_suspect = at.protocol().membership.after_restart == RestartPeerState::Suspects;
     let is_blank =
         (may_suspect || here.suspects().next().is_none()) && here.requests_open() == 0 && here.exchanges_open() == 0;
     require!(at, IncarnationsAreSeparate, is_blank, "started with suspicions, requests or exchanges");
@@ -369,7 +369,14 @@ impl Observer for Auditor<'_> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         let config = self.config;
         let found = &self.found;
-        let of = |who| EndpointAt { config, protocol: &config.node, found, now, who, pause: Pause::default() };
+        let of = |who| AuditContext {
+            config,
+            protocol: &config.node,
+            violations: found,
+            now,
+            actor: who,
+            pause: Pause::default(),
+        };
         if let Some(pacing) = &mut self.pacing {
             pacing.observe(&of(Endpoint::node(NodeId(0))), observation);
         }
@@ -405,23 +412,23 @@ impl Observer for Auditor<'_> {
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. } => {}
             Observation::Placed { placement, nodes } => {
-                if self.stale.begin(placement) {
+                if self.stale.record_initial_placement(placement) {
                     self.on_first_placement(nodes);
                 }
             }
             Observation::Started { op, kind, group, session, key, intended_at, windows, part } => {
                 let at = &of(Endpoint::client(session));
-                self.account.started(at, (op, kind, part), (group, windows), intended_at);
-                if !Pacing::applies_to(at, group) {
-                    self.clients.started(now, op, kind, group);
+                self.account.on_op_started(at, (op, kind, part), (group, windows), intended_at);
+                if !PacingAudit::applies_to(at, group) {
+                    self.clients.on_op_started(now, op, kind, group);
                 }
-                self.stale.started(now, op, kind, key);
+                self.stale.on_op_started(now, op, kind, key);
             }
             Observation::Finished(finished) => {
                 let at = &of(Endpoint::client(finished.session));
-                self.clients.finished(at, finished, &self.fault_log);
-                let is_stale = self.stale.finished(at, finished, &self.copies);
-                self.account.finished(at, finished, is_stale);
+                self.clients.on_op_finished(at, finished, &self.fault_log);
+                let is_stale = self.stale.on_op_finished(at, finished, &self.copies);
+                self.account.on_op_finished(at, finished, is_stale);
             }
             Observation::Merged { .. } | Observation::Inspected { .. } => {}
             Observation::RingFetched { group } => self.clients.on_ring_fetched(config, found, now, group),
@@ -429,12 +436,12 @@ impl Observer for Auditor<'_> {
             Observation::FaultEnds { step, .. } => self.fault_log.on_fault(now, step, false),
             Observation::Down { node, crashed, .. } => self.on_down(now, node, crashed),
             Observation::Up { node, .. } => {
-                self.fault_log.on_process(node, false);
+                self.fault_log.set_crashed(node, false);
                 self.nodes[node.index()].pause.end(now);
             }
-            Observation::DataLost { node, crash, nodes } => self.on_data_lost(now, nodes.of(node), crash),
-            Observation::WindowOpens { window, .. } => self.account.on_window(now, window, true),
-            Observation::WindowCloses { window, .. } => self.account.on_window(now, window, false),
+            Observation::DataLost { node, crash, nodes } => self.on_data_lost(now, nodes.node(node), crash),
+            Observation::WindowOpens { window, .. } => self.account.on_window_change(now, window, true),
+            Observation::WindowCloses { window, .. } => self.account.on_window_change(now, window, false),
             Observation::Over(ending) => self.at_the_end(now, ending),
         }
     }

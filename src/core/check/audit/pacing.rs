@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 
 use smallvec::{SmallVec, smallvec};
 
-use super::restarts::{Restarts, is_conflict};
-use super::step::EndpointAt;
+use super::restarts::{UpdateRestartAudit, is_conflict};
+use super::step::AuditContext;
 use crate::cluster::config::RunConfig;
-use crate::cluster::observation::{Finished, Observation, Reception, Resend};
+use crate::cluster::observation::{Finished, Observation, Reception, ResendKind};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::length;
+use crate::measure::wording::span;
 use crate::network::Leg;
 use crate::node::message::Message;
 use crate::node::outputs::Input;
@@ -21,7 +21,7 @@ use crate::protocol::config::Hedge;
 use crate::protocol::operation::Outcome;
 use crate::version::Siblings;
 use crate::workload::OpKind;
-use crate::workload::config::{Backoff, Budget, GroupConfig, Jitter};
+use crate::workload::config::{Backoff, GroupConfig, Jitter, RetryBudgetConfig};
 
 /// The time until a client learns that no node accepts its connection.
 const REFUSAL: Span = Span::from_ms(1);
@@ -109,20 +109,20 @@ impl Operation {
     }
 
     /// The present try is over.
-    fn was_hedged_if_due(&self, at: &EndpointAt<'_>, group: &GroupConfig) {
+    fn was_hedged_if_due(&self, at: &AuditContext<'_>, group: &GroupConfig) {
         let is_due = self.hedge_times(group).is_some_and(|(earliest, latest)| {
             latest < at.now && self.denied_at.is_none_or(|denied_at| denied_at < earliest)
         });
         require!(at, TimeoutsAreKept, !is_due, "did not hedge a get in time");
     }
 
-    fn on_retry(&mut self, at: &EndpointAt<'_>, group: &GroupConfig, after: Span) {
+    fn on_retry(&mut self, at: &AuditContext<'_>, group: &GroupConfig, after: Span) {
         let rule = &group.driver.retry;
         let is_due = rule.on.iter().any(|&outcome| self.may_end(group, at.now, outcome));
         require!(at, TimeoutsAreKept, is_due, "retried at the wrong time");
         require!(at, LimitsAreKept, self.retried < group.retries, "retried more often than configured");
         let (least, most) = rule.backoff.map_or((Span::ZERO, Span::ZERO), |backoff| self.backoff_range(backoff));
-        require!(at, TimeoutsAreKept, (least..=most).contains(&after), "backs off for {}", length(after));
+        require!(at, TimeoutsAreKept, (least..=most).contains(&after), "backs off for {}", span(after));
         self.was_hedged_if_due(at, group);
         self.retried += 1;
         self.waited = after;
@@ -139,7 +139,7 @@ impl Operation {
         }
     }
 
-    fn on_sent(&mut self, at: &EndpointAt<'_>, group: &GroupConfig, number: u16) {
+    fn on_sent(&mut self, at: &AuditContext<'_>, group: &GroupConfig, number: u16) {
         // A refused connection is followed by another at once, which is no retry.
         let is_refused = group.driver.reconnect.is_some() && self.may_end(group, at.now, Outcome::NoCoordinator);
         if is_refused && number == self.next_number() {
@@ -162,7 +162,7 @@ impl Operation {
         }
     }
 
-    fn on_finished(&self, at: &EndpointAt<'_>, group: &GroupConfig, finished: &Finished<'_>) {
+    fn on_finished(&self, at: &AuditContext<'_>, group: &GroupConfig, finished: &Finished<'_>) {
         let name = at.names().key(finished.key);
         let outcome = finished.outcome;
         let has_cause = self.may_end(group, at.now, outcome);
@@ -188,33 +188,35 @@ impl Operation {
 
 /// The operations of groups that pace their requests.
 #[derive(Default)]
-pub(super) struct Pacing {
+pub(super) struct PacingAudit {
     open: BTreeMap<OpId, Operation>,
     /// By group: what its budget lacks of being full.
     spent: Map<GroupId, u64>,
     /// Of all groups, paced or not.
-    restarts: Restarts,
+    restarts: UpdateRestartAudit,
 }
 
-impl Pacing {
+impl PacingAudit {
     /// `None` if no group paces its requests or may begin an update again.
-    pub fn of(config: &RunConfig) -> Option<Pacing> {
+    pub fn from_config(config: &RunConfig) -> Option<PacingAudit> {
         let restarts = config.groups.iter().any(|group| group.driver.retry.on.contains(&Outcome::Refused));
-        (restarts || config.groups.iter().any(|group| group.driver.paces_requests())).then(Pacing::default)
+        (restarts || config.groups.iter().any(|group| group.driver.paces_requests())).then(PacingAudit::default)
     }
 
-    pub fn applies_to(at: &EndpointAt<'_>, group: GroupId) -> bool {
+    pub fn applies_to(at: &AuditContext<'_>, group: GroupId) -> bool {
         at.config.groups.get(group.index()).is_some_and(|group| group.driver.paces_requests())
     }
 
-    pub fn observe(&mut self, at: &EndpointAt<'_>, observation: &Observation<'_>) {
-        let of = |op: OpId| EndpointAt { who: Endpoint::client(op.session()), ..*at };
+    pub fn observe(&mut self, at: &AuditContext<'_>, observation: &Observation<'_>) {
+        let of = |op: OpId| AuditContext { actor: Endpoint::client(op.session()), ..*at };
         self.restarts.observe(at, observation);
         match *observation {
-            Observation::Started { op, kind, group, .. } if kind != OpKind::Update && Pacing::applies_to(at, group) => {
+            Observation::Started { op, kind, group, .. }
+                if kind != OpKind::Update && PacingAudit::applies_to(at, group) =>
+            {
                 let deposit = at.config.groups[group.index()].driver.retry.budget.map_or(0, |budget| budget.deposit);
                 let spent = self.spent.entry(group).or_default();
-                *spent = spent.saturating_sub(if self.restarts.before(op) == 0 { deposit } else { 0 });
+                *spent = spent.saturating_sub(if self.restarts.restart_count(op) == 0 { deposit } else { 0 });
                 let is_get = kind == OpKind::Get;
                 let requests = smallvec![Request::new(0, at.now)];
                 self.open
@@ -225,7 +227,7 @@ impl Pacing {
                 self.on_sent(&of(header.op), header.op, header.attempt);
             }
             // A client that coordinates hands its request to its own coordinator.
-            Observation::Handled(step) if step.here.id().index() >= at.config.node_names.len() => {
+            Observation::Handled(step) if step.node.id().index() >= at.config.node_names.len() => {
                 if let Input::Message { op, attempt, message: Message::Get { .. } | Message::Put { .. }, .. } =
                     *step.input
                 {
@@ -241,8 +243,8 @@ impl Pacing {
             Observation::UpdateRestarts { put, group, .. } => {
                 let Some(budget) = at.config.groups[group.index()].driver.retry.budget else { return };
                 let spent = self.spent.entry(group).or_default();
-                *spent += Budget::TOKEN;
-                let is_covered = *spent <= u64::from(budget.burst) * Budget::TOKEN;
+                *spent += RetryBudgetConfig::UNITS_PER_TOKEN;
+                let is_covered = *spent <= u64::from(budget.burst) * RetryBudgetConfig::UNITS_PER_TOKEN;
                 require!(of(put), LimitsAreKept, is_covered, "exceeded its budget of retries");
             }
             Observation::Finished(finished) => {
@@ -263,13 +265,13 @@ impl Pacing {
         }
     }
 
-    fn on_sent(&mut self, at: &EndpointAt<'_>, op: OpId, number: u16) {
+    fn on_sent(&mut self, at: &AuditContext<'_>, op: OpId, number: u16) {
         if let Some(operation) = self.open.get_mut(&op) {
             operation.on_sent(at, &at.config.groups[operation.group.index()], number);
         }
     }
 
-    fn on_reply(&mut self, at: &EndpointAt<'_>, (op, number): (OpId, u16), message: &Message) {
+    fn on_reply(&mut self, at: &AuditContext<'_>, (op, number): (OpId, u16), message: &Message) {
         let Some(operation) = self.open.get_mut(&op) else { return };
         let group = &at.config.groups[operation.group.index()];
         let is_get = operation.is_get;
@@ -283,41 +285,39 @@ impl Pacing {
             Message::PutReply { outcome, version } => {
                 (*outcome, version.clone().map(Siblings::one).unwrap_or_default())
             }
-            Message::Closed if !group.driver.resends(is_get) => (Outcome::Timeout, Siblings::new()),
+            Message::Closed if !group.driver.resends_on_close(is_get) => (Outcome::Timeout, Siblings::new()),
             _ => (Outcome::NoCoordinator, Siblings::new()),
         };
-        request.is_refused = message.is_from_machine() && outcome == Outcome::NoCoordinator;
+        request.is_refused = message.is_sent_by_host() && outcome == Outcome::NoCoordinator;
         request.reply = Some((outcome, versions, at.now));
     }
 
-    fn on_resent(&mut self, at: &EndpointAt<'_>, op: OpId, resend: Resend) {
+    fn on_resent(&mut self, at: &AuditContext<'_>, op: OpId, resend: ResendKind) {
         let Some(operation) = self.open.get_mut(&op) else { return };
         let group = &at.config.groups[operation.group.index()];
         let spent = self.spent.entry(operation.group).or_default();
-        let is_covered = group
-            .driver
-            .retry
-            .budget
-            .is_none_or(|budget| *spent + Budget::TOKEN <= u64::from(budget.burst) * Budget::TOKEN);
+        let is_covered = group.driver.retry.budget.is_none_or(|budget| {
+            *spent + RetryBudgetConfig::UNITS_PER_TOKEN <= u64::from(budget.burst) * RetryBudgetConfig::UNITS_PER_TOKEN
+        });
         operation.catch_up(group, at.now);
         match resend {
-            Resend::Retry { after } => operation.on_retry(at, group, after),
-            Resend::Hedge => {
+            ResendKind::Retry { after } => operation.on_retry(at, group, after),
+            ResendKind::Hedge => {
                 let is_due = operation.hedge_times(group).is_some_and(|(first, last)| (first..=last).contains(&at.now));
                 let is_open = operation.requests[0].ends_at(group) >= at.now;
                 require!(at, TimeoutsAreKept, is_due && is_open, "hedged a request at the wrong time");
                 operation.requests.push(Request::new(operation.next_number(), at.now));
             }
-            Resend::HedgeWon => {
+            ResendKind::HedgeWon => {
                 let has_won = operation.requests.get(1).is_some_and(|hedge| hedge.may_end(group, at.now, Outcome::Ok));
                 return require!(at, MetricsMatchHistory, has_won, "counts a hedge as won that has no response");
             }
-            Resend::Denied => {
+            ResendKind::Denied => {
                 operation.denied_at = Some(at.now);
                 return require!(at, LimitsAreKept, !is_covered, "denied a request that its budget covers");
             }
         }
         require!(at, LimitsAreKept, is_covered, "exceeded its budget of retries");
-        *spent += Budget::TOKEN;
+        *spent += RetryBudgetConfig::UNITS_PER_TOKEN;
     }
 }

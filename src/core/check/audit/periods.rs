@@ -1,10 +1,10 @@
 //! Periodic tasks: the first run of an incarnation comes within one period, and each later one exactly a period after it.
 
-use super::step::{AuditedStep, EndpointAt};
+use super::step::{AuditContext, AuditedStep};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::{instant, length};
+use crate::measure::wording::{span, timestamp};
 use crate::node::outputs::{BackgroundTimer, Input};
-use crate::node::storage::admission::POLL_EVERY;
+use crate::node::storage::admission::POLL_INTERVAL;
 use crate::protocol::config::{Background, Config, Detector, Flush, Rounds};
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::MemberStatus;
@@ -38,7 +38,7 @@ fn period_of(config: &Config, task: BackgroundTimer) -> Option<Span> {
         }
         (BackgroundTimer::Heartbeat | BackgroundTimer::Probe, Detector::Policy { every }, _) => Some(every),
         (BackgroundTimer::Admission, ..) => {
-            matches!(config.storage.background, Background::Admission { .. }).then_some(POLL_EVERY)
+            matches!(config.storage.background, Background::Admission { .. }).then_some(POLL_INTERVAL)
         }
         _ => None,
     }
@@ -46,18 +46,18 @@ fn period_of(config: &Config, task: BackgroundTimer) -> Option<Span> {
 
 /// When the tasks of one process run next.
 #[derive(Default)]
-pub(super) struct Periods {
+pub(super) struct PeriodicTaskAudit {
     /// By task: the earliest and the latest time.
     next: [Option<(SimTime, SimTime)>; TASKS.len()],
     /// The least of the latest times.
     soonest: Option<SimTime>,
 }
 
-impl Periods {
+impl PeriodicTaskAudit {
     #[inline]
     pub fn on_step(&mut self, at: &AuditedStep<'_>) {
-        if self.soonest.is_some_and(|due| at.is_past(due)) {
-            self.nothing_is_overdue(at);
+        if self.soonest.is_some_and(|due| at.is_overdue(due)) {
+            self.check_deadlines(at);
         }
         if let Input::Start = at.input {
             for task in PROBE + 1..TASKS.len() {
@@ -82,7 +82,7 @@ impl Periods {
         }
     }
 
-    pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
+    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
         for (next, (background_timer, name)) in self.next.iter().zip(TASKS) {
             // A sampled run skips gossip, probes and heartbeats while the cluster is quiescent.
             let may_be_skipped = at.config.sample > 1
@@ -94,7 +94,7 @@ impl Periods {
             if may_be_skipped {
                 continue;
             }
-            require!(at, PeriodsAreKept, !at.is_past(due), "missed the {name} that was due by {}", instant(due));
+            require!(at, PeriodsAreKept, !at.is_overdue(due), "missed the {name} that was due by {}", timestamp(due));
         }
     }
 
@@ -103,17 +103,17 @@ impl Periods {
         self.soonest = self.next.iter().flatten().map(|&(_, latest)| latest).min();
     }
 
-    fn begin(&mut self, at: &EndpointAt<'_>, task: usize) {
+    fn begin(&mut self, at: &AuditContext<'_>, task: usize) {
         self.set(task, period_of(at.protocol(), TASKS[task].0).map(|period| (at.now, at.now + period)));
     }
 
-    fn repeat(&mut self, at: &EndpointAt<'_>, task: usize) {
+    fn repeat(&mut self, at: &AuditContext<'_>, task: usize) {
         self.set(task, period_of(at.protocol(), TASKS[task].0).map(|period| (at.now + period, at.now + period)));
     }
 
     /// Members gossip. Others may.
     fn join_gossip(&mut self, at: &AuditedStep<'_>) {
-        if self.next[GOSSIP].is_none() && at.standing(at.me) == MemberStatus::Member {
+        if self.next[GOSSIP].is_none() && at.member_status(at.node_id) == MemberStatus::Member {
             self.begin(at, GOSSIP);
         }
     }
@@ -124,11 +124,11 @@ impl Periods {
             return require!(at, PeriodsAreKept, task == PROBE, "ran a {name}, which is not configured");
         };
         if let Some((earliest, _)) = self.next[task] {
-            let early = || length(earliest.since(at.now));
+            let early = || span(earliest.since(at.now));
             require!(at, PeriodsAreKept, at.now >= earliest, "ran its {name} {} early", early());
         }
         match task {
-            GOSSIP if at.standing(at.me) != MemberStatus::Member => self.set(task, None),
+            GOSSIP if at.member_status(at.node_id) != MemberStatus::Member => self.set(task, None),
             GOSSIP if at.protocol().membership.rounds == Rounds::Together => {
                 let past_round = at.now.0 % period.0;
                 require!(
@@ -140,7 +140,7 @@ impl Periods {
                 let next = at.now + Span(period.0 - past_round);
                 self.set(task, Some((next, next)));
             }
-            PROBE if at.here.suspects().next().is_none() => self.set(task, None),
+            PROBE if at.node.suspects().next().is_none() => self.set(task, None),
             _ => self.repeat(at, task),
         }
     }

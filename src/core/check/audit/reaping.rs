@@ -4,21 +4,21 @@ use std::collections::{BTreeSet, VecDeque};
 
 use smallvec::SmallVec;
 
-use super::copies::Copies;
+use super::copies::ShadowTable;
 use super::step::AuditedStep;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
-use crate::protocol::config::{Deletes, KeptFrom};
+use crate::protocol::config::{Deletes, TombstoneTtlStart};
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::RequestId;
 use crate::version::{Siblings, Version};
 
 /// The tombstones that one process has seen, and is to remove.
 #[derive(Default)]
-pub(super) struct Reaping {
+pub(super) struct ReapingAudit {
     /// The versions of a key that nodes have shown in an answer to a read or a repair, by hash.
     seen: BTreeSet<(KeyId, NodeId, u64)>,
     /// The keys of the reads that this process has sent, by request.
@@ -31,44 +31,44 @@ pub(super) struct Reaping {
     read_alone: BTreeSet<KeyId>,
 }
 
-impl Reaping {
+impl ReapingAudit {
     /// Call it before `copies` has seen the step.
     #[inline(always)]
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &Copies) {
-        if let Deletes::Tombstone { keep: Some(keep), from: KeptFrom::AllHaveIt } = at.protocol().deletes {
+    pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &ShadowTable) {
+        if let Deletes::Tombstone { keep: Some(keep), from: TombstoneTtlStart::AllHaveIt } = at.protocol().deletes {
             self.follow(at, copies, keep);
         }
     }
 
-    fn follow(&mut self, at: &AuditedStep<'_>, copies: &Copies, keep: Span) {
+    fn follow(&mut self, at: &AuditedStep<'_>, copies: &ShadowTable, keep: Span) {
         let mut has_own_order = false;
         let inbound = at.received.iter().map(|mail| (mail, true));
-        for (mail, is_inbound) in inbound.chain(at.sent.iter().map(|mail| (mail, mail.peer == at.who))) {
+        for (mail, is_inbound) in inbound.chain(at.sent.iter().map(|mail| (mail, mail.peer == at.actor))) {
             match mail.message {
-                Message::Read { request, key, .. } if !is_inbound || mail.peer == at.who => {
+                Message::Read { request, key, .. } if !is_inbound || mail.peer == at.actor => {
                     self.keys.insert(request.0, *key);
-                    if at.owners(*key) == [at.me] {
+                    if at.owners(*key) == [at.node_id] {
                         self.read_alone.insert(*key);
                     }
                 }
                 Message::ReadReply { request, siblings: Some(held), .. } if is_inbound => {
-                    self.see(*request, mail.node(), held)
+                    self.see(*request, mail.peer_node(), held)
                 }
                 Message::Repair { request, version, several: Some(versions), .. }
-                    if !is_inbound || mail.peer == at.who =>
+                    if !is_inbound || mail.peer == at.actor =>
                 {
-                    self.repairs.insert((request.0, mail.node(), version.hash()), (**versions).clone());
+                    self.repairs.insert((request.0, mail.peer_node(), version.hash()), (**versions).clone());
                 }
                 Message::RepairAck { request, version } if is_inbound => {
-                    let several = self.repairs.remove(&(request.0, mail.node(), version.hash()));
-                    self.see(*request, mail.node(), several.as_deref().unwrap_or(std::slice::from_ref(version)))
+                    let several = self.repairs.remove(&(request.0, mail.peer_node(), version.hash()));
+                    self.see(*request, mail.peer_node(), several.as_deref().unwrap_or(std::slice::from_ref(version)))
                 }
                 Message::Reap { key, tombstones } if is_inbound => {
                     self.orders.push_back((at.now + keep, *key, (**tombstones).clone()))
                 }
                 Message::Reap { key, tombstones } => {
                     self.is_unanimous(at, *key, tombstones);
-                    if at.owners(*key).contains(&at.me) && !std::mem::replace(&mut has_own_order, true) {
+                    if at.owners(*key).contains(&at.node_id) && !std::mem::replace(&mut has_own_order, true) {
                         self.orders.push_back((at.now + keep, *key, (**tombstones).clone()));
                     }
                 }
@@ -97,19 +97,20 @@ impl Reaping {
             at.owners(key).iter().all(has_them),
             "gave up a tombstone of {name} that an owner may lack"
         );
-        let is_told =
-            |&owner: &NodeId| owner == at.me || at.has_sent(owner, |message| matches!(message, Message::Reap { .. }));
+        let is_told = |&owner: &NodeId| {
+            owner == at.node_id || at.has_sent(owner, |message| matches!(message, Message::Reap { .. }))
+        };
         require!(at, LifetimesAreKept, at.owners(key).iter().all(is_told), "did not tell all owners to remove {name}");
     }
 
-    fn follows_orders(&mut self, at: &AuditedStep<'_>, copies: &Copies) {
+    fn follows_orders(&mut self, at: &AuditedStep<'_>, copies: &ShadowTable) {
         let mut due: SmallVec<[KeyId; 2]> = SmallVec::new();
         while let Some((time, key, tombstones)) = self.orders.front()
-            && (at.is_past(*time) || *time <= at.now && at.background_timer == Some(BackgroundTimer::Reap))
+            && (at.is_overdue(*time) || *time <= at.now && at.background_timer == Some(BackgroundTimer::Reap))
         {
-            let held = copies.held(*key);
+            let held = copies.versions(*key);
             let is_replaced = !tombstones.same(held) || !held.iter().all(Version::is_tombstone);
-            let is_gone = is_replaced || at.here.versions(*key).is_empty();
+            let is_gone = is_replaced || at.node.versions(*key).is_empty();
             require!(at, LifetimesAreKept, is_gone, "keeps an expired tombstone of {}", at.names().key(*key));
             due.push(*key);
             self.orders.pop_front();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::step::{AuditedStep, EndpointAt};
+use super::step::{AuditContext, AuditedStep};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
@@ -27,9 +27,9 @@ struct Wait {
 
 /// The wait of one process.
 #[derive(Default)]
-pub(super) struct Recovery(Option<Wait>);
+pub(super) struct RecoveryAudit(Option<Wait>);
 
-impl Recovery {
+impl RecoveryAudit {
     pub fn on_step(&mut self, at: &AuditedStep<'_>, crashes: u32) {
         let is_start = matches!(at.input, Input::Start);
         if let Some(hints) =
@@ -46,14 +46,14 @@ impl Recovery {
             });
         }
         let Some(wait) = &mut self.0 else {
-            return require!(at, RecoveryWaitsForHints, !at.here.waits_for_hints(), "waits for hints without a cause");
+            return require!(at, RecoveryWaitsForHints, !at.node.waits_for_hints(), "waits for hints without a cause");
         };
         let mut is_answer = false;
         if let Some(mail) =
             at.received.filter(|mail| matches!(*mail.message, Message::NoHints { call } if call == wait.call))
         {
             is_answer = true;
-            wait.free.insert(mail.node());
+            wait.free.insert(mail.peer_node());
         }
         for mail in &at.sent {
             let Message::HintsCall { call } = *mail.message else { continue };
@@ -61,12 +61,12 @@ impl Recovery {
                 wait.free.clear();
                 wait.call_began_at = at.now;
             }
-            wait.called.insert(mail.node());
+            wait.called.insert(mail.peer_node());
         }
         let holders = at.placement.ring.holders().iter().copied();
-        let mut silent = holders.filter(|node| *node != at.me && !wait.free.contains(node));
-        let is_member = |node: &NodeId| at.standing(*node) == MemberStatus::Member;
-        if !at.here.waits_for_hints() {
+        let mut silent = holders.filter(|node| *node != at.node_id && !wait.free.contains(node));
+        let is_member = |node: &NodeId| at.member_status(*node) == MemberStatus::Member;
+        if !at.node.waits_for_hints() {
             let is_due = at.now >= wait.ends_at || silent.find(is_member).is_none();
             require!(at, RecoveryWaitsForHints, is_due, "stopped waiting before it had its hints");
             self.0 = None;
@@ -83,12 +83,17 @@ impl Recovery {
             let has_all = silent.next().is_none() && wait.called.is_subset(&wait.free);
             require!(at, RecoveryWaitsForHints, !has_all, "still waits although it has all its hints");
         }
-        self.nothing_is_overdue(at);
+        self.check_deadlines(at);
     }
 
-    pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
+    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
         let Some(wait) = &self.0 else { return };
-        require!(at, TimeoutsAreKept, !at.is_past(wait.ends_at), "waits for its hints for longer than configured");
-        require!(at, RecoveryWaitsForHints, !at.is_past(wait.called_at + CALL_EVERY), "no longer calls for its hints");
+        require!(at, TimeoutsAreKept, !at.is_overdue(wait.ends_at), "waits for its hints for longer than configured");
+        require!(
+            at,
+            RecoveryWaitsForHints,
+            !at.is_overdue(wait.called_at + CALL_EVERY),
+            "no longer calls for its hints"
+        );
     }
 }

@@ -5,22 +5,22 @@ mod shedding;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use super::background_admission::Admission;
-use super::handoff::KeptHints;
-use super::requests::SharedRecords;
-use super::step::{AuditedStep, Mail};
-use super::transfers::Rings;
+use super::background_admission::BackgroundAdmissionAudit;
+use super::handoff::ShadowHints;
+use super::requests::SharedRequestState;
+use super::step::{AuditedStep, PeerMessage};
+use super::transfers::RingHistory;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::length;
+use crate::measure::wording::span;
 use crate::node::message::{Message, RelayedCopy};
 use crate::node::outputs::{BackgroundTimer, Output};
 use crate::protocol::config::Stage;
 use crate::protocol::disk::FailingAccess;
 use crate::protocol::node_event::NodeEvent;
-use crate::version::siblings::not_among;
+use crate::version::siblings::difference_by_ptr;
 use crate::version::{Siblings, Version};
 
 /// A question that storage has not answered.
@@ -45,14 +45,14 @@ impl Question {
 
 /// The storage of one process.
 #[derive(Default)]
-pub(super) struct Replica {
+pub(super) struct ReplicaAudit {
     questions: VecDeque<Question>,
     /// The accesses in progress by slot, each with its pool.
     slots: Map<u32, Stage>,
     /// Their number in each pool.
     accesses: [u32; Stage::ALL.len()],
     is_writer_due: bool,
-    admission: Admission,
+    admission: BackgroundAdmissionAudit,
 }
 
 fn answers(answer: &Message, question: &Message) -> bool {
@@ -77,44 +77,50 @@ fn answers(answer: &Message, question: &Message) -> bool {
 /// Whether the disk may fail at such an access now, and whether it must.
 fn disk_fails(at: &AuditedStep<'_>, writes: bool) -> (bool, bool) {
     let other_access = if writes { FailingAccess::Read } else { FailingAccess::Write };
-    let chance = at.here.hardware().disk_error.filter(|(on, _)| *on != other_access).map_or(0.0, |(_, chance)| chance);
+    let chance = at.node.hardware().disk_error.filter(|(on, _)| *on != other_access).map_or(0.0, |(_, chance)| chance);
     (chance > 0.0, chance >= 1.0)
 }
 
-impl Replica {
+impl ReplicaAudit {
     /// Whether storage has nothing to do.
     pub fn is_idle(&self) -> bool {
         self.slots.is_empty() && !self.is_writer_due
     }
 
     /// The versions of a key that wait for storage and that are for this node's own table.
-    pub fn queued(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+    pub fn queued_versions(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         self.questions.iter().filter_map(move |question| match &question.message {
             Message::Write { key: other, owner: None, version, .. } if *other == key => Some(version),
             _ => None,
         })
     }
 
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, rings: &Rings, hints: &KeptHints, shared: &mut SharedRecords) {
+    pub fn on_step(
+        &mut self,
+        at: &AuditedStep<'_>,
+        rings: &RingHistory,
+        hints: &ShadowHints,
+        shared: &mut SharedRequestState,
+    ) {
         self.count_accesses(at);
         self.admission.on_step(at);
         if let Some(mail) = at.received {
             self.on_question(at, mail);
         }
-        let may_shed = at.protocol().storage.queue.sheds() || at.protocol().requests_expire();
-        let mut shed = may_shed.then(|| shedding::shed_in(at));
+        let may_shed = at.protocol().storage.queue.can_shed() || at.protocol().requests_expire();
+        let mut shed = may_shed.then(|| shedding::shed_requests(at));
         for &mail in &at.sent {
             match mail.message {
                 Message::ReadReply { .. } | Message::WriteAck { .. }
-                    if shed.as_mut().is_some_and(|shed| self.is_refusal(at, mail, shed)) => {}
+                    if shed.as_mut().is_some_and(|shed| self.match_rejection(at, mail, shed)) => {}
                 Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } | Message::Hints { .. }
-                    if mail.peer == at.who =>
+                    if mail.peer == at.actor =>
                 {
                     self.on_question(at, mail)
                 }
                 Message::HintsAck { .. }
                     if matches!(at.received.map(|received| received.message), Some(Message::HintsOffer { .. }))
-                        && mail.peer != at.who => {}
+                        && mail.peer != at.actor => {}
                 Message::NotOwner { view, .. } => {
                     shared.placements.insert(view.hash(), Rc::clone(at.placement));
                     self.on_answer(at, mail, rings, hints);
@@ -137,7 +143,7 @@ impl Replica {
             }
         }
         if let Some(shed) = shed {
-            self.after_shedding(at, shed);
+            self.check_shed_requests(at, shed);
         }
         if !self.questions.is_empty() {
             for pool in [Stage::Reads, Stage::Writes] {
@@ -156,23 +162,17 @@ impl Replica {
             Some(BackgroundTimer::BufferWriter) => self.is_writer_due = false,
             _ => {}
         }
-        if !at.is_instant {
+        if !at.is_storage_instant {
             for output in at.outputs {
                 match *output {
                     Output::Wake { wake: BackgroundTimer::Storage(slot), after } => {
-                        let pool = pool_of(at, at.here.stage_in(slot));
+                        let pool = pool_of(at, at.node.storage_stage(slot));
                         self.slots.insert(slot, pool);
                         self.accesses[pool as usize] += 1;
-                        let workers = at.protocol().storage.workers_of(pool);
+                        let workers = at.protocol().storage.stage_workers(pool);
                         let is_staffed = workers.is_none_or(|workers| self.accesses[pool as usize] <= workers);
                         require!(at, LimitsAreKept, is_staffed, "serves more accesses at once than it has workers");
-                        require!(
-                            at,
-                            LimitsAreKept,
-                            is_service_time(at, after),
-                            "takes {} for an access",
-                            length(after)
-                        );
+                        require!(at, LimitsAreKept, is_service_time(at, after), "takes {} for an access", span(after));
                     }
                     Output::Wake { wake: BackgroundTimer::BufferWriter, .. } => self.is_writer_due = true,
                     _ => {}
@@ -181,15 +181,15 @@ impl Replica {
         }
     }
 
-    fn on_question(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>) {
+    fn on_question(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>) {
         let mut node_event =
             |from, message| self.questions.push_back(Question { from, message, came_at: at.now, may_be_lost: false });
         match mail.message {
             Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } | Message::Hints { .. } => {
-                node_event(mail.node(), mail.message.clone());
+                node_event(mail.peer_node(), mail.message.clone());
             }
             Message::Relay(relay) => {
-                for copy in relay.copies.iter().filter(|copy| copy.node != at.me) {
+                for copy in relay.recipients.iter().filter(|copy| copy.node != at.node_id) {
                     let is_relayed = at.has_sent(copy.node, |message| matches!(message, Message::Relay(_)));
                     require!(
                         at,
@@ -199,7 +199,7 @@ impl Replica {
                         at.names().node(copy.node)
                     );
                 }
-                for copy in relay.copies.iter().filter(|copy| copy.node == at.me) {
+                for copy in relay.recipients.iter().filter(|copy| copy.node == at.node_id) {
                     let request = relay.request;
                     let key = relay.key;
                     let version = relay.version.clone();
@@ -218,7 +218,7 @@ impl Replica {
     fn nothing_waits_in_vain(&mut self, at: &AuditedStep<'_>, pool: Stage) {
         let storage = &at.protocol().storage;
         let accesses = self.accesses[pool as usize];
-        if pool != pool_of(at, pool) || storage.workers_of(pool).is_some_and(|workers| accesses >= workers) {
+        if pool != pool_of(at, pool) || storage.stage_workers(pool).is_some_and(|workers| accesses >= workers) {
             return;
         }
         if self.slots.is_empty() {
@@ -241,8 +241,8 @@ impl Replica {
         }
     }
 
-    fn on_answer(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, rings: &Rings, hints: &KeptHints) {
-        let to = mail.node();
+    fn on_answer(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>, rings: &RingHistory, hints: &ShadowHints) {
+        let to = mail.peer_node();
         let answer = mail.message;
         let is_it = |question: &Question| question.from == to && answers(answer, &question.message);
         // The duplicate of a read may be answered from memory as it arrives, while the original waits for the disk.
@@ -257,7 +257,7 @@ impl Replica {
         if matches!((&question, at.background_timer), (Message::Read { .. }, Some(BackgroundTimer::Storage(_)))) {
             self.admission.on_read(at, at.now.since(came_at));
         }
-        let is_done = at.is_instant
+        let is_done = at.is_storage_instant
             || at.protocol().storage.buffer.is_some()
             || matches!(at.background_timer, Some(BackgroundTimer::Storage(_)));
         require!(at, ReplicasAnswerHonestly, is_done, "answered before its storage had done the work");
@@ -269,7 +269,7 @@ impl Replica {
             }
             (Message::Repair { key, owner, .. }, _) => {
                 let is_taken = question.repaired().iter().all(|version| has_taken(at, *key, *owner, version))
-                    || hints.may_refuse(at, *owner);
+                    || hints.has_refused_hint(at, *owner);
                 require!(
                     at,
                     ReplicasAnswerHonestly,
@@ -290,8 +290,8 @@ impl Replica {
 /// Whether a time is that of a read, a write or a hit, as far as constants show it.
 fn is_service_time(at: &AuditedStep<'_>, time: Span) -> bool {
     let config = at.protocol();
-    let capacity = config.capacity.get(at.me.index()).copied().filter(|capacity| *capacity > 0.0).unwrap_or(1.0);
-    let factor = at.here.hardware().storage_factor / capacity;
+    let capacity = config.capacity.get(at.node_id.index()).copied().filter(|capacity| *capacity > 0.0).unwrap_or(1.0);
+    let factor = at.node.hardware().storage_factor / capacity;
     let hit = config.storage.cache.as_ref().map(|cache| &cache.hit);
     let mut times = Vec::new();
     for dist in [&config.storage.write, &config.storage.read].into_iter().chain(hit) {
@@ -310,27 +310,27 @@ fn is_service_time(at: &AuditedStep<'_>, time: Span) -> bool {
 
 /// Whether a copy is in the table, or among the hints for the owner that this node stands in for.
 fn has_taken(at: &AuditedStep<'_>, key: KeyId, owner: Option<NodeId>, version: &Version) -> bool {
-    let Some(owner) = owner.filter(|&owner| owner != at.me && at.protocol().hints.is_some()) else {
+    let Some(owner) = owner.filter(|&owner| owner != at.node_id && at.protocol().hints.is_some()) else {
         return at.has_stored(key, version);
     };
     let is_stored = |node_event: &&NodeEvent| matches!(node_event, NodeEvent::HintStored { version: stored, .. } if stored == version);
-    let mut hints = at.here.hints().iter_key(key).filter(|(place, _)| place.owner == owner);
+    let mut hints = at.node.hints().iter_key(key).filter(|(place, _)| place.owner == owner);
     hints.any(|(_, hint)| at.is_covered(version, std::slice::from_ref(&hint.version)))
         || at.node_events.iter().any(is_stored)
 }
 
 /// A former owner says so, and nobody else does.
-fn knows_its_ranges(at: &AuditedStep<'_>, key: KeyId, as_owner: bool, answer: &Message, rings: &Rings) {
+fn knows_its_ranges(at: &AuditedStep<'_>, key: KeyId, as_owner: bool, answer: &Message, rings: &RingHistory) {
     let name = at.names().key(key);
-    let is_owner = || at.placement.ring.holds(at.me, at.segment(key));
+    let is_owner = || at.placement.ring.holds(at.node_id, at.segment(key));
     if let Message::NotOwner { .. } = answer {
         require!(at, RangesMoveWhole, as_owner && !is_owner(), "denied that it owns {name}");
-    } else if as_owner && rings.has_held(at.me, at.segment(key)) && at.placement.pending.is_empty() {
+    } else if as_owner && rings.previously_owned(at.node_id, at.segment(key)) && at.placement.pending.is_empty() {
         require!(at, RangesMoveWhole, is_owner(), "answered for {name} as an owner after it gave up the range");
     }
 }
 
-fn on_read(at: &AuditedStep<'_>, (key, as_owner): (KeyId, bool), answer: &Message, rings: &Rings) {
+fn on_read(at: &AuditedStep<'_>, (key, as_owner): (KeyId, bool), answer: &Message, rings: &RingHistory) {
     knows_its_ranges(at, key, as_owner, answer, rings);
     let Message::ReadReply { siblings, .. } = answer else { return };
     let name = at.names().key(key);
@@ -339,15 +339,15 @@ fn on_read(at: &AuditedStep<'_>, (key, as_owner): (KeyId, bool), answer: &Messag
         return require!(
             at,
             FailuresAreExplained,
-            may_fail || at.here.waits_for_hints(),
+            may_fail || at.node.waits_for_hints(),
             "failed to read {name} without a cause"
         );
     };
     require!(at, ReplicasAnswerHonestly, !must_fail, "read {name} from a failing disk");
-    require!(at, RecoveryWaitsForHints, !at.here.waits_for_hints(), "served {name} while it waits for its hints");
+    require!(at, RecoveryWaitsForHints, !at.node.waits_for_hints(), "served {name} while it waits for its hints");
     let is_beside_owner =
-        !as_owner && answer.vnode() > 0 && at.protocol().hints.is_some() && at.owners(key).contains(&at.me);
-    let table = if is_beside_owner { &[] } else { at.here.versions(key) };
+        !as_owner && answer.vnode() > 0 && at.protocol().hints.is_some() && at.owners(key).contains(&at.node_id);
+    let table = if is_beside_owner { &[] } else { at.node.versions(key) };
     let changes = |node_event: &&NodeEvent| {
         matches!(node_event, NodeEvent::Applied { .. } | NodeEvent::HintStored { .. } | NodeEvent::Reaped { .. })
     };
@@ -361,7 +361,7 @@ fn on_read(at: &AuditedStep<'_>, (key, as_owner): (KeyId, bool), answer: &Messag
 
 /// Whether an answer has all versions of the table and of the hints that a stand-in serves, and no others.
 fn shows_all(at: &AuditedStep<'_>, key: KeyId, table: &[Version], answer: &Siblings) -> bool {
-    let hints = at.here.hints();
+    let hints = at.node.hints();
     if !hints.has_key(key) || at.protocol().coordinators_hint() {
         return answer.same(table);
     }
@@ -371,21 +371,21 @@ fn shows_all(at: &AuditedStep<'_>, key: KeyId, table: &[Version], answer: &Sibli
         at.is_covered(version, answer)
             || held().any(|other| other != version && at.is_covered(version, std::slice::from_ref(other)))
     };
-    not_among(table, answer).chain(hints.of_key(key)).all(is_shown)
-        && not_among(answer, table).all(|version| held().any(|held| held == version))
+    difference_by_ptr(table, answer).chain(hints.of_key(key)).all(is_shown)
+        && difference_by_ptr(answer, table).all(|version| held().any(|held| held == version))
 }
 
 fn on_write(
     at: &AuditedStep<'_>,
     copy: (KeyId, Option<NodeId>, &Version),
     answer: &Message,
-    (rings, hints): (&Rings, &KeptHints),
+    (rings, hints): (&RingHistory, &ShadowHints),
 ) {
     let (key, owner, version) = copy;
     let name = at.names().key(key);
     let (may_fail, must_fail) = disk_fails(at, true);
     if let Message::WriteAck { stored: false, .. } = answer {
-        let has_cause = may_fail || hints.may_refuse(at, owner);
+        let has_cause = may_fail || hints.has_refused_hint(at, owner);
         return require!(at, FailuresAreExplained, has_cause, "failed to write {name} without a cause");
     }
     knows_its_ranges(at, key, owner.is_none(), answer, rings);

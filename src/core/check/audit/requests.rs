@@ -13,18 +13,20 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::copies::Copies;
-use super::detector::Suspicions;
-use super::stale::{Quorum, StaleReads};
-use super::step::{AuditedStep, EndpointAt, Mail};
+use super::copies::ShadowTable;
+use super::detector::DetectorAudit;
+use super::stale::{ObservedQuorum, StaleReadAudit};
+use super::step::{AuditContext, AuditedStep, PeerMessage};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::{instant, length};
+use crate::measure::wording::{span, timestamp};
 use crate::node::message::{Message, Put, ReadPart};
 use crate::node::outputs::{BackgroundTimer, Input, Timer};
 use crate::protocol::config::Coordination;
-use crate::protocol::config::{Conflicts, NotFound, OwnCopy, Pending, QuorumSettings, QuorumSettingsId};
+use crate::protocol::config::{
+    Conflicts, LocalWriteOrder, NotFoundPolicy, PendingReplicaPolicy, QuorumSettings, QuorumSettingsId,
+};
 use crate::protocol::level::Scope;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -32,12 +34,12 @@ use crate::ring::{Placement, View};
 use crate::version::{NextCounter, Scheme, Siblings, Version};
 
 use partial::PartialRead;
-use repairs::Repairs;
-use targets::{State, Targets};
+use repairs::ReadRepairAudit;
+use targets::{TargetState, Targets};
 
 /// What the requests of all nodes share.
 #[derive(Default)]
-pub(super) struct SharedRecords {
+pub(super) struct SharedRequestState {
     /// The rings of the views that replicas have sent with `NotOwner`, by the hash of the view.
     pub placements: Map<u128, Rc<Placement>>,
     /// Reads that found stale replicas, and those of them that repaired.
@@ -64,16 +66,16 @@ struct Open {
     partial: PartialRead,
     /// The replicas of a write for which the coordinator had to keep a hint.
     hinted: SmallVec<[NodeId; 2]>,
-    repairs: Repairs,
+    repairs: ReadRepairAudit,
     reply: Option<(Outcome, SimTime)>,
 }
 
 /// The requests of one process.
 #[derive(Default)]
-pub(super) struct Requests {
+pub(super) struct RequestAudit {
     open: Map<RequestId, Box<Open>>,
     /// How many of them still owe their client a reply.
-    pub unanswered: usize,
+    pub pending_replies: usize,
 }
 
 /// The request that a message asks for or answers.
@@ -96,13 +98,13 @@ fn answered_request(message: &Message) -> Option<RequestId> {
     }
 }
 
-impl Requests {
+impl RequestAudit {
     pub fn on_step(
         &mut self,
         at: &AuditedStep<'_>,
-        (shared, stale): (&mut SharedRecords, &mut StaleReads),
-        copies: &Copies,
-        suspicions: &mut Suspicions,
+        (shared, stale): (&mut SharedRequestState, &mut StaleReadAudit),
+        copies: &ShadowTable,
+        suspicions: &mut DetectorAudit,
     ) {
         let is_first = matches!(at.input, Input::Message { message: Message::Get { .. } | Message::Put { .. }, .. });
         let id = match *at.input {
@@ -112,12 +114,12 @@ impl Requests {
             Input::Wake(BackgroundTimer::Late(id) | BackgroundTimer::Deadline(id) | BackgroundTimer::Hedge(id)) => {
                 Some(id)
             }
-            _ => at.sent.first().filter(|mail| mail.peer == at.who).and_then(|mail| answered_request(mail.message)),
+            _ => at.sent.first().filter(|mail| mail.peer == at.actor).and_then(|mail| answered_request(mail.message)),
         };
         let Some((id, open)) = id.and_then(|id| Some((id, self.open.get_mut(&id)?))) else { return };
         open.nothing_is_overdue(at);
-        let known = open.targets.all().len();
-        let must_hedge = matches!(at.background_timer, Some(BackgroundTimer::Hedge(_))) && open.on_hedge_time(at);
+        let known = open.targets.iter().len();
+        let must_hedge = matches!(at.background_timer, Some(BackgroundTimer::Hedge(_))) && open.on_hedge_timer(at);
         match at.received {
             Some(mail) if answered_request(mail.message).is_some() => open.on_answer(at, mail, shared),
             None if matches!(at.input, Input::Timer(Timer::Peer(_))) => open.on_peer_timer(at, suspicions),
@@ -126,7 +128,7 @@ impl Requests {
         for &mail in &at.sent {
             match mail.message {
                 Message::GetReply { .. } | Message::PutReply { .. } => {
-                    self.unanswered -= usize::from(open.reply.is_none());
+                    self.pending_replies -= usize::from(open.reply.is_none());
                     open.on_reply(at, mail, stale);
                 }
                 message if request_of(message) != Some(id) => {}
@@ -134,11 +136,11 @@ impl Requests {
                 _ => open.on_question(at, mail),
             }
         }
-        let is_open = at.here.is_open(id);
+        let is_open = at.node.is_request_pending(id);
         // The first questions of a write that is stored here first come later.
         let is_first = is_first && !open.holds_copies(at);
         open.after_step(at, (is_first, is_open), shared);
-        match (open.targets.is_plain, open.is_write()) {
+        match (open.targets.is_basic_quorum, open.is_write()) {
             (true, _) => {}
             (false, true) => open.after_write_step(at, is_first, is_open),
             (false, false) if is_first => open.after_first_round(at),
@@ -149,18 +151,18 @@ impl Requests {
         }
     }
 
-    pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
+    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
         for open in self.open.sorted_keys().iter().filter_map(|id| self.open.get(id)) {
             open.nothing_is_overdue(at);
         }
     }
 
     /// A client's request has come. Returns its id if this node coordinates it.
-    fn begin(&mut self, at: &AuditedStep<'_>, copies: &Copies) -> Option<RequestId> {
-        let Mail { op, message, .. } = at.received?;
+    fn begin(&mut self, at: &AuditedStep<'_>, copies: &ShadowTable) -> Option<RequestId> {
+        let PeerMessage { op, message, .. } = at.received?;
         let (key, profile_id, put) = match message {
             Message::Get { key, profile } => (*key, *profile, None),
-            Message::Put { key, profile, put, .. } if super::forwards::is_to_coordinate(at) => {
+            Message::Put { key, profile, put, .. } if super::forwards::should_coordinate(at) => {
                 (*key, *profile, Some(put))
             }
             _ => return None,
@@ -177,13 +179,13 @@ impl Requests {
             refusal_has_cause(at, key, &targets, put.map(|put| &**put));
             return None;
         }
-        require!(at, RepliesFollowAnswers, targets.can_begin(at), "began a request for {name} without enough replicas");
+        require!(at, RepliesFollowAnswers, targets.can_start(at), "began a request for {name} without enough replicas");
         if let Some(put) = put
             && at.protocol().coordination.conflicts == Conflicts::Refused
         {
             // A hint may hide a version of the table from the coordinator.
-            let may_be_hidden = !at.is_order_transitive() && at.here.hints().has_key(key);
-            let is_current = may_be_hidden || put.context.covers(copies.held(key), at.scheme());
+            let may_be_hidden = !at.is_version_order_transitive() && at.node.hints().has_key(key);
+            let is_current = may_be_hidden || put.context.covers(copies.versions(key), at.scheme());
             require!(at, RepliesFollowAnswers, is_current, "accepted a write of {name} that conflicts with its copy");
         }
         let timeout = if put.is_some() { profile.put_timeout } else { profile.timeout };
@@ -201,11 +203,11 @@ impl Requests {
             gathered: None,
             partial: PartialRead::default(),
             hinted: SmallVec::new(),
-            repairs: Repairs::default(),
+            repairs: ReadRepairAudit::default(),
             reply: None,
         });
         self.open.insert(id?, open);
-        self.unanswered += 1;
+        self.pending_replies += 1;
         id
     }
 }
@@ -219,14 +221,14 @@ fn refusal_has_cause(at: &AuditedStep<'_>, key: KeyId, targets: &Targets, put: O
         _ => None,
     });
     let has_cause = match (said, put) {
-        (Some(Outcome::TooFewReplicas), _) => targets.may_be_refused(at),
+        (Some(Outcome::TooFewReplicas), _) => targets.may_lack_replicas(at),
         (Some(Outcome::Refused), Some(put)) => {
-            let mut held = at.here.versions(key).iter().chain(at.here.hints().of_key(key));
+            let mut held = at.node.versions(key).iter().chain(at.node.hints().of_key(key));
             // A merged clock also conflicts with the writes in the storage queue.
             let may_be_queued =
-                matches!(at.scheme(), Scheme::VectorClock { next: NextCounter::Merged, .. }) && !at.is_instant;
+                matches!(at.scheme(), Scheme::VectorClock { next: NextCounter::Merged, .. }) && !at.is_storage_instant;
             let Coordination { conflicts, max_siblings, .. } = at.protocol().coordination;
-            let count = at.here.versions(key).len() + at.here.hints().of_key(key).count();
+            let count = at.node.versions(key).len() + at.node.hints().of_key(key).count();
             (conflicts == Conflicts::Refused
                 || max_siblings.is_some_and(|most| may_be_queued || count >= most as usize))
                 && (may_be_queued || held.any(|held| !put.context.covers(std::slice::from_ref(held), at.scheme())))
@@ -243,15 +245,17 @@ impl Open {
     }
 
     fn holds_copies(&self, at: &AuditedStep<'_>) -> bool {
-        at.protocol().coordination.own_copy == OwnCopy::First && self.is_write() && self.targets.has(at.me)
+        at.protocol().coordination.own_copy == LocalWriteOrder::First
+            && self.is_write()
+            && self.targets.contains(at.node_id)
     }
 
     fn never_fails(&self) -> bool {
-        self.is_write() && self.profile.level(true).has(Scope::HintsToo)
+        self.is_write() && self.profile.level(true).has_scope(Scope::HintsToo)
     }
 
     /// The peer timeout, unless the request's own comes first.
-    fn peer_timeout(&self, at: &EndpointAt<'_>) -> Option<Span> {
+    fn peer_timeout(&self, at: &AuditContext<'_>) -> Option<Span> {
         let peer = at.protocol().coordination.peer_timeout?;
         self.deadline.is_none_or(|deadline| self.began_at + peer < deadline).then_some(peer)
     }
@@ -261,54 +265,54 @@ impl Open {
         self.is_write() || self.reply.is_none()
     }
 
-    fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
+    fn nothing_is_overdue(&self, at: &AuditContext<'_>) {
         let name = at.names().key(self.key);
         if let (None, Some(due)) = (self.reply, self.deadline) {
             require!(
                 at,
                 TimeoutsAreKept,
-                !at.is_past(due),
+                !at.is_overdue(due),
                 "missed the timeout of a request for {name} at {}",
-                instant(due)
+                timestamp(due)
             );
         }
-        if let (None, Some(due)) = (self.reply, self.partial.hedge_due) {
+        if let (None, Some(due)) = (self.reply, self.partial.hedge_deadline) {
             require!(
                 at,
                 TimeoutsAreKept,
-                !at.is_past(due),
+                !at.is_overdue(due),
                 "missed the speculative retry of {name} at {}",
-                instant(due)
+                timestamp(due)
             );
         }
         if let Some(peer) = self.peer_timeout(at) {
-            for target in self.targets.all().filter(|target| target.state == State::Waiting) {
+            for target in self.targets.iter().filter(|target| target.state == TargetState::Waiting) {
                 let node = at.names().node(target.node);
-                let due = target.asked_at + peer;
+                let due = target.sent_at + peer;
                 require!(
                     at,
                     TimeoutsAreKept,
-                    !at.is_past(due),
+                    !at.is_overdue(due),
                     "missed the peer timeout of {node} at {}",
-                    instant(due)
+                    timestamp(due)
                 );
             }
         }
     }
 
-    fn on_peer_timer(&mut self, at: &AuditedStep<'_>, suspicions: &mut Suspicions) {
+    fn on_peer_timer(&mut self, at: &AuditedStep<'_>, suspicions: &mut DetectorAudit) {
         let Some(peer) = at.protocol().coordination.peer_timeout else { return };
-        self.targets.time_out(at.now, peer, |node| suspicions.is_silent(node, true));
+        self.targets.mark_timed_out(at.now, peer, |node| suspicions.record_timeout(node, true));
         if self.needs_replicas() {
-            self.targets.replace(at, State::Silent);
+            self.targets.expect_stand_ins(at, TargetState::TimedOut);
         }
     }
 
-    fn on_question(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>) {
-        let replica = (mail.node(), mail.message.vnode());
+    fn on_question(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>) {
+        let replica = (mail.peer_node(), mail.message.vnode());
         let (key, version) = match mail.message {
             Message::Read { key, part, as_owner, .. } => {
-                self.on_part_asked(at, replica, *part);
+                self.on_read_part_requested(at, replica, *part);
                 self.targets.on_read(at, replica, *as_owner);
                 (key, None)
             }
@@ -317,13 +321,13 @@ impl Open {
                 (key, Some(version))
             }
             Message::Relay(relay) => {
-                for copy in &relay.copies {
+                for copy in &relay.recipients {
                     self.targets.on_write(at, (copy.node, copy.vnode), copy.owner, copy.durable);
                 }
                 (&relay.key, Some(&relay.version))
             }
             Message::Repair { key, owner, .. } => {
-                self.on_repair(at, (mail.node(), *owner), mail.message.repaired());
+                self.on_repair(at, (mail.peer_node(), *owner), mail.message.repaired());
                 (key, None)
             }
             _ => return,
@@ -333,7 +337,7 @@ impl Open {
         let is_propagated = at.protocol().coordination.propagates_deadline;
         // Nobody waits for the extra copy to a pending replica.
         let is_extra = || {
-            at.protocol().pending == Pending::Ignore
+            at.protocol().pending == PendingReplicaPolicy::Ignore
                 && at.placement.gaining.get(&at.segment(self.key)).is_some_and(|gaining| gaining.contains(&replica.0))
         };
         if is_propagated && !is_extra() && !matches!(mail.message, Message::Repair { .. }) {
@@ -342,28 +346,31 @@ impl Open {
         }
     }
 
-    fn on_answer(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, shared: &SharedRecords) {
-        let from = (mail.node(), mail.message.vnode());
-        let is_of_round = |part: &ReadPart| self.partial.is_second_round == (*part == ReadPart::DataAgain);
+    fn on_answer(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>, shared: &SharedRequestState) {
+        let from = (mail.peer_node(), mail.message.vnode());
+        let is_of_round = |part: &ReadPart| self.partial.is_second_round == (*part == ReadPart::DataAfterMismatch);
         match mail.message {
             Message::ReadReply { part, .. } if !is_of_round(part) => {}
             Message::Refused(question) if matches!(&**question, Message::Read { part, .. } if !is_of_round(part)) => {}
-            Message::Refused(question) if matches!(&**question, Message::Relay(relay) if relay.coordinator != at.me) => {
-            }
+            Message::Refused(question) if matches!(&**question, Message::Relay(relay) if relay.coordinator != at.node_id) =>
+                {}
             Message::ReadReply { siblings: Some(held), part, .. } => {
-                let counts = !held.is_empty() || at.protocol().reads.not_found == NotFound::Counts;
+                let counts = !held.is_empty() || at.protocol().reads.not_found == NotFoundPolicy::Counts;
                 let is_late_digest = *part == ReadPart::Digest && (self.gathered.is_some() || self.reply.is_some());
-                if self.targets.settle(from, if counts { State::Answered } else { State::NotFound }) && !is_late_digest
+                if self
+                    .targets
+                    .record_response(from, if counts { TargetState::Responded } else { TargetState::NotFound })
+                    && !is_late_digest
                 {
                     self.answers.push((from.0, held.clone()));
                 }
             }
-            Message::WriteAck { stored: true, .. } => _ = self.targets.settle(from, State::Answered),
+            Message::WriteAck { stored: true, .. } => _ = self.targets.record_response(from, TargetState::Responded),
             Message::RepairAck { version, .. } => self.repairs.on_ack(from.0, version),
             Message::NotOwner { view, .. } => self.on_not_owner(at, from, view, shared),
             Message::Refused(question) => match &**question {
                 Message::Relay(relay) => relay
-                    .copies
+                    .recipients
                     .iter()
                     .filter(|copy| copy.node == from.0)
                     .for_each(|copy| self.on_failure(at, (copy.node, copy.vnode))),
@@ -371,31 +378,32 @@ impl Open {
             },
             _ => self.on_failure(at, from),
         }
-        if self.gathered.is_none() && self.reply.is_none() && self.targets.have_answered(at) && self.knows_values() {
+        if self.gathered.is_none() && self.reply.is_none() && self.targets.has_quorum(at) && self.are_digests_resolved()
+        {
             self.gathered = Some(self.answers.len());
         }
     }
 
     fn on_failure(&mut self, at: &AuditedStep<'_>, from: (NodeId, u8)) {
-        if self.targets.settle(from, State::Failed) && self.needs_replicas() {
-            self.targets.replace(at, State::Failed);
+        if self.targets.record_response(from, TargetState::Failed) && self.needs_replicas() {
+            self.targets.expect_stand_ins(at, TargetState::Failed);
         }
     }
 
     /// The answer of a former owner does not count, and a new owner is asked in its place.
-    fn on_not_owner(&mut self, at: &AuditedStep<'_>, from: (NodeId, u8), view: &View, shared: &SharedRecords) {
-        let local_placement = if from.0 == at.me { Some(at.placement) } else { None };
+    fn on_not_owner(&mut self, at: &AuditedStep<'_>, from: (NodeId, u8), view: &View, shared: &SharedRequestState) {
+        let local_placement = if from.0 == at.node_id { Some(at.placement) } else { None };
         let Some(placement) = local_placement.or_else(|| shared.placements.get(&view.hash())) else { return };
         let n = at.protocol().profiles[usize::from(self.profile_id.0)].n;
         let owners = placement.ring.replicas_of(at.segment(self.key), n.into());
-        if self.is_write() && (owners.contains(&from.0) || self.targets.has_pending(at, from.0)) {
-            self.targets.settle(from, State::Answered);
-        } else if !(self.needs_replicas() && self.targets.redirect(at, from, owners)) {
+        if self.is_write() && (owners.contains(&from.0) || self.targets.has_contacted_pending_owner(at, from.0)) {
+            self.targets.record_response(from, TargetState::Responded);
+        } else if !(self.needs_replicas() && self.targets.expect_redirect(at, from, owners)) {
             self.on_failure(at, from);
         }
     }
 
-    fn on_reply(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, stale: &mut StaleReads) {
+    fn on_reply(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>, stale: &mut StaleReadAudit) {
         let (Message::GetReply { outcome, .. } | Message::PutReply { outcome, .. }) = *mail.message else { return };
         let name = at.names().key(self.key);
         require!(at, RepliesFollowAnswers, self.reply.is_none(), "replied twice to a request for {name}");
@@ -406,10 +414,10 @@ impl Open {
             Outcome::Timeout => {
                 let is_due = self.deadline.is_some_and(|due| at.now >= due);
                 let waited = at.now.since(self.began_at);
-                require!(at, TimeoutsAreKept, is_due, "gave up a request for {name} after only {}", length(waited));
+                require!(at, TimeoutsAreKept, is_due, "gave up a request for {name} after only {}", span(waited));
             }
             _ => {
-                let is_hopeless = self.is_hopeless(at);
+                let is_hopeless = self.is_read_doomed(at);
                 require!(
                     at,
                     FailuresAreExplained,
@@ -421,9 +429,9 @@ impl Open {
         self.reply = Some((outcome, at.now));
     }
 
-    fn on_success(&mut self, at: &AuditedStep<'_>, reply: &Message, stale: &mut StaleReads) {
+    fn on_success(&mut self, at: &AuditedStep<'_>, reply: &Message, stale: &mut StaleReadAudit) {
         let name = at.names().key(self.key);
-        let is_excused = if self.is_write() { self.never_fails() } else { self.is_missing(at) };
+        let is_excused = if self.is_write() { self.never_fails() } else { self.may_reply_not_found(at) };
         let is_met = self.gathered.is_some();
         require!(at, RepliesFollowAnswers, is_met || is_excused, "answered `ok` for {name} without its quorum");
         let count = self.answers.len().min(*self.gathered.get_or_insert(self.answers.len()));
@@ -444,8 +452,8 @@ impl Open {
                 require!(at, RepliesFollowAnswers, *version == self.version, "acknowledged another version of {name}");
                 answered = self
                     .targets
-                    .all()
-                    .filter(|target| target.state == State::Answered)
+                    .iter()
+                    .filter(|target| target.state == TargetState::Responded)
                     .map(|target| target.node)
                     .collect();
             }
@@ -455,32 +463,38 @@ impl Open {
         let owners = self.targets.owners.clone();
         let shares_nodes = self
             .targets
-            .all()
+            .iter()
             .any(|target| target.vnode > 0 && target.owner.is_some() && answered.contains(&target.node));
         stale.on_quorum(
             self.op,
-            Quorum { answered, owners, shares_nodes, n: self.profile.n, need: if is_met { need } else { 0 } },
+            ObservedQuorum {
+                responders: answered,
+                owners,
+                has_colocated_stand_in: shares_nodes,
+                n: self.profile.n,
+                required: if is_met { need } else { 0 },
+            },
         );
     }
 
-    fn after_step(&mut self, at: &AuditedStep<'_>, (is_first, is_open): (bool, bool), shared: &mut SharedRecords) {
+    fn after_step(&mut self, at: &AuditedStep<'_>, (is_first, is_open): (bool, bool), shared: &mut SharedRequestState) {
         let name = at.names().key(self.key);
         let has_failed = self.reply.is_some_and(|(outcome, _)| outcome != Outcome::Ok);
         if !has_failed {
-            self.targets.all_were_asked(at, is_first);
+            self.targets.check_all_contacted(at, is_first);
         }
         if self.reply.is_none() {
             require!(at, RepliesFollowAnswers, is_open, "dropped a request for {name} without a reply");
-            let is_ready = self.gathered.is_some() && !self.repairs.is_blocked();
+            let is_ready = self.gathered.is_some() && !self.repairs.is_awaiting_acks();
             require!(at, RepliesFollowAnswers, !is_ready, "has the quorum of a request for {name}, and does not reply");
             // A second round gets its chance even if most replicas have failed in the first.
             let has_chance = self.partial.is_second_round && self.targets.may_succeed(at);
-            let is_hopeless = self.gathered.is_none() && self.is_hopeless(at) && !has_chance;
+            let is_hopeless = self.gathered.is_none() && self.is_read_doomed(at) && !has_chance;
             require!(at, RepliesFollowAnswers, !is_hopeless, "keeps a read of {name} open that cannot succeed");
         } else if !self.is_write() {
             self.after_reply(at, is_open, shared);
         } else if !is_open && self.deadline.is_none_or(|due| at.now < due) {
-            let is_waiting = self.targets.all().any(|target| target.state == State::Waiting);
+            let is_waiting = self.targets.iter().any(|target| target.state == TargetState::Waiting);
             require!(at, RequestsReachReplicas, !is_waiting, "stopped looking after the copies of a write of {name}");
         }
     }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::step::EndpointAt;
-use crate::cluster::observation::{Finished, Observation, Resend};
+use super::step::AuditContext;
+use crate::cluster::observation::{Finished, Observation, ResendKind};
 use crate::kernel::ids::{Endpoint, OpId};
 use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
@@ -20,24 +20,24 @@ fn get_of(op: OpId) -> OpId {
 }
 
 #[derive(Default)]
-pub(super) struct Restarts {
+pub(super) struct UpdateRestartAudit {
     /// The rounds after the first, by their get: the restarts so far, and when the get is due.
     rounds: BTreeMap<OpId, (u32, SimTime)>,
     /// The request for which a restart was last announced, or a retry was denied.
     decided: Option<OpId>,
 }
 
-impl Restarts {
+impl UpdateRestartAudit {
     /// How often the update of a get or put had begun again before it.
-    pub fn before(&self, op: OpId) -> u32 {
+    pub fn restart_count(&self, op: OpId) -> u32 {
         self.rounds.get(&get_of(op)).map_or(0, |(count, _)| *count)
     }
 
-    pub fn observe(&mut self, at: &EndpointAt<'_>, observation: &Observation<'_>) {
-        let of = |op: OpId| EndpointAt { who: Endpoint::client(op.session()), ..*at };
+    pub fn observe(&mut self, at: &AuditContext<'_>, observation: &Observation<'_>) {
+        let of = |op: OpId| AuditContext { actor: Endpoint::client(op.session()), ..*at };
         match *observation {
             Observation::UpdateRestarts { put, get, group, after, .. } => {
-                let count = self.before(put) + 1;
+                let count = self.restart_count(put) + 1;
                 require!(
                     of(put),
                     LimitsAreKept,
@@ -47,7 +47,7 @@ impl Restarts {
                 self.rounds.insert(get, (count, at.now + after));
                 self.decided = Some(put);
             }
-            Observation::Resent { op, resend: Resend::Denied, .. } => self.decided = Some(op),
+            Observation::Resent { op, resend: ResendKind::Denied, .. } => self.decided = Some(op),
             Observation::Started { op, .. } => {
                 let is_due = self.rounds.get(&op).is_none_or(|(_, due)| *due == at.now);
                 require!(of(op), TimeoutsAreKept, is_due, "began an update again at the wrong time");
@@ -55,7 +55,7 @@ impl Restarts {
             Observation::Finished(finished) if finished.kind == OpKind::Put || finished.outcome != Outcome::Ok => {
                 let op = finished.op;
                 let gives_up = is_conflict(finished) && self.decided != Some(op);
-                let is_early = gives_up && self.before(op) < restarts_allowed(at, finished.group.index());
+                let is_early = gives_up && self.restart_count(op) < restarts_allowed(at, finished.group.index());
                 require!(of(op), FailuresAreExplained, !is_early, "gave up a refused update with retries left");
                 self.rounds.remove(&get_of(op));
             }
@@ -64,7 +64,7 @@ impl Restarts {
     }
 }
 
-fn restarts_allowed(at: &EndpointAt<'_>, group: usize) -> u32 {
+fn restarts_allowed(at: &AuditContext<'_>, group: usize) -> u32 {
     let group = at.config.groups.get(group).filter(|group| group.driver.retry.on.contains(&Outcome::Refused));
     group.map_or(0, |group| group.retries)
 }

@@ -7,8 +7,8 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::copies::Copies;
-use super::step::EndpointAt;
+use super::copies::ShadowTable;
+use super::step::AuditContext;
 use crate::cluster::observation::Finished;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
@@ -24,15 +24,15 @@ const REMEMBERED: usize = 32;
 
 /// The replicas behind a reply.
 #[derive(Clone)]
-pub(super) struct Quorum {
-    pub answered: SmallVec<[NodeId; 4]>,
+pub(super) struct ObservedQuorum {
+    pub responders: SmallVec<[NodeId; 4]>,
     /// The first N of the coordinator's preference list.
     pub owners: SmallVec<[NodeId; 4]>,
     /// Whether an answer may be that of a stand-in, which does not see what else its node holds.
-    pub shares_nodes: bool,
+    pub has_colocated_stand_in: bool,
     pub n: u8,
     /// The answers that the configuration promises.
-    pub need: u8,
+    pub required: u8,
 }
 
 /// An acknowledged write.
@@ -45,7 +45,7 @@ struct Acked {
     /// A later write includes its dot without replacing it, so the clocks are ambiguous.
     is_doubtful: bool,
     /// One for each coordinator that acknowledged the operation; none for an initial value.
-    quorums: SmallVec<[Quorum; 1]>,
+    quorums: SmallVec<[ObservedQuorum; 1]>,
 }
 
 #[derive(Default)]
@@ -63,15 +63,15 @@ struct Key {
 
 struct Open {
     sent_at: SimTime,
-    quorums: SmallVec<[Quorum; 1]>,
+    quorums: SmallVec<[ObservedQuorum; 1]>,
 }
 
 /// The acknowledged writes that reads must return.
 #[derive(Default)]
-pub(super) struct StaleReads {
+pub(super) struct StaleReadAudit {
     keys: Map<KeyId, Key>,
     open: Map<OpId, Open>,
-    pub first: Option<Rc<InitialValues>>,
+    pub initial_values: Option<Rc<InitialValues>>,
     initial: Option<Rc<Placement>>,
 }
 
@@ -79,22 +79,22 @@ fn is_blurred(version: &Version) -> bool {
     version.is_truncated() || !version.kept().is_empty()
 }
 
-impl StaleReads {
+impl StaleReadAudit {
     /// Returns whether this is the first placement of the run.
-    pub fn begin(&mut self, placement: &Rc<Placement>) -> bool {
+    pub fn record_initial_placement(&mut self, placement: &Rc<Placement>) -> bool {
         let is_first = self.initial.is_none();
         self.initial.get_or_insert_with(|| Rc::clone(placement));
         is_first
     }
 
-    pub fn started(&mut self, now: SimTime, op: OpId, kind: OpKind, key: KeyId) {
+    pub fn on_op_started(&mut self, now: SimTime, op: OpId, kind: OpKind, key: KeyId) {
         if kind == OpKind::Update {
             return;
         }
         self.open.insert(op, Open { sent_at: now, quorums: SmallVec::new() });
-        let first = if !self.keys.contains_key(&key) { self.first.as_ref() } else { None };
+        let first = if !self.keys.contains_key(&key) { self.initial_values.as_ref() } else { None };
         let known = self.keys.entry(key).or_default();
-        if let Some(version) = first.and_then(|values| values.of(key)).cloned() {
+        if let Some(version) = first.and_then(|values| values.get(key)).cloned() {
             let zero = SimTime::ZERO;
             let quorums = SmallVec::new();
             known.acked.push(Acked {
@@ -114,14 +114,14 @@ impl StaleReads {
     }
 
     /// A coordinator has answered `ok`.
-    pub fn on_quorum(&mut self, op: OpId, quorum: Quorum) {
+    pub fn on_quorum(&mut self, op: OpId, quorum: ObservedQuorum) {
         if let Some(open) = self.open.get_mut(&op) {
             open.quorums.push(quorum.clone());
         }
     }
 
     /// An operation has ended. Returns whether it is a stale read.
-    pub fn finished(&mut self, at: &EndpointAt<'_>, finished: &Finished<'_>, copies: &[Copies]) -> bool {
+    pub fn on_op_finished(&mut self, at: &AuditContext<'_>, finished: &Finished<'_>, copies: &[ShadowTable]) -> bool {
         let Some(open) = self.open.remove(&finished.op) else { return false };
         let known = self.keys.entry(finished.key).or_default();
         if finished.read.iter().chain(finished.written).any(is_blurred) {
@@ -169,7 +169,7 @@ impl StaleReads {
             && !is_counted
             && let Some(deleted_at) = known.deleted_at
         {
-            is_sure &= at.config.tombstones_go_after().is_none_or(|after| at.now.since(deleted_at) < after);
+            is_sure &= at.config.min_tombstone_lifetime().is_none_or(|after| at.now.since(deleted_at) < after);
         }
         // An older tombstone shows a later delete as well as its own tombstone would.
         let is_deleted = || known.acked.iter().any(|acked| acked.version.is_tombstone());
@@ -186,7 +186,7 @@ impl StaleReads {
 }
 
 impl Key {
-    fn on_ack(&mut self, at: &EndpointAt<'_>, version: &Version, open: &Open) {
+    fn on_ack(&mut self, at: &AuditContext<'_>, version: &Version, open: &Open) {
         let is_by_stamps = at.scheme() == Scheme::LastWriteWins;
         for older in self.acked.iter_mut().filter(|older| older.replaced_at.is_none()) {
             if at.is_covered(&older.version, std::slice::from_ref(version)) {
@@ -214,7 +214,7 @@ impl Key {
     }
 
     /// Whether a read lacks a write; `None` if that depends on more than the two.
-    fn is_missed(&self, at: &EndpointAt<'_>, acked: &Acked, read: &[Version]) -> Option<bool> {
+    fn is_missed(&self, at: &AuditContext<'_>, acked: &Acked, read: &[Version]) -> Option<bool> {
         let written = &acked.version;
         let op = operation_of(acked.version.write());
         if read.iter().any(|version| version == written) {
@@ -242,18 +242,18 @@ fn has_cause(
     acked: &Acked,
     read: &Open,
     finished: &Finished<'_>,
-    (copies, initial): (&[Copies], Option<&Placement>),
+    (copies, initial): (&[ShadowTable], Option<&Placement>),
 ) -> bool {
     let initial = if acked.version.is_initial() { initial } else { None };
     let first = initial.map(|placement| {
         let ring = &placement.ring;
         let owners: SmallVec<[NodeId; 4]> =
             ring.replicas_of(finished.nodes.keys.segment(finished.key), ring.replicas()).into();
-        Quorum {
-            answered: owners.clone(),
-            shares_nodes: false,
+        ObservedQuorum {
+            responders: owners.clone(),
+            has_colocated_stand_in: false,
             n: owners.len() as u8,
-            need: owners.len() as u8,
+            required: owners.len() as u8,
             owners,
         }
     });
@@ -266,9 +266,9 @@ fn has_cause(
 }
 
 /// Whether a read with this quorum may miss a write with that one.
-fn may_miss(write: &Quorum, read: &Quorum, has_lost: impl Fn(&NodeId) -> bool) -> bool {
-    let mut common = write.answered.iter().filter(|node| read.answered.contains(node)).peekable();
-    if read.shares_nodes || write.shares_nodes {
+fn may_miss(write: &ObservedQuorum, read: &ObservedQuorum, has_lost: impl Fn(&NodeId) -> bool) -> bool {
+    let mut common = write.responders.iter().filter(|node| read.responders.contains(node)).peekable();
+    if read.has_colocated_stand_in || write.has_colocated_stand_in {
         return true;
     } else if common.peek().is_some() {
         // A coordinator that keeps a hint does not serve it, but then it is not among those that answered.
@@ -276,9 +276,9 @@ fn may_miss(write: &Quorum, read: &Quorum, has_lost: impl Fn(&NodeId) -> bool) -
     }
     let have_moved =
         !write.owners.iter().all(|owner| read.owners.contains(owner)) || write.owners.len() != read.owners.len();
-    write.need + read.need <= write.n.max(read.n) || is_sloppy(write) || is_sloppy(read) || have_moved
+    write.required + read.required <= write.n.max(read.n) || is_sloppy(write) || is_sloppy(read) || have_moved
 }
 
-fn is_sloppy(quorum: &Quorum) -> bool {
-    quorum.answered.iter().any(|node| !quorum.owners.contains(node))
+fn is_sloppy(quorum: &ObservedQuorum) -> bool {
+    quorum.responders.iter().any(|node| !quorum.owners.contains(node))
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use crate::check::judge::{Names, Violations, covers};
+use crate::check::judge::{NameResolver, Violations, covers};
 use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
@@ -16,7 +16,7 @@ use crate::kernel::time::SimTime;
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, LocalMessage, Output};
-use crate::protocol::config::{Config, Deletes, KeptFrom, ReplacedNodes, RequestAdmission};
+use crate::protocol::config::{Config, Deletes, ReplacedNodePolicy, RequestAdmission, TombstoneTtlStart};
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::{ChangeLog, MemberStatus, Placement};
 use crate::version::{NextCounter, Scheme, Version};
@@ -52,37 +52,37 @@ impl Pause {
 
 /// A node or a client at one instant.
 #[derive(Clone, Copy)]
-pub(super) struct EndpointAt<'a> {
+pub(super) struct AuditContext<'a> {
     pub config: &'a RunConfig,
     /// In a step of a node with today's number of copies.
     pub protocol: &'a Config,
-    pub found: &'a RefCell<Violations>,
+    pub violations: &'a RefCell<Violations>,
     pub now: SimTime,
-    pub who: Endpoint,
+    pub actor: Endpoint,
     pub pause: Pause,
 }
 
-impl<'a> EndpointAt<'a> {
+impl<'a> AuditContext<'a> {
     #[cold]
-    pub fn violated(&self, property: Property, text: &dyn Fn() -> String) {
-        let who = match (self.who.as_node(), self.who.as_client()) {
+    pub fn report_violation(&self, property: Property, text: &dyn Fn() -> String) {
+        let who = match (self.actor.as_node(), self.actor.as_client()) {
             (Some(node), _) => self.names().node(node),
             (None, session) => self.names().session(session.expect("an endpoint is a node or a client")),
         };
         // Formatting a name borrows the violations, so the example is written first.
-        let is_first = self.found.borrow().of(property).is_none();
+        let is_first = self.violations.borrow().of(property).is_none();
         let example = if is_first { format!("{who} {}", text()) } else { String::new() };
-        self.found.borrow_mut().add_at(property, Some(self.now), &[], || example);
+        self.violations.borrow_mut().add_at(property, Some(self.now), &[], || example);
     }
 
     /// Adds a violation of the cluster as a whole.
     #[cold]
-    pub fn violated_by_all(&self, property: Property, text: String) {
-        self.found.borrow_mut().add(property, || text);
+    pub fn report_cluster_violation(&self, property: Property, text: String) {
+        self.violations.borrow_mut().add(property, || text);
     }
 
-    pub fn names(&self) -> Names<'a> {
-        Names::of(self.config).noted_in(self.found)
+    pub fn names(&self) -> NameResolver<'a> {
+        NameResolver::new(self.config).recording_into(self.violations)
     }
 
     pub fn protocol(&self) -> &'a Config {
@@ -94,13 +94,13 @@ impl<'a> EndpointAt<'a> {
     }
 
     /// Whether something that was due should have happened before now.
-    pub fn is_past(&self, due: SimTime) -> bool {
+    pub fn is_overdue(&self, due: SimTime) -> bool {
         self.now > due && !(self.pause.from <= due && self.now <= self.pause.to)
     }
 
     /// Whether now is the time for something that is due.
     pub fn is_on_time(&self, due: SimTime) -> bool {
-        self.now >= due && !self.is_past(due)
+        self.now >= due && !self.is_overdue(due)
     }
 
     /// Whether the process is paused, or catches up at the end of a pause.
@@ -114,7 +114,7 @@ impl<'a> EndpointAt<'a> {
     }
 
     /// Whether a version covers all that those cover which it covers. Truncated and merged clocks do not.
-    pub fn is_order_transitive(&self) -> bool {
+    pub fn is_version_order_transitive(&self) -> bool {
         !matches!(
             self.scheme(),
             Scheme::VectorClock { max_entries: Some(_), .. } | Scheme::VectorClock { next: NextCounter::Merged, .. }
@@ -122,81 +122,93 @@ impl<'a> EndpointAt<'a> {
     }
 
     /// When the lifetime of a tombstone ends by the clock of its holder, if it counts from its delete.
-    pub fn end_of(&self, version: &Version) -> Option<SimTime> {
+    pub fn tombstone_expiry(&self, version: &Version) -> Option<SimTime> {
         match self.protocol().deletes {
             _ if !version.is_tombstone() => None,
             Deletes::Remove => Some(SimTime::ZERO),
-            Deletes::Tombstone { keep, from: KeptFrom::Delete } => keep.map(|keep| version.deleted_at() + keep),
-            Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. } => None,
+            Deletes::Tombstone { keep, from: TombstoneTtlStart::Delete } => {
+                keep.map(|keep| version.deleted_at() + keep)
+            }
+            Deletes::Tombstone { from: TombstoneTtlStart::AllHaveIt, .. } => None,
         }
     }
 
     /// What the clock of a node shows.
-    pub fn clock_of(&self, node: Inspected<'_>) -> SimTime {
+    pub fn local_time(&self, node: Inspected<'_>) -> SimTime {
         SimTime(self.now.0.saturating_add_signed(node.hardware().skew))
     }
 
     /// Whether a version is a tombstone that has expired at a node.
     pub fn has_expired(&self, version: &Version, node: Inspected<'_>) -> bool {
-        self.end_of(version).is_some_and(|end| self.clock_of(node) >= end)
+        self.tombstone_expiry(version).is_some_and(|end| self.local_time(node) >= end)
     }
 }
 
 /// A message that a node sends or receives. The peer is the node itself where it asks its own storage.
 #[derive(Clone, Copy)]
-pub(super) struct Mail<'a> {
+pub(super) struct PeerMessage<'a> {
     pub peer: Endpoint,
     pub op: OpId,
     pub attempt: u16,
     pub message: &'a Message,
 }
 
-impl Mail<'_> {
+impl PeerMessage<'_> {
     /// The peer of a message between nodes.
-    pub fn node(&self) -> NodeId {
+    pub fn peer_node(&self) -> NodeId {
         self.peer.as_node().expect("clients only ask, and get only replies")
     }
 }
 
 /// A step of a node.
 pub(super) struct AuditedStep<'a> {
-    endpoint: EndpointAt<'a>,
-    pub me: NodeId,
+    endpoint: AuditContext<'a>,
+    pub node_id: NodeId,
     /// The node after the step.
-    pub here: Inspected<'a>,
-    pub nodes: Inspector<'a>,
+    pub node: Inspected<'a>,
+    pub cluster: Inspector<'a>,
     pub placement: &'a Rc<Placement>,
     pub changes: &'a ChangeLog,
     pub geography: &'a Geography,
     pub input: &'a Input,
     pub outputs: &'a [Output],
-    pub received: Option<Mail<'a>>,
+    pub received: Option<PeerMessage<'a>>,
     /// When the input came: before now if it is a request that has waited for admission.
     pub arrived_at: SimTime,
     pub background_timer: Option<BackgroundTimer>,
     /// In order.
-    pub sent: SmallVec<[Mail<'a>; 8]>,
+    pub sent: SmallVec<[PeerMessage<'a>; 8]>,
     pub node_events: SmallVec<[&'a NodeEvent; 4]>,
     /// Whether disk latency is not modelled.
-    pub is_instant: bool,
+    pub is_storage_instant: bool,
 }
 
 impl<'a> Deref for AuditedStep<'a> {
-    type Target = EndpointAt<'a>;
+    type Target = AuditContext<'a>;
 
-    fn deref(&self) -> &EndpointAt<'a> {
+    fn deref(&self) -> &AuditContext<'a> {
         &self.endpoint
     }
 }
 
 impl<'a> AuditedStep<'a> {
-    /// The step without what it has sent and noted, which [`AuditedStep::gather`] adds in place.
+    /// The step without what it has sent and noted, which [`AuditedStep::collect_outputs`] adds in place.
     #[inline(always)]
-    pub fn new(endpoint: EndpointAt<'a>, step: &NodeStep<'a>) -> AuditedStep<'a> {
-        let &NodeStep { here, input, outputs, placement, changes, geography, nodes, is_instant, .. } = step;
+    pub fn new(endpoint: AuditContext<'a>, step: &NodeStep<'a>) -> AuditedStep<'a> {
+        let &NodeStep {
+            node: here,
+            input,
+            outputs,
+            placement,
+            changes,
+            geography,
+            nodes,
+            has_instant_storage: is_instant,
+            ..
+        } = step;
         let (received, background_timer) = match *input {
             Input::Message { from, op, attempt, ref message } => {
-                (Some(Mail { peer: from, op, attempt, message }), None)
+                (Some(PeerMessage { peer: from, op, attempt, message }), None)
             }
             Input::Wake(background_timer) => (None, Some(background_timer)),
             _ => (None, None),
@@ -204,9 +216,9 @@ impl<'a> AuditedStep<'a> {
         let me = here.id();
         AuditedStep {
             endpoint,
-            me,
-            here,
-            nodes,
+            node_id: me,
+            node: here,
+            cluster: nodes,
             placement,
             changes,
             geography,
@@ -217,34 +229,34 @@ impl<'a> AuditedStep<'a> {
             background_timer,
             sent: SmallVec::new(),
             node_events: SmallVec::new(),
-            is_instant,
+            is_storage_instant: is_instant,
         }
     }
 
     /// A step that takes `input` out of the admission queue, as if that request were its input.
     #[cold]
-    pub fn of_admitted(
-        endpoint: EndpointAt<'a>,
+    pub fn for_admitted_request(
+        endpoint: AuditContext<'a>,
         step: &NodeStep<'a>,
         input: &'a Input,
         arrived_at: SimTime,
     ) -> AuditedStep<'a> {
         let mut audited = AuditedStep { arrived_at, ..AuditedStep::new(endpoint, &NodeStep { input, ..*step }) };
-        audited.gather(step.local);
+        audited.collect_outputs(step.local_messages);
         audited
     }
 
-    pub fn gather(&mut self, local: &'a [LocalMessage]) {
+    pub fn collect_outputs(&mut self, local: &'a [LocalMessage]) {
         let mut done = 0;
         for message in local {
-            self.add_outputs(&self.outputs[done..message.place]);
-            self.sent.push(Mail {
-                peer: self.endpoint.who,
+            self.add_outputs(&self.outputs[done..message.output_index]);
+            self.sent.push(PeerMessage {
+                peer: self.endpoint.actor,
                 op: message.op,
                 attempt: message.attempt,
                 message: &message.message,
             });
-            done = message.place;
+            done = message.output_index;
         }
         self.add_outputs(&self.outputs[done..]);
     }
@@ -254,7 +266,7 @@ impl<'a> AuditedStep<'a> {
         for output in outputs {
             match output {
                 &Output::Send { to, op, attempt, ref message } => {
-                    self.sent.push(Mail { peer: to, op, attempt, message })
+                    self.sent.push(PeerMessage { peer: to, op, attempt, message })
                 }
                 Output::Note(node_event) => self.node_events.push(node_event),
                 Output::Timer { .. } | Output::Wake { .. } => {}
@@ -280,7 +292,7 @@ impl<'a> AuditedStep<'a> {
     }
 
     /// Whether the step may belong to a get or a put.
-    pub fn concerns_requests(&self) -> bool {
+    pub fn is_request_related(&self) -> bool {
         match self.input {
             Input::Message { op, .. } => !op.is_background(),
             Input::Timer(_)
@@ -296,41 +308,42 @@ impl<'a> AuditedStep<'a> {
     }
 
     /// Whether the input is a message of a replaced node that is to be dropped.
-    pub fn is_from_banned(&self) -> bool {
-        let is_banned =
-            |peer| matches!(self.standing(peer), MemberStatus::Replaced(_)) && !self.placement.ring.is_member(peer);
-        self.protocol().membership.replaced_nodes == ReplacedNodes::Banned
-            && !self.is_within_client()
+    pub fn is_from_banned_node(&self) -> bool {
+        let is_banned = |peer| {
+            matches!(self.member_status(peer), MemberStatus::Replaced(_)) && !self.placement.ring.is_member(peer)
+        };
+        self.protocol().membership.replaced_nodes == ReplacedNodePolicy::Banned
+            && !self.is_client_coordinator()
             // The message may have completed the replacement.
             && !self.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged))
             && self.received.and_then(|mail| mail.peer.as_node()).is_some_and(is_banned)
     }
 
-    pub fn is_within_client(&self) -> bool {
-        self.me.index() >= self.config.node_names.len()
+    pub fn is_client_coordinator(&self) -> bool {
+        self.node_id.index() >= self.config.node_names.len()
     }
 
     /// The limits of this coordinator.
     pub fn admission(&self) -> RequestAdmission {
-        if self.is_within_client() { RequestAdmission::default() } else { self.protocol().coordination.admission }
+        if self.is_client_coordinator() { RequestAdmission::default() } else { self.protocol().coordination.admission }
     }
 
     pub fn trusts(&self, peer: NodeId) -> bool {
-        peer == self.me || self.here.trusts(peer)
+        peer == self.node_id || self.node.trusts(peer)
     }
 
     /// The standing of a node in this node's view.
-    pub fn standing(&self, node: NodeId) -> MemberStatus {
-        self.changes.standing(self.here.view(), node)
+    pub fn member_status(&self, node: NodeId) -> MemberStatus {
+        self.changes.member_status(self.node.view(), node)
     }
 
     /// Whether a node has left this node's ring.
     pub fn has_left(&self, node: NodeId) -> bool {
-        !self.placement.ring.is_member(node) && self.changes.is_removed(self.here.view(), node)
+        !self.placement.ring.is_member(node) && self.changes.is_removed(self.node.view(), node)
     }
 
     pub fn segment(&self, key: KeyId) -> SegmentId {
-        self.nodes.keys.segment(key)
+        self.cluster.keys.segment(key)
     }
 
     /// The owners of a key by this node's ring.
@@ -349,13 +362,13 @@ impl<'a> AuditedStep<'a> {
         // What a step has stored it may have replaced, reaped or handed over as well. `copies` audits that.
         let is_dealt_with = |node_event: &&NodeEvent| match node_event {
             NodeEvent::Applied { key: other, version: stored, .. } => {
-                *other == key && (covers(stored, version, self.scheme()) || !self.is_order_transitive())
+                *other == key && (covers(stored, version, self.scheme()) || !self.is_version_order_transitive())
             }
             NodeEvent::Reaped { key: other } | NodeEvent::Removed { key: other } => *other == key,
             _ => false,
         };
-        self.is_covered(version, self.here.versions(key))
-            || self.has_expired(version, self.here)
+        self.is_covered(version, self.node.versions(key))
+            || self.has_expired(version, self.node)
             || self.node_events.iter().any(is_dealt_with)
     }
 }

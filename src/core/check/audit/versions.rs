@@ -1,7 +1,7 @@
 //! The version that a coordinator makes: the client's value, a clock that follows its context, the configured stamp.
 
-use super::copies::Copies;
-use super::replicas::Replica;
+use super::copies::ShadowTable;
+use super::replicas::ReplicaAudit;
 use super::step::AuditedStep;
 use crate::kernel::ids::{ActorId, KeyId};
 use crate::node::message::{Message, Put};
@@ -12,14 +12,14 @@ use crate::version::{NextCounter, Scheme, Version};
 
 /// What one node has issued.
 #[derive(Default)]
-pub(super) struct Versions {
+pub(super) struct VersionAudit {
     /// `None` if it may have been lost.
     last_stamp: Option<u64>,
     actor: Option<ActorId>,
     has_lost_data: bool,
 }
 
-impl Versions {
+impl VersionAudit {
     pub fn on_data_lost(&mut self, has_lost: bool, crash: Option<DiskFate>) {
         self.has_lost_data |= has_lost;
         if matches!(crash, None | Some(DiskFate::Lost)) {
@@ -28,7 +28,7 @@ impl Versions {
     }
 
     /// Call it before `copies` and `replica` have seen the step.
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &Copies, replica: &Replica) {
+    pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &ShadowTable, replica: &ReplicaAudit) {
         let Some(Message::Put { key, put, .. }) = at.received.map(|mail| mail.message) else { return };
         let Some(NodeEvent::Coordinated { version, .. }) =
             at.node_events.iter().find(|node_event| matches!(node_event, NodeEvent::Coordinated { .. }))
@@ -37,15 +37,15 @@ impl Versions {
         };
         let name = at.names().key(*key);
         let actor = version.dot().actor;
-        let is_clients = *version.value() == put.value && version.size() == put.size && actor.node() == at.me;
+        let is_clients = *version.value() == put.value && version.size() == put.size && actor.node() == at.node_id;
         require!(at, VersionsFollowContexts, is_clients, "made a version of {name} that is not its client's write");
-        let is_dated = !version.is_tombstone() || version.deleted_at() == at.clock_of(at.here);
+        let is_dated = !version.is_tombstone() || version.deleted_at() == at.local_time(at.node);
         require!(at, LifetimesAreKept, is_dated, "dated a delete of {name} wrongly");
-        let is_stamped = self.is_stamped_rightly(at, version.stamp(), put, copies.held(*key));
+        let is_stamped = self.is_stamped_rightly(at, version.stamp(), put, copies.versions(*key));
         require!(at, VersionsFollowContexts, is_stamped, "gave a write of {name} a stamp that is not its clock's");
         clock_follows_context(at, (*key, version), put);
         if matches!(at.scheme(), Scheme::VectorClock { next: NextCounter::Merged, max_entries: None }) {
-            let mut local = copies.held(*key).iter().chain(replica.queued(*key));
+            let mut local = copies.versions(*key).iter().chain(replica.queued_versions(*key));
             let has_all = local.all(|held| version.whole_clock_covers(held.clock()));
             require!(at, VersionsFollowContexts, has_all, "did not merge the clocks of its copies of {name}");
         }
@@ -58,7 +58,7 @@ impl Versions {
     fn is_stamped_rightly(&self, at: &AuditedStep<'_>, stamp: u64, put: &Put, held: &[Version]) -> bool {
         let versioning = at.protocol().versioning;
         let rounded = |time: u64| time - time % versioning.tick;
-        let clock = rounded(at.clock_of(at.here).0);
+        let clock = rounded(at.local_time(at.node).0);
         match (versioning.stamp, self.last_stamp) {
             (StampClock::Wall, _) if versioning.follows_context => {
                 stamp == put.context.iter().map(|seen| seen.stamp() + 1).fold(clock.max(1), u64::max)

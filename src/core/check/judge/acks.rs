@@ -2,36 +2,36 @@
 
 use super::Judge;
 use super::ground_truth::covers;
-use super::holdings::Disks;
+use super::holdings::DiskView;
 use crate::check::properties::Property;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::protocol::config::{Counting, Quorum, QuorumSettingsId};
 use crate::version::Version;
 use smallvec::SmallVec;
 
 impl Judge<'_> {
     /// A coordinator answers `ok`.
-    pub(super) fn on_answered(
+    pub(super) fn on_ok_response(
         &mut self,
         leader: NodeId,
         (op, attempt): (OpId, u16),
         (key, profile): (KeyId, QuorumSettingsId),
         version: Option<&Version>,
-        disks: Disks<'_>,
+        disks: DiskView<'_>,
     ) {
-        if self.conditions.has_faults()
-            && let Some(open) = self.sessions.open.get(op.session(), op).copied()
+        if self.conditions.has_active_faults()
+            && let Some(open) = self.sessions.in_flight.get(op.session(), op).copied()
         {
-            self.had_enough(open.began, (leader, op), key, (profile, version.is_some()));
+            self.check_quorum_was_reachable(open.started_at, (leader, op), key, (profile, version.is_some()));
         }
         if let Some(version) = version {
             let truth = self.truth.key_mut(key);
             if let Some(write) = truth.find_mut(version) {
                 write.profile = Some(profile);
             }
-            if !truth.answers_once(op, (leader, attempt)) {
+            if !truth.record_response(op, (leader, attempt)) {
                 let node = self.node_name(leader);
                 self.violated(Property::OneReplyPerRequest, &[node], || {
                     format!("{node} answered the same request twice")
@@ -45,7 +45,9 @@ impl Judge<'_> {
     /// they are. An operation with a larger N of its own reaches beyond them.
     pub(super) fn only_owners_count(&self, profile: QuorumSettingsId) -> bool {
         let config = &self.config.node;
-        self.is_strict(profile) && self.replicas.is_static && config.profiles[usize::from(profile.0)].n <= config.n
+        self.is_strict(profile)
+            && self.replicas.has_static_membership
+            && config.profiles[usize::from(profile.0)].n <= config.n
     }
 
     /// Whether answers of stand-ins do not count.
@@ -66,7 +68,7 @@ impl Judge<'_> {
         key: KeyId,
         version: &Version,
         profile: QuorumSettingsId,
-        disks: Disks<'_>,
+        disks: DiskView<'_>,
     ) {
         let strict = self.is_strict(profile);
         let only_owners = self.only_owners_count(profile);
@@ -81,12 +83,12 @@ impl Judge<'_> {
         if write.stored_by().filter(counts).count() >= usize::from(profile.w) {
             return;
         }
-        let in_tables = self.replicas.holders(key).map(|(node, held)| (node, disks.durable(node, key, held)));
+        let in_tables = self.replicas.holders(key).map(|(node, held)| (node, disks.durable_versions(node, key, held)));
         let mut held = SmallVec::<[_; 8]>::from_iter(in_tables);
         let mut holders = SmallVec::<[NodeId; 8]>::from_iter(write.stored_by());
         if !strict {
             held.extend(self.replicas.hints(key));
-            holders.extend(write.rare.iter().flat_map(|rare| rare.hinted_by.iter().copied()));
+            holders.extend(write.extras.iter().flat_map(|rare| rare.hint_holders.iter().copied()));
         }
         for (node, versions) in held {
             if versions.iter().any(|held| covers(held, version, self.scheme)) {
@@ -108,14 +110,14 @@ impl Judge<'_> {
         let key = self.key_name(key);
         let write = self.write_name(crate::protocol::operation::operation_of(version.write()));
         self.violated(Property::AcksAreHonest, &[node, key, write], || {
-            let holders = counted(distinct.len(), "node");
+            let holders = pluralize(distinct.len(), "node");
             format!("{node} acknowledged a write of {key} with W = {}, but it is on {holders}", profile.w)
         });
     }
 
     /// A write is acknowledged at a level that needs no copy. If it has none and is lost, that is why.
     fn may_be_nowhere(&mut self, key: KeyId, version: &Version) {
-        if !self.replicas.anywhere(key, |_| true).any(|held| covers(held, version, self.scheme)) {
+        if !self.replicas.all_versions(key, |_| true).any(|held| covers(held, version, self.scheme)) {
             self.truth.key_mut(key).add_loss_cause(LossCause::NeverStored, version, &self.memo);
         }
     }

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
 use crate::kernel::ids::{NodeId, OpId};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::protocol::operation::RequestId;
 
 /// A request: the operation, the attempt of the client, and the coordinator's number.
@@ -19,12 +19,12 @@ type Counted = SmallVec<[(NodeId, NodeId, RequestKey); 4]>;
 
 /// The answers to the last operation of each session.
 #[derive(Default)]
-pub(super) struct Answers {
+pub(super) struct ReplicaResponses {
     last: Vec<Option<(OpId, Counted)>>,
 }
 
-impl Answers {
-    pub fn given(&mut self, replica: NodeId, to: NodeId, request_key: RequestKey) {
+impl ReplicaResponses {
+    pub fn record(&mut self, replica: NodeId, to: NodeId, request_key: RequestKey) {
         let op = request_key.0;
         let (last, answers) =
             entry_of(&mut self.last, op.session().index()).get_or_insert_with(|| (op, SmallVec::new()));
@@ -49,7 +49,7 @@ impl Answers {
 
 impl Judge<'_> {
     /// A coordinator has counted enough answers.
-    pub(super) fn on_counted(&mut self, node: NodeId, request_key: RequestKey, from: &[NodeId], need: u8) {
+    pub(super) fn on_quorum_reached(&mut self, node: NodeId, request_key: RequestKey, from: &[NodeId], need: u8) {
         let mut replicas: SmallVec<[NodeId; 4]> = from.iter().copied().collect();
         replicas.sort_unstable();
         // The auditor tells the vnodes of one node apart.
@@ -66,7 +66,7 @@ impl Judge<'_> {
         let session = self.session_name(request_key.0.session());
         let what = format!("for operation {} of {session}, {node} counts", request_key.0.number());
         if is_short {
-            let replicas = counted(replicas.len(), "replica");
+            let replicas = pluralize(replicas.len(), "replica");
             self.violated(Property::AnswersCountOnce, &[node], || {
                 format!("{what} the responses of {replicas} as {need}")
             });

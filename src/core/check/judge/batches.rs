@@ -28,19 +28,19 @@ fn name_of(key: KeyId, version: &Version) -> Hint {
 
 /// The last batches. Their size grows with the nodes and the keys that move, not with the length of the run.
 #[derive(Default)]
-pub(super) struct Batches {
+pub(super) struct SentBatches {
     /// The batch in flight, by stand-in and owner.
     hints: Map<(NodeId, NodeId), Vec<Hint>>,
     /// By node and key: hashes of the versions that owners were last sent or shown.
     handed_over: Map<(NodeId, KeyId), SmallVec<[u64; 4]>>,
 }
 
-impl Batches {
-    pub fn sends_hints(&mut self, node: NodeId, owner: NodeId, hints: &[(KeyId, Version)]) {
+impl SentBatches {
+    pub fn record_hints_sent(&mut self, node: NodeId, owner: NodeId, hints: &[(KeyId, Version)]) {
         self.hints.insert((node, owner), hints.iter().map(|(key, version)| name_of(*key, version)).collect());
     }
 
-    pub fn hands_over(&mut self, node: NodeId, keys: &[(KeyId, u64)]) {
+    pub fn record_handover(&mut self, node: NodeId, keys: &[(KeyId, u64)]) {
         for &(key, hash) in keys {
             let hashes = self.handed_over.entry((node, key)).or_default();
             if hashes.contains(&hash) {
@@ -68,14 +68,14 @@ impl Judge<'_> {
         nodes: Inspector<'_>,
     ) {
         if self.hints_may_count() {
-            self.truth.key_mut(key).had_hint(node, version, self.scheme);
+            self.truth.key_mut(key).record_hint_holder(node, version, self.scheme);
         }
         let has = |node: NodeId| {
             let held = nodes.get(node).map_or(&[][..], |node| node.versions(key));
-            held.iter().any(|held| self.truth.stands_for(key, held, version, self.scheme))
+            held.iter().any(|held| self.truth.subsumes(key, held, version, self.scheme))
         };
         let owners = self.replicas.owners(key);
-        let is_there = if owners.contains(&owner) && self.replicas.is_static {
+        let is_there = if owners.contains(&owner) && self.replicas.has_static_membership {
             has(owner)
         } else {
             // Rings differ while a change spreads: a former owner hands over the writes that it still receives.
@@ -108,8 +108,8 @@ impl Judge<'_> {
     }
 
     /// A node has deleted a key that moved: the new owners must have received exactly the versions that it held.
-    pub(super) fn on_given_up(&mut self, node: NodeId, key: KeyId) {
-        let held = self.replicas.held_by(key, node);
+    pub(super) fn check_removal_was_transferred(&mut self, node: NodeId, key: KeyId) {
+        let held = self.replicas.versions_at(key, node);
         // A version that returns after it was handed over is deleted again at once.
         let is_handed_over = self.batches.has_handed_over(node, key, entry_hash(key, versions_hash(held)));
         // Where tombstones expire, a key disappears with its last one.
@@ -133,9 +133,9 @@ mod tests {
     #[test]
     fn a_state_counts_as_handed_over_after_many_later_ones() {
         let (node, key) = (NodeId(1), KeyId(7));
-        let mut batches = Batches::default();
+        let mut batches = SentBatches::default();
         for hash in 1..=12 {
-            batches.hands_over(node, &[(key, hash)]);
+            batches.record_handover(node, &[(key, hash)]);
         }
         assert!(batches.has_handed_over(node, key, 1));
         assert!(!batches.has_handed_over(node, key, 13));

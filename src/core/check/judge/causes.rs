@@ -2,7 +2,7 @@
 
 use crate::cluster::config::{Action, ContextSource, RunConfig, ScriptedKind, Step};
 use crate::measure::metrics::LossCause;
-use crate::protocol::config::{Flush, Leftovers, ReplacedNodes};
+use crate::protocol::config::{Flush, LeftoverPolicy, ReplacedNodePolicy};
 use crate::version::{NextCounter, Scheme};
 
 /// Whether a write may be lost for this cause. Causes that are faults are recorded only when the fault has happened.
@@ -27,7 +27,7 @@ pub(super) fn is_allowed(cause: LossCause, run: &RunConfig) -> bool {
         }
         LossCause::Unflushed => config.storage.flush != Flush::BeforeAck || config.storage.buffer.is_some(),
         LossCause::NeverStored => config.profiles.iter().any(|profile| profile.copies_at_ack() == 0),
-        LossCause::Banned => config.membership.replaced_nodes == ReplacedNodes::Banned,
+        LossCause::Banned => config.membership.replaced_nodes == ReplacedNodePolicy::Banned,
         LossCause::Stranded => may_strand_writes(run),
         LossCause::StandInCrash | LossCause::DiskLoss | LossCause::Cleanup => true,
     }
@@ -39,7 +39,7 @@ fn may_strand_writes(run: &RunConfig) -> bool {
     let sends_all_hints = config.hints.is_some_and(|hints| hints.scan_every.is_some() && !hints.deliver.may_stall());
     !sends_all_hints
         || !config.membership.redirects_hints
-        || config.transfer.leftovers == Leftovers::Kept
+        || config.transfer.leftovers == LeftoverPolicy::Kept
         || config.profiles.iter().any(|profile| profile.n > config.n)
         || run.steps.iter().any(|step| matches!(step.action, Action::Replicate { .. }))
 }

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::Judge;
-use super::forks::Forks;
+use super::forks::RingForkDetector;
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fates, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
-use crate::kernel::per_key::PerKey;
+use crate::kernel::per_key::KeyMap;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::network::config::{EndpointSet, Site};
 use crate::network::{CutSpec, MessageFate};
 use crate::protocol::config::QuorumSettingsId;
@@ -30,7 +30,7 @@ const RARELY: f64 = 1e-12;
 
 /// The processes and faults of a run.
 #[derive(Default)]
-pub(super) struct Conditions {
+pub(super) struct FaultState {
     /// Since when each node is down, if it is.
     down_since: Vec<Option<SimTime>>,
     pub crashed: Vec<bool>,
@@ -44,13 +44,13 @@ pub(super) struct Conditions {
     /// Restarted nodes that do not answer reads until they have their hints: as good as down.
     waiting: BTreeSet<NodeId>,
     /// A fork of the rings counts as a fault.
-    forks: Forks,
+    forks: RingForkDetector,
     /// When the last one ended.
     last_fork: Option<SimTime>,
     /// Whether only a fault can make an operation time out.
     is_prompt: bool,
     /// Whether a request has had to wait for admission, or was refused it.
-    pub has_full_coordinator: bool,
+    pub has_saturated_coordinator: bool,
     /// How long after a fault an operation may still fail by it.
     grace: Span,
     /// Whether messages are lost only by faults.
@@ -61,21 +61,21 @@ pub(super) struct Conditions {
     pub last_change: SimTime,
     pub last_heal: Option<SimTime>,
     /// Since when an observer suspects a peer.
-    pub suspected: Map<(NodeId, NodeId), SimTime>,
+    pub suspected_since: Map<(NodeId, NodeId), SimTime>,
     /// Messages that arrived at a paused process.
     paused: Map<(Endpoint, Endpoint, OpId, u16, usize, SimTime), u32>,
     /// Under last write wins: the greatest version of each key that any replica has stored.
-    pub newest: PerKey<Version>,
+    pub newest_versions: KeyMap<Version>,
 }
 
-impl Conditions {
-    pub fn new(config: &RunConfig) -> Conditions {
+impl FaultState {
+    pub fn new(config: &RunConfig) -> FaultState {
         let nodes = config.node_names.len();
         let directed = config.steps.iter().filter_map(|step| match &step.action {
             Action::Operation(operation) if operation.fates != Fates::default() => Some(operation.session),
             _ => None,
         });
-        Conditions {
+        FaultState {
             directed: directed.collect(),
             down_since: vec![None; nodes],
             crashed: vec![false; nodes],
@@ -84,50 +84,50 @@ impl Conditions {
                 + config.node.membership.admits_clients_after
                 + config.node.detector.announces_within().unwrap_or_default(),
             lossless: config.network.loss == 0.0 && config.network.links.iter().all(|link| link.loss.is_none()),
-            ..Conditions::default()
+            ..FaultState::default()
         }
     }
 
     /// Whether there has been no fault since shortly before `began`.
-    pub fn was_quiet_since(&self, began: SimTime) -> bool {
+    pub fn was_fault_free_since(&self, began: SimTime) -> bool {
         self.lossless
             && self.faults.is_empty()
             && self.waiting.is_empty()
-            && !self.forks.is_open
+            && !self.forks.is_forked
             && self.last_fault.max(self.last_fork).max(self.stalled_until).is_none_or(|last| last + self.grace <= began)
     }
 
     /// Whether only a fault can explain this outcome. A timeout may also come from load.
-    pub fn needs_a_fault(&self, outcome: Outcome) -> bool {
+    pub fn requires_fault(&self, outcome: Outcome) -> bool {
         match outcome {
             Outcome::TooFewReplicas => true,
-            Outcome::NoCoordinator => !self.has_full_coordinator,
-            Outcome::Timeout => self.is_prompt && !self.has_full_coordinator,
+            Outcome::NoCoordinator => !self.has_saturated_coordinator,
+            Outcome::Timeout => self.is_prompt && !self.has_saturated_coordinator,
             Outcome::Ok | Outcome::Refused => false,
         }
     }
 
     /// Updates which nodes still wait for their hints. The exact end of the wait is unknown, so it counts as now.
-    pub fn update_waiting(&mut self, now: SimTime, nodes: Inspector<'_>) {
+    pub fn update_nodes_awaiting_hints(&mut self, now: SimTime, nodes: Inspector<'_>) {
         let count = self.waiting.len();
-        self.waiting.retain(|&node| nodes.of(node).waits_for_hints());
+        self.waiting.retain(|&node| nodes.node(node).waits_for_hints());
         if self.waiting.len() < count {
             self.last_fault = Some(now);
         }
     }
 
     /// Whether a restarted node may still wait for its hints.
-    pub fn has_waiting(&self) -> bool {
+    pub fn has_nodes_awaiting_hints(&self) -> bool {
         !self.waiting.is_empty()
     }
 
     /// Whether the script decides the fates of a client's messages.
-    pub fn is_directed(&self, session: SessionId) -> bool {
+    pub fn has_scripted_delivery(&self, session: SessionId) -> bool {
         self.directed.contains(&session)
     }
 
     /// Whether a fault is active.
-    pub fn has_faults(&self) -> bool {
+    pub fn has_active_faults(&self) -> bool {
         !self.faults.is_empty()
     }
 
@@ -148,7 +148,7 @@ impl Conditions {
         }
         let was_down = self.down_since.get(node.index()).copied().flatten().is_some_and(|down| down < since);
         let is_cut = |&&(step, from): &&(u32, SimTime)| {
-            from < since && (lies_between(config, step, asker, end) || lies_between(config, step, end, asker))
+            from < since && (is_cut_between(config, step, asker, end) || is_cut_between(config, step, end, asker))
         };
         !was_down && self.faults.iter().find(is_cut).is_none()
     }
@@ -157,19 +157,19 @@ impl Conditions {
 impl Judge<'_> {
     /// Checks that a node that reports an event is running, since a crashed process cannot report any.
     #[inline(always)]
-    pub(super) fn is_running(&mut self, node: NodeId) {
+    pub(super) fn check_not_crashed(&mut self, node: NodeId) {
         if self.conditions.crashed.get(node.index()).copied().unwrap_or(false) {
             let node = self.node_name(node);
             self.violated(Property::CrashesHold, &[node], || format!("{node} is active although it has crashed"));
         }
     }
 
-    pub(super) fn on_fault_begins(&mut self, step: u32) {
+    pub(super) fn on_fault_started(&mut self, step: u32) {
         self.conditions.faults.push((step, self.now));
         self.conditions.last_fault = Some(self.now);
     }
 
-    pub(super) fn on_fault_ends(&mut self, step: u32, had_effect: bool) {
+    pub(super) fn on_fault_ended(&mut self, step: u32, had_effect: bool) {
         if let Some(place) = self.conditions.faults.iter().position(|&(on, _)| on == step) {
             self.conditions.faults.swap_remove(place);
             self.conditions.last_heal = Some(self.now);
@@ -178,37 +178,37 @@ impl Judge<'_> {
             }
             self.conditions.stalled_until =
                 self.conditions.stalled_until.max(Some(stalled_until(self.config, step, self.now)));
-            self.recovers_from(step, had_effect);
+            self.start_fault_recovery(step, had_effect);
         }
         self.conditions.last_fault = Some(self.now);
     }
 
     /// A node has learnt of a membership change.
     pub(super) fn check_for_forks(&mut self, placement: &Placement, nodes: Inspector<'_>) {
-        let Conditions { forks, down_since, last_fork, .. } = &mut self.conditions;
-        forks.on_placed(placement);
-        if forks.closes(placement, nodes, |node| down_since[node.index()].is_none()) {
+        let FaultState { forks, down_since, last_fork, .. } = &mut self.conditions;
+        forks.on_placement_changed(placement);
+        if forks.try_resolve(placement, nodes, |node| down_since[node.index()].is_none()) {
             *last_fork = Some(self.now);
         }
     }
 
-    pub(super) fn on_process(&mut self, node: NodeId, (up, crashed): (bool, bool), nodes: Inspector<'_>) {
+    pub(super) fn on_process_state_changed(&mut self, node: NodeId, (up, crashed): (bool, bool), nodes: Inspector<'_>) {
         self.conditions.down_since[node.index()] = if !up { Some(self.now) } else { None };
         let had_crashed = std::mem::replace(&mut self.conditions.crashed[node.index()], crashed);
-        if up && nodes.of(node).waits_for_hints() {
+        if up && nodes.node(node).waits_for_hints() {
             self.conditions.waiting.insert(node);
         }
         if !up && crashed {
             // A crashed node forgets its suspicions.
-            self.conditions.suspected.retain(|(observer, _)| *observer != node);
+            self.conditions.suspected_since.retain(|(observer, _)| *observer != node);
         }
         if crashed != had_crashed {
-            self.compare_each(&self.replicas.may_differ_at(node, nodes.keys), nodes);
+            self.update_divergence_for_keys(&self.replicas.possibly_divergent_keys_at(node, nodes.keys), nodes);
         }
     }
 
     /// A coordinator has answered `ok`: since the operation began, enough nodes must have been reachable.
-    pub(super) fn had_enough(
+    pub(super) fn check_quorum_was_reachable(
         &mut self,
         began: SimTime,
         (coordinator, op): (NodeId, OpId),
@@ -231,7 +231,7 @@ impl Judge<'_> {
             let node = self.node_name(coordinator);
             let key = self.key_name(key);
             self.violated(Property::AvailableWhenReachable, &[node, key], || {
-                let needed = counted(needed, "node");
+                let needed = pluralize(needed, "node");
                 format!("{node} completed an operation on {key} that needs {needed}, but could reach only {count}")
             });
         }
@@ -278,7 +278,7 @@ impl Judge<'_> {
         if header.from == header.to {
             return;
         }
-        let cut = self.conditions.faults.iter().find(|(step, _)| lies_between(config, *step, header.from, header.to));
+        let cut = self.conditions.faults.iter().find(|(step, _)| is_cut_between(config, *step, header.from, header.to));
         if let Some(&(step, _)) = cut {
             let name = config.steps[step as usize].name.clone().unwrap_or_else(|| format!("step {step}"));
             let from = self.endpoint_name(header.from);
@@ -308,14 +308,14 @@ pub(in crate::check) fn stalled_until(config: &RunConfig, step: u32, end: SimTim
     match config.network.connections {
         Some(rules) if stalls => {
             let stalled_at_most = end.since(SimTime::ZERO);
-            end + rules.longest_wait(stalled_at_most).max(config.network.reconnect_every.unwrap_or_default())
+            end + rules.max_recovery_delay(stalled_at_most).max(config.network.reconnect_every.unwrap_or_default())
         }
         _ => end,
     }
 }
 
 /// Whether a step is a cut that drops messages from `from` to `to`.
-pub(in crate::check) fn lies_between(config: &RunConfig, step: u32, from: Endpoint, to: Endpoint) -> bool {
+pub(in crate::check) fn is_cut_between(config: &RunConfig, step: u32, from: Endpoint, to: Endpoint) -> bool {
     let stops = |cut: &CutSpec| cut.affects(|set| is_in(config, set, from), |set| is_in(config, set, to));
     matches!(&config.steps[step as usize].action, Action::Fault(Fault::Cut(cuts)) if cuts.iter().any(stops))
 }
@@ -343,9 +343,9 @@ fn is_prompt(config: &RunConfig) -> bool {
 fn is_in(config: &RunConfig, set: &EndpointSet, end: Endpoint) -> bool {
     let network = &config.network;
     match (end.as_node(), end.as_client()) {
-        (Some(node), _) => set.has_node(node, network.nodes[node.index()].region),
+        (Some(node), _) => set.contains_node(node, network.nodes[node.index()].region),
         (None, Some(session)) => {
-            let group = config.group_of(session);
+            let group = config.session_group(session);
             let region = match network.groups.get(group.index()) {
                 Some(Site::Region(region)) => Some(*region),
                 Some(Site::Rack(place)) => Some(place.region),
@@ -370,7 +370,7 @@ mod tests {
         let blamed = |change: fn(&mut RunConfig)| {
             let mut config = RunConfig::simple(3);
             change(&mut config);
-            Conditions::new(&config).needs_a_fault(Outcome::Timeout)
+            FaultState::new(&config).requires_fault(Outcome::Timeout)
         };
         assert!(blamed(|_| {}));
         assert!(
@@ -383,8 +383,8 @@ mod tests {
             !blamed(|config| config.network.within_region = Delay::same(Dist::Constant(120_000_000))),
             "ten messages take more than a second"
         );
-        let conditions = Conditions::new(&RunConfig::simple(3));
-        assert!(conditions.needs_a_fault(Outcome::TooFewReplicas) && !conditions.needs_a_fault(Outcome::Refused));
+        let conditions = FaultState::new(&RunConfig::simple(3));
+        assert!(conditions.requires_fault(Outcome::TooFewReplicas) && !conditions.requires_fault(Outcome::Refused));
     }
 
     #[test]
@@ -401,9 +401,9 @@ mod tests {
             action: Action::Fault(Fault::Cut(vec![cut])),
             expect: None,
         });
-        let mut conditions = Conditions::new(&config);
+        let mut conditions = FaultState::new(&config);
         let (n1, n2, n3) = (NodeId(0), NodeId(1), NodeId(2));
-        let could = |conditions: &Conditions, asker, node, since| {
+        let could = |conditions: &FaultState, asker, node, since| {
             conditions.could_answer(&config, Endpoint::node(asker), node, SimTime(since))
         };
         conditions.faults.push((0, SimTime(10)));
@@ -419,9 +419,9 @@ mod tests {
 
     #[test]
     fn a_run_is_not_quiet_while_a_node_waits_for_its_hints() {
-        let mut conditions = Conditions::new(&RunConfig::simple(3));
-        assert!(conditions.was_quiet_since(SimTime::ZERO));
+        let mut conditions = FaultState::new(&RunConfig::simple(3));
+        assert!(conditions.was_fault_free_since(SimTime::ZERO));
         conditions.waiting.insert(NodeId(1));
-        assert!(!conditions.was_quiet_since(SimTime::ZERO));
+        assert!(!conditions.was_fault_free_since(SimTime::ZERO));
     }
 }

@@ -2,19 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::ground_truth::{Content, Delete, EarlyLoss, Fate, Write};
-use super::widening::Widenings;
-use super::{Judge, Names, entry_of};
+use super::ground_truth::{AckedDelete, ContentKind, EarlyLoss, WriteRecord, WriteStatus};
+use super::widening::WideningTracker;
+use super::{Judge, NameResolver, entry_of};
 use crate::check::linear::online::KeyVerdict;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
-use crate::cluster::observation::{Ending, Queue};
+use crate::cluster::observation::{BacklogKind, Ending};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::judged::{SETTLE_FOR_REPAIRS, SETTLE_MIN};
+use crate::measure::judged::{MIN_SETTLE, REPAIR_SETTLE_TIME};
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::{counted, length};
+use crate::measure::wording::{pluralize, span};
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
 use crate::version::siblings::same_versions;
@@ -25,15 +25,15 @@ const STUBBORN: Span = Span::from_secs(10);
 
 impl Judge<'_> {
     /// Judges the final state of the nodes.
-    pub(super) fn at_the_end(&mut self, ending: &Ending<'_>) {
+    pub(super) fn check_final_state(&mut self, ending: &Ending<'_>) {
         let Ending { nodes, up, .. } = *ending;
-        debug_assert!(!self.is_any_exposed_in_error(nodes), "a write has become durable unnoticed");
+        debug_assert!(!self.has_stale_vulnerable_write(nodes), "a write has become durable unnoticed");
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
-        self.replicas.take_stock(nodes, &self.truth.keys);
-        self.found.backlog = ending.backlog.or(self.were_clients_late().then_some(Queue::Clients));
+        self.replicas.reload_from_nodes(nodes, &self.truth.keys);
+        self.found.backlog = ending.backlog.or(self.were_clients_late().then_some(BacklogKind::Clients));
         self.numbers.has_backlog = self.found.backlog.is_some();
         self.numbers.may_still_converge = self.may_still_converge(ending);
-        self.found.backlog = self.found.backlog.or(self.are_all_hints_new(nodes).then_some(Queue::Hints));
+        self.found.backlog = self.found.backlog.or(self.are_all_hints_new(nodes).then_some(BacklogKind::Hints));
         self.check_operations(ending);
         self.check_messages(ending);
         self.check_hints(nodes);
@@ -45,10 +45,10 @@ impl Judge<'_> {
             self.check_newest_survives(nodes, up, placement);
         }
         self.check_for_lost_writes(ending);
-        self.sessions.items.count_lasting_at_the_end(&|key| self.replicas.reconciled(key, self.scheme));
-        self.count_copies_at_the_end();
-        self.end_vulnerable();
-        self.count_keys_behind(ending);
+        self.sessions.removed_items.count_final_resurrections(&|key| self.replicas.reconciled(key, self.scheme));
+        self.count_final_copies();
+        self.count_remaining_vulnerable();
+        self.count_lagging_keys(ending);
         self.measure_convergence(self.conditions.last_change);
     }
 
@@ -61,7 +61,7 @@ impl Judge<'_> {
 
     /// The checks that take long: linearizability and widening.
     pub(super) fn finish_histories(&mut self) {
-        self.numbers.widening = self.widenings.take().map(Widenings::finish);
+        self.numbers.widening = self.widenings.take().map(WideningTracker::finish);
         if let Some(linear) = self.linear.take() {
             let verdicts = linear.finish();
             let of = |wanted: fn(&KeyVerdict) -> bool| -> u64 {
@@ -75,7 +75,7 @@ impl Judge<'_> {
             for (key, verdict) in verdicts {
                 let KeyVerdict::Illegal { witness, .. } = verdict else { continue };
                 let name = self.key_name(key);
-                let op = Names::of(self.config).operation(OpId(witness));
+                let op = NameResolver::new(self.config).operation(OpId(witness));
                 self.found.add_at(Property::Linearizable, None, &[op, name], || {
                     format!("operation {op} on {name} cannot be linearized")
                 });
@@ -95,7 +95,7 @@ impl Judge<'_> {
     fn may_still_converge(&self, ending: &Ending<'_>) -> bool {
         let has_rounds = self.config.node.anti_entropy.is_some_and(|repair| repair.every.is_some());
         let repairs = has_rounds || ending.nodes.iter().any(|node| !node.hints().owners().is_empty());
-        self.may_write_be_under_way(ending) || repairs && self.config.settle < SETTLE_FOR_REPAIRS
+        self.may_write_be_under_way(ending) || repairs && self.config.settle < REPAIR_SETTLE_TIME
     }
 
     fn may_write_be_under_way(&self, ending: &Ending<'_>) -> bool {
@@ -103,15 +103,15 @@ impl Judge<'_> {
             return true;
         }
         // A cool-down that is so short is not examined for a backlog.
-        self.config.settle < SETTLE_MIN
+        self.config.settle < MIN_SETTLE
             && (ending.under_way > 0
                 || ending.nodes.iter().any(|node| node.requests_open() > 0)
-                || self.conditions.has_faults())
+                || self.conditions.has_active_faults())
     }
 
     fn check_operations(&mut self, ending: &Ending<'_>) {
         let unfinished = ending.unfinished.iter().filter(|op| op.has_started).count() as i64;
-        let open = self.sessions.open_count();
+        let open = self.sessions.in_flight_count();
         if open != unfinished {
             self.found.add(Property::OperationsConserved, || {
                 format!("operations do not add up: {open} still open, {unfinished} counted as unfinished")
@@ -139,7 +139,7 @@ impl Judge<'_> {
         for node in nodes.iter() {
             sums.add(node.stats());
         }
-        let pending: u64 = nodes.iter().map(|node| node.hints().real_len()).sum();
+        let pending: u64 = nodes.iter().map(|node| node.hints().weighted_len()).sum();
         let gone = sums.hints_delivered + sums.hints_expired + sums.hints_lost + sums.hints_replaced;
         if sums.hints_created != gone + pending {
             self.found.add(Property::HintsConserved, || {
@@ -150,7 +150,7 @@ impl Judge<'_> {
 
     /// Running nodes have received their hints, and hints for nodes that left have gone to the current owners.
     fn check_waiting_hints(&mut self, nodes: Inspector<'_>, up: &[bool], placement: &Placement) {
-        if self.conditions.has_faults() {
+        if self.conditions.has_active_faults() {
             return;
         }
         // Nodes that are not members learn of changes late or never.
@@ -163,7 +163,7 @@ impl Judge<'_> {
                     let node = self.node_name(node.id());
                     let owner = self.node_name(owner);
                     self.found.add_at(Property::HintsFindOwners, None, &[node, owner], || {
-                        format!("at the end {node} still holds {} for {owner}, which {why}", counted(count, "hint"))
+                        format!("at the end {node} still holds {} for {owner}, which {why}", pluralize(count, "hint"))
                     });
                 }
             }
@@ -206,7 +206,7 @@ impl Judge<'_> {
                 format!("at the end the running members have {} different membership views", views.len())
             });
         }
-        let is_fault_free = !self.conditions.has_faults();
+        let is_fault_free = !self.conditions.has_active_faults();
         let quiet_for = self.now.since(self.conditions.last_heal.unwrap_or(SimTime::ZERO));
         for node in nodes.iter().filter(|node| up[node.id().index()]) {
             let requests = node.requests_open();
@@ -214,8 +214,8 @@ impl Judge<'_> {
             if requests > 0 || exchanges > nodes.count() {
                 let name = self.node_name(node.id());
                 self.found.add_at(Property::NothingLeaks, None, &[name], || {
-                    let requests = counted(requests, "request");
-                    let exchanges = counted(exchanges, "exchange");
+                    let requests = pluralize(requests, "request");
+                    let exchanges = pluralize(exchanges, "exchange");
                     format!("at the end {name} still has {requests} and {exchanges} open")
                 });
             }
@@ -223,7 +223,8 @@ impl Judge<'_> {
                 continue;
             }
             for suspect in node.suspects() {
-                let since = self.conditions.suspected.get(&(node.id(), suspect)).copied().unwrap_or(SimTime::ZERO);
+                let since =
+                    self.conditions.suspected_since.get(&(node.id(), suspect)).copied().unwrap_or(SimTime::ZERO);
                 let age = self.now.since(since).min(quiet_for);
                 if self.conditions.is_up(suspect)
                     && placement.ring.is_member(suspect)
@@ -232,7 +233,7 @@ impl Judge<'_> {
                     let node = self.node_name(node.id());
                     let suspect = self.node_name(suspect);
                     self.found.add_at(Property::DetectorIsSound, None, &[node, suspect], || {
-                        format!("at the end {node} suspects {suspect}, which has been healthy for {}", length(age))
+                        format!("at the end {node} suspects {suspect}, which has been healthy for {}", span(age))
                     });
                 }
             }
@@ -243,19 +244,19 @@ impl Judge<'_> {
     fn check_replicas(&mut self, ending: &Ending<'_>, placement: &Placement) {
         let Ending { nodes, up, .. } = *ending;
         let n = placement.ring.replicas();
-        for key in self.replicas.may_differ(nodes, &placement.ring) {
+        for key in self.replicas.possibly_divergent_keys(nodes, &placement.ring) {
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), n);
             let mut live = owners.iter().filter(|owner| up[owner.index()]);
             let Some(first) = live.next() else { continue };
-            let mut held = nodes.of(*first).versions(key);
-            if let Some(other) = live.find(|other| !same_versions(held, nodes.of(**other).versions(key))) {
+            let mut held = nodes.node(*first).versions(key);
+            if let Some(other) = live.find(|other| !same_versions(held, nodes.node(**other).versions(key))) {
                 let is_first = self.found.of(Property::Convergence).is_none();
                 let why = if is_first { self.why_different(key, [*first, *other], nodes) } else { String::new() };
                 let involved = [self.key_name(key), self.node_name(*first), self.node_name(*other)];
                 self.violated(Property::Convergence, &involved, || why);
                 // The next read or repair would spread a deleted value against which no tombstone is left.
                 let mut copies =
-                    owners.iter().filter(|owner| up[owner.index()]).map(|owner| nodes.of(*owner).versions(key));
+                    owners.iter().filter(|owner| up[owner.index()]).map(|owner| nodes.node(*owner).versions(key));
                 match copies.find(|copy| self.has_returned_unread(key, copy)) {
                     Some(copy) if !self.may_write_be_under_way(ending) => held = copy,
                     _ => continue,
@@ -264,7 +265,7 @@ impl Judge<'_> {
             let Some(truth) = self.truth.key(key) else { continue };
             let mut writes = held.iter().filter_map(|version| Some((version, truth.find(version)?.event)));
             let has_returned = |(version, event): &(&Version, _)| {
-                truth.replaced.has(*event) && !(version.is_tombstone() && truth.is_deleted(*event))
+                truth.replaced.contains(*event) && !(version.is_tombstone() && truth.is_deleted(*event))
             };
             if let Some((old, event)) = writes.find(has_returned) {
                 if self.has_returned_unread(key, held) {
@@ -287,19 +288,20 @@ impl Judge<'_> {
     /// Whether a deleted value is among these versions for good, and no read has counted its return.
     fn has_returned_unread(&self, key: KeyId, held: &[Version]) -> bool {
         let Some(truth) = self.truth.key(key) else { return false };
-        let is_stored =
-            |delete: &Delete| self.replicas.anywhere(key, |_| true).any(|version| truth.includes(version, delete.put));
+        let is_stored = |delete: &AckedDelete| {
+            self.replicas.all_versions(key, |_| true).any(|version| truth.includes(version, delete.put))
+        };
         let values = held.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
         values.filter(|write| truth.is_deleted(write.event)).any(|write| {
-            let mut deletes = truth.deletes().iter().filter(|delete| delete.past.has(write.event));
-            deletes.all(|delete| !delete.undone && !is_stored(delete))
+            let mut deletes = truth.deletes().iter().filter(|delete| delete.past.contains(write.event));
+            deletes.all(|delete| !delete.resurrected && !is_stored(delete))
         })
     }
 
     /// Why two replicas of a key differ.
     fn why_different(&self, key: KeyId, pair: [NodeId; 2], nodes: Inspector<'_>) -> String {
         let dots = |node: NodeId| -> Vec<String> {
-            let held = nodes.of(node).versions(key);
+            let held = nodes.node(node).versions(key);
             held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect()
         };
         let [left, right] = pair.map(|node| format!("{} has [{}]", self.node_name(node), dots(node).join(", ")));
@@ -308,11 +310,11 @@ impl Judge<'_> {
         });
         let mut hints: Vec<String> = waiting
             .map(|(node, owner, count)| {
-                let hints = counted(count, "hint");
+                let hints = pluralize(count, "hint");
                 format!("{} holds {hints} for {}", self.node_name(node.id()), self.node_name(owner))
             })
             .collect();
-        if self.conditions.has_faults() {
+        if self.conditions.has_active_faults() {
             hints.push("a fault is still active".into());
         }
         let hints = if hints.is_empty() { String::new() } else { format!("; {}", hints.join(", ")) };
@@ -323,73 +325,80 @@ impl Judge<'_> {
     /// crashed or paused node is out of reach, and not lost, unless the node is banned. Stranded writes are lost too.
     fn check_for_lost_writes(&mut self, ending: &Ending<'_>) {
         let up = ending.up;
-        self.put_banned_copies_at_risk();
+        self.mark_banned_copies_at_risk();
         let mut lost = BTreeMap::new();
         let mut masked = BTreeMap::new();
-        for (key, truth) in self.truth.all_touched() {
-            let there = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
+        for (key, truth) in self.truth.touched_keys() {
+            let there = truth.covered_puts(self.usable_copies(key), self.tombstones_go, &self.memo);
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
             // A tombstone may be discarded on arrival, unseen. Under last write wins that is assumed if nothing befell it.
-            let is_kept = |write: &&Write| {
+            let is_kept = |write: &&WriteRecord| {
                 let is_redundant = is_deleted || write.early_loss == Some(EarlyLoss::Redundant);
-                if write.content == Content::Tombstone && is_redundant && !there.has(write.put) {
+                if write.content == ContentKind::Tombstone && is_redundant && !there.contains(write.put) {
                     return false;
                 }
                 !(self.tombstones_go && truth.is_deleted(write.put))
-                    || self.scheme == Scheme::LastWriteWins && truth.cause(write.put) != LossCause::Unexplained
+                    || self.scheme == Scheme::LastWriteWins && truth.loss_cause(write.put) != LossCause::Unexplained
             };
             let mut stranded = BTreeSet::new();
-            if self.replicas.has_copies_off_owners(key) {
+            if self.replicas.has_non_owner_copies(key) {
                 for write in self.stranded_writes(key, truth, ending) {
                     stranded.insert(write.put);
-                    lost.entry((key, LossCause::Stranded, false)).or_insert((0, write.dot, write.op)).0 += write.acked;
+                    lost.entry((key, LossCause::Stranded, false)).or_insert((0, write.dot, write.op)).0 +=
+                        write.acked_count;
                 }
             }
             if up.contains(&false) {
-                let held = self.replicas.anywhere(key, |node| up[node.index()] && !self.is_banned(node));
-                let in_reach = truth.effects_of(held, self.tombstones_go, &self.memo);
-                let is_away =
-                    |write: &&Write| there.has(write.put) && !in_reach.has(write.put) && !stranded.contains(&write.put);
-                let away = truth.acked_without(&in_reach.seen).filter(is_kept).filter(is_away);
-                self.numbers.unreachable += away.map(|write| u64::from(write.acked)).sum::<u64>();
+                let held = self.replicas.all_versions(key, |node| up[node.index()] && !self.is_banned(node));
+                let in_reach = truth.covered_puts(held, self.tombstones_go, &self.memo);
+                let is_away = |write: &&WriteRecord| {
+                    there.contains(write.put) && !in_reach.contains(write.put) && !stranded.contains(&write.put)
+                };
+                let away = truth.acked_writes_not_in(&in_reach.seen).filter(is_kept).filter(is_away);
+                self.numbers.unreachable += away.map(|write| u64::from(write.acked_count)).sum::<u64>();
             }
             if let Some(lost) = &mut self.numbers.lost_initial_values {
-                *lost +=
-                    u64::from(truth.lost_initial_value(&there.seen, self.tombstones_go)) * self.config.keys.weight(key);
+                *lost += u64::from(truth.is_initial_value_lost(&there.seen, self.tombstones_go))
+                    * self.config.keys.weight(key);
             }
-            for put in truth.acked_without(&there.seen).filter(is_kept) {
+            for put in truth.acked_writes_not_in(&there.seen).filter(is_kept) {
                 if stranded.contains(&put.put) {
                     continue;
                 }
-                if there.has(put.put) {
-                    self.numbers.overwritten += u64::from(put.acked);
+                if there.contains(put.put) {
+                    self.numbers.overwritten += u64::from(put.acked_count);
                     continue;
                 }
-                let cause = truth.cause(put.put);
+                let cause = truth.loss_cause(put.put);
                 let is_buried = cause == LossCause::Tombstone
-                    || cause == LossCause::LastWriteWins && self.replicas.held(key).all(Version::is_tombstone);
+                    || cause == LossCause::LastWriteWins
+                        && self.replicas.stored_versions(key).all(Version::is_tombstone);
                 let (count, ..) = lost
-                    .entry((key, cause, is_buried && put.content == Content::Recreation))
+                    .entry((key, cause, is_buried && put.content == ContentKind::Recreation))
                     .or_insert((0, put.dot, put.op));
-                *count += put.acked;
+                *count += put.acked_count;
             }
-            let masked_before = (self.numbers.masked, masked.len());
+            let masked_before = (self.numbers.masked_writes, masked.len());
             for (put, how) in truth.early_losses() {
-                match (how, is_kept(&put) && !there.has(put.put) || stranded.contains(&put.put)) {
-                    (EarlyLoss::Shadowed, true) => self.numbers.shadowed_and_lost += u64::from(put.acked),
+                match (how, is_kept(&put) && !there.contains(put.put) || stranded.contains(&put.put)) {
+                    (EarlyLoss::Shadowed, true) => self.numbers.shadowed_and_lost += u64::from(put.acked_count),
                     // `shadowed.writes` lacks them, and they have violated the property already.
-                    (EarlyLoss::ShadowedUnmeasured, false) => self.numbers.masked += u64::from(put.acked),
-                    (EarlyLoss::Gone(cause), false) => masked.entry((key, cause)).or_insert((0, put.op)).0 += put.acked,
+                    (EarlyLoss::ShadowedUnmeasured, false) => self.numbers.masked_writes += u64::from(put.acked_count),
+                    (EarlyLoss::Missing(cause), false) => {
+                        masked.entry((key, cause)).or_insert((0, put.op)).0 += put.acked_count
+                    }
                     _ => {}
                 }
             }
-            self.numbers.masked_keys += u64::from((self.numbers.masked, masked.len()) != masked_before);
+            self.numbers.masked_keys += u64::from((self.numbers.masked_writes, masked.len()) != masked_before);
             // A write that failed but is stored in the end has taken effect.
             if !truth.has_writes() {
                 continue;
             }
-            let stored = self.replicas.held(key).filter_map(|version| truth.find(version));
-            for write in stored.filter(|write| matches!(write.fate, Fate::Unknown | Fate::Refused) && !write.appeared) {
+            let stored = self.replicas.stored_versions(key).filter_map(|version| truth.find(version));
+            for write in stored.filter(|write| {
+                matches!(write.status, WriteStatus::Unknown | WriteStatus::Refused) && !write.read_before_ack
+            }) {
                 if let Some(place) = self.sessions.count_phantom(write) {
                     self.numbers.each_open(place, |tally| tally.phantoms += 1);
                 }
@@ -402,13 +411,13 @@ impl Judge<'_> {
     /// Takes the number of lost writes by key, cause and whether the tombstone of an earlier delete hides them, with the first of them.
     fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
         for ((key, cause, recreates), (count, dot, op)) in lost {
-            self.numbers.count_lost(cause, count.into());
+            self.numbers.record_lost(cause, count.into());
             let key = self.key_name(key);
             let dot = self.dot_name(dot);
             let session = self.session_name(op.session());
             let example = || {
                 let more = if count > 1 {
-                    format!(", nor {}", counted(u64::from(count - 1), "other write"))
+                    format!(", nor {}", pluralize(u64::from(count - 1), "other write"))
                 } else {
                     String::new()
                 };
@@ -434,10 +443,10 @@ impl Judge<'_> {
 
     /// Under last write wins all running owners hold the greatest version that any replica has ever stored.
     fn check_newest_survives(&mut self, nodes: Inspector<'_>, up: &[bool], placement: &Placement) {
-        for (key, newest) in self.conditions.newest.iter() {
+        for (key, newest) in self.conditions.newest_versions.iter() {
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), placement.ring.replicas());
             let lacks = |owner: &&NodeId| {
-                up[owner.index()] && !nodes.of(**owner).versions(key).iter().any(|held| held.same(newest))
+                up[owner.index()] && !nodes.node(**owner).versions(key).iter().any(|held| held.same(newest))
             };
             if let Some(owner) = owners.iter().find(lacks).copied()
                 && !self.tombstones_go

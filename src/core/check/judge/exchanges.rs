@@ -29,7 +29,7 @@ pub(super) struct SentKeys {
 
 impl SentKeys {
     #[inline(never)]
-    pub fn over(&mut self, now: SimTime, node: NodeId, with: NodeId, op: OpId) {
+    pub fn on_exchange_finished(&mut self, now: SimTime, node: NodeId, with: NodeId, op: OpId) {
         for way in [(node, with), (with, node)] {
             if let Some((last, _)) = self.sent.get_mut(&way).filter(|(last, _)| last.op == op) {
                 last.over_at = Some(now);
@@ -55,16 +55,16 @@ impl Judge<'_> {
         }
         // Two concurrent exchanges may send the same key.
         let before = before.as_ref().filter(|before| before.over_at.is_some_and(|over_at| over_at <= begun_at));
-        let is_last_turn = nodes.of(node).sends_last(to, op);
+        let is_last_turn = nodes.node(node).sends_final_exchange_data(to, op);
         let mut again = None;
         for &key in keys {
-            let held = [node, to].map(|node| versions_hash(nodes.of(node).versions(key)));
+            let held = [node, to].map(|node| versions_hash(nodes.node(node).versions(key)));
             if before.is_some_and(|before| before.keys.get(&key) == Some(&held)) {
                 again = Some(key);
             }
             // What the receiver has got since the comparison is left to the next exchange, if it has no turn left.
-            let is_news = |version| !is_covered(nodes.of(node).versions(key), version, self.scheme, false);
-            if !(is_last_turn && nodes.of(to).versions(key).iter().any(is_news)) {
+            let is_news = |version| !is_covered(nodes.node(node).versions(key), version, self.scheme, false);
+            if !(is_last_turn && nodes.node(to).versions(key).iter().any(is_news)) {
                 last.keys.insert(key, held);
             }
         }

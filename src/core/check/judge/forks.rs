@@ -12,19 +12,19 @@ use crate::ring::Placement;
 const SETS_MAX: usize = 16;
 
 #[derive(Default)]
-pub(super) struct Forks {
+pub(super) struct RingForkDetector {
     /// The latest sets of changes that were in force for some node.
     in_force: VecDeque<Vec<u32>>,
     /// Whether two of them have each had a change that the other lacks, and views have differed ever since.
-    pub is_open: bool,
+    pub is_forked: bool,
 }
 
-impl Forks {
+impl RingForkDetector {
     /// A node goes by this placement from now on.
-    pub fn on_placed(&mut self, placement: &Placement) {
+    pub fn on_placement_changed(&mut self, placement: &Placement) {
         let in_force = &placement.in_force;
         let exceeds = |left: &[u32], right: &[u32]| left.iter().any(|change| right.binary_search(change).is_err());
-        self.is_open |= self.in_force.iter().any(|other| exceeds(in_force, other) && exceeds(other, in_force));
+        self.is_forked |= self.in_force.iter().any(|other| exceeds(in_force, other) && exceeds(other, in_force));
         if !self.in_force.contains(in_force) {
             self.in_force.truncate(SETS_MAX - 1);
             self.in_force.push_front(in_force.clone());
@@ -32,11 +32,11 @@ impl Forks {
     }
 
     /// Returns whether a fork has ended: the members that run have one view.
-    pub fn closes(&mut self, placement: &Placement, nodes: Inspector<'_>, is_up: impl Fn(NodeId) -> bool) -> bool {
+    pub fn try_resolve(&mut self, placement: &Placement, nodes: Inspector<'_>, is_up: impl Fn(NodeId) -> bool) -> bool {
         let members = placement.ring.members().iter().filter(|member| is_up(**member));
-        let mut views = members.map(|member| nodes.of(*member).view().hash());
-        let closes = self.is_open && views.next().is_some_and(|first| views.all(|view| view == first));
-        self.is_open &= !closes;
+        let mut views = members.map(|member| nodes.node(*member).view().hash());
+        let closes = self.is_forked && views.next().is_some_and(|first| views.all(|view| view == first));
+        self.is_forked &= !closes;
         closes
     }
 }

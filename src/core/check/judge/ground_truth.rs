@@ -20,228 +20,229 @@ mod write;
 use std::rc::Rc;
 use std::slice;
 
-use super::past::{Event, Memo, Past};
+use super::past::{EventIndex, EventSet, SetOpCache};
 use smallvec::SmallVec;
 
 use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
-use crate::kernel::per_key::PerKey;
+use crate::kernel::per_key::KeyMap;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
 use crate::store::InitialValues;
 use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, equals_or_supersedes, order};
-pub(super) use forgetting::Spent;
-use log::{Log, index_of};
+pub(super) use forgetting::DeferredFrees;
+use log::{WriteLog, record_index};
 use loss_causes::LossCauses;
-use overwrites::{Effects, UNSETTLED};
-pub(super) use write::{Content, EarlyLoss, Fate, Write};
+use overwrites::{CoveredPuts, OPEN_BOUND};
+pub(super) use write::{ContentKind, EarlyLoss, WriteRecord, WriteStatus};
 
 /// Deletes of a key that are remembered one by one.
 const DELETES: usize = 8;
 
 /// An acknowledged delete.
 #[derive(Clone, Debug)]
-pub(super) struct Delete {
-    pub put: Event,
-    pub past: Past,
-    pub at: SimTime,
+pub(super) struct AckedDelete {
+    pub put: EventIndex,
+    pub past: EventSet,
+    pub acked_at: SimTime,
     /// What it had deleted was read again.
-    pub undone: bool,
+    pub resurrected: bool,
 }
 
 /// The acknowledged deletes of a key.
 #[derive(Default, Debug)]
 struct Deletes {
     /// What they had seen, and they themselves.
-    all: Past,
-    last: Vec<Delete>,
+    all: EventSet,
+    last: Vec<AckedDelete>,
     /// What the tombstones had seen that a replica has dropped.
-    erased: Past,
+    erased: EventSet,
     /// Under last write wins: what the tombstones stand for that were discarded, acknowledged or not.
-    discarded: Effects,
+    discarded: CoveredPuts,
 }
 
 /// The writes of one key.
 #[derive(Default, Debug)]
 #[repr(align(64))]
-pub(super) struct KeyTruth {
-    log: Log,
+pub(super) struct KeyGroundTruth {
+    log: WriteLog,
     /// What acknowledged writes had seen.
-    pub replaced: Past,
+    pub replaced: EventSet,
     /// The acknowledged writes themselves, together with everything in `replaced`.
-    done: Past,
+    done: EventSet,
     deletes: Option<Box<Deletes>>,
     loss_causes: Option<Box<LossCauses>>,
     /// Acknowledged writes that no acknowledged one has seen and that no clock has hidden, the first value among them.
-    pub standing: SmallVec<[Version; 2]>,
+    pub live_versions: SmallVec<[Version; 2]>,
     /// Versions of operations under way.
     open: SmallVec<[(OpId, Version); 1]>,
     /// The greatest counter that each actor has given.
     dots: SmallVec<[(ActorId, u32); 5]>,
     /// Writes that had not seen the last one of their own session: so many versions can at most be concurrent.
-    pub chains: u32,
+    pub chain_count: u32,
     /// The number of the last new version that was compared with the others.
     compared: u16,
 }
 
-const _: () = assert!(size_of::<KeyTruth>() <= 192, "three cache lines");
+const _: () = assert!(size_of::<KeyGroundTruth>() <= 192, "three cache lines");
 
-impl KeyTruth {
+impl KeyGroundTruth {
     /// A key that holds this version before the run begins.
-    fn of(first: Version) -> KeyTruth {
-        let mut truth = KeyTruth { chains: 1, ..KeyTruth::default() };
+    fn of(first: Version) -> KeyGroundTruth {
+        let mut truth = KeyGroundTruth { chain_count: 1, ..KeyGroundTruth::default() };
         truth.take_dot(first.dot());
         truth.log.writes.reserve_exact(2);
         let at = truth.log.push(operation_of(first.write()));
         let write = truth.log.set_version(at, &first);
-        write.fate = Fate::Acked;
-        truth.done.add_pair(write.event);
-        truth.standing.push(first);
+        write.status = WriteStatus::Acked;
+        truth.done.insert_pair(write.event);
+        truth.live_versions.push(first);
         truth
     }
 
     #[inline(always)]
-    pub fn find(&self, version: &Version) -> Option<&Write> {
+    pub fn find(&self, version: &Version) -> Option<&WriteRecord> {
         self.log.find(version)
     }
 
     #[inline(always)]
-    pub fn find_mut(&mut self, version: &Version) -> Option<&mut Write> {
+    pub fn find_mut(&mut self, version: &Version) -> Option<&mut WriteRecord> {
         self.log.find_mut(version)
     }
 
-    /// Prefetches what [`KeyTruth::find`] will look at.
+    /// Prefetches what [`KeyGroundTruth::find`] will look at.
     #[inline(always)]
     pub fn prefetch_record(&self, version: &Version) {
-        prefetch_entry(&self.log.writes, version.bookmark());
+        prefetch_entry(&self.log.writes, version.index_hint());
     }
 
     /// A handle to keep for long, for which questions have the same answers as for the version. It keeps no set or counter alive,
     /// except under last write wins, where values break ties.
     #[inline(always)]
-    pub fn lasting_handle(&mut self, version: &Version, scheme: Scheme) -> Version {
+    pub fn lightweight_handle(&mut self, version: &Version, scheme: Scheme) -> Version {
         if matches!(version.value(), Value::Set(_) | Value::Counter(_))
             && scheme != Scheme::LastWriteWins
             && let Some(write) = self.find_mut(version)
         {
-            return write.outline.get_or_insert_with(|| version.outline()).clone();
+            return write.stub.get_or_insert_with(|| version.without_value()).clone();
         }
         version.clone()
     }
 
     /// Whether it has more than its initial value.
     pub fn has_writes(&self) -> bool {
-        self.log.writes.len() > 1 || self.standing_initial_value().is_none()
+        self.log.writes.len() > 1 || self.live_initial_value().is_none()
     }
 
     /// Whether any write of the key was acknowledged.
-    pub fn was_written(&self) -> bool {
-        self.log.writes.iter().any(|write| write.acked > 0)
+    pub fn has_acked_write(&self) -> bool {
+        self.log.writes.iter().any(|write| write.acked_count > 0)
     }
 
     /// The last acknowledged deletes.
-    pub fn deletes(&self) -> &[Delete] {
+    pub fn deletes(&self) -> &[AckedDelete] {
         self.deletes.as_ref().map_or(&[], |deletes| &deletes.last)
     }
 
-    pub fn deletes_mut(&mut self) -> &mut [Delete] {
+    pub fn deletes_mut(&mut self) -> &mut [AckedDelete] {
         self.deletes.as_mut().map_or(&mut [], |deletes| &mut deletes.last)
     }
 
     /// Whether an event is a delete that was acknowledged or whose tombstone is gone, or was seen by one.
-    pub fn is_deleted(&self, event: Event) -> bool {
-        self.deletes.as_ref().is_some_and(|deletes| deletes.all.has(event))
+    pub fn is_deleted(&self, event: EventIndex) -> bool {
+        self.deletes.as_ref().is_some_and(|deletes| deletes.all.contains(event))
     }
 
     /// Whether a replica has dropped a tombstone that stood for this put.
-    pub fn was_erased(&self, put: Event) -> bool {
-        self.deletes.as_ref().is_some_and(|deletes| deletes.erased.has(put) || deletes.discarded.has(put))
+    pub fn was_purged(&self, put: EventIndex) -> bool {
+        self.deletes.as_ref().is_some_and(|deletes| deletes.erased.contains(put) || deletes.discarded.contains(put))
     }
 
     /// Whether a version is one of the put, or had seen one.
-    pub fn includes(&self, version: &Version, put: Event) -> bool {
+    pub fn includes(&self, version: &Version, put: EventIndex) -> bool {
         self.find(version).is_some_and(|write| write.includes(put))
     }
 
     /// Whether one of some versions had seen one of others.
-    pub fn any_had_seen<'a>(
+    pub fn any_descends_from<'a>(
         &self,
         versions: impl Iterator<Item = &'a Version>,
         others: &[Version],
-        memo: &Memo,
+        memo: &SetOpCache,
     ) -> bool {
-        let mut seen = Past::default();
+        let mut seen = EventSet::default();
         for write in versions.filter_map(|version| self.find(version)) {
-            seen.merge(&write.past, memo);
+            seen.union_with(&write.past, memo);
         }
-        !seen.is_empty() && others.iter().filter_map(|other| self.find(other)).any(|other| seen.has(other.event))
+        !seen.is_empty() && others.iter().filter_map(|other| self.find(other)).any(|other| seen.contains(other.event))
     }
 
     /// In how many pairs of these versions one had seen the other.
-    pub fn ordered_pairs(&self, versions: &[Version], memo: &Memo) -> u64 {
-        if !self.any_had_seen(versions.iter(), versions, memo) {
+    pub fn count_ordered_pairs(&self, versions: &[Version], memo: &SetOpCache) -> u64 {
+        if !self.any_descends_from(versions.iter(), versions, memo) {
             return 0;
         }
-        let writes: SmallVec<[&Write; 8]> = versions.iter().filter_map(|version| self.find(version)).collect();
-        writes.iter().map(|write| writes.iter().filter(|other| write.past.has(other.event)).count() as u64).sum()
+        let writes: SmallVec<[&WriteRecord; 8]> = versions.iter().filter_map(|version| self.find(version)).collect();
+        writes.iter().map(|write| writes.iter().filter(|other| write.past.contains(other.event)).count() as u64).sum()
     }
 
     /// Whether one of these versions is of the same put as another, or had seen it.
-    pub fn is_in(&self, held: &[Version], version: &Version) -> bool {
+    pub fn is_included_in(&self, held: &[Version], version: &Version) -> bool {
         self.find(version).is_some_and(|write| held.iter().any(|held| self.includes(held, write.put)))
     }
 
     /// Whether a read shows a version or something newer. Where the last write wins, what the store counts as newer is, if
     /// it can have come later.
     /// A read of many siblings comes with the puts that they stand for.
-    pub fn is_shown(
+    pub fn is_visible_in_read(
         &self,
-        (read, puts): (&[Version], Option<&Past>),
+        (read, puts): (&[Version], Option<&EventSet>),
         version: &Version,
         scheme: Scheme,
         tombstones_go: bool,
     ) -> bool {
-        if puts.map_or_else(|| read.iter().any(|shown| shown.same(version)), |puts| self.is_among(puts, version)) {
+        if puts.map_or_else(|| read.iter().any(|shown| shown.same(version)), |puts| self.is_put_in_set(puts, version)) {
             return true;
         }
         let Some(write) = self.find(version) else { return true };
         // Clients see a delete only in this: nothing that it had seen is left. That also goes for somebody else's delete
         // of this version, once its tombstone is gone.
-        let had_seen =
-            |shown: &Version| !shown.is_tombstone() && self.find(shown).is_some_and(|shown| write.past.has(shown.put));
+        let had_seen = |shown: &Version| {
+            !shown.is_tombstone() && self.find(shown).is_some_and(|shown| write.past.contains(shown.put))
+        };
         let is_delete = version.is_tombstone()
             && (tombstones_go || scheme != Scheme::LastWriteWins || read.iter().all(Version::is_tombstone));
-        if (is_delete || tombstones_go && self.was_erased(write.put)) && !read.iter().any(had_seen) {
+        if (is_delete || tombstones_go && self.was_purged(write.put)) && !read.iter().any(had_seen) {
             return true;
         }
         let comes_later = |shown: &Version| {
             matches!(scheme, Scheme::LastWriteWins)
                 && covers(shown, version, scheme)
-                && self.find(shown).is_none_or(|shown| !shown.comes_before(write))
+                && self.find(shown).is_none_or(|shown| !shown.happens_before(write))
         };
         puts.is_none() && read.iter().any(|shown| self.includes(shown, write.put) || comes_later(shown))
     }
 
     /// Standing writes without the first value.
-    pub fn standing_writes(&self) -> impl Iterator<Item = &Version> {
-        self.standing.iter().filter(|version| !version.is_initial() && self.find(version).is_some())
+    pub fn live_writes(&self) -> impl Iterator<Item = &Version> {
+        self.live_versions.iter().filter(|version| !version.is_initial() && self.find(version).is_some())
     }
 
     /// The initial value, unless a write has replaced it.
-    pub fn standing_initial_value(&self) -> Option<&Version> {
-        self.standing.iter().find(|version| version.is_initial())
+    pub fn live_initial_value(&self) -> Option<&Version> {
+        self.live_versions.iter().find(|version| version.is_initial())
     }
 
     /// Whether the initial value is not among the puts that are there, though nothing has replaced or deleted it.
-    pub fn lost_initial_value(&self, there: &Past, tombstones_go: bool) -> bool {
-        let first = self.standing_initial_value().and_then(|version| self.find(version));
-        first.is_some_and(|first| !(there.has(first.put) || tombstones_go && self.is_deleted(first.put)))
+    pub fn is_initial_value_lost(&self, there: &EventSet, tombstones_go: bool) -> bool {
+        let first = self.live_initial_value().and_then(|version| self.find(version));
+        first.is_some_and(|first| !(there.contains(first.put) || tombstones_go && self.is_deleted(first.put)))
     }
 
     /// A replica has dropped a tombstone. The delete has taken effect on all that it had seen, whether or not its client
     /// was told.
-    pub fn tombstone_dropped(&mut self, tombstone: &Version, memo: &Memo) {
+    pub fn on_tombstone_dropped(&mut self, tombstone: &Version, memo: &SetOpCache) {
         if let Some(write) = self.log.find(tombstone) {
             let deletes = self.deletes.get_or_insert_default();
             write.add_to(&mut deletes.all, memo);
@@ -250,42 +251,46 @@ impl KeyTruth {
     }
 
     /// Whether a version's put is in a set.
-    pub fn is_among(&self, puts: &Past, version: &Version) -> bool {
-        self.find(version).is_some_and(|write| puts.has(write.put))
+    pub fn is_put_in_set(&self, puts: &EventSet, version: &Version) -> bool {
+        self.find(version).is_some_and(|write| puts.contains(write.put))
     }
 
     /// The puts that some of these versions stand for.
-    pub fn puts_in<'a>(&self, held: impl Iterator<Item = &'a Version>, memo: &Memo) -> Past {
-        self.effects_of(held, false, memo).seen
+    pub fn included_puts<'a>(&self, held: impl Iterator<Item = &'a Version>, memo: &SetOpCache) -> EventSet {
+        self.covered_puts(held, false, memo).seen
     }
 
     /// Acknowledged puts that are not among these.
-    pub fn acked_without<'a>(&'a self, there: &Past) -> impl Iterator<Item = &'a Write> {
-        self.log.writes.iter().filter(|write| write.acked > 0 && !there.has(write.put))
+    pub fn acked_writes_not_in<'a>(&'a self, there: &EventSet) -> impl Iterator<Item = &'a WriteRecord> {
+        self.log.writes.iter().filter(|write| write.acked_count > 0 && !there.contains(write.put))
     }
 
     /// Under last write wins a version is greater than all before it: it hides the acknowledged writes that it had not seen.
-    pub fn overtakes(&mut self, newest: &Version, scheme: Scheme, memo: &Memo) {
-        let older: SmallVec<[Version; 1]> =
-            self.standing.iter().filter(|held| !held.same(newest) && covers(newest, held, scheme)).cloned().collect();
+    pub fn on_newest_version(&mut self, newest: &Version, scheme: Scheme, memo: &SetOpCache) {
+        let older: SmallVec<[Version; 1]> = self
+            .live_versions
+            .iter()
+            .filter(|held| !held.same(newest) && covers(newest, held, scheme))
+            .cloned()
+            .collect();
         for older in &older {
-            self.hides(newest, older, LossCause::LastWriteWins, memo);
+            self.record_hidden(newest, older, LossCause::LastWriteWins, memo);
         }
     }
 
     /// A replica stores a version that writes made since have not been compared with: it lay in a hint or a message, or it
     /// was a tombstone that is gone. Its clock may cover them, although it cannot have seen them.
-    pub fn arrives_late(&mut self, version: &Version, replaced: &[Version], scheme: Scheme, memo: &Memo) {
-        let others = self.standing.iter().chain(self.open.iter().map(|(_, open)| open)).chain(replaced);
+    pub fn on_late_arrival(&mut self, version: &Version, replaced: &[Version], scheme: Scheme, memo: &SetOpCache) {
+        let others = self.live_versions.iter().chain(self.open.iter().map(|(_, open)| open)).chain(replaced);
         let covered: SmallVec<[Version; 2]> =
             others.filter(|other| !other.same(version) && covers(version, other, scheme)).cloned().collect();
         for older in &covered {
-            self.hides(version, older, why_hidden(version, older, scheme), memo);
+            self.record_hidden(version, older, why_hidden(version, older, scheme), memo);
         }
     }
 
     /// A node has had a version, and so all that it covers.
-    pub fn had(&mut self, node: NodeId, newer: &Version, scheme: Scheme) {
+    pub fn record_holder(&mut self, node: NodeId, newer: &Version, scheme: Scheme) {
         for write in &mut self.log.writes {
             if write.version.as_ref().and_then(WeakVersion::get).is_some_and(|older| covers(newer, &older, scheme)) {
                 write.add_holder(node);
@@ -294,48 +299,48 @@ impl KeyTruth {
     }
 
     /// A node has had a hint, for which it may have acknowledged any write that the hint covers.
-    pub fn had_hint(&mut self, node: NodeId, hint: &Version, scheme: Scheme) {
+    pub fn record_hint_holder(&mut self, node: NodeId, hint: &Version, scheme: Scheme) {
         for write in &mut self.log.writes {
-            let is_known = write.rare.as_ref().is_some_and(|rare| rare.hinted_by.contains(&node));
+            let is_known = write.extras.as_ref().is_some_and(|rare| rare.hint_holders.contains(&node));
             let version = if is_known { None } else { write.version.as_ref().and_then(WeakVersion::get) };
             if version.is_some_and(|older| covers(hint, &older, scheme)) {
-                write.rare_mut().hinted_by.push(node);
+                write.extras_mut().hint_holders.push(node);
             }
         }
     }
 
     /// A client sends a write. A blind one replaces what is there without having read it.
-    pub fn began(&mut self, op: OpId, is_blind: bool, spent: &mut Spent, memo: &Memo) {
-        self.make_room(spent, memo);
-        let request = self.log.begin(op);
+    pub fn on_write_started(&mut self, op: OpId, is_blind: bool, spent: &mut DeferredFrees, memo: &SetOpCache) {
+        self.reserve_record(spent, memo);
+        let request = self.log.begin_request(op);
         if is_blind {
             let timing = request.timing.get_or_insert_default();
             timing.replaces = self.done.clone();
-            timing.overwrites = UNSETTLED;
+            timing.overwrite_bound = OPEN_BOUND;
         }
     }
 
     /// A coordinator answers a try of a write. Returns whether that is its first answer. Reads may come to it twice over a
     /// link that doubles messages.
-    pub fn answers_once(&mut self, op: OpId, answer: (NodeId, u16)) -> bool {
-        self.log.request(op).is_none_or(|at| self.log.writes[at].add_answer(answer))
+    pub fn record_response(&mut self, op: OpId, answer: (NodeId, u16)) -> bool {
+        self.log.find_request(op).is_none_or(|at| self.log.writes[at].record_response(answer))
     }
 
     /// The client of an operation has heard how it ended: `settle` gives each of its versions a fate.
     #[inline]
-    pub fn ended(&mut self, op: OpId, now: SimTime, mut settle: impl FnMut(&Version, &mut Write)) {
-        let record_time = |write: &mut Write| write.timing.iter_mut().for_each(|timing| timing.acked_at = now);
+    pub fn on_write_ended(&mut self, op: OpId, now: SimTime, mut settle: impl FnMut(&Version, &mut WriteRecord)) {
+        let record_time = |write: &mut WriteRecord| write.timing.iter_mut().for_each(|timing| timing.acked_at = now);
         let mut ended_well = false;
         while let Some(at) = self.open.iter().position(|(of, _)| *of == op) {
             let version = take_out(&mut self.open, at).1;
             if let Some(write) = self.log.find_mut(&version) {
                 settle(&version, write);
                 record_time(write);
-                ended_well = write.fate == Fate::Acked;
+                ended_well = write.status == WriteStatus::Acked;
             }
         }
-        if let Some(request) = self.log.end(op) {
-            request.ended_well = ended_well;
+        if let Some(request) = self.log.end_request(op) {
+            request.request_acked = ended_well;
             record_time(request);
         }
     }
@@ -415,39 +420,39 @@ fn why_hidden(newer: &Version, older: &Version, scheme: Scheme) -> LossCause {
 }
 
 /// What the judge must know of a write that a coordinator has just made.
-pub(super) struct Made<'a> {
+pub(super) struct CoordinatedWrite<'a> {
     pub op: OpId,
     pub version: &'a Version,
     pub context: &'a Siblings,
-    pub fate: Fate,
+    pub fate: WriteStatus,
     /// Whether its client has given up, and nobody has read it.
     pub is_unsettled: bool,
     /// Whether puts outside updates are meant to replace what they have not seen.
     pub may_overwrite: bool,
-    pub began: SimTime,
+    pub started_at: SimTime,
     /// The windows that were open then, and the group of the client.
-    pub place: (u64, GroupId),
+    pub stats_scope: (u64, GroupId),
     /// The session's last write of the key, acknowledged or not.
-    pub last: Option<&'a Version>,
+    pub last_session_write: Option<&'a Version>,
     /// The session's last acknowledged write of the key, and what it had read of it last.
-    pub before: [&'a [Version]; 2],
+    pub session_dependencies: [&'a [Version]; 2],
 }
 
 /// What was wrong with a write from its beginning.
 #[derive(Default)]
-pub(super) struct Flaws {
+pub(super) struct VersionAnomalies {
     /// Its dot had been given before.
     pub reused_dot: bool,
     /// Its clock says something else than the truth about this one.
-    pub misordered: Option<Version>,
+    pub misordered_with: Option<Version>,
     /// Writes that its clock covers although it had not seen them; each counts with the first that covers it.
-    pub dominated: u32,
+    pub falsely_dominated: u32,
 }
 
 /// The true causal history of the writes of all keys.
 #[derive(Default)]
 pub(super) struct GroundTruth {
-    pub keys: PerKey<KeyTruth>,
+    pub keys: KeyMap<KeyGroundTruth>,
     /// What keys held before the run began.
     pub initial: Option<Rc<InitialValues>>,
 }
@@ -455,15 +460,19 @@ pub(super) struct GroundTruth {
 impl GroundTruth {
     /// A key that anything has happened to.
     #[inline(always)]
-    pub fn key(&self, key: KeyId) -> Option<&KeyTruth> {
+    pub fn key(&self, key: KeyId) -> Option<&KeyGroundTruth> {
         self.keys.get(key)
     }
 
     #[inline(always)]
-    pub fn key_mut(&mut self, key: KeyId) -> &mut KeyTruth {
+    pub fn key_mut(&mut self, key: KeyId) -> &mut KeyGroundTruth {
         let initial = &self.initial;
         self.keys.get_or_insert_with(key, move || {
-            initial.as_ref().and_then(|values| values.of(key)).cloned().map_or_else(KeyTruth::default, KeyTruth::of)
+            initial
+                .as_ref()
+                .and_then(|values| values.get(key))
+                .cloned()
+                .map_or_else(KeyGroundTruth::default, KeyGroundTruth::of)
         })
     }
 
@@ -475,74 +484,76 @@ impl GroundTruth {
     }
 
     /// Whether a version of a key is another, or newer by its clock or in truth.
-    pub fn stands_for(&self, key: KeyId, held: &Version, version: &Version, scheme: Scheme) -> bool {
-        covers(held, version, scheme) || self.key(key).is_some_and(|truth| truth.is_in(slice::from_ref(held), version))
+    pub fn subsumes(&self, key: KeyId, held: &Version, version: &Version, scheme: Scheme) -> bool {
+        covers(held, version, scheme)
+            || self.key(key).is_some_and(|truth| truth.is_included_in(slice::from_ref(held), version))
     }
 
     /// Keys that anything has happened to.
-    pub fn all_touched(&self) -> impl Iterator<Item = (KeyId, &KeyTruth)> {
+    pub fn touched_keys(&self) -> impl Iterator<Item = (KeyId, &KeyGroundTruth)> {
         self.keys.iter()
     }
 }
 
-impl KeyTruth {
+impl KeyGroundTruth {
     /// A coordinator has made a version. `stored` is what replicas hold of the key.
-    pub fn made<'a>(
+    pub fn on_version_created<'a>(
         &mut self,
-        made: &Made<'a>,
+        made: &CoordinatedWrite<'a>,
         stored: impl Iterator<Item = &'a [Version]>,
         scheme: Scheme,
-        memo: &Memo,
-    ) -> Flaws {
-        let at = match self.log.request(made.op) {
-            Some(at) if !self.log.writes[at].was_made() => at,
+        memo: &SetOpCache,
+    ) -> VersionAnomalies {
+        let at = match self.log.find_request(made.op) {
+            Some(at) if !self.log.writes[at].was_coordinated() => at,
             _ => self.add_further(made.op, memo),
         };
-        let mut past = Past::default();
+        let mut past = EventSet::default();
         for write in made.context.iter().filter_map(|version| self.find(version)) {
             write.add_to(&mut past, memo);
         }
-        let request = &self.log.writes[index_of(self.log.writes[at].put)];
+        let request = &self.log.writes[record_index(self.log.writes[at].put)];
         // Another coordinator may have made a version of the same put, even one that its client has long heard of.
-        let fate = if request.ended_well { Fate::Acked } else { made.fate };
+        let fate = if request.request_acked { WriteStatus::Acked } else { made.fate };
         if matches!(scheme, Scheme::LastWriteWins) {
             let replaces =
                 request.timing.as_ref().map(|timing| &timing.replaces).filter(|replaces| !replaces.is_empty());
             let context = replaces.map(|_| past.clone());
             let acked_at = request.acked_at();
             if let Some(replaces) = replaces {
-                past.merge(replaces, memo);
+                past.union_with(replaces, memo);
             }
-            let overwrites = self.overwrites_of(made, request);
+            let overwrites = self.initial_overwrite_bound(made, request);
             let timing = self.log.writes[at].timing.get_or_insert_default();
             timing.context = context;
-            timing.began = made.began;
+            timing.started_at = made.started_at;
             timing.acked_at = acked_at;
-            timing.overwrites = overwrites;
+            timing.overwrite_bound = overwrites;
         }
-        if made.last.and_then(|last| self.find(last)).is_none_or(|last| !past.has(last.event)) {
-            self.chains += 1;
+        if made.last_session_write.and_then(|last| self.find(last)).is_none_or(|last| !past.contains(last.event)) {
+            self.chain_count += 1;
         }
-        for (which, versions) in made.before.iter().enumerate() {
+        for (which, versions) in made.session_dependencies.iter().enumerate() {
             for version in *versions {
-                if !self.is_among(&past, version) {
-                    self.log.writes[at].rare_mut().before[which].push(version.copy());
+                if !self.is_put_in_set(&past, version) {
+                    self.log.writes[at].extras_mut().session_dependencies[which].push(version.copy());
                 }
             }
         }
         let write = self.log.set_version(at, made.version);
         write.content = if made.version.is_tombstone() {
-            Content::Tombstone
+            ContentKind::Tombstone
         } else if self.deletes.is_some() || made.context.iter().any(Version::is_tombstone) {
-            Content::Recreation
+            ContentKind::Recreation
         } else {
-            Content::Value
+            ContentKind::Value
         };
-        write.fate = fate;
-        if fate != Fate::Open {
-            write.rare_mut().place = Some(made.place);
+        write.status = fate;
+        if fate != WriteStatus::Pending {
+            write.extras_mut().stats_scope = Some(made.stats_scope);
         }
-        let mut flaws = Flaws { reused_dot: self.take_dot(made.version.dot()), ..Flaws::default() };
+        let mut flaws =
+            VersionAnomalies { reused_dot: self.take_dot(made.version.dot()), ..VersionAnomalies::default() };
         let unseen = match scheme {
             Scheme::LastWriteWins => Vec::new(),
             _ => self.compare(made, &past, stored, scheme, &mut flaws),
@@ -550,10 +561,10 @@ impl KeyTruth {
         self.log.writes[at].past = past;
         for (newer, older) in unseen.iter().flat_map(|other| [(made.version, other), (other, made.version)]) {
             if covers(newer, older, scheme) {
-                self.hides(newer, older, why_hidden(newer, older, scheme), memo);
+                self.record_hidden(newer, older, why_hidden(newer, older, scheme), memo);
             }
         }
-        if fate == Fate::Open {
+        if fate == WriteStatus::Pending {
             self.open.push((made.op, made.version.clone()));
         }
         flaws
@@ -561,10 +572,10 @@ impl KeyTruth {
 
     /// Adds the record for a further version of a request, or for one whose request is not known. Returns its index.
     #[cold]
-    fn add_further(&mut self, op: OpId, memo: &Memo) -> usize {
-        self.make_room(&mut Spent::default(), memo);
+    fn add_further(&mut self, op: OpId, memo: &SetOpCache) -> usize {
+        self.reserve_record(&mut DeferredFrees::default(), memo);
         let at = self.log.push(op);
-        if let Some(request) = self.log.request(op) {
+        if let Some(request) = self.log.find_request(op) {
             self.log.writes[at].put = self.log.writes[request].put;
         }
         at
@@ -575,26 +586,26 @@ impl KeyTruth {
     #[inline(always)]
     fn compare<'a>(
         &mut self,
-        made: &Made<'a>,
-        past: &Past,
+        made: &CoordinatedWrite<'a>,
+        past: &EventSet,
         stored: impl Iterator<Item = &'a [Version]>,
         scheme: Scheme,
-        flaws: &mut Flaws,
+        flaws: &mut VersionAnomalies,
     ) -> Vec<Version> {
         let mut unseen = Vec::new();
         self.compared = self.compared.checked_add(1).unwrap_or_else(|| {
             for write in &mut self.log.writes {
-                write.compared_with = 0;
+                write.last_comparison = 0;
             }
             1
         });
         let number = self.compared;
         let mut meets = |other: &Version| {
             let Some(write) = self.log.find_mut(other) else { return };
-            if std::mem::replace(&mut write.compared_with, number) == number {
+            if std::mem::replace(&mut write.last_comparison, number) == number {
                 return;
             }
-            let is_seen = past.has(write.event);
+            let is_seen = past.contains(write.event);
             let was_seen = write.seen;
             write.seen |= is_seen;
             let order = order(made.version, other, scheme);
@@ -609,9 +620,9 @@ impl KeyTruth {
             let is_right = if is_seen { order == Order::After } else { order == Order::Concurrent };
             let is_hidden = !is_seen && order != Order::Concurrent;
             write.dominated |= is_hidden;
-            flaws.dominated += u32::from(is_hidden && !was_seen);
-            if !is_right && flaws.misordered.is_none() {
-                flaws.misordered = Some(other.clone());
+            flaws.falsely_dominated += u32::from(is_hidden && !was_seen);
+            if !is_right && flaws.misordered_with.is_none() {
+                flaws.misordered_with = Some(other.clone());
             }
             if is_hidden || !is_seen && [made.version, other].iter().any(|version| !version.evicted().is_empty()) {
                 unseen.push(other.clone());
@@ -624,7 +635,7 @@ impl KeyTruth {
         for held in stored {
             held.iter().filter(is_other).for_each(&mut meets);
         }
-        self.standing.iter().filter(is_other).for_each(&mut meets);
+        self.live_versions.iter().filter(is_other).for_each(&mut meets);
         for (_, version) in &self.open {
             meets(version);
         }
@@ -633,27 +644,27 @@ impl KeyTruth {
 
     /// A client has heard that its write is done: it stands, and what it had seen does not any more. `newest` is the
     /// version with the highest timestamp, under last write wins.
-    pub fn acked(&mut self, version: &Version, newest: Option<&Version>, now: SimTime, memo: &Memo) {
+    pub fn on_write_acked(&mut self, version: &Version, newest: Option<&Version>, now: SimTime, memo: &SetOpCache) {
         let Some(at) = self.log.position(version) else { return };
-        let Write { put, event, .. } = self.log.writes[at];
-        self.log.writes[index_of(put)].acked = 1;
+        let WriteRecord { put, event, .. } = self.log.writes[at];
+        self.log.writes[record_index(put)].acked_count = 1;
         if self.loss_causes.is_some() {
             let winner = newest.filter(|newest| !covers(version, newest, Scheme::LastWriteWins));
-            self.share_loss_causes(event, winner, memo);
+            self.propagate_loss_causes(event, winner, memo);
         }
         let is_hidden = self.is_hidden(put);
-        let KeyTruth { log, standing, .. } = self;
+        let KeyGroundTruth { log, live_versions: standing, .. } = self;
         let write = &log.writes[at];
-        let is_replaced = |version: &Version| log.find(version).is_none_or(|other| write.past.has(other.event));
+        let is_replaced = |version: &Version| log.find(version).is_none_or(|other| write.past.contains(other.event));
         for at in (0..standing.len()).rev() {
             if is_replaced(&standing[at]) {
                 take_out(standing, at);
             }
         }
-        if !self.replaced.has(write.event) && !is_hidden {
+        if !self.replaced.contains(write.event) && !is_hidden {
             standing.push(version.clone());
         }
-        self.replaced.merge(&write.past, memo);
+        self.replaced.union_with(&write.past, memo);
         write.add_to(&mut self.done, memo);
         if version.is_tombstone() {
             let deletes = self.deletes.get_or_insert_default();
@@ -661,7 +672,12 @@ impl KeyTruth {
             if deletes.last.len() == DELETES {
                 deletes.last.remove(0);
             }
-            deletes.last.push(Delete { put: write.put, past: write.past.clone(), at: now, undone: false });
+            deletes.last.push(AckedDelete {
+                put: write.put,
+                past: write.past.clone(),
+                acked_at: now,
+                resurrected: false,
+            });
         }
     }
 }

@@ -4,26 +4,26 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::vulnerable::Chain;
+use super::vulnerable::WriteChain;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
-use crate::kernel::per_key::PerKey;
+use crate::kernel::per_key::KeyMap;
 use crate::ring::{Directory, Placement, Ring};
-use crate::store::{InitialValues, Share};
+use crate::store::{InitialValues, NodeInitialValues};
 use crate::version::siblings::reconcile;
 use crate::version::siblings::same_versions;
 use crate::version::{Scheme, Siblings, Version};
 
 /// The nodes, to ask what is durable; `None` while all that they hold is.
 #[derive(Clone, Copy)]
-pub(super) struct Disks<'a>(pub Option<Inspector<'a>>);
+pub(super) struct DiskView<'a>(pub Option<Inspector<'a>>);
 
-impl<'a> Disks<'a> {
+impl<'a> DiskView<'a> {
     /// What a crash leaves of a key at a node that holds these versions.
     #[inline(always)]
-    pub fn durable(self, node: NodeId, key: KeyId, held: &'a [Version]) -> &'a [Version] {
-        self.0.and_then(|nodes| nodes.of(node).undone_by_crash(key)).unwrap_or(held)
+    pub fn durable_versions(self, node: NodeId, key: KeyId, held: &'a [Version]) -> &'a [Version] {
+        self.0.and_then(|nodes| nodes.node(node).undone_by_crash(key)).unwrap_or(held)
     }
 }
 
@@ -31,25 +31,25 @@ impl<'a> Disks<'a> {
 pub(super) struct Holder {
     pub node: NodeId,
     is_owner: bool,
-    pub held: Siblings,
+    pub siblings: Siblings,
 }
 
 /// The replicas of a key.
 #[derive(Default)]
 #[repr(align(64))]
-pub(super) struct Replicated {
+pub(super) struct KeyReplicas {
     holders: SmallVec<[Holder; 3]>,
     /// Acknowledged writes that lack durable copies.
-    pub exposed: Vec<Chain>,
+    pub vulnerable_chains: Vec<WriteChain>,
     /// Whether the live replicas differ.
-    pub differ: bool,
+    pub is_divergent: bool,
 }
 
-impl Replicated {
+impl KeyReplicas {
     /// The versions of each node.
     #[inline(always)]
-    pub fn held(&self) -> impl Iterator<Item = &[Version]> {
-        self.holders.iter().map(|holder| holder.held.versions())
+    pub fn version_sets(&self) -> impl Iterator<Item = &[Version]> {
+        self.holders.iter().map(|holder| holder.siblings.versions())
     }
 
     /// The first N of the preference list, in any order.
@@ -60,11 +60,11 @@ impl Replicated {
 
     /// Replaces the versions of a node, and returns the former ones.
     #[inline(always)]
-    pub fn set(&mut self, node: NodeId, now: Siblings) -> Siblings {
+    pub fn replace_versions(&mut self, node: NodeId, now: Siblings) -> Siblings {
         match self.holders.iter_mut().find(|holder| holder.node == node) {
-            Some(holder) => std::mem::replace(&mut holder.held, now),
+            Some(holder) => std::mem::replace(&mut holder.siblings, now),
             None => {
-                self.holders.push(Holder { node, is_owner: false, held: now });
+                self.holders.push(Holder { node, is_owner: false, siblings: now });
                 Siblings::new()
             }
         }
@@ -73,11 +73,11 @@ impl Replicated {
     fn set_owners(&mut self, owners: &[NodeId]) {
         self.holders.retain(|holder| {
             holder.is_owner = owners.contains(&holder.node);
-            holder.is_owner || !holder.held.is_empty()
+            holder.is_owner || !holder.siblings.is_empty()
         });
         for &node in owners {
             if !self.holders.iter().any(|holder| holder.node == node) {
-                self.holders.push(Holder { node, is_owner: true, held: Siblings::new() });
+                self.holders.push(Holder { node, is_owner: true, siblings: Siblings::new() });
             }
         }
     }
@@ -102,17 +102,17 @@ impl Origins {
 
     /// The first value of a key, and the nodes that held it.
     fn first(&self, key: KeyId) -> (&[Version], &[NodeId]) {
-        let first = self.initial.as_ref().and_then(|values| Some((values.of(key)?, values.holders(key))));
+        let first = self.initial.as_ref().and_then(|values| Some((values.get(key)?, values.holders(key))));
         first.map_or((&[], &[]), |(version, nodes)| (std::slice::from_ref(version), nodes))
     }
 
     /// The replicas of a key that nothing has happened to.
-    fn replicated(&self, key: KeyId) -> Replicated {
+    fn replicated(&self, key: KeyId) -> KeyReplicas {
         let (first, nodes) = self.first(key);
-        let mut replicated = Replicated::default();
+        let mut replicated = KeyReplicas::default();
         let have_moved = self.owners(key) != nodes;
         replicated.holders.reserve_exact(nodes.len() + usize::from(have_moved));
-        replicated.holders.extend(nodes.iter().map(|&node| Holder { node, is_owner: true, held: first.into() }));
+        replicated.holders.extend(nodes.iter().map(|&node| Holder { node, is_owner: true, siblings: first.into() }));
         replicated.holders.sort_unstable_by_key(|holder| holder.node);
         if have_moved {
             replicated.set_owners(self.owners(key));
@@ -126,29 +126,29 @@ type Hinted = SmallVec<[Version; 2]>;
 
 /// The state of all replicas.
 #[derive(Default)]
-pub(super) struct Replicas {
+pub(super) struct ReplicaTracker {
     origins: Origins,
     /// Whether no node joins or leaves.
-    pub is_static: bool,
+    pub has_static_membership: bool,
     /// Segments with an owner that did not begin with their initial values.
     moved: Vec<SegmentId>,
     /// Keys that anything has happened to.
-    pub keys: PerKey<Replicated>,
+    pub keys: KeyMap<KeyReplicas>,
     /// Pending hints by key and stand-in.
-    hints: PerKey<SmallVec<[(NodeId, Hinted); 2]>>,
+    hints: KeyMap<SmallVec<[(NodeId, Hinted); 2]>>,
 }
 
-impl Replicas {
-    pub fn new(config: &RunConfig) -> Replicas {
-        Replicas { is_static: config.keeps_owners(), ..Replicas::default() }
+impl ReplicaTracker {
+    pub fn new(config: &RunConfig) -> ReplicaTracker {
+        ReplicaTracker { has_static_membership: config.has_static_placement(), ..ReplicaTracker::default() }
     }
 
     /// The run begins with these values.
-    pub fn begin(&mut self, initial: Option<Rc<InitialValues>>) {
+    pub fn set_initial_values(&mut self, initial: Option<Rc<InitialValues>>) {
         self.origins.initial = initial;
     }
 
-    pub fn initial(&self) -> Option<&Rc<InitialValues>> {
+    pub fn initial_values(&self) -> Option<&Rc<InitialValues>> {
         self.origins.initial.as_ref()
     }
 
@@ -158,7 +158,7 @@ impl Replicas {
 
     /// Learns of the keys that are new.
     #[inline(always)]
-    pub fn meet(&mut self, keys: &Directory) {
+    pub fn register_new_keys(&mut self, keys: &Directory) {
         if self.key_count() < keys.len() {
             self.add_keys(keys);
         }
@@ -179,14 +179,14 @@ impl Replicas {
     }
 
     /// Keys have the owners of this placement from now on. Returns those that had others, in order.
-    pub fn place(&mut self, placement: &Rc<Placement>, keys: &Directory) -> Vec<KeyId> {
+    pub fn set_placement(&mut self, placement: &Rc<Placement>, keys: &Directory) -> Vec<KeyId> {
         let former = self.origins.placement.replace(Rc::clone(placement));
         if former.as_ref().is_none_or(|former| Rc::ptr_eq(&former.ring, &placement.ring)) {
             return Vec::new();
         }
         let origins = &self.origins;
         let owners = |segment| owners_in(&origins.placement, segment);
-        self.moved = origins.initial.iter().flat_map(|values| values.moved(&placement.ring)).collect();
+        self.moved = origins.initial.iter().flat_map(|values| values.moved_segments(&placement.ring)).collect();
         let segments = (0..placement.ring.segments()).map(SegmentId);
         let changed = segments.filter(|&segment| owners_in(&former, segment) != owners(segment));
         let changed = in_order(changed.flat_map(|segment| keys.keys_of(segment)).copied().collect());
@@ -199,7 +199,7 @@ impl Replicas {
     }
 
     /// The keys that may differ among their owners, of which this node is one, in order.
-    pub fn may_differ_at(&self, node: NodeId, keys: &Directory) -> Vec<KeyId> {
+    pub fn possibly_divergent_keys_at(&self, node: NodeId, keys: &Directory) -> Vec<KeyId> {
         let mut found = self.keys.keys_where(|_, replicated| replicated.owners().any(|owner| owner.node == node));
         let moved = self.moved.iter().filter(|&&segment| owners_in(&self.origins.placement, segment).contains(&node));
         found.extend(moved.flat_map(|&segment| keys.keys_of(segment)));
@@ -207,32 +207,33 @@ impl Replicas {
     }
 
     /// The keys that may differ among their owners on a ring, whatever the judge has been told, in order.
-    pub fn may_differ(&self, nodes: Inspector<'_>, ring: &Ring) -> Vec<KeyId> {
+    pub fn possibly_divergent_keys(&self, nodes: Inspector<'_>, ring: &Ring) -> Vec<KeyId> {
         let tables = nodes.iter().map(|node| (node.id(), node.table()));
-        match self.initial() {
-            Some(values) => values.may_differ(tables, ring, nodes.keys),
+        match self.initial_values() {
+            Some(values) => values.possibly_divergent_keys(tables, ring, nodes.keys),
             None => Vec::new(),
         }
     }
 
     #[inline(always)]
-    pub fn of(&mut self, key: KeyId) -> &mut Replicated {
+    pub fn key_mut(&mut self, key: KeyId) -> &mut KeyReplicas {
         let origins = &self.origins;
         self.keys.get_or_insert_with(key, move || origins.replicated(key))
     }
 
     /// The keys that have exposed writes, in order.
-    pub fn all_exposed(&self) -> Vec<KeyId> {
-        self.keys.keys_where(|_, replicated| !replicated.exposed.is_empty())
+    pub fn vulnerable_keys(&self) -> Vec<KeyId> {
+        self.keys.keys_where(|_, replicated| !replicated.vulnerable_chains.is_empty())
     }
 
     /// The keys of which a node no longer has the versions that it was known to have, in order.
-    pub fn changed(&self, node: Inspected<'_>) -> Vec<KeyId> {
+    pub fn changed_keys(&self, node: Inspected<'_>) -> Vec<KeyId> {
         let holds = |holder: &Holder| holder.node == node.id();
         let mut keys = self.keys.keys_where(|_, replicated| replicated.holders.iter().any(holds));
-        let share = self.initial().map(|values| Share { values: Rc::clone(values), node: node.id() });
-        keys.extend(node.table().changed_since(share.as_ref()));
-        keys.retain(|&key| !same_versions(self.held_by(key, node.id()), node.versions(key)));
+        let share =
+            self.initial_values().map(|values| NodeInitialValues { values: Rc::clone(values), node: node.id() });
+        keys.extend(node.table().keys_changed_since(share.as_ref()));
+        keys.retain(|&key| !same_versions(self.versions_at(key, node.id()), node.versions(key)));
         in_order(keys)
     }
 
@@ -244,22 +245,22 @@ impl Replicas {
         };
         known
             .iter()
-            .map(|holder| (holder.node, holder.held.versions()))
+            .map(|holder| (holder.node, holder.siblings.versions()))
             .chain(nodes.iter().map(move |&node| (node, first)))
     }
 
     /// Whether any node other than an owner may hold a copy of a key, or any node a hint.
-    pub fn has_copies_off_owners(&self, key: KeyId) -> bool {
+    pub fn has_non_owner_copies(&self, key: KeyId) -> bool {
         let holders = self.keys.get(key).map_or(&[][..], |replicated| &replicated.holders);
         holders.iter().any(|holder| !holder.is_owner) || self.hints.get(key).is_some()
     }
 
     /// All versions of a key at any replica.
-    pub fn held(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+    pub fn stored_versions(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         self.holders(key).flat_map(|(_, held)| held)
     }
 
-    pub fn held_by(&self, key: KeyId, node: NodeId) -> &[Version] {
+    pub fn versions_at(&self, key: KeyId, node: NodeId) -> &[Version] {
         self.holders(key).find(|(holder, _)| *holder == node).map_or(&[], |(_, held)| held)
     }
 
@@ -288,29 +289,33 @@ impl Replicas {
     }
 
     /// All versions of a key that any of these nodes holds, hints included.
-    pub fn anywhere(&self, key: KeyId, of: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Version> {
+    pub fn all_versions(&self, key: KeyId, of: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Version> {
         self.holders(key).chain(self.hints(key)).filter(move |(node, _)| of(*node)).flat_map(|(_, held)| held)
     }
 
     /// The siblings that would remain if all copies and hints of a key met.
     pub fn reconciled(&self, key: KeyId, scheme: Scheme) -> Siblings {
-        reconcile(scheme, self.anywhere(key, |_| true).map(std::slice::from_ref))
+        reconcile(scheme, self.all_versions(key, |_| true).map(std::slice::from_ref))
     }
 
     /// All versions of a key that any node holds. A node in the middle of a step may have changed more than it has said so
     /// far, and is asked itself.
-    pub fn anywhere_now<'v>(&'v self, key: KeyId, here: Option<Inspected<'v>>) -> impl Iterator<Item = &'v Version> {
+    pub fn all_current_versions<'v>(
+        &'v self,
+        key: KeyId,
+        here: Option<Inspected<'v>>,
+    ) -> impl Iterator<Item = &'v Version> {
         let held_here =
             here.into_iter().flat_map(move |here| here.versions(key).iter().chain(here.hints().of_key(key)));
-        held_here.chain(self.anywhere(key, move |node| here.is_none_or(|here| here.id() != node)))
+        held_here.chain(self.all_versions(key, move |node| here.is_none_or(|here| here.id() != node)))
     }
 
     /// Inspects every copy that nodes hold of the given keys.
-    pub fn take_stock(&mut self, nodes: Inspector<'_>, asked_for: &PerKey<impl Sized>) {
-        asked_for.iter().for_each(|(key, _)| _ = self.of(key));
+    pub fn reload_from_nodes(&mut self, nodes: Inspector<'_>, asked_for: &KeyMap<impl Sized>) {
+        asked_for.iter().for_each(|(key, _)| _ = self.key_mut(key));
         for replicated in self.keys.values_mut() {
             for holder in &mut replicated.holders {
-                holder.held = Siblings::new();
+                holder.siblings = Siblings::new();
             }
         }
         // A table has its initial values unless it was wiped, or names their keys as changed.
@@ -321,12 +326,12 @@ impl Replicas {
             holders
                 .iter()
                 .filter(|node| is_preloaded[node.index()])
-                .for_each(|&node| _ = replicated.set(node, first.into()));
+                .for_each(|&node| _ = replicated.replace_versions(node, first.into()));
         }
-        self.hints = PerKey::default();
+        self.hints = KeyMap::default();
         for node in nodes.iter() {
-            for key in node.table().changed_since(None).into_iter().filter(|&key| asked_for.get(key).is_some()) {
-                self.of(key).set(node.id(), node.table().siblings(key));
+            for key in node.table().keys_changed_since(None).into_iter().filter(|&key| asked_for.get(key).is_some()) {
+                self.key_mut(key).replace_versions(node.id(), node.table().siblings(key));
             }
             for (hint, kept) in node.hints().iter() {
                 self.hints_at(hint.key, node.id()).push(kept.version.clone());

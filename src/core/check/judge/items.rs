@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
-use crate::version::value::union_has;
+use crate::version::value::union_contains;
 use crate::version::{MergeRule, Siblings, Value, Version, merge_values};
 
 /// At least this many removals are remembered, and at most twice as many.
@@ -19,7 +19,7 @@ const VALUES_MAX: usize = 8;
 
 /// Removed items by key.
 #[derive(Default)]
-pub(super) struct Items {
+pub(super) struct RemovedItems {
     /// The items that a write in progress removes.
     pending: Map<OpId, Vec<u32>>,
     /// The items that it lacks only because its merge has dropped them.
@@ -29,9 +29,9 @@ pub(super) struct Items {
     /// Of keys of which items were removed.
     last_reads: Map<KeyId, LastRead>,
     /// The returned items that the cluster as a whole had again, and not only some stale replicas.
-    pub lasting: u64,
+    pub permanent_resurrections: u64,
     /// Those of them whose read also had a sibling without the item.
-    pub returned_by_union: u64,
+    pub resurrected_by_union: u64,
 }
 
 /// The last read of a key. The next read is checked only where it differs from this one.
@@ -87,17 +87,17 @@ impl Removed {
     }
 }
 
-impl Items {
+impl RemovedItems {
     /// A write was made from a context. Items that it adds are in the set again; items that it lacks are removed once
     /// it is acknowledged. A write without an operation is never acknowledged.
-    pub fn made(&mut self, key: KeyId, op: Option<OpId>, version: &Version, context: &Siblings) {
+    pub fn on_version_created(&mut self, key: KeyId, op: Option<OpId>, version: &Version, context: &Siblings) {
         if !matches!(version.value(), Value::Set(_)) {
             return;
         }
         let mut changed = SmallVec::<[u32; 16]>::new();
         // A single sibling, such as that of a blind write, may differ in every item.
         let seen = merge_values(MergeRule::SetUnion, context);
-        seen.differences(version.value(), &mut |item, _| changed.push(item));
+        seen.for_each_difference(version.value(), &mut |item, _| changed.push(item));
         changed.sort_unstable();
         changed.dedup();
         let mut removals = Vec::new();
@@ -123,12 +123,12 @@ impl Items {
     }
 
     /// The merge before this write has dropped an item. Nobody meant to remove it, so it cannot return.
-    pub fn dropped(&mut self, write: OpId, item: u32) {
+    pub fn on_dropped_by_merge(&mut self, write: OpId, item: u32) {
         self.dropped.entry(write).or_default().insert(item);
     }
 
     /// The operation has ended. Returns the items that it removes if it was acknowledged.
-    pub fn ended(&mut self, op: OpId) -> Vec<u32> {
+    pub fn take_pending_removals(&mut self, op: OpId) -> Vec<u32> {
         let mut removals = self.pending.remove(&op).unwrap_or_default();
         if !self.dropped.is_empty()
             && let Some(dropped) = self.dropped.remove(&op)
@@ -139,7 +139,7 @@ impl Items {
     }
 
     /// The removal of these items was acknowledged.
-    pub fn acked(&mut self, now: SimTime, key: KeyId, removals: Vec<u32>) {
+    pub fn on_removals_acked(&mut self, now: SimTime, key: KeyId, removals: Vec<u32>) {
         for item in removals {
             if self.removed[0].count == REMEMBERED {
                 self.removed.swap(0, 1);
@@ -156,7 +156,7 @@ impl Items {
     /// How many items a read returns that had been removed before it was sent. Each return counts once.
     /// `reconciled` gives the siblings that would remain if all copies of the key met.
     #[inline]
-    pub fn returned(
+    pub fn count_resurrected(
         &mut self,
         key: KeyId,
         sent_at: SimTime,
@@ -171,12 +171,12 @@ impl Items {
     }
 
     /// Counts the items that only stale reads have shown, and that the cluster has again when the run ends.
-    pub fn count_lasting_at_the_end(&mut self, reconciled: &dyn Fn(KeyId) -> Siblings) {
+    pub fn count_final_resurrections(&mut self, reconciled: &dyn Fn(KeyId) -> Siblings) {
         for generation in 0..self.removed.len() {
             for (key, item) in std::mem::take(&mut self.removed[generation].shown_stale) {
                 let is_open = self.removed[generation].get(key, item).is_some_and(|removal| removal.is_counted);
-                if is_open && union_has(&reconciled(key), item) {
-                    self.lasting += 1;
+                if is_open && union_contains(&reconciled(key), item) {
+                    self.permanent_resurrections += 1;
                     for removed in &mut self.removed {
                         removed.forget(key, item);
                     }
@@ -197,7 +197,7 @@ impl Items {
         let mut has_changed = values.len() != read.len();
         for new in read.iter().map(Version::value).filter(|new| !values.iter().any(|old| old.is_same_set(new))) {
             let nearest = values.iter().chain([&Value::Tombstone]).min_by_key(|old| old.count().abs_diff(new.count()));
-            new.differences(nearest.expect("the empty set is one"), &mut |item, is_new| {
+            new.for_each_difference(nearest.expect("the empty set is one"), &mut |item, is_new| {
                 if is_new {
                     suspects.push(item)
                 }
@@ -217,12 +217,12 @@ impl Items {
             }
             let removals = self.removed.each_ref().map(|removed| removed.get(key, item));
             let due = removals.map(|removal| removal.filter(|removal| removal.acked_at <= sent_at));
-            if due.iter().any(Option::is_some) && union_has(read, item) {
+            if due.iter().any(Option::is_some) && union_contains(read, item) {
                 returned += u64::from(due.iter().flatten().any(|removal| !removal.is_counted));
-                let lasts = union_has(&in_cluster, item);
+                let lasts = union_contains(&in_cluster, item);
                 if lasts {
-                    self.lasting += 1;
-                    self.returned_by_union += u64::from(read.iter().any(|sibling| !sibling.value().has_item(item)));
+                    self.permanent_resurrections += 1;
+                    self.resurrected_by_union += u64::from(read.iter().any(|sibling| !sibling.value().has_item(item)));
                 }
                 for (removed, due) in self.removed.iter_mut().zip(due) {
                     match due {
@@ -248,25 +248,25 @@ mod tests {
     const FIRST: OpId = OpId(1);
     const SECOND: OpId = OpId(2);
 
-    impl Items {
+    impl RemovedItems {
         fn read_everywhere(&mut self, key: KeyId, sent_at: SimTime, read: &Siblings) -> u64 {
-            self.returned(key, sent_at, read, &|| read.clone())
+            self.count_resurrected(key, sent_at, read, &|| read.clone())
         }
     }
 
     #[test]
     fn an_item_that_a_stale_read_shows_lasts_only_if_the_cluster_gets_it_back() {
         let (full, less) = (Siblings::one(set(1, &[1, 2, 3])), set(2, &[]));
-        let mut items = Items::default();
-        items.made(KEY, Some(FIRST), &less, &full);
-        let removals = items.ended(FIRST);
-        items.acked(SimTime(50), KEY, removals);
-        assert_eq!(items.returned(KEY, SimTime(60), &full, &|| Siblings::one(less.clone())), 3);
-        assert_eq!(items.lasting, 0);
+        let mut items = RemovedItems::default();
+        items.on_version_created(KEY, Some(FIRST), &less, &full);
+        let removals = items.take_pending_removals(FIRST);
+        items.on_removals_acked(SimTime(50), KEY, removals);
+        assert_eq!(items.count_resurrected(KEY, SimTime(60), &full, &|| Siblings::one(less.clone())), 3);
+        assert_eq!(items.permanent_resurrections, 0);
         assert_eq!(items.read_everywhere(KEY, SimTime(70), &Siblings::one(set(3, &[1]))), 0, "it was counted");
-        assert_eq!(items.lasting, 1);
-        items.count_lasting_at_the_end(&|_| Siblings::one(set(4, &[1, 2])));
-        assert_eq!(items.lasting, 2);
+        assert_eq!(items.permanent_resurrections, 1);
+        items.count_final_resurrections(&|_| Siblings::one(set(4, &[1, 2])));
+        assert_eq!(items.permanent_resurrections, 2);
     }
 
     fn set(number: u64, items: &[u32]) -> Version {
@@ -285,11 +285,11 @@ mod tests {
     #[test]
     fn an_item_returns_once_and_only_to_reads_sent_after_its_removal_was_acknowledged() {
         let (full, less) = (Siblings::one(set(1, &[1, 2])), set(2, &[1]));
-        let mut items = Items::default();
-        items.made(KEY, Some(FIRST), &less, &full);
+        let mut items = RemovedItems::default();
+        items.on_version_created(KEY, Some(FIRST), &less, &full);
         assert_eq!(items.read_everywhere(KEY, SimTime(90), &full), 0, "nobody has acknowledged the removal");
-        let removals = items.ended(FIRST);
-        items.acked(SimTime(50), KEY, removals);
+        let removals = items.take_pending_removals(FIRST);
+        items.on_removals_acked(SimTime(50), KEY, removals);
         assert_eq!(items.read_everywhere(KEY, SimTime(49), &full), 0, "the read was sent before");
         assert_eq!(items.read_everywhere(KEY, SimTime(50), &Siblings::one(less)), 0, "it is not there");
         assert_eq!(items.read_everywhere(KeyId(4), SimTime(50), &full), 0, "another key's");
@@ -299,14 +299,14 @@ mod tests {
 
     #[test]
     fn an_item_returns_after_reads_that_showed_it_rightly() {
-        let remove = |items: &mut Items, at: u64, before: &Siblings, after: &Version| {
-            items.made(KEY, Some(FIRST), after, before);
-            let removals = items.ended(FIRST);
-            items.acked(SimTime(at), KEY, removals);
+        let remove = |items: &mut RemovedItems, at: u64, before: &Siblings, after: &Version| {
+            items.on_version_created(KEY, Some(FIRST), after, before);
+            let removals = items.take_pending_removals(FIRST);
+            items.on_removals_acked(SimTime(at), KEY, removals);
         };
         let (full, two, last) = (Siblings::one(set(1, &[1, 2, 3])), set(2, &[2, 3]), set(3, &[3]));
         let two_of_them = Siblings::one(two.clone());
-        let mut items = Items::default();
+        let mut items = RemovedItems::default();
         remove(&mut items, 50, &full, &two);
         assert_eq!(items.read_everywhere(KEY, SimTime(60), &two_of_them), 0);
         remove(&mut items, 70, &two_of_them, &last);
@@ -333,10 +333,10 @@ mod tests {
         let rule = MergeRule::SetOrSet;
         let full = Value::Set(SetValue::from_items(&[1], 0, rule).into());
         let (more, less) = (version(2, full.with_item(2, 9, rule)), version(3, full.without_item(1, rule)));
-        let mut items = Items::default();
-        items.made(KEY, Some(FIRST), &less, &Siblings::one(version(1, full)));
-        let removals = items.ended(FIRST);
-        items.acked(SimTime(50), KEY, removals);
+        let mut items = RemovedItems::default();
+        items.on_version_created(KEY, Some(FIRST), &less, &Siblings::one(version(1, full)));
+        let removals = items.take_pending_removals(FIRST);
+        items.on_removals_acked(SimTime(50), KEY, removals);
         let both = reconcile(Scheme::Dotted, [&[more.clone()][..], &[less][..]]);
         assert_eq!(items.read_everywhere(KEY, SimTime(60), &both), 0, "one of the two says that it is removed");
         assert_eq!(items.read_everywhere(KEY, SimTime(60), &Siblings::one(more)), 1, "alone the other shows it");
@@ -345,23 +345,23 @@ mod tests {
     #[test]
     fn an_item_that_is_added_again_has_not_returned() {
         let (full, less) = (Siblings::one(set(1, &[1, 2])), set(2, &[1]));
-        let mut items = Items::default();
-        items.made(KEY, Some(FIRST), &less, &full);
-        let removals = items.ended(FIRST);
-        items.acked(SimTime(50), KEY, removals);
-        items.made(KEY, Some(SECOND), &set(3, &[1, 2]), &Siblings::one(less));
+        let mut items = RemovedItems::default();
+        items.on_version_created(KEY, Some(FIRST), &less, &full);
+        let removals = items.take_pending_removals(FIRST);
+        items.on_removals_acked(SimTime(50), KEY, removals);
+        items.on_version_created(KEY, Some(SECOND), &set(3, &[1, 2]), &Siblings::one(less));
         assert_eq!(items.read_everywhere(KEY, SimTime(60), &full), 0);
     }
 
     #[test]
     fn an_item_returns_in_a_write_from_a_stale_context() {
         let (full, less, stale) = (Siblings::one(set(1, &[1, 2])), set(2, &[1]), set(3, &[1, 2, 3]));
-        let mut items = Items::default();
-        items.made(KEY, Some(FIRST), &less, &full);
-        let removals = items.ended(FIRST);
-        items.acked(SimTime(50), KEY, removals);
+        let mut items = RemovedItems::default();
+        items.on_version_created(KEY, Some(FIRST), &less, &full);
+        let removals = items.take_pending_removals(FIRST);
+        items.on_removals_acked(SimTime(50), KEY, removals);
         assert_eq!(items.read_everywhere(KEY, SimTime(60), &Siblings::one(less)), 0);
-        items.made(KEY, Some(SECOND), &stale, &full);
+        items.on_version_created(KEY, Some(SECOND), &stale, &full);
         assert_eq!(items.read_everywhere(KEY, SimTime(70), &Siblings::one(stale)), 1);
     }
 }

@@ -15,41 +15,41 @@ pub(super) struct Turn(pub u64);
 
 /// What a session knows of a key.
 #[derive(Default)]
-pub(super) struct Known {
+pub(super) struct KeyHistory {
     /// Its last write, whatever became of it.
-    pub last: Option<Version>,
+    pub last_write: Option<Version>,
     /// Its last acknowledged write.
-    pub acked: Option<Version>,
+    pub last_acked: Option<Version>,
     pub acked_at: Turn,
-    pub read: Siblings,
+    pub last_read: Siblings,
     pub read_at: Turn,
     /// Versions of earlier reads that the last read did not show, each with the turn at which its read ended. With
-    /// `read` they stand for all that the session has read.
+    /// `last_read` they stand for all that the session has read.
     #[expect(clippy::box_collection, reason = "nearly always absent, and the size of an entry matters")]
-    pub unseen: Option<Box<Vec<(Version, Turn)>>>,
+    pub missed: Option<Box<Vec<(Version, Turn)>>>,
 }
 
-/// The most versions that [`Known::unseen`] keeps. A store that loses writes would otherwise make it grow for ever.
+/// The most versions that [`KeyHistory::unseen`] keeps. A store that loses writes would otherwise make it grow for ever.
 const UNSEEN_MAX: usize = 16;
 
-impl Known {
+impl KeyHistory {
     /// Remembers the versions of earlier reads that a new read misses. Returns one that had been read by `began`, the
     /// turn at which the new read began, since only those bind it.
     #[cold]
-    pub fn keep_unseen(&mut self, began: Turn, is_missed: &dyn Fn(&Version) -> bool) -> Option<Version> {
-        let mut unseen = self.unseen.take().unwrap_or_default();
-        unseen.extend(self.read.iter().map(|version| (version.clone(), self.read_at)));
+    pub fn record_missed(&mut self, began: Turn, is_missed: &dyn Fn(&Version) -> bool) -> Option<Version> {
+        let mut unseen = self.missed.take().unwrap_or_default();
+        unseen.extend(self.last_read.iter().map(|version| (version.clone(), self.read_at)));
         unseen.retain(|(version, _)| is_missed(version));
         let binding = unseen.iter().find(|(_, read_at)| *read_at <= began).map(|(version, _)| version.clone());
         unseen.truncate(UNSEEN_MAX);
-        self.unseen = Some(unseen).filter(|unseen| !unseen.is_empty());
+        self.missed = Some(unseen).filter(|unseen| !unseen.is_empty());
         binding
     }
 
     /// Its versions, for prefetching. The acknowledged write is left out: it is nearly always the last one.
     #[inline(always)]
     pub fn versions(&self) -> impl Iterator<Item = &Version> {
-        self.last.iter().chain(self.read.versions())
+        self.last_write.iter().chain(self.last_read.versions())
     }
 }
 
@@ -69,20 +69,20 @@ fn tag(hash: u64) -> u32 {
 
 /// What all sessions know, in two generations: the current one first.
 #[derive(Default)]
-pub(super) struct Knowledge {
+pub(super) struct HistoryCache {
     /// In the order of their first use, so that those of operations in progress share cache lines.
-    entries: [Vec<((SessionId, KeyId), Known)>; 2],
+    entries: [Vec<((SessionId, KeyId), KeyHistory)>; 2],
     /// A hash table with linear probing for each generation. They are interleaved, so that one prefetch serves both.
     slots: Vec<[u32; 2]>,
     /// By session: the index of the entry that it used last. An update asks three times.
     latest: Vec<u32>,
     /// How many generations have been full. Each but the first has displaced one.
-    pub full_generations: u64,
+    pub rotations: u64,
 }
 
-impl Knowledge {
+impl HistoryCache {
     #[inline(always)]
-    pub fn of(&mut self, session: SessionId, key: KeyId) -> &mut Known {
+    pub fn get_or_default(&mut self, session: SessionId, key: KeyId) -> &mut KeyHistory {
         let latest = self.latest.get(session.index()).map_or(0, |&at| at as usize);
         let current = &self.entries[0];
         let is_latest = current.len() < KNOWN && current.get(latest).is_some_and(|(of, _)| *of == (session, key));
@@ -98,7 +98,7 @@ impl Knowledge {
 
     /// The entry that a hash probably belongs to, for prefetching. Looks at its first slots only.
     #[inline(always)]
-    pub fn guess(&self, hash: u64) -> Option<&((SessionId, KeyId), Known)> {
+    pub fn likely_entry(&self, hash: u64) -> Option<&((SessionId, KeyId), KeyHistory)> {
         let slots = self.slots.get(self.slot(hash as usize))?;
         let generation = slots.iter().position(|slot| slot & !INDEX == tag(hash))?;
         self.entries[generation].get(((slots[generation] & INDEX) as usize).checked_sub(1)?)
@@ -113,7 +113,7 @@ impl Knowledge {
     #[inline(never)]
     fn find(&mut self, of: (SessionId, KeyId)) -> usize {
         if self.entries[0].len() >= KNOWN {
-            self.full_generations += 1;
+            self.rotations += 1;
             self.forget_former();
         } else if 2 * self.entries[0].len() >= self.slots.len() {
             self.grow();
@@ -161,7 +161,7 @@ impl Knowledge {
         let mut left = self.entries[0].drain(..);
         while left.next().is_some() {
             if let Some((_, soon)) = left.as_slice().get(8) {
-                soon.last.iter().chain(soon.read.first()).for_each(Version::prefetch);
+                soon.last_write.iter().chain(soon.last_read.first()).for_each(Version::prefetch);
             }
         }
         drop(left);
@@ -177,17 +177,17 @@ mod tests {
 
     #[test]
     fn what_is_used_is_remembered_and_the_longest_unused_is_forgotten() {
-        let mut all = Knowledge::default();
+        let mut all = HistoryCache::default();
         let (busy, idle, other) = (SessionId(0), SessionId(1), SessionId(2));
-        all.of(idle, KeyId(0)).read_at = Turn(1);
-        all.of(busy, KeyId(0)).read_at = Turn(2);
+        all.get_or_default(idle, KeyId(0)).read_at = Turn(1);
+        all.get_or_default(busy, KeyId(0)).read_at = Turn(2);
         for key in 0..3 * KNOWN as u32 {
-            let new = all.of(other, KeyId(key));
+            let new = all.get_or_default(other, KeyId(key));
             assert_eq!(std::mem::replace(&mut new.read_at, Turn(3)), Turn(0));
             if key % 1_000 == 0 {
-                assert_eq!(all.of(busy, KeyId(0)).read_at, Turn(2));
+                assert_eq!(all.get_or_default(busy, KeyId(0)).read_at, Turn(2));
             }
         }
-        assert_eq!(all.of(idle, KeyId(0)).read_at, Turn(0));
+        assert_eq!(all.get_or_default(idle, KeyId(0)).read_at, Turn(0));
     }
 }

@@ -13,7 +13,7 @@ use crate::workload::config::Data;
 
 /// The items that a write has removed or a merge has lost. Neither can be lost again.
 #[derive(Default)]
-pub(super) struct Merges {
+pub(super) struct MergeTracker {
     items: Map<(KeyId, u32), ()>,
     steps: Map<(KeyId, Series), Numbers>,
 }
@@ -46,7 +46,7 @@ pub(super) fn may_drop_items(config: &RunConfig) -> Option<bool> {
     of_groups.chain(of_steps).max()
 }
 
-impl Merges {
+impl MergeTracker {
     /// A write removes what it has seen and left out.
     #[inline(never)]
     pub fn on_written(&mut self, key: KeyId, context: &[Version], value: &Value) {
@@ -62,7 +62,7 @@ impl Judge<'_> {
         let Some(merges) = &mut self.merges else { return };
         let config = self.config;
         let session = op.session();
-        let group = config.groups.get(config.group_of(session).index());
+        let group = config.groups.get(config.session_group(session).index());
         let mut lost = 0;
         let mut first_item = None;
         if group.is_some_and(|group| matches!(group.data, Data::Counter(_))) {
@@ -74,7 +74,7 @@ impl Judge<'_> {
             });
         } else {
             each_missing_item(siblings, merged, |item| {
-                self.sessions.items.dropped(op.second_part(), item);
+                self.sessions.removed_items.on_dropped_by_merge(op.second_request(), item);
                 if merges.items.insert((key, item), ()).is_none() {
                     lost += 1;
                     first_item = first_item.or(Some(item));
@@ -99,7 +99,7 @@ impl Judge<'_> {
 /// Visits the items of some sets that a value lacks.
 fn each_missing_item(versions: &[Version], value: &Value, mut visit: impl FnMut(u32)) {
     for set in versions.iter().map(Version::value).filter(|value| matches!(value, Value::Set(_))) {
-        set.differences(value, &mut |item, is_in_set| {
+        set.for_each_difference(value, &mut |item, is_in_set| {
             if is_in_set && !value.has_item(item) {
                 visit(item);
             }
@@ -109,11 +109,11 @@ fn each_missing_item(versions: &[Version], value: &Value, mut visit: impl FnMut(
 
 /// Visits the increments and decrements of some counters that a value lacks.
 fn each_missing_step(versions: &[Version], value: &Value, mut visit: impl FnMut(Series, Range<u64>)) {
-    let kept = value.parts();
-    for part in versions.iter().flat_map(|version| version.value().parts()) {
+    let kept = value.writer_totals();
+    for part in versions.iter().flat_map(|version| version.value().writer_totals()) {
         let at = kept.binary_search_by_key(&part.writer, |kept_part| kept_part.writer);
-        let (added, taken) = at.map_or((0, 0), |at| (kept[at].added, kept[at].taken));
-        for (is_taken, steps) in [(false, added..part.added), (true, taken..part.taken)] {
+        let (added, taken) = at.map_or((0, 0), |at| (kept[at].added, kept[at].subtracted));
+        for (is_taken, steps) in [(false, added..part.added), (true, taken..part.subtracted)] {
             if !steps.is_empty() {
                 visit(Series { writer: part.writer, is_taken }, steps);
             }

@@ -11,19 +11,19 @@ mod tree;
 use std::ops::Range;
 use std::rc::Rc;
 
-pub(super) use sweep::{Renumbering, Weighing};
-pub(super) use tree::Memo;
-use tree::{Operation, Tree, TreePosition};
+pub(super) use sweep::{Renumbering, WeightAccumulator};
+pub(super) use tree::SetOpCache;
+use tree::{BitTree, SetOp, TreePosition};
 
 /// A put or a version, by its index among those of its key.
-pub(super) type Event = u32;
+pub(super) type EventIndex = u32;
 
 /// The events of a word.
-const BITS: Event = u64::BITS;
+const BITS: EventIndex = u64::BITS;
 
 /// A set of events.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Past {
+pub(super) struct EventSet {
     latest: u64,
     earlier: Option<Rc<Earlier>>,
 }
@@ -32,7 +32,7 @@ pub(super) struct Past {
 #[derive(Clone, Debug)]
 struct Earlier {
     words: u32,
-    tree: Tree,
+    tree: BitTree,
 }
 
 /// The height of the lowest tree with room for so many words.
@@ -48,7 +48,7 @@ impl Earlier {
 
 /// Visits the intervals of a [`Tree::Word`], in order.
 #[inline(always)]
-fn each_run(mut word: u64, place: TreePosition, mut visit: impl FnMut(Range<Event>)) {
+fn each_run(mut word: u64, place: TreePosition, mut visit: impl FnMut(Range<EventIndex>)) {
     let offset = place.first_word * BITS;
     while word != 0 {
         let first = word.trailing_zeros();
@@ -59,17 +59,17 @@ fn each_run(mut word: u64, place: TreePosition, mut visit: impl FnMut(Range<Even
     }
 }
 
-impl Past {
+impl EventSet {
     /// All events before one.
-    pub fn below(event: Event) -> Past {
-        let Some(last) = event.checked_sub(1) else { return Past::default() };
+    pub fn all_below(event: EventIndex) -> EventSet {
+        let Some(last) = event.checked_sub(1) else { return EventSet::default() };
         let words = last / BITS;
         let earlier = if words > 0 {
-            Some(Rc::new(Earlier { words, tree: Tree::filled(height_for(words), words) }))
+            Some(Rc::new(Earlier { words, tree: BitTree::filled(height_for(words), words) }))
         } else {
             None
         };
-        Past { latest: u64::MAX >> (BITS - 1 - last % BITS), earlier }
+        EventSet { latest: u64::MAX >> (BITS - 1 - last % BITS), earlier }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -88,7 +88,7 @@ impl Past {
     }
 
     #[inline(always)]
-    pub fn has(&self, event: Event) -> bool {
+    pub fn contains(&self, event: EventIndex) -> bool {
         let word = if event / BITS == self.words() { self.latest } else { self.other_word(event / BITS) };
         word >> (event % BITS) & 1 == 1
     }
@@ -100,23 +100,23 @@ impl Past {
     }
 
     #[inline(always)]
-    pub fn add(&mut self, event: Event) {
+    pub fn insert(&mut self, event: EventIndex) {
         self.add_word(event / BITS, 1 << (event % BITS));
     }
 
     /// Adds an odd event and the one before it.
     #[inline(always)]
-    pub fn add_pair(&mut self, second: Event) {
+    pub fn insert_pair(&mut self, second: EventIndex) {
         self.add_word(second / BITS, 0b11 << ((second % BITS) & !1));
     }
 
     #[inline(always)]
     fn add_word(&mut self, index: u32, word: u64) {
-        if index == self.words() { self.latest |= word } else { self.change_word(Operation::Add, index, word) }
+        if index == self.words() { self.latest |= word } else { self.change_word(SetOp::Union, index, word) }
     }
 
     #[inline(always)]
-    pub fn merge(&mut self, other: &Past, memo: &Memo) {
+    pub fn union_with(&mut self, other: &EventSet, memo: &SetOpCache) {
         if self.earlier.as_ref().map(Rc::as_ptr) == other.earlier.as_ref().map(Rc::as_ptr) {
             self.latest |= other.latest;
         } else {
@@ -125,35 +125,39 @@ impl Past {
     }
 
     #[inline(never)]
-    fn merge_earlier(&mut self, other: &Past, memo: &Memo) {
+    fn merge_earlier(&mut self, other: &EventSet, memo: &SetOpCache) {
         if other.words() > self.words() {
             let shorter = std::mem::replace(self, other.clone());
-            self.change(Operation::Add, &shorter, memo);
+            self.change(SetOp::Union, &shorter, memo);
         } else {
-            self.change(Operation::Add, other, memo);
+            self.change(SetOp::Union, other, memo);
         }
     }
 
     /// The events that another set lacks.
     #[inline]
-    pub fn without(&self, other: &Past, memo: &Memo) -> Past {
+    pub fn difference(&self, other: &EventSet, memo: &SetOpCache) -> EventSet {
         if self.earlier.is_none() {
             let first = if other.earlier.is_none() { other.latest } else { other.other_word(0) };
-            return Past { latest: self.latest & !first, earlier: None };
+            return EventSet { latest: self.latest & !first, earlier: None };
         }
         let mut rest = self.clone();
-        rest.change(Operation::Remove, other, memo);
+        rest.change(SetOp::Difference, other, memo);
         let is_empty = rest.latest == 0 && rest.earlier.as_ref().is_some_and(|earlier| earlier.tree.is_empty());
-        if is_empty { Past::default() } else { rest }
+        if is_empty { EventSet::default() } else { rest }
     }
 
     /// The events from one on.
-    pub fn from(&self, first: Event, memo: &Memo) -> Past {
-        if first / BITS > self.words() { Past::default() } else { self.without(&Past::below(first), memo) }
+    pub fn at_or_after(&self, first: EventIndex, memo: &SetOpCache) -> EventSet {
+        if first / BITS > self.words() {
+            EventSet::default()
+        } else {
+            self.difference(&EventSet::all_below(first), memo)
+        }
     }
 
     #[inline(never)]
-    fn change(&mut self, operation: Operation, other: &Past, memo: &Memo) {
+    fn change(&mut self, operation: SetOp, other: &EventSet, memo: &SetOpCache) {
         if let Some(earlier) = &other.earlier {
             self.extend_to(earlier.words);
             self.change_earlier(operation, &earlier.tree, earlier.place(), memo);
@@ -171,23 +175,28 @@ impl Past {
     }
 
     #[inline(never)]
-    fn change_word(&mut self, operation: Operation, index: u32, word: u64) {
+    fn change_word(&mut self, operation: SetOp, index: u32, word: u64) {
         self.extend_to(index);
         if index == self.words() {
-            self.latest = operation.of_words(self.latest, word);
+            self.latest = operation.apply(self.latest, word);
         } else {
             self.change_earlier_word(operation, index, word);
         }
     }
 
-    fn change_earlier_word(&mut self, operation: Operation, first_word: u32, word: u64) {
+    fn change_earlier_word(&mut self, operation: SetOp, first_word: u32, word: u64) {
         // No result for a single word is worth remembering.
-        self.change_earlier(operation, &Tree::Word(word), TreePosition { height: 0, first_word }, &Memo::default());
+        self.change_earlier(
+            operation,
+            &BitTree::Word(word),
+            TreePosition { height: 0, first_word },
+            &SetOpCache::default(),
+        );
     }
 
-    fn change_earlier(&mut self, operation: Operation, part: &Tree, place: TreePosition, memo: &Memo) {
+    fn change_earlier(&mut self, operation: SetOp, part: &BitTree, place: TreePosition, memo: &SetOpCache) {
         let earlier = self.earlier.as_mut().expect("the set was extended");
-        if let Some(tree) = earlier.tree.changed(earlier.place().height, operation, part, place, memo) {
+        if let Some(tree) = earlier.tree.apply_at(earlier.place().height, operation, part, place, memo) {
             Rc::make_mut(earlier).tree = tree;
         }
     }
@@ -198,20 +207,20 @@ impl Past {
         if words <= place.first_word {
             return;
         }
-        let mut tree = self.earlier.as_ref().map_or(Tree::EMPTY, |earlier| earlier.tree.clone());
+        let mut tree = self.earlier.as_ref().map_or(BitTree::EMPTY, |earlier| earlier.tree.clone());
         for _ in height_for(place.first_word)..height_for(words) {
-            tree = Tree::of_halves([tree, Tree::EMPTY]);
+            tree = BitTree::from_halves([tree, BitTree::EMPTY]);
         }
         self.earlier = Some(Rc::new(Earlier { words, tree }));
         let latest = std::mem::take(&mut self.latest);
-        self.change_earlier_word(Operation::Add, place.first_word, latest);
+        self.change_earlier_word(SetOp::Union, place.first_word, latest);
     }
 
     /// Its events, in any order.
-    pub fn events(&self) -> Vec<Event> {
+    pub fn events(&self) -> Vec<EventIndex> {
         let mut events = Vec::new();
-        let mut weighing = Weighing::default();
-        weighing.weigh(self, 0, |run, _| events.extend(run));
+        let mut weighing = WeightAccumulator::default();
+        weighing.add_set(self, 0, |run, _| events.extend(run));
         weighing.finish(|run, _| events.extend(run));
         events
     }

@@ -12,7 +12,7 @@ use super::ground_truth::is_covered;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::ring::Placement;
 use crate::version::Version;
 
@@ -30,13 +30,13 @@ struct Owed {
 
 /// By change: the writes that the receivers of its ranges must have.
 #[derive(Default)]
-pub(super) struct Readiness {
+pub(super) struct ReadinessTracker {
     changes: VecDeque<(u128, Vec<Owed>)>,
 }
 
 impl Judge<'_> {
     /// A node has learnt of a change that moves ranges.
-    pub(super) fn on_step(&mut self, placement: &Rc<Placement>, nodes: Inspector<'_>) {
+    pub(super) fn on_range_move_started(&mut self, placement: &Rc<Placement>, nodes: Inspector<'_>) {
         let Some(step) = &placement.step else { return };
         let Some(before) = &step.before else { return };
         if self.readiness.changes.iter().any(|(to, _)| *to == step.to) {
@@ -48,14 +48,14 @@ impl Judge<'_> {
             let is_leaving = |owner: &NodeId| placement.leaving.contains(owner);
             let has_only_leavers = owners.iter().all(is_leaving);
             for &key in nodes.keys.keys_of(moved.segment) {
-                if self.replicas.held(key).next().is_none() {
+                if self.replicas.stored_versions(key).next().is_none() {
                     continue;
                 }
                 let truth = &*self.truth.key_mut(key);
                 let all_have = |version: &&Version| {
-                    owners.iter().all(|&owner| truth.is_in(nodes.of(owner).versions(key), version))
+                    owners.iter().all(|&owner| truth.is_included_in(nodes.node(owner).versions(key), version))
                 };
-                due.extend(truth.standing.iter().filter(all_have).map(|version| Owed {
+                due.extend(truth.live_versions.iter().filter(all_have).map(|version| Owed {
                     key,
                     version: version.clone(),
                     pending_replicas: moved.gainers.iter().copied().collect(),
@@ -76,8 +76,8 @@ impl Judge<'_> {
         let lacks = |due: &&Owed| {
             let Some(truth) = self.truth.key(due.key) else { return false };
             let held = here.versions(due.key);
-            let is_here = truth.find(&due.version).is_none_or(|write| truth.replaced.has(write.event))
-                || truth.is_in(held, &due.version)
+            let is_here = truth.find(&due.version).is_none_or(|write| truth.replaced.contains(write.event))
+                || truth.is_included_in(held, &due.version)
                 || is_covered(held, &due.version, self.scheme, self.tombstones_go);
             !(is_here || due.has_only_leavers && self.conditions.has_had_faults())
         };
@@ -88,7 +88,7 @@ impl Judge<'_> {
             let key = self.key_name(key);
             let count = lacking.len();
             self.violated(Property::ReadyNodesAreWhole, &[node, key], || {
-                let writes = counted(count, "write");
+                let writes = pluralize(count, "write");
                 format!("{node} reports ready but lacks {writes} that all owners had, first on key {key}")
             });
         }

@@ -2,53 +2,54 @@
 //! deleted ones.
 
 use super::Judge;
-use super::backlog::Ended;
-use super::ground_truth::Fate;
+use super::backlog::CompletedOp;
+use super::ground_truth::WriteStatus;
 use super::known::Turn;
 use crate::check::opportunities::Opportunity;
 use crate::check::properties::Property;
 use crate::measure::metrics::SessionGuarantee;
 use crate::protocol::operation::Outcome;
-use crate::version::siblings::not_among;
+use crate::version::siblings::difference_by_ptr;
 use crate::version::{Siblings, Version};
 
 impl Judge<'_> {
     /// A read has ended for its client.
-    pub(super) fn on_read(&mut self, ended: &Ended, read: &Siblings) {
-        let turn = self.close(ended).map_or(Turn::default(), |open| open.turn);
+    pub(super) fn on_read_ended(&mut self, ended: &CompletedOp, read: &Siblings) {
+        let turn = self.close_operation(ended).map_or(Turn::default(), |open| open.turn);
         self.sessions.last_read_turn = turn;
         if ended.outcome != Outcome::Ok {
             return;
         }
         let key = ended.key;
         self.are_real(ended, read);
-        let known = self.sessions.known.of(ended.op.session(), key);
+        let known = self.sessions.history.get_or_default(ended.op.session(), key);
         // What the session heard while it read does not bind the read.
-        let acknowledged = if known.acked_at <= turn { known.acked.as_ref() } else { None };
+        let acknowledged = if known.acked_at <= turn { known.last_acked.as_ref() } else { None };
         let truth = self.truth.key_mut(key);
-        if self.opportunities.lacks(Opportunity::ReadOfWrittenData) {
-            self.opportunities.note(Opportunity::ReadOfWrittenData, truth.was_written());
+        if self.opportunities.is_missing(Opportunity::ReadOfWrittenData) {
+            self.opportunities.record_if(Opportunity::ReadOfWrittenData, truth.has_acked_write());
         }
         // Otherwise each version of the last read would be compared with each of many siblings.
-        let puts = if read.len() > 4 && (known.read.len() > 4 || known.unseen.is_some()) {
-            Some(truth.puts_in(read.iter(), &self.memo))
+        let puts = if read.len() > 4 && (known.last_read.len() > 4 || known.missed.is_some()) {
+            Some(truth.included_puts(read.iter(), &self.memo))
         } else {
             None
         };
-        let missing =
-            |version: &&Version| !truth.is_shown((read, puts.as_ref()), version, self.scheme, self.tombstones_go);
+        let missing = |version: &&Version| {
+            !truth.is_visible_in_read((read, puts.as_ref()), version, self.scheme, self.tombstones_go)
+        };
         let own_missing = acknowledged.filter(missing).cloned();
-        let mut opportunities = [acknowledged.is_some(), known.read_at <= turn && !known.read.is_empty()];
+        let mut opportunities = [acknowledged.is_some(), known.read_at <= turn && !known.last_read.is_empty()];
         let mut read_missing = None;
-        if known.unseen.is_some() || not_among(&known.read, read).any(|version| missing(&version)) {
-            opportunities[1] |= known.unseen.iter().any(|unseen| unseen.iter().any(|(_, read_at)| *read_at <= turn));
-            read_missing = known.keep_unseen(turn, &|version| missing(&version));
+        if known.missed.is_some() || difference_by_ptr(&known.last_read, read).any(|version| missing(&version)) {
+            opportunities[1] |= known.missed.iter().any(|unseen| unseen.iter().any(|(_, read_at)| *read_at <= turn));
+            read_missing = known.record_missed(turn, &|version| missing(&version));
         }
-        let false_siblings = if read.len() > 1 { truth.ordered_pairs(read, &self.memo) } else { 0 };
-        known.read = read.map(|version| truth.lasting_handle(version, self.scheme));
+        let false_siblings = if read.len() > 1 { truth.count_ordered_pairs(read, &self.memo) } else { 0 };
+        known.last_read = read.map(|version| truth.lightweight_handle(version, self.scheme));
         known.read_at = self.sessions.turn;
-        self.opportunities.note(Opportunity::ReadAfterOwnWrite, opportunities[0]);
-        self.opportunities.note(Opportunity::ReadAfterOwnRead, opportunities[1]);
+        self.opportunities.record_if(Opportunity::ReadAfterOwnWrite, opportunities[0]);
+        self.opportunities.record_if(Opportunity::ReadAfterOwnRead, opportunities[1]);
         self.numbers.each_open((ended.windows, ended.group), |tally| {
             for (guarantee, opportunity, violated) in [
                 (SessionGuarantee::ReadYourWrites, opportunities[0], own_missing.is_some()),
@@ -66,12 +67,13 @@ impl Judge<'_> {
             self.has_missed(ended, Property::MonotonicReads, "a version that it had read before", &missing);
         }
         let reconciled = || self.replicas.reconciled(key, self.scheme);
-        self.numbers.resurrected += self.sessions.items.returned(key, ended.sent_at, read, &reconciled);
+        self.numbers.resurrected +=
+            self.sessions.removed_items.count_resurrected(key, ended.sent_at, read, &reconciled);
         self.deletes_return(ended, read);
     }
 
     #[cold]
-    fn has_missed(&mut self, ended: &Ended, property: Property, what: &str, missing: &Version) {
+    fn has_missed(&mut self, ended: &CompletedOp, property: Property, what: &str, missing: &Version) {
         let name = self.session_name(ended.op.session());
         let key = self.key_name(ended.key);
         let dot = self.dot_name(missing.dot());
@@ -79,24 +81,24 @@ impl Judge<'_> {
     }
 
     /// All that is read was written, and what failed is noted when it appears.
-    fn are_real(&mut self, ended: &Ended, read: &[Version]) {
+    fn are_real(&mut self, ended: &CompletedOp, read: &[Version]) {
         let key = ended.key;
         for version in read {
             let write = self.truth.key_mut(key).find_mut(version);
             let wrong = match &write {
                 None => Some((Property::NoInventedValues, "a value that was never written")),
-                Some(write) if write.fate == Fate::Refused => {
+                Some(write) if write.status == WriteStatus::Refused => {
                     Some((Property::RefusedWritesNeverAppear, "a refused write"))
                 }
                 Some(_) => None,
             };
             // Whether a write that is under way fails is known later.
-            if let Some(write) = write.filter(|write| write.fate != Fate::Acked && !write.appeared) {
-                write.appeared = true;
+            if let Some(write) = write.filter(|write| write.status != WriteStatus::Acked && !write.read_before_ack) {
+                write.read_before_ack = true;
                 if let Some(place) = self.sessions.count_phantom(write) {
                     self.numbers.each_open(place, |tally| tally.phantoms += 1);
                 }
-                self.truth.key_mut(key).settle(version);
+                self.truth.key_mut(key).close_overwrite_bound(version);
             }
             if let Some((property, what)) = wrong {
                 let name = self.session_name(ended.op.session());
@@ -107,19 +109,19 @@ impl Judge<'_> {
     }
 
     /// A value that an acknowledged delete had seen is read although no replica holds the tombstone any more.
-    fn deletes_return(&mut self, ended: &Ended, read: &[Version]) {
-        let Ended { key, sent_at, .. } = *ended;
+    fn deletes_return(&mut self, ended: &CompletedOp, read: &[Version]) {
+        let CompletedOp { key, sent_at, .. } = *ended;
         let Some(truth) = self.truth.key(key) else { return };
         let values = || read.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
         let returned = truth.deletes().iter().position(|delete| {
-            !delete.undone
-                && delete.at <= sent_at
-                && values().any(|write| delete.past.has(write.event))
+            !delete.resurrected
+                && delete.acked_at <= sent_at
+                && values().any(|write| delete.past.contains(write.event))
                 // Under last write wins, an overlapping put may have taken the place of the tombstone.
-                && !truth.effects_of(self.replicas.anywhere(key, |_| true), false, &self.memo).has(delete.put)
+                && !truth.covered_puts(self.replicas.all_versions(key, |_| true), false, &self.memo).contains(delete.put)
         });
         if let Some(place) = returned {
-            self.truth.key_mut(key).deletes_mut()[place].undone = true;
+            self.truth.key_mut(key).deletes_mut()[place].resurrected = true;
             self.numbers.resurrected += 1;
             self.numbers.resurrected_lasting += 1;
             let name = self.session_name(ended.op.session());

@@ -1,52 +1,57 @@
 //! Finds acknowledged writes that only non-owners hold, and that no mechanism will deliver to an owner.
 
 use super::Judge;
-use super::ground_truth::{Content, EarlyLoss, KeyTruth, Write, covers};
+use super::ground_truth::{ContentKind, EarlyLoss, KeyGroundTruth, WriteRecord, covers};
 use crate::check::delivery::DeliveryForecast;
 use crate::cluster::observation::Ending;
 use crate::kernel::ids::KeyId;
-use crate::protocol::config::KeptHints;
+use crate::protocol::config::HintRetention;
 use crate::version::Version;
 
 impl Judge<'_> {
     /// Returns the stranded writes of a key. A write that no node holds is lost for another cause, and is not included.
     #[inline(never)]
-    pub(super) fn stranded_writes<'t>(&self, key: KeyId, truth: &'t KeyTruth, ending: &Ending<'_>) -> Vec<&'t Write> {
+    pub(super) fn stranded_writes<'t>(
+        &self,
+        key: KeyId,
+        truth: &'t KeyGroundTruth,
+        ending: &Ending<'_>,
+    ) -> Vec<&'t WriteRecord> {
         let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return Vec::new() };
         if self.owners_hold_all_copies(key, forecast) {
             return Vec::new();
         }
-        let mut delivered: Vec<&Version> = forecast.arriving(key).collect();
+        let mut delivered: Vec<&Version> = forecast.in_flight_versions(key).collect();
         for (holder, versions) in self.replicas.holders(key) {
-            if !self.is_banned(holder) && forecast.delivers_copy(holder, key) {
+            if !self.is_banned(holder) && forecast.will_deliver_copy(holder, key) {
                 delivered.extend(versions);
             }
         }
         let mut delivered_hints = Vec::new();
         for (holder, pending) in self.replicas.hints(key) {
-            for (hint_key, hint) in ending.nodes.of(holder).hints().iter_key(key) {
-                if !self.is_banned(holder) && forecast.delivers_hint(holder, hint_key.owner, key) {
+            for (hint_key, hint) in ending.nodes.node(holder).hints().iter_key(key) {
+                if !self.is_banned(holder) && forecast.will_deliver_hint(holder, hint_key.owner, key) {
                     delivered.push(&hint.version);
                     delivered_hints.push((&hint.version, pending));
                 }
             }
         }
 
-        let mut readable = truth.effects_of(delivered.iter().copied(), self.tombstones_go, &self.memo);
-        if truth.acked_without(&readable.seen).all(|write| readable.has(write.put)) {
+        let mut readable = truth.covered_puts(delivered.iter().copied(), self.tombstones_go, &self.memo);
+        if truth.acked_writes_not_in(&readable.seen).all(|write| readable.contains(write.put)) {
             return Vec::new();
         }
         // `iter_key` omits superseded hints, but they are sent too. A hot key has thousands, so they are added last.
-        if self.config.node.hints.is_some_and(|hints| hints.keeps != KeptHints::Newest) {
+        if self.config.node.hints.is_some_and(|hints| hints.keeps != HintRetention::Newest) {
             for (newest, pending) in delivered_hints {
                 delivered.extend(pending.iter().filter(|older| covers(newest, older, self.scheme)));
             }
-            readable = truth.effects_of(delivered.iter().copied(), self.tombstones_go, &self.memo);
+            readable = truth.covered_puts(delivered.iter().copied(), self.tombstones_go, &self.memo);
         }
-        let held = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
+        let held = truth.covered_puts(self.usable_copies(key), self.tombstones_go, &self.memo);
         let mut stranded = Vec::new();
-        for write in truth.acked_without(&readable.seen) {
-            if held.has(write.put) && !readable.has(write.put) && self.is_missed(write, truth, &delivered) {
+        for write in truth.acked_writes_not_in(&readable.seen) {
+            if held.contains(write.put) && !readable.contains(write.put) && self.is_missed(write, truth, &delivered) {
                 stranded.push(write);
             }
         }
@@ -56,21 +61,21 @@ impl Judge<'_> {
     /// A shortcut for the common case after a join: former owners hold nothing that an owner lacks.
     fn owners_hold_all_copies(&self, key: KeyId, forecast: DeliveryForecast<'_>) -> bool {
         let Some(&owner) = self.replicas.owners(key).first() else { return false };
-        let held = self.replicas.held_by(key, owner);
+        let held = self.replicas.versions_at(key, owner);
         let is_held = |version: &Version| version.is_initial() || held.iter().any(|own| own.same(version));
-        self.replicas.anywhere(key, |_| true).all(is_held)
+        self.replicas.all_versions(key, |_| true).all(is_held)
             && !self.is_banned(owner)
-            && forecast.delivers_copy(owner, key)
+            && forecast.will_deliver_copy(owner, key)
     }
 
     /// Whether readers can tell that a write is not among the `delivered` versions.
-    fn is_missed(&self, write: &Write, truth: &KeyTruth, delivered: &[&Version]) -> bool {
-        if write.content != Content::Tombstone {
+    fn is_missed(&self, write: &WriteRecord, truth: &KeyGroundTruth, delivered: &[&Version]) -> bool {
+        if write.content != ContentKind::Tombstone {
             // A deleted value leaves no successor once its tombstone has been purged.
             return !(self.tombstones_go && truth.is_deleted(write.put));
         }
         // The delete took effect and was purged. A leftover copy on a stand-in does not turn that into a loss.
-        if self.tombstones_go && truth.was_erased(write.put) {
+        if self.tombstones_go && truth.was_purged(write.put) {
             return false;
         }
         // A delete is missed only if a value survives.

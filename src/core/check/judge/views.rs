@@ -8,7 +8,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::ring::View;
 
 /// The last state that each node was in.
@@ -28,26 +28,26 @@ impl KnownViews {
     }
 
     /// A crashed process loses its opinions of peers.
-    pub fn forgets(&mut self, node: NodeId) {
+    pub fn on_crash(&mut self, node: NodeId) {
         self.rumours.retain(|(observer, _)| *observer != node);
     }
 }
 
 impl Judge<'_> {
-    pub(super) fn on_view(&mut self, node: NodeId, nodes: Inspector<'_>) {
+    pub(super) fn check_view_monotonic(&mut self, node: NodeId, nodes: Inspector<'_>) {
         let Some(view) = nodes.get(node).map(Inspected::view) else { return };
         let before = std::mem::replace(&mut self.known_views.views[node.index()], view.clone());
         let forgotten = before.difference(view).mine;
         if forgotten > 0 {
             let node = self.node_name(node);
             self.violated(Property::ViewsNeverFall, &[node], || {
-                format!("{node} has forgotten {}", counted(forgotten, "membership change"))
+                format!("{node} has forgotten {}", pluralize(forgotten, "membership change"))
             });
         }
     }
 
     /// A node refutes a suspicion of itself.
-    pub(super) fn on_denied(&mut self, node: NodeId, number: u32) {
+    pub(super) fn on_suspicion_refuted(&mut self, node: NodeId, number: u32) {
         let Some(denied) = self.known_views.denied.get_mut(node.index()) else { return };
         let before = denied.replace(number);
         if let Some(before) = before.filter(|before| *before >= number) {
@@ -59,7 +59,7 @@ impl Judge<'_> {
     }
 
     /// A node's opinion of a peer has changed, perhaps by rumour.
-    pub(super) fn on_opinion(&mut self, node: NodeId, peer: NodeId, nodes: Inspector<'_>) {
+    pub(super) fn on_peer_status_changed(&mut self, node: NodeId, peer: NodeId, nodes: Inspector<'_>) {
         let Some(number) = nodes.get(node).and_then(|node| node.number_of(peer)) else { return };
         let before = self.known_views.rumours.insert((node, peer), number);
         if let Some(before) = before.filter(|before| *before > number) {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::Name;
+use super::DisplayName;
 use crate::check::opportunities::Opportunities;
 use crate::check::properties::Property;
-use crate::cluster::observation::Queue;
+use crate::cluster::observation::BacklogKind;
 use crate::cluster::outcome::ViolationSite;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::instant;
+use crate::measure::wording::timestamp;
 
 /// How often each property was violated, with the first violation as an example.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
@@ -20,7 +20,7 @@ pub struct Violations {
     pub(super) has_late_write: bool,
     pub(super) opportunities: Opportunities,
     /// Where work still waited at the end.
-    pub(in crate::check) backlog: Option<Queue>,
+    pub(in crate::check) backlog: Option<BacklogKind>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -42,15 +42,15 @@ impl Violations {
         &mut self,
         property: Property,
         at: Option<SimTime>,
-        involved: &[Name<'_>],
+        involved: &[DisplayName<'_>],
         example: impl FnOnce() -> String,
     ) {
         let first = || {
             let mut site = ViolationSite { at, ..std::mem::take(&mut self.next_site) };
             for name in involved {
-                name.add_to(&mut site);
+                name.add_to_site(&mut site);
             }
-            let when = at.map_or(String::new(), |at| format!("at {}: ", instant(at)));
+            let when = at.map_or(String::new(), |at| format!("at {}: ", timestamp(at)));
             let example = when + site.description.insert(example()).as_str();
             Record { count: 0, example, site }
         };

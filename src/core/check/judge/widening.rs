@@ -32,25 +32,25 @@ struct RegisterHistory {
 /// Every attempt of a write counts as a write that began when the client first asked; one of unknown outcome is open
 /// until the end. A key that was ever deleted is left out, since a register has no deletes.
 #[derive(Default)]
-pub(super) struct Widenings {
+pub(super) struct WideningTracker {
     keys: BTreeMap<KeyId, RegisterHistory>,
     /// When operations began: reads until they end, writes permanently, since an attempt may be coordinated late.
     began: Map<OpId, SimTime>,
 }
 
-impl Widenings {
-    pub fn first_value(&mut self, key: KeyId, version: &Version) {
+impl WideningTracker {
+    pub fn record_initial_value(&mut self, key: KeyId, version: &Version) {
         let key = self.keys.entry(key).or_default();
         key.holds_first = true;
         key.numbers.insert(version.write(), 0);
     }
 
-    pub fn began(&mut self, now: SimTime, op: OpId) {
+    pub fn on_started(&mut self, now: SimTime, op: OpId) {
         self.began.insert(op, now);
     }
 
     /// A coordinator has made a version.
-    pub fn wrote(&mut self, now: SimTime, key: KeyId, op: OpId, version: &Version) {
+    pub fn on_version_created(&mut self, now: SimTime, key: KeyId, op: OpId, version: &Version) {
         let began = self.began.get(&op).copied().unwrap_or(now);
         let key = self.keys.entry(key).or_default();
         key.was_deleted |= version.is_tombstone();
@@ -64,7 +64,7 @@ impl Widenings {
         key.history.push(Operation::open(began.0, RegisterCall::Write(Some(number))));
     }
 
-    pub fn ended(&mut self, now: SimTime, finished: &Finished<'_>) {
+    pub fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
         let is_read = finished.kind == OpKind::Get;
         let began = if is_read { self.began.remove(&finished.op) } else { None };
         if finished.outcome != Outcome::Ok {

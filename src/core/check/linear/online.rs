@@ -202,7 +202,7 @@ impl<M: Model> KeyHistory<M> {
 
     /// Judges the current part and begins a new one, if the budget allows.
     fn cut(&mut self, model: &M, limits: &Limits) {
-        let Some(ends) = Search::new(model, &self.part, limits.part_budget).ends(&self.starts) else {
+        let Some(ends) = Search::new(model, &self.part, limits.part_budget).final_configurations(&self.starts) else {
             self.next_try = self.part.len() * 2;
             return;
         };

@@ -12,7 +12,7 @@
 
 use smallvec::{SmallVec, smallvec};
 
-use super::seen::Seen;
+use super::seen::VisitedSet;
 use super::{HistoryVerdict, Model, Operation};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::sort;
@@ -46,7 +46,7 @@ pub(crate) struct Search<'a, M: Model> {
     closed: Vec<usize>,
     /// Indexes of those of unknown outcome, by invocation.
     open: Vec<usize>,
-    seen: Seen,
+    seen: VisitedSet,
     states: u64,
     now: Current<M::State>,
     /// The operations that could be placed next, for the last configuration.
@@ -120,7 +120,7 @@ impl<'a, M: Model> Search<'a, M> {
             state: model.initial(),
             writer: None,
         };
-        let seen = Seen::new(now.open.len());
+        let seen = VisitedSet::new(now.open.len());
         Search { model, history, budget, closed, open, seen, states: 0, now, unplaced: Vec::new(), furthest: None }
     }
 
@@ -139,7 +139,7 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// All configurations in which every operation that returned is placed, without those that another covers. `None`
     /// if the budget does not suffice, or there are too many. Empty if there is no order.
-    pub fn ends(mut self, starts: &[Configuration<M::State>]) -> Option<Vec<Configuration<M::State>>> {
+    pub fn final_configurations(mut self, starts: &[Configuration<M::State>]) -> Option<Vec<Configuration<M::State>>> {
         let mut ends = Vec::new();
         for start in starts {
             let end = self.run(start, &mut |end| {

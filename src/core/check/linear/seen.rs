@@ -11,7 +11,7 @@ const NONE: u32 = u32::MAX;
 
 /// Configurations by fingerprint, each with the sets of open operations with which it was reached.
 #[derive(Debug)]
-pub(super) struct Seen {
+pub(super) struct VisitedSet {
     /// Fingerprint and the first set of its list; open addressing, a power of two.
     slots: Vec<(u128, u32)>,
     used: usize,
@@ -24,10 +24,17 @@ pub(super) struct Seen {
     bytes: Bytes,
 }
 
-impl Seen {
+impl VisitedSet {
     /// An empty table; sets have `width` words.
-    pub fn new(width: usize) -> Seen {
-        Seen { slots: vec![(0, NONE); 64], used: 0, next: Vec::new(), sets: Vec::new(), width, bytes: Bytes::default() }
+    pub fn new(width: usize) -> VisitedSet {
+        VisitedSet {
+            slots: vec![(0, NONE); 64],
+            used: 0,
+            next: Vec::new(),
+            sets: Vec::new(),
+            width,
+            bytes: Bytes::default(),
+        }
     }
 
     /// Adds a configuration with the set of open operations that have been placed. False if it was there with a subset:
@@ -104,7 +111,7 @@ mod tests {
 
     #[test]
     fn who_has_placed_fewer_open_operations_covers_who_has_placed_more() {
-        let mut seen = Seen::new(1);
+        let mut seen = VisitedSet::new(1);
         assert!(seen.insert(&7, &[0b110]));
         assert!(!seen.insert(&7, &[0b110]) && !seen.insert(&7, &[0b111]), "more is no news");
         assert!(seen.insert(&7, &[0b001]) && seen.insert(&7, &[0b100]), "others and fewer are");
@@ -113,7 +120,7 @@ mod tests {
 
     #[test]
     fn nothing_is_forgotten_when_the_table_grows() {
-        let mut seen = Seen::new(0);
+        let mut seen = VisitedSet::new(0);
         assert!((0..5_000).all(|key| seen.insert(&key, &[])));
         assert!(!(0..5_000).any(|key| seen.insert(&key, &[])));
     }

@@ -9,9 +9,9 @@ use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{CutSpec, EndpointSet};
 use crate::protocol::admin::Admin;
-use crate::workload::mix::last_positions;
+use crate::workload::mix::cumulative_thresholds;
 
-use super::shapes::specs;
+use super::shapes::cut_specs;
 use super::{Candidates, ChaosConfig, Occurrence, Shape};
 use crate::cluster::config::{Action, Fault, Step, When, WipeWhat};
 
@@ -26,7 +26,7 @@ use crate::cluster::config::{Action, Fault, Step, When, WipeWhat};
 /// If the interval between faults is always 0, all weights of disks are 0, or the last member would leave. The scenario
 /// checks the distributions.
 pub fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<Vec<Step>> {
-    draw_counting(config, seed, nodes).map(|drawn| drawn.steps)
+    draw_with_skip_count(config, seed, nodes).map(|drawn| drawn.steps)
 }
 
 /// The random faults that were drawn for a run.
@@ -35,11 +35,11 @@ pub struct DrawnFaults {
     /// The faults as script steps, in order of time.
     pub steps: Vec<Step>,
     /// The number of crashes, pauses and wipes that were left out because of [`ChaosConfig::down_at_once`].
-    pub left_out: u32,
+    pub skipped: u32,
 }
 
 /// Draws the random faults for a seed like [`draw`], and also counts the faults that were left out.
-pub fn draw_counting(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<DrawnFaults> {
+pub fn draw_with_skip_count(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<DrawnFaults> {
     let down = Vec::new();
     let membership = Vec::new();
     let steps = Vec::new();
@@ -53,7 +53,7 @@ pub fn draw_counting(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Opt
     let mut steps = plan.steps;
     // The sort is stable, so simultaneous faults stay in the order in which their classes were drawn.
     sort::by_key(&mut steps, |&(at, _)| at);
-    Some(DrawnFaults { steps: steps.into_iter().map(|(_, step)| step).collect(), left_out: plan.left_out })
+    Some(DrawnFaults { steps: steps.into_iter().map(|(_, step)| step).collect(), skipped: plan.left_out })
 }
 
 struct Plan<'a> {
@@ -128,7 +128,7 @@ impl Plan<'_> {
                 self.each((5, "cut"), &cut.occurs, |_, stream, _| {
                     let mut order = among.clone();
                     stream.shuffle(&mut order);
-                    let mut specs = specs(shapes[weighted(stream, &weights)].0, &order);
+                    let mut specs = cut_specs(shapes[weighted(stream, &weights)].0, &order);
                     for &group in &cut.occurs.clients {
                         let spec = stream.below(specs.len() as u64) as usize;
                         let side = match &mut specs[spec] {
@@ -315,7 +315,7 @@ fn sample(dist: &Dist, stream: &mut Stream) -> u64 {
 }
 
 fn weighted(stream: &mut Stream, weights: &[f64]) -> usize {
-    let parts = last_positions(weights.iter().copied());
+    let parts = cumulative_thresholds(weights.iter().copied());
     let bits = stream.bits();
     parts.iter().find(|part| bits <= part.1).expect("the parts cover all positions").0
 }

@@ -15,7 +15,7 @@ use crate::kernel::time::SimTime;
 use crate::network::Degrade;
 use crate::protocol::disk::DiskFate;
 
-pub use draw::{DRAWS_MAX, DrawnFaults, draw, draw_counting};
+pub use draw::{DRAWS_MAX, DrawnFaults, draw, draw_with_skip_count};
 pub use shapes::Shape;
 
 /// How often the faults of one class, such as crashes, occur, how long they last, and which nodes they affect.

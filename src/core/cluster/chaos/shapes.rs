@@ -41,7 +41,7 @@ impl Shape {
 ///
 /// # Panics
 /// If there are too few nodes for the shape; see [`Shape::fits`].
-pub fn specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
+pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
     assert!(shape.fits(nodes.len()), "{} nodes are enough for {shape:?}", nodes.len());
     match shape {
         Shape::Halves => {
@@ -85,7 +85,7 @@ mod tests {
     /// Returns a matrix, indexed by sender and receiver, that says whether messages pass the cuts of a shape.
     fn passes(shape: Shape, count: u32) -> Vec<Vec<bool>> {
         let nodes: Vec<NodeId> = (0..count).map(NodeId).collect();
-        let specs = specs(shape, &nodes);
+        let specs = cut_specs(shape, &nodes);
         let cut = |from: NodeId, to: NodeId| {
             specs.iter().any(|spec| match spec {
                 CutSpec::OneWay { from: senders, to: receivers } => {

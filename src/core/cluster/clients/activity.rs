@@ -1,7 +1,7 @@
 //! When each group was active, which is the time that its rates refer to.
 
 use crate::cluster::config::RunConfig;
-use crate::cluster::outcome::{Activity, UnfinishedOperation};
+use crate::cluster::outcome::{GroupActivity, UnfinishedOperation};
 use crate::kernel::time::SimTime;
 
 use super::Clients;
@@ -12,7 +12,7 @@ impl Clients {
         config: &RunConfig,
         load_ended_at: SimTime,
         unfinished: &[UnfinishedOperation],
-    ) -> Vec<Activity> {
+    ) -> Vec<GroupActivity> {
         let mut ends: Vec<SimTime> = self.groups.iter().map(|group| group.last_ended_at).collect();
         for op in unfinished.iter().filter(|op| op.group.index() < self.groups.len()) {
             ends[op.group.index()] = SimTime::MAX;
@@ -26,7 +26,12 @@ impl Clients {
                 config.stop
             };
             let offered_to = offered_to.min(load_ended_at);
-            Activity { from: config.start, offered_to, to: offered_to.max(ended_at), waited: group.waited }
+            GroupActivity {
+                from: config.start,
+                offered_until: offered_to,
+                to: offered_to.max(ended_at),
+                lock_waits: group.lock_waits,
+            }
         });
         activities.collect()
     }

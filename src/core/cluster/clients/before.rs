@@ -16,13 +16,13 @@ const REPORT_EVERY: usize = 512;
 impl Clients {
     /// An operation of the window is due. Now and then, observers are told what they need not hold back any longer.
     #[inline(never)]
-    pub(super) fn on_due_before_faults(&mut self, env: &mut Environment<'_>) {
+    pub(super) fn report_before_window_progress(&mut self, env: &mut Environment<'_>) {
         if let Some(left) = self.until_report.checked_sub(1) {
             self.until_report = left;
             return;
         }
         // A backlog makes the search longer, and so it is made rarer.
-        self.until_report = self.open_operations().count().max(REPORT_EVERY);
+        self.until_report = self.outstanding_operations().count().max(REPORT_EVERY);
         // A slower success may yet come, so no open operation is certain to stay.
         let until = self.open_before(env).min().unwrap_or(env.now);
         env.observe(&Observation::BeforeReaches { until, is_final: false });
@@ -30,19 +30,19 @@ impl Clients {
 
     /// The first fault has begun. The open operations that the window does not keep count in `during`.
     #[cold]
-    pub fn end_before(&mut self, env: &mut Environment<'_>) {
+    pub fn finalize_before_window(&mut self, env: &mut Environment<'_>) {
         // Several faults may begin in the same instant.
-        if env.before == 0 {
+        if env.before_window_mask == 0 {
             return;
         }
         let may_succeed = |due: &SimTime| self.slowest_success.is_none_or(|slowest| env.now.since(*due) <= slowest);
         let until = self.open_before(env).filter(may_succeed).min().unwrap_or(SimTime::MAX);
-        let before = std::mem::take(&mut env.before);
-        let during = env.config.mask_of(WindowSpan::During);
+        let before = std::mem::take(&mut env.before_window_mask);
+        let during = env.config.window_mask(WindowSpan::During);
         let operations = self.operations.iter_mut().map(|(_, op)| (op.intended_at, &mut op.windows));
-        let multi_gets = self.multi_gets.iter_mut().map(|(_, pending)| &mut pending.intent);
+        let multi_gets = self.multi_gets.iter_mut().map(|(_, pending)| &mut pending.operation);
         let intents = multi_gets.chain(self.groups.iter_mut().flat_map(|group| group.waiting_mut()));
-        let open = operations.chain(intents.map(|intent| (intent.at, &mut intent.windows)));
+        let open = operations.chain(intents.map(|intent| (intent.due_at, &mut intent.windows)));
         for (_, windows) in open.filter(|(due, windows)| *due >= until && **windows & before != 0) {
             *windows = *windows & !before | during;
         }
@@ -51,7 +51,7 @@ impl Clients {
 
     /// When the open operations of the window were due.
     fn open_before(&self, env: &Environment<'_>) -> impl Iterator<Item = SimTime> {
-        let before = env.before;
-        self.open_operations().filter(move |(_, windows)| windows & before != 0).map(|(due, _)| due)
+        let before = env.before_window_mask;
+        self.outstanding_operations().filter(move |(_, windows)| windows & before != 0).map(|(due, _)| due)
     }
 }

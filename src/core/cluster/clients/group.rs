@@ -5,9 +5,9 @@ use std::collections::VecDeque;
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::{SimTime, Span};
-use crate::protocol::plugin::Instance;
+use crate::protocol::plugin::PolicyInstance;
 use crate::protocol::policy::Merge;
-use crate::workload::arrivals::{Arrivals, Arriving};
+use crate::workload::arrivals::{Arrivals, ScheduledArrival};
 use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, OperationKind};
 use crate::workload::session::GroupState;
 
@@ -16,15 +16,15 @@ use super::pacing::Pacing;
 
 /// An operation that is due but has not begun, because it may have to wait for a lock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Intent {
+pub(super) struct DueOperation {
     pub session: SessionId,
-    pub at: SimTime,
+    pub due_at: SimTime,
     pub trace_row: Option<u32>,
     /// A bit mask of the measurement windows that were open when the operation was due.
     pub windows: u64,
 }
 
-pub(super) struct Group {
+pub(super) struct GroupRuntime {
     pub arrivals: Arrivals,
     pub state: GroupState,
     /// Whether sessions keep contexts between operations, because some writes have no read of their own.
@@ -32,32 +32,32 @@ pub(super) struct Group {
     /// Whether the group's clients hedge reads, back off before retries or have a retry budget.
     pub is_paced: bool,
     pub pacing: Pacing,
-    pub merge: Option<Box<Instance<dyn Merge>>>,
-    pub chooser: Option<Box<LevelChooser>>,
+    pub merge: Option<Box<PolicyInstance<dyn Merge>>>,
+    pub level_chooser: Option<Box<LevelChooser>>,
     /// `None` for closed groups, which offer load until their last operation ends.
     pub last_arrived_at: Option<SimTime>,
     pub last_ended_at: SimTime,
     /// How many operations have waited for a lock, and for how long in all.
-    pub waited: (u64, Span),
+    pub lock_waits: (u64, Span),
     first_session: SessionId,
     /// The locks that serialize operations: either one lock for the whole group, or one for each session.
-    locks: Vec<Lock>,
-    next: Option<Arriving>,
+    locks: Vec<OperationLock>,
+    next: Option<ScheduledArrival>,
 }
 
-impl Group {
-    pub fn new(config: &GroupConfig, id: GroupId, seed: u64) -> Group {
+impl GroupRuntime {
+    pub fn new(config: &GroupConfig, id: GroupId, seed: u64) -> GroupRuntime {
         let writes_alone = |kind: &OperationKind| {
             matches!(kind, OperationKind::Put | OperationKind::Delete | OperationKind::WriteThenRead)
         };
         // A client that a trace names writes with the context of its last response.
         let has_clients = matches!(&config.arrival, Arrival::Trace(trace) if trace.names_clients());
         let locks = match (config.one_at_a_time, has_clients && !config.trace_overlaps) {
-            (true, _) => vec![Lock::Free],
-            (false, true) => (0..config.sessions).map(|_| Lock::Free).collect(),
-            (false, false) => vec![Lock::None],
+            (true, _) => vec![OperationLock::Free],
+            (false, true) => (0..config.sessions).map(|_| OperationLock::Free).collect(),
+            (false, false) => vec![OperationLock::Disabled],
         };
-        Group {
+        GroupRuntime {
             arrivals: Arrivals::new(config, id, seed),
             state: GroupState::new(config),
             keeps_contexts: (has_clients || config.mix.iter().any(|(kind, _)| writes_alone(kind)))
@@ -68,11 +68,11 @@ impl Group {
             merge: config
                 .merge
                 .as_ref()
-                .map(|merge| Box::new(merge.start(Stream::new(seed, Purpose::Merge, id.0.into())))),
-            chooser: config.levels.as_ref().map(|choice| Box::new(LevelChooser::new(choice, id, seed))),
+                .map(|merge| Box::new(merge.instantiate(Stream::new(seed, Purpose::Merge, id.0.into())))),
+            level_chooser: config.levels.as_ref().map(|choice| Box::new(LevelChooser::new(choice, id, seed))),
             last_arrived_at: None,
             last_ended_at: config.start,
-            waited: (0, Span::ZERO),
+            lock_waits: (0, Span::ZERO),
             first_session: config.first_session,
             next: None,
             locks,
@@ -86,21 +86,21 @@ impl Group {
     }
 
     /// The lock that an operation of a session takes.
-    pub fn lock(&mut self, session: SessionId) -> &mut Lock {
+    pub fn lock(&mut self, session: SessionId) -> &mut OperationLock {
         let index = if self.locks.len() > 1 { session.0 - self.first_session.0 } else { 0 };
         &mut self.locks[index as usize]
     }
 
-    pub fn count_wait(&mut self, lasted: Span) {
-        self.waited = (self.waited.0 + u64::from(lasted > Span::ZERO), self.waited.1 + lasted);
+    pub fn record_lock_wait(&mut self, lasted: Span) {
+        self.lock_waits = (self.lock_waits.0 + u64::from(lasted > Span::ZERO), self.lock_waits.1 + lasted);
     }
 
-    /// Takes the arrival that [`Group::next_arrival`] scheduled for `now`. Returns `None` if a change of the load has
+    /// Takes the arrival that [`GroupRuntime::next_arrival`] scheduled for `now`. Returns `None` if a change of the load has
     /// moved or cancelled that arrival.
-    pub fn take_arrival(&mut self, now: SimTime, windows: u64) -> Option<Intent> {
-        let Arriving { at, session_index, trace_row, .. } = self.next.take_if(|next| next.at == now)?;
+    pub fn take_arrival(&mut self, now: SimTime, windows: u64) -> Option<DueOperation> {
+        let ScheduledArrival { at, session_index, trace_row, .. } = self.next.take_if(|next| next.at == now)?;
         self.last_arrived_at = Some(at);
-        Some(Intent { session: SessionId(self.first_session.0 + session_index), at, trace_row, windows })
+        Some(DueOperation { session: SessionId(self.first_session.0 + session_index), due_at: at, trace_row, windows })
     }
 
     pub fn cancel_arrival(&mut self) {
@@ -109,44 +109,46 @@ impl Group {
 
     /// Sets the arrival rate of an open-loop group to `factor` times its configured rate. Returns the new time of the
     /// next arrival.
-    pub fn multiply_rate(&mut self, config: &GroupConfig, now: SimTime, factor: f64) -> Option<SimTime> {
+    pub fn set_rate_factor(&mut self, config: &GroupConfig, now: SimTime, factor: f64) -> Option<SimTime> {
         let Arrival::Open { rate, phases, .. } = &config.arrival else { return None };
         self.arrivals.change_rate(rate * factor, phases, now, self.next.take());
         self.next_arrival()
     }
 
     /// The operations that wait for a lock.
-    pub fn waiting(&self) -> impl Iterator<Item = Intent> {
-        let queues =
-            self.locks.iter().filter_map(|lock| if let Lock::Held(waiting) = lock { Some(waiting) } else { None });
+    pub fn waiting(&self) -> impl Iterator<Item = DueOperation> {
+        let queues = self
+            .locks
+            .iter()
+            .filter_map(|lock| if let OperationLock::Held(waiting) = lock { Some(waiting) } else { None });
         queues.flatten().copied()
     }
 
-    pub fn waiting_mut(&mut self) -> impl Iterator<Item = &mut Intent> {
+    pub fn waiting_mut(&mut self) -> impl Iterator<Item = &mut DueOperation> {
         self.locks
             .iter_mut()
-            .filter_map(|lock| if let Lock::Held(waiting) = lock { Some(waiting) } else { None })
+            .filter_map(|lock| if let OperationLock::Held(waiting) = lock { Some(waiting) } else { None })
             .flatten()
     }
 }
 
 /// The lock of a group or session that does one operation at a time.
 #[derive(Debug)]
-pub(super) enum Lock {
+pub(super) enum OperationLock {
     /// Operations are not serialized, and may overlap.
-    None,
+    Disabled,
     Free,
     /// An operation holds the lock. The queue has the operations that wait for it.
-    Held(VecDeque<Intent>),
+    Held(VecDeque<DueOperation>),
 }
 
-impl Lock {
+impl OperationLock {
     /// Tries to acquire the lock, and returns whether the operation may begin now. Otherwise the operation is queued.
-    pub fn enter(&mut self, intent: Intent) -> bool {
+    pub fn acquire_or_enqueue(&mut self, intent: DueOperation) -> bool {
         match self {
-            Lock::None => {}
-            Lock::Free => *self = Lock::Held(VecDeque::new()),
-            Lock::Held(waiting) => {
+            OperationLock::Disabled => {}
+            OperationLock::Free => *self = OperationLock::Held(VecDeque::new()),
+            OperationLock::Held(waiting) => {
                 waiting.push_back(intent);
                 return false;
             }
@@ -156,11 +158,11 @@ impl Lock {
 
     /// Passes the lock to the operation that has waited longest, and returns that operation. Frees the lock if none
     /// waits.
-    pub fn leave(&mut self) -> Option<Intent> {
-        let Lock::Held(waiting) = self else { return None };
+    pub fn release(&mut self) -> Option<DueOperation> {
+        let OperationLock::Held(waiting) = self else { return None };
         let next = waiting.pop_front();
         if next.is_none() {
-            *self = Lock::Free;
+            *self = OperationLock::Free;
         }
         next
     }
@@ -172,13 +174,18 @@ mod tests {
 
     #[test]
     fn a_lock_goes_to_whoever_has_waited_longest() {
-        let intent = |session| Intent { session: SessionId(session), at: SimTime::ZERO, trace_row: None, windows: 0 };
-        let mut lock = Lock::Free;
-        assert!(lock.enter(intent(1)) && !lock.enter(intent(2)) && !lock.enter(intent(3)));
-        assert_eq!(lock.leave(), Some(intent(2)));
-        assert!(!lock.enter(intent(1)), "the second holds it now");
-        assert_eq!((lock.leave(), lock.leave(), lock.leave()), (Some(intent(3)), Some(intent(1)), None));
-        assert!(lock.enter(intent(4)), "it is free again");
-        assert!(Lock::None.enter(intent(1)));
+        let intent =
+            |session| DueOperation { session: SessionId(session), due_at: SimTime::ZERO, trace_row: None, windows: 0 };
+        let mut lock = OperationLock::Free;
+        assert!(
+            lock.acquire_or_enqueue(intent(1))
+                && !lock.acquire_or_enqueue(intent(2))
+                && !lock.acquire_or_enqueue(intent(3))
+        );
+        assert_eq!(lock.release(), Some(intent(2)));
+        assert!(!lock.acquire_or_enqueue(intent(1)), "the second holds it now");
+        assert_eq!((lock.release(), lock.release(), lock.release()), (Some(intent(3)), Some(intent(1)), None));
+        assert!(lock.acquire_or_enqueue(intent(4)), "it is free again");
+        assert!(OperationLock::Disabled.acquire_or_enqueue(intent(1)));
     }
 }

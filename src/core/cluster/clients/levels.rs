@@ -8,25 +8,25 @@ use crate::kernel::ids::{GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::SimTime;
-use crate::protocol::plugin::Instance;
+use crate::protocol::plugin::PolicyInstance;
 use crate::protocol::policy::{ConsistencyLevel, Levels, Request, RequestKind, RequestResult};
 use crate::workload::OpKind;
-use crate::workload::config::LevelChoice;
+use crate::workload::config::LevelPolicyConfig;
 
 use super::Clients;
 use super::operation::PendingOperation;
 
 /// The policy that chooses consistency levels for one group of clients, and its outstanding requests.
 pub(super) struct LevelChooser {
-    choice: LevelChoice,
-    policy: Instance<dyn Levels>,
+    choice: LevelPolicyConfig,
+    policy: PolicyInstance<dyn Levels>,
     /// The consistency level of each outstanding request, and the time at which the level was chosen.
     open: Map<OpId, (ConsistencyLevel, SimTime)>,
 }
 
 impl LevelChooser {
-    pub fn new(choice: &LevelChoice, group: GroupId, seed: u64) -> LevelChooser {
-        let policy = choice.policy.start(Stream::new(seed, Purpose::Levels, group.0.into()));
+    pub fn new(choice: &LevelPolicyConfig, group: GroupId, seed: u64) -> LevelChooser {
+        let policy = choice.policy.instantiate(Stream::new(seed, Purpose::Levels, group.0.into()));
         LevelChooser { choice: choice.clone(), policy, open: Map::default() }
     }
 }
@@ -37,13 +37,13 @@ impl Clients {
     #[cold]
     pub(super) fn choose_level(&mut self, env: &mut Environment<'_>, slot: usize) {
         let op = &mut self.operations[slot];
-        let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.chooser.as_deref_mut());
+        let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.level_chooser.as_deref_mut());
         let Some(LevelChooser { choice, policy, open }) = chooser.filter(|chooser| chooser.open.get(&op.op).is_none())
         else {
             return;
         };
         let request = request(op, choice);
-        let is_write = !op.reads();
+        let is_write = !op.is_read();
         let level = policy.call(env.now, |policy, cx| policy.level(cx, &request));
         let Some(at) = request.among.iter().position(|listed| *listed == level) else {
             policy.fail(&format!("returned the level {level}, which is not listed for a {}", request.op.name()))
@@ -60,9 +60,9 @@ impl Clients {
     /// Reports the outcome and latency of a request to the policy that chose its level. A request and its hedge count
     /// as one.
     #[cold]
-    pub(super) fn report_result(&mut self, now: SimTime, slot: usize, ok: bool) {
+    pub(super) fn report_to_level_policy(&mut self, now: SimTime, slot: usize, ok: bool) {
         let op = &self.operations[slot];
-        let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.chooser.as_deref_mut());
+        let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.level_chooser.as_deref_mut());
         let Some(LevelChooser { choice, policy, open }) = chooser else { return };
         let (level, sent_at) = open.remove(&op.op).expect("each request of the group has got a level");
         let result = RequestResult {
@@ -75,16 +75,16 @@ impl Clients {
     }
 }
 
-fn request<'a>(op: &PendingOperation, choice: &'a LevelChoice) -> Request<'a> {
+fn request<'a>(op: &PendingOperation, choice: &'a LevelPolicyConfig) -> Request<'a> {
     Request {
-        op: match op.counted_as().0 {
+        op: match op.metric_kind().0 {
             OpKind::Get => RequestKind::Get,
             OpKind::Put | OpKind::Update => RequestKind::Put,
             OpKind::Delete => RequestKind::Delete,
         },
         key: op.key.0,
         session: op.session().0,
-        attempt: op.retried,
-        among: &choice.among[usize::from(!op.reads())],
+        attempt: op.retry_count,
+        among: &choice.candidates[usize::from(!op.is_read())],
     }
 }

@@ -7,8 +7,8 @@ use crate::cluster::event::Event;
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::rng::{Keyed, Purpose, unit};
 use crate::workload::config::KeyChoice;
-use crate::workload::keys::Picked;
-use crate::workload::session::{Draws, Planned};
+use crate::workload::keys::KeySelection;
+use crate::workload::session::{OperationRng, PlannedOperation};
 
 use super::Clients;
 
@@ -28,8 +28,8 @@ impl Clients {
             return;
         }
         for (number, (group, config)) in self.groups.iter_mut().zip(&env.config.groups).enumerate() {
-            if let Some(at) = group.multiply_rate(config, env.now, new_factor) {
-                env.agenda.schedule(at, Event::Arrival(GroupId(number as u16)));
+            if let Some(at) = group.set_rate_factor(config, env.now, new_factor) {
+                env.event_queue.schedule(at, Event::Arrival(GroupId(number as u16)));
             }
         }
     }
@@ -37,21 +37,26 @@ impl Clients {
     /// Stops the arrival of new operations. Operations in progress continue.
     pub fn stop(&mut self, env: &Environment<'_>) {
         self.stop_at = env.now;
-        self.groups.iter_mut().for_each(super::Group::cancel_arrival);
+        self.groups.iter_mut().for_each(super::GroupRuntime::cancel_arrival);
     }
 
     /// Chooses the key of an operation while a `load` step is active. The share `load.hot` of the operations goes to
     /// the hot key, which is the group's first key.
     #[cold]
-    pub(super) fn key_under(load: Load, env: &mut Environment<'_>, session: SessionId, planned: Planned) -> Picked {
-        env.loaded_operations += 1;
-        let group = &env.config.groups[env.transport.group(session).index()];
-        let bits = Draws::new(Keyed::new(env.config.seed), session, planned.number).bits(Purpose::Key, HOT_DRAW);
+    pub(super) fn choose_key_under_load(
+        load: Load,
+        env: &mut Environment<'_>,
+        session: SessionId,
+        planned: PlannedOperation,
+    ) -> KeySelection {
+        env.load_step_operations += 1;
+        let group = &env.config.groups[env.transport.session_group(session).index()];
+        let bits = OperationRng::new(Keyed::new(env.config.seed), session, planned.number).bits(Purpose::Key, HOT_DRAW);
         match &group.keys {
-            _ if unit(bits) >= load.hot => planned.key,
+            _ if unit(bits) >= load.hot_key_fraction => planned.key,
             KeyChoice::New => planned.key,
-            KeyChoice::Only(keys) => Picked::Key(keys[0]),
-            _ => Picked::Key(group.first_key),
+            KeyChoice::Only(keys) => KeySelection::Existing(keys[0]),
+            _ => KeySelection::Existing(group.first_key),
         }
     }
 }

@@ -5,11 +5,11 @@ use std::rc::Rc;
 
 use crate::cluster::environment::Environment;
 use crate::kernel::ids::KeyId;
-use crate::kernel::prefetch::{KEYS_MIN, prefetch_entry};
+use crate::kernel::prefetch::{PREFETCH_MIN_KEYS, prefetch_entry};
 use crate::ring::Placement;
 use crate::version::Version;
 
-pub(super) struct Lookahead {
+pub(super) struct KeyPrefetcher {
     /// The keys of the last three requests, newest first. A pointer can be followed only once it is in the cache, so
     /// each new request prefetches one more level of indirection for the earlier keys.
     keys: [KeyId; 3],
@@ -18,18 +18,18 @@ pub(super) struct Lookahead {
     placement: Rc<Placement>,
 }
 
-impl Lookahead {
+impl KeyPrefetcher {
     /// Returns `None` if the run has too few keys for prefetching to pay.
-    pub fn new(env: &mut Environment<'_>) -> Option<Lookahead> {
+    pub fn new(env: &mut Environment<'_>) -> Option<KeyPrefetcher> {
         let member = env.config.ring.initial_members.first()?;
-        if env.shared.keys.len() < KEYS_MIN {
+        if env.shared.keys.len() < PREFETCH_MIN_KEYS {
             return None;
         }
-        Some(Lookahead { keys: [KeyId(0); 3], placement: env.placement_of(*member) })
+        Some(KeyPrefetcher { keys: [KeyId(0); 3], placement: env.node_placement(*member) })
     }
 
     /// Starts to prefetch for the key of a new operation, and continues for the keys of the previous operations.
-    pub fn begins(&mut self, env: &Environment<'_>, key: KeyId) {
+    pub fn on_operation_start(&mut self, env: &Environment<'_>, key: KeyId) {
         let directory = &env.shared.keys;
         let ring = &self.placement.ring;
         let [for_list, for_slots, for_versions] = self.keys;

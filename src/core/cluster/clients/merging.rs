@@ -6,7 +6,7 @@ use crate::cluster::config::{Action, ScriptedKind, ScriptedOp};
 use crate::cluster::environment::Environment;
 use crate::cluster::observation::Observation;
 use crate::kernel::rng::{Purpose, Stream};
-use crate::protocol::plugin::Instance;
+use crate::protocol::plugin::PolicyInstance;
 use crate::protocol::policy::{Merge, Sibling};
 use crate::version::{MergeRule, SetValue, Value, Version, merge_values};
 use crate::workload::config::Data;
@@ -17,13 +17,18 @@ impl Clients {
     /// Merges the siblings that an update has read, by the client's policy or built-in rule, and notifies the
     /// observers. Returns `None` if the values are blobs.
     #[inline(never)]
-    pub(super) fn merge(&mut self, env: &mut Environment<'_>, slot: usize, siblings: &[Version]) -> Option<Value> {
+    pub(super) fn merge_siblings(
+        &mut self,
+        env: &mut Environment<'_>,
+        slot: usize,
+        siblings: &[Version],
+    ) -> Option<Value> {
         let op = &self.operations[slot];
         let config = env.config;
         let merged = match op.step.map(|step| &config.steps[step as usize].action) {
             Some(Action::Operation(ScriptedOp { kind: ScriptedKind::Update { merge, policy, .. }, .. })) => {
                 let draws = Stream::new(config.seed, Purpose::Merge, env.shared.draw_key(op.op));
-                merge_by(policy.as_ref().map(|policy| policy.start(draws)).as_mut(), *merge, env, siblings)
+                merge_by(policy.as_ref().map(|policy| policy.instantiate(draws)).as_mut(), *merge, env, siblings)
             }
             _ => {
                 let (Data::Set(rule) | Data::Counter(rule)) = config.groups[op.group.index()].data else { return None };
@@ -38,7 +43,7 @@ impl Clients {
 }
 
 fn merge_by(
-    policy: Option<&mut Instance<dyn Merge>>,
+    policy: Option<&mut PolicyInstance<dyn Merge>>,
     rule: MergeRule,
     env: &mut Environment<'_>,
     versions: &[Version],

@@ -44,35 +44,35 @@ use crate::store::InitialValues;
 use crate::version::{MergeRule, Siblings, Value, merge_values};
 use crate::workload::OpKind;
 use crate::workload::config::{Arrival, OperationKind};
-use crate::workload::keys::Picked;
-use crate::workload::session::{Planned, Session};
+use crate::workload::keys::KeySelection;
+use crate::workload::session::{PlannedOperation, Session};
 
 use super::config::{Action, ContextSource, Load, RunConfig, ScriptedKind, ScriptedOp};
 use super::environment::Environment;
-use super::event::{Delivery, Event, RunTimer};
-use super::keys::{literal_size, literal_value, new_key};
+use super::event::{Delivery, Event, RequestTimeout};
+use super::keys::{create_key, literal_size, literal_value};
 use super::outcome::StepResult;
 use super::script::Script;
-use group::{Group, Intent};
-use lookahead::Lookahead;
-use memory::SessionMemory;
+use group::{DueOperation, GroupRuntime};
+use lookahead::KeyPrefetcher;
+use memory::SessionCache;
 use multi_get::PendingMultiGet;
-use operation::{Answer, PendingOperation, Stage};
+use operation::{ClientResponse, PendingOperation, Stage};
 use routing::Router;
 
 /// The time until a client learns that its connection was refused.
 const REFUSAL_DELAY: Span = Span::from_ms(1);
 
 pub(super) struct Clients {
-    groups: Vec<Group>,
+    groups: Vec<GroupRuntime>,
     sessions: Vec<Session>,
     /// The number of operation ids that each scripted client has used.
     scripted: Vec<u32>,
     operations: Slab<PendingOperation>,
     multi_gets: Slab<PendingMultiGet>,
-    memory: SessionMemory,
+    memory: SessionCache,
     router: Router,
-    lookahead: Option<Lookahead>,
+    lookahead: Option<KeyPrefetcher>,
     /// Determines which acknowledged writes each read missed; `None` if neither a script nor an observer needs that.
     staleness: Option<Staleness>,
     /// Whether a policy may merge siblings, or an observer watches merges. Only then is `Clients::merge` called.
@@ -93,10 +93,10 @@ impl Clients {
     /// Creates the clients of a run. Stale reads are tracked only if operations are observed or the run has scripted
     /// clients.
     pub fn new(config: &RunConfig, first: Rc<InitialValues>, is_observed: bool) -> Clients {
-        let memory = SessionMemory::new(Some(first), config.texts.len() as u32);
+        let memory = SessionCache::new(Some(first), config.texts.len() as u32);
         let staleness = if is_observed || !config.scripted.is_empty() {
             let mut staleness = Staleness::of(&config.node.versioning);
-            staleness.deletes = SentDeletes::gone_after(config.tombstones_go_after());
+            staleness.deletes = SentDeletes::with_tombstone_lifetime(config.min_tombstone_lifetime());
             Some(staleness)
         } else {
             None
@@ -104,7 +104,7 @@ impl Clients {
         let sessions = config.groups.iter().map(|group| group.sessions).sum::<u32>() + config.scripted.len() as u32;
         let groups = config.groups.iter().enumerate();
         Clients {
-            groups: groups.map(|(id, group)| Group::new(group, GroupId(id as u16), config.seed)).collect(),
+            groups: groups.map(|(id, group)| GroupRuntime::new(group, GroupId(id as u16), config.seed)).collect(),
             sessions: (0..sessions).map(|session| Session::new(config.seed, SessionId(session))).collect(),
             scripted: vec![0; sessions as usize],
             operations: Slab::new(),
@@ -123,17 +123,17 @@ impl Clients {
     }
 
     /// Schedules the first operation of each closed-loop session, and the first arrival of every other group.
-    pub fn begin(&mut self, env: &mut Environment<'_>) {
-        self.lookahead = Lookahead::new(env);
+    pub fn schedule_initial_events(&mut self, env: &mut Environment<'_>) {
+        self.lookahead = KeyPrefetcher::new(env);
         self.has_merge_hooks |= env.interest.merges;
         for (number, group) in env.config.groups.iter().enumerate() {
-            if stagger::is_in_step(group, &env.config.groups[..number]) {
-                self.groups[number].arrivals.draw_phase();
+            if stagger::is_in_lockstep(group, &env.config.groups[..number]) {
+                self.groups[number].arrivals.randomize_phase();
             }
             if let Arrival::Closed { .. } = group.arrival {
                 for index in 0..group.sessions {
                     if let Some(at) = self.groups[number].arrivals.first_start(index) {
-                        env.agenda.schedule(at, Event::Session(SessionId(group.first_session.0 + index)));
+                        env.event_queue.schedule(at, Event::SessionReady(SessionId(group.first_session.0 + index)));
                     }
                 }
             } else {
@@ -144,55 +144,59 @@ impl Clients {
 
     fn schedule_arrival(&mut self, env: &mut Environment<'_>, id: GroupId) {
         if let Some(at) = self.groups[id.index()].next_arrival() {
-            env.agenda.schedule(at, Event::Arrival(id));
+            env.event_queue.schedule(at, Event::Arrival(id));
         }
     }
 
     pub fn on_arrival(&mut self, env: &mut Environment<'_>, script: &mut Script, id: GroupId) {
-        let Some(intent) = self.groups[id.index()].take_arrival(env.now, script.windows.open_now()) else { return };
-        env.record(u64::from(intent.session.0), 0, 7 << 56);
+        let Some(intent) = self.groups[id.index()].take_arrival(env.now, script.windows.open_mask()) else { return };
+        env.record_in_digest(u64::from(intent.session.0), 0, 7 << 56);
         self.schedule_arrival(env, id);
         self.begin_or_queue(env, script, intent);
     }
 
     /// Begins the next operation of a closed-loop session, unless clients have been stopped.
-    pub fn on_session(&mut self, env: &mut Environment<'_>, script: &mut Script, session: SessionId) {
+    pub fn on_session_ready(&mut self, env: &mut Environment<'_>, script: &mut Script, session: SessionId) {
         if env.now >= self.stop_at {
             return;
         }
-        env.record(u64::from(session.0), 1, 7 << 56);
-        let windows = script.windows.open_now();
-        self.begin_or_queue(env, script, Intent { session, at: env.now, trace_row: None, windows });
+        env.record_in_digest(u64::from(session.0), 1, 7 << 56);
+        let windows = script.windows.open_mask();
+        self.begin_or_queue(env, script, DueOperation { session, due_at: env.now, trace_row: None, windows });
     }
 
     /// Begins an operation that is due, or queues it if another operation holds its lock.
-    fn begin_or_queue(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: Intent) {
-        if intent.windows & env.before != 0 {
-            self.on_due_before_faults(env);
+    fn begin_or_queue(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: DueOperation) {
+        if intent.windows & env.before_window_mask != 0 {
+            self.report_before_window_progress(env);
         }
-        let id = env.transport.group(intent.session);
-        if self.groups[id.index()].lock(intent.session).enter(intent) {
+        let id = env.transport.session_group(intent.session);
+        if self.groups[id.index()].lock(intent.session).acquire_or_enqueue(intent) {
             self.begin_operation(env, script, intent);
         }
     }
 
     /// Draws the kind, key and size of an operation.
     #[inline(always)]
-    fn plan(&mut self, env: &Environment<'_>, Intent { session, trace_row, .. }: Intent) -> Planned {
-        let id = env.transport.group(session);
+    fn plan(
+        &mut self,
+        env: &Environment<'_>,
+        DueOperation { session, trace_row, .. }: DueOperation,
+    ) -> PlannedOperation {
+        let id = env.transport.session_group(session);
         let session = &mut self.sessions[session.index()];
         let state = &mut self.groups[id.index()].state;
         match (&env.config.groups[id.index()].arrival, trace_row) {
-            (Arrival::Trace(trace), Some(row)) => session.traced_operation(trace, row, id, state),
+            (Arrival::Trace(trace), Some(row)) => session.operation_from_trace(trace, row, id, state),
             _ => session.next_operation(state),
         }
     }
 
-    fn begin_operation(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: Intent) {
+    fn begin_operation(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: DueOperation) {
         let planned = self.plan(env, intent);
-        match env.config.groups[env.transport.group(intent.session).index()].fan_out {
+        match env.config.groups[env.transport.session_group(intent.session).index()].fan_out {
             Some(keys) if planned.kind == OperationKind::Get => {
-                self.begin_multi_get(env, script, intent, planned, keys)
+                self.start_multi_get(env, script, intent, planned, keys)
             }
             _ => self.begin_planned(env, script, intent, planned, None),
         }
@@ -203,26 +207,26 @@ impl Clients {
         &mut self,
         env: &mut Environment<'_>,
         script: &mut Script,
-        Intent { session, at, windows, .. }: Intent,
-        mut planned: Planned,
+        DueOperation { session, due_at: at, windows, .. }: DueOperation,
+        mut planned: PlannedOperation,
         multi_get: Option<u32>,
     ) {
         if let Some(load) = self.load {
-            planned.key = Clients::key_under(load, env, session, planned);
+            planned.key = Clients::choose_key_under_load(load, env, session, planned);
         }
-        let id = env.transport.group(session);
+        let id = env.transport.session_group(session);
         let config = &env.config.groups[id.index()];
         let group = &mut self.groups[id.index()];
         let key = match planned.key {
-            Picked::Key(key) => key,
-            Picked::NewKey => {
-                let key = new_key(env.config, &mut env.shared);
-                group.state.keys.created(key);
+            KeySelection::Existing(key) => key,
+            KeySelection::New => {
+                let key = create_key(env.config, &mut env.shared);
+                group.state.keys.on_key_created(key);
                 key
             }
         };
         if let Some(lookahead) = &mut self.lookahead {
-            lookahead.begins(env, key);
+            lookahead.on_operation_start(env, key);
             if let Some(staleness) = &self.staleness {
                 staleness.prefetch(key);
             }
@@ -234,33 +238,33 @@ impl Clients {
             timeout: config.timeout,
             is_paced: group.is_paced,
             intended_at: at,
-            stage_at: at,
+            stage_due_at: at,
             windows,
             size: planned.size,
-            item: planned.item,
+            item_selector: planned.item_selector,
             multi_get,
             ..PendingOperation::new(op_id, id, planned.kind, key, env.now)
         };
-        if !op.reads() {
+        if !op.is_read() {
             op.context = self.memory.context(session, key, config.context);
-            self.memory.make_value(config.data, &mut op, &[], None);
+            self.memory.prepare_write_value(config.data, &mut op, &[], None);
         }
         self.start(env, script, op);
     }
 
     /// Begins the operation that a step of the script describes.
-    pub fn begin_scripted(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, scripted: &ScriptedOp) {
+    pub fn start_scripted(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, scripted: &ScriptedOp) {
         let &ScriptedOp { session, key, profile, timeout, via, draws, .. } = scripted;
         let op_id = OpId::scripted(session, self.scripted[session.index()]);
         self.scripted[session.index()] += 2;
-        for (part, draws) in [(op_id, draws), (op_id.second_part(), draws.map(OpId::second_part))] {
+        for (part, draws) in [(op_id, draws), (op_id.second_request(), draws.map(OpId::second_request))] {
             if let Some(other) = draws {
                 env.shared.borrowed_luck.insert(part, other);
             }
             if let Some(picks) = &env.config.steps[step as usize].picks {
                 env.shared.picks.insert(part, (**picks).clone());
             }
-            env.transport.script(part, step, scripted.fates.clone());
+            env.transport.register_fates(part, step, scripted.fates.clone());
         }
         let kind = match scripted.kind {
             ScriptedKind::Get => OperationKind::Get,
@@ -273,13 +277,13 @@ impl Clients {
             timeout,
             via,
             step: Some(step),
-            windows: script.windows.open_now(),
-            ..PendingOperation::new(op_id, env.transport.group(session), kind, key, env.now)
+            windows: script.windows.open_mask(),
+            ..PendingOperation::new(op_id, env.transport.session_group(session), kind, key, env.now)
         };
         if let ScriptedKind::Put { context, .. } | ScriptedKind::Delete { context } = &scripted.kind {
             op.context = match context {
                 ContextSource::Rule(rule) => self.memory.context(session, key, *rule),
-                ContextSource::Step(step) => script.answer_to(*step),
+                ContextSource::Step(step) => script.step_response(*step),
             };
         }
         if let ScriptedKind::Put { value, .. } = &scripted.kind {
@@ -291,11 +295,11 @@ impl Clients {
 
     /// Adds a prepared operation to the pending operations, and sends its first request.
     fn start(&mut self, env: &mut Environment<'_>, script: &mut Script, mut op: PendingOperation) {
-        op.answers_before = self.memory.answers;
-        if !op.reads() {
-            op.fastest = self.memory.fastest(op.session(), op.key);
+        op.response_seq_at_start = self.memory.response_seq;
+        if !op.is_read() {
+            op.fastest_replica = self.memory.fastest_replica(op.session(), op.key);
         }
-        if op.stage == Stage::GetOfUpdate {
+        if op.stage == Stage::UpdateGet {
             notify_started(env, &op, OpKind::Update, false);
         }
         let slot = self.operations.insert(op);
@@ -306,12 +310,12 @@ impl Clients {
     /// request.
     fn start_part(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize) {
         let op = &self.operations[slot];
-        let (kind, is_part) = op.counted_as();
+        let (kind, is_part) = op.metric_kind();
         notify_started(env, op, kind, is_part);
         if kind == OpKind::Delete
             && let Some(staleness) = &mut self.staleness
         {
-            staleness.deletes.sent(env.now, op.key, op.op, &op.context, env.config.node.versioning.scheme);
+            staleness.deletes.record_sent(env.now, op.key, op.op, &op.context, env.config.node.versioning.scheme);
         }
         if op.is_paced && op.restarts.is_none() {
             self.groups[op.group.index()].pacing.deposit();
@@ -327,30 +331,30 @@ impl Clients {
         let op = &mut self.operations[slot];
         let op_id = op.op;
         let attempt = op.attempt;
-        env.waits.begin(op_id, attempt, slot as u32);
+        env.outstanding.insert(op_id, attempt, slot as u32);
         let Some(to) = self.router.route(env, op) else {
-            routing::count_refusal(env, op);
+            routing::record_refusal_hits(env, op);
             // No node accepts the connection. The refusal takes time: otherwise a client that retries at once would
             // stop virtual time.
             env.schedule(REFUSAL_DELAY, Event::NoCoordinator(op_id, attempt));
             return;
         };
-        op.contacted = Some(to);
+        op.target_node = Some(to);
         let mut now = env.now;
-        if op.reads() {
-            op.asked = Some(to);
-        } else if env.client_clocks[op.group.index()].ahead != 0 {
+        if op.is_read() {
+            op.read_coordinator = Some(to);
+        } else if env.client_clocks[op.group.index()].offset_ns != 0 {
             now = skewed_stamp(env, op.group);
         }
         if let Some(timeout) = op.timeout {
-            env.set_timer(timeout, RunTimer::Client(op_id, attempt));
+            env.set_timer(timeout, RequestTimeout::Client(op_id, attempt));
         }
         let from = Endpoint::client(op.session());
-        let mut message = op.request(now);
+        let mut message = op.build_request(now);
         if op.is_paced {
-            self.plan_hedge(env, slot);
+            self.schedule_hedge(env, slot);
         }
-        if to.index() < env.members {
+        if to.index() < env.node_count {
             env.send(from, Endpoint::node(to), op_id, attempt, &mut message);
         } else {
             // The coordinator runs inside the client, so the request does not cross the network.
@@ -360,8 +364,8 @@ impl Clients {
 
     /// Discards the rings that clients have cached, as drivers do when they are notified of a schema change. Each group
     /// fetches the ring before its next request.
-    pub fn forget_rings(&mut self) {
-        self.router.forget_rings();
+    pub fn invalidate_ring_caches(&mut self) {
+        self.router.invalidate_ring_caches();
     }
 
     /// Handles a message that has arrived at a client: a coordinator's response, or a replica's message to the
@@ -371,44 +375,46 @@ impl Clients {
         let Header { from, to, op, attempt, .. } = delivery.header;
         let answer = match delivery.message.take() {
             Message::GetReply { outcome, fastest, siblings } => {
-                Answer { outcome, read: siblings, written: None, fastest: Some(fastest) }
+                ClientResponse { outcome, read: siblings, written: None, fastest_replica: Some(fastest) }
             }
-            Message::PutReply { outcome, version } => Answer { written: version, ..Answer::without_data(outcome) },
+            Message::PutReply { outcome, version } => {
+                ClientResponse { written: version, ..ClientResponse::without_data(outcome) }
+            }
             lost @ (Message::Refused(_) | Message::Closed) if delivery.header.leg == Leg::ClientResponse => {
                 return self.on_connection_lost(env, script, delivery.header, matches!(lost, Message::Closed));
             }
             message => {
                 let session = to.as_client().expect("it came to a client");
-                let group = env.transport.group(session);
+                let group = env.transport.session_group(session);
                 if let Message::NotOwner { view, .. } = &message {
-                    self.router.learn(env, group, view);
+                    self.router.merge_view(env, group, view);
                 }
-                if let Some(coordinator) = env.transport.coordinator_of(group) {
+                if let Some(coordinator) = env.transport.client_coordinator(group) {
                     env.dispatch(script, coordinator, Input::Message { from, op, attempt, message });
                 }
                 return;
             }
         };
-        if let Some(slot) = env.waits.end_by_response(env.now, op, attempt) {
+        if let Some(slot) = env.outstanding.remove_on_response(env.now, op, attempt) {
             self.on_end(env, script, (slot as usize, attempt), answer);
         }
     }
 
     /// Fails an attempt for which no node accepted the client's connection.
     pub fn on_no_coordinator(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
-        if let Some(slot) = env.waits.end(op, attempt) {
-            env.record(op.0, u64::from(attempt), 8 << 56);
-            self.on_end(env, script, (slot as usize, attempt), Answer::without_data(Outcome::NoCoordinator));
+        if let Some(slot) = env.outstanding.remove(op, attempt) {
+            env.record_in_digest(op.0, u64::from(attempt), 8 << 56);
+            self.on_end(env, script, (slot as usize, attempt), ClientResponse::without_data(Outcome::NoCoordinator));
         }
     }
 
     /// Fails an attempt whose client timeout has expired. Returns false if the attempt has ended already.
     pub fn on_timeout(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) -> bool {
-        let Some(slot) = env.waits.slot(op, attempt) else { return false };
-        env.record(op.0, u64::from(attempt), 2 << 56);
+        let Some(slot) = env.outstanding.slot(op, attempt) else { return false };
+        env.record_in_digest(op.0, u64::from(attempt), 2 << 56);
         self.router.on_timeout(env, &self.operations[slot as usize], attempt);
-        env.waits.end(op, attempt);
-        self.on_end(env, script, (slot as usize, attempt), Answer::without_data(Outcome::Timeout));
+        env.outstanding.remove(op, attempt);
+        self.on_end(env, script, (slot as usize, attempt), ClientResponse::without_data(Outcome::Timeout));
         true
     }
 
@@ -420,35 +426,37 @@ impl Clients {
         env: &mut Environment<'_>,
         script: &mut Script,
         (slot, attempt): (usize, u16),
-        answer: Answer,
+        answer: ClientResponse,
     ) {
-        if !self.operations[slot].is_paced || !self.awaits_twin(env, slot, attempt, answer.outcome == Outcome::Ok) {
+        if !self.operations[slot].is_paced
+            || !self.on_paced_attempt_end(env, slot, attempt, answer.outcome == Outcome::Ok)
+        {
             self.on_answer(env, script, slot, answer);
         }
     }
 
     /// Handles the result of a get or put once none of its attempts is outstanding: retries it, starts the operation's
     /// second part, or finishes the operation.
-    fn on_answer(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, answer: Answer) {
+    fn on_answer(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, answer: ClientResponse) {
         if self.chooses_levels {
-            self.report_result(env.now, slot, answer.outcome == Outcome::Ok);
+            self.report_to_level_policy(env.now, slot, answer.outcome == Outcome::Ok);
         }
         if answer.outcome != Outcome::Ok && self.retry(env, script, slot, answer.outcome) {
             return;
         }
         let op = &mut self.operations[slot];
-        op.fastest = answer.fastest.or(op.fastest);
+        op.fastest_replica = answer.fastest_replica.or(op.fastest_replica);
         let is_ok = answer.outcome == Outcome::Ok;
         let mut verdict = None;
         if is_ok {
             if let Some(staleness) = &mut self.staleness {
-                staleness.meet(op.key, || self.memory.first_value(op.key));
+                staleness.ensure_initial_value(op.key, || self.memory.initial_value(op.key));
                 match &answer.written {
                     Some(version) => staleness.acked(env.now, op.key, version, op.first_sent_at, &op.context),
                     None => {
                         let sent_at =
                             if mutant::is(Mutant::STALENESS_FROM_READ_END) { env.now } else { op.first_sent_at };
-                        verdict = Some(staleness.read_ending_at(env.now, op.key, sent_at, &answer.read));
+                        verdict = Some(staleness.check_read(env.now, op.key, sent_at, &answer.read));
                         if env.config.by_region && verdict.is_some_and(|verdict| verdict.is_stale()) {
                             remote_writes::observe_stale_read(env, staleness, op, &answer.read);
                         }
@@ -457,22 +465,22 @@ impl Clients {
                 op.stale = verdict.as_ref().map(ReadVerdict::is_stale).or(op.stale);
             }
             if op.step.is_some() || self.groups[op.group.index()].keeps_contexts {
-                let has_overlapped = self.memory.remember(op, &answer, env.config.node.versioning.scheme);
+                let has_overlapped = self.memory.record_response(op, &answer, env.config.node.versioning.scheme);
                 if !has_overlapped {
                     // The operation's second part must not mistake this response for that of an overlapping operation.
-                    op.answers_before = self.memory.answers;
+                    op.response_seq_at_start = self.memory.response_seq;
                 }
             }
         }
-        if env.before != 0 && is_ok {
+        if env.before_window_mask != 0 && is_ok {
             self.slowest_success = self.slowest_success.max(Some(env.now.since(op.intended_at)));
         }
         notify_finished(env, op, &answer, verdict.as_ref());
         match op.stage {
-            Stage::GetOfUpdate if is_ok => self.put_of_update(env, script, slot, answer.read),
-            Stage::PutThenRead if is_ok => {
+            Stage::UpdateGet if is_ok => self.put_of_update(env, script, slot, answer.read),
+            Stage::PutBeforeReadBack if is_ok => {
                 let state = &self.groups[op.group.index()].state;
-                let wait = self.sessions[op.session().index()].read_after(op.op.number() / 2, state);
+                let wait = self.sessions[op.session().index()].read_back_delay(op.op.number() / 2, state);
                 if wait == Span::ZERO {
                     self.on_read_back(env, script, slot as u32);
                 } else {
@@ -486,11 +494,11 @@ impl Clients {
 
     /// Continues an update after its get has succeeded: merges the siblings, changes the value and sends the put.
     fn put_of_update(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, read: Siblings) {
-        let merged = if self.has_merge_hooks && read.len() > 1 { self.merge(env, slot, &read) } else { None };
+        let merged = if self.has_merge_hooks && read.len() > 1 { self.merge_siblings(env, slot, &read) } else { None };
         let op = &mut self.operations[slot];
-        op.begin_second_part(Stage::PutOfUpdate, env.now);
+        op.begin_second_part(Stage::UpdatePut, env.now);
         match op.step {
-            None => self.memory.make_value(env.config.groups[op.group.index()].data, op, &read, merged),
+            None => self.memory.prepare_write_value(env.config.groups[op.group.index()].data, op, &read, merged),
             Some(step) => {
                 op.value = scripted_change(env.config, step, &read, merged, write_id(op.op, 0).0);
                 op.size = op.value.bytes().unwrap_or(0);
@@ -508,33 +516,33 @@ impl Clients {
 
     /// Removes a completed operation. A scripted operation reports its result to the script; any other lets the next
     /// operation of its lock or session begin.
-    fn finish(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, answer: Answer) {
+    fn finish(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, answer: ClientResponse) {
         let op = self.operations.remove(slot);
         if let Some(step) = op.step {
             let result = StepResult {
                 step,
                 outcome: Some(answer.outcome),
                 latency: Some(env.now.since(op.intended_at)),
-                coordinator: op.asked,
+                coordinator: op.read_coordinator,
                 stale: op.stale,
                 ..StepResult::default()
             };
-            script.on_answered(env, op.op, result, answer.written.map_or(answer.read, Siblings::one));
+            script.on_response(env, op.op, result, answer.written.map_or(answer.read, Siblings::one));
             return;
         }
-        if op.multi_get.is_some_and(|slot| !self.ends_multi_get(env, slot, answer.outcome)) {
+        if op.multi_get.is_some_and(|slot| !self.finish_multi_get_part(env, slot, answer.outcome)) {
             return;
         }
         self.groups[op.group.index()].last_ended_at = env.now;
-        if let Some(intent) = self.groups[op.group.index()].lock(op.session()).leave() {
-            self.groups[op.group.index()].count_wait(env.now.since(intent.at));
+        if let Some(intent) = self.groups[op.group.index()].lock(op.session()).release() {
+            self.groups[op.group.index()].record_lock_wait(env.now.since(intent.due_at));
             self.begin_operation(env, script, intent);
         }
         let config = &env.config.groups[op.group.index()];
         if let Arrival::Closed { .. } = config.arrival {
             let index = op.session().0 - config.first_session.0;
             if let Some(at) = self.groups[op.group.index()].arrivals.next_start(index, env.now) {
-                env.agenda.schedule(at, Event::Session(op.session()));
+                env.event_queue.schedule(at, Event::SessionReady(op.session()));
             }
         }
     }
@@ -549,8 +557,8 @@ impl Clients {
 #[cold]
 fn skewed_stamp(env: &mut Environment<'_>, group: GroupId) -> SimTime {
     let clock = &mut env.client_clocks[group.index()];
-    clock.skewed_stamps += u64::from(env.config.node.versioning.stamp == StampClock::Client);
-    SimTime(env.now.0.saturating_add_signed(clock.ahead))
+    clock.skewed_timestamps += u64::from(env.config.node.versioning.stamp == StampClock::Client);
+    SimTime(env.now.0.saturating_add_signed(clock.offset_ns))
 }
 
 /// The value that a scripted update writes.
@@ -579,7 +587,7 @@ fn notify_started(env: &mut Environment<'_>, op: &PendingOperation, kind: OpKind
             group: op.group,
             session: op.session(),
             key: op.key,
-            intended_at: op.stage_at,
+            intended_at: op.stage_due_at,
             windows: op.windows,
             part,
         });
@@ -588,11 +596,16 @@ fn notify_started(env: &mut Environment<'_>, op: &PendingOperation, kind: OpKind
 
 /// Notifies the observers that a get or put has finished. If that ends an update, the update is reported as well.
 #[inline(always)]
-fn notify_finished(env: &mut Environment<'_>, op: &PendingOperation, answer: &Answer, verdict: Option<&ReadVerdict>) {
+fn notify_finished(
+    env: &mut Environment<'_>,
+    op: &PendingOperation,
+    answer: &ClientResponse,
+    verdict: Option<&ReadVerdict>,
+) {
     if !env.interest.operations {
         return;
     }
-    let (kind, part) = op.counted_as();
+    let (kind, part) = op.metric_kind();
     let ended_at = env.now;
     env.observe_due(op.intended_at, op.windows);
     let never_tried = if answer.outcome != Outcome::Ok { op.next_kind() } else { None };
@@ -617,10 +630,10 @@ fn notify_finished(env: &mut Environment<'_>, op: &PendingOperation, answer: &An
             nodes,
         });
     };
-    notify(op.op, kind, part, (op.stage_at, op.first_sent_at));
-    let is_last_put = op.stage == Stage::PutOfUpdate && !op.is_between_parts;
-    if is_last_put || (op.stage == Stage::GetOfUpdate && answer.outcome != Outcome::Ok) {
+    notify(op.op, kind, part, (op.stage_due_at, op.first_sent_at));
+    let is_last_put = op.stage == Stage::UpdatePut && !op.is_between_parts;
+    if is_last_put || (op.stage == Stage::UpdateGet && answer.outcome != Outcome::Ok) {
         let id = op.restarts.as_ref().map_or(op.op, |restarts| restarts.first_put);
-        notify(id, OpKind::Update, false, (op.intended_at, op.began_at));
+        notify(id, OpKind::Update, false, (op.intended_at, op.started_at));
     }
 }

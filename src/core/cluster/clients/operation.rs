@@ -10,7 +10,7 @@ use crate::protocol::config::QuorumSettingsId;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::{Siblings, Value, Version};
 use crate::workload::OpKind;
-use crate::workload::config::{OperationKind, RetryRule, RetryTo};
+use crate::workload::config::{OperationKind, RetryRule, RetryTarget};
 
 /// The highest attempt number. The id of a write has room for only 256 attempts.
 const LAST_ATTEMPT: u16 = 255;
@@ -20,29 +20,29 @@ const LAST_ATTEMPT: u16 = 255;
 pub(super) enum Stage {
     Get,
     /// The read of a read-modify-write update.
-    GetOfUpdate,
+    UpdateGet,
     /// The write of a read-modify-write update.
-    PutOfUpdate,
+    UpdatePut,
     Put,
     /// The write of a `write_then_read` operation.
-    PutThenRead,
+    PutBeforeReadBack,
     /// The read of a `write_then_read` operation.
     ReadBack,
 }
 
 /// The original request of a hedged get. The hedge is the current attempt, and the original is the attempt before it.
 #[derive(Clone, Copy)]
-pub(super) struct Hedged {
+pub(super) struct HedgedRequest {
     contacted: Option<NodeId>,
 }
 
 /// What an update keeps when it begins again.
-pub(super) struct Restarts {
+pub(super) struct RestartState {
     /// The id under which the end of the whole update is reported.
     pub first_put: OpId,
     pub count: u32,
     /// The backoff before the latest restart.
-    pub backed_off: Span,
+    pub last_backoff: Span,
 }
 
 /// An operation in progress.
@@ -57,26 +57,26 @@ pub(super) struct PendingOperation {
     pub profile: QuorumSettingsId,
     pub timeout: Option<Span>,
     /// The number of retries of the current get or put. A resend after a refused connection does not count.
-    pub retried: u32,
+    pub retry_count: u32,
     /// Whether the operation's group hedges reads, backs off before retries or has a retry budget.
     pub is_paced: bool,
     /// Whether a `write_then_read`, or an update that begins again, is waiting between a put and the get after it.
     pub is_between_parts: bool,
     /// The length of the backoff before the latest retry.
-    pub backed_off: Span,
+    pub last_backoff: Span,
     /// When the get was last sent, not counting hedges. It is updated only if `is_paced` is set.
-    pub tried_at: SimTime,
-    pub hedged: Option<Hedged>,
+    pub last_sent_at: SimTime,
+    pub hedged: Option<HedgedRequest>,
     /// The node to which the current attempt was sent.
-    pub contacted: Option<NodeId>,
+    pub target_node: Option<NodeId>,
     /// The nodes that earlier attempts went to, and that the next retry or hedge should avoid.
-    pub avoided: Vec<NodeId>,
+    pub excluded_nodes: Vec<NodeId>,
     /// When the operation was due to begin. Its latency counts from this time.
     pub intended_at: SimTime,
     /// When the operation's first request was sent.
-    pub began_at: SimTime,
+    pub started_at: SimTime,
     /// When the current get or put was due to begin.
-    pub stage_at: SimTime,
+    pub stage_due_at: SimTime,
     /// When the first attempt of the current get or put was sent.
     pub first_sent_at: SimTime,
     /// A bit mask of the measurement windows that were open when the operation was due.
@@ -85,24 +85,24 @@ pub(super) struct PendingOperation {
     pub value: Value,
     pub size: u32,
     pub context: Siblings,
-    /// The value of `SessionMemory::answers` when the operation began. A response with a higher number overlapped this
+    /// The value of `SessionCache::answers` when the operation began. A response with a higher number overlapped this
     /// operation.
-    pub answers_before: u64,
+    pub response_seq_at_start: u64,
     /// The replica that was the first to answer a read of the key.
-    pub fastest: Option<NodeId>,
+    pub fastest_replica: Option<NodeId>,
     /// Random bits that choose the item that an update removes.
-    pub item: u64,
+    pub item_selector: u64,
     /// The index of the script step that started the operation, if it is scripted.
     pub step: Option<u32>,
     /// The node to contact, if a script names one.
     pub via: Option<NodeId>,
     /// The node to which the operation's latest read was sent.
-    pub asked: Option<NodeId>,
+    pub read_coordinator: Option<NodeId>,
     /// Whether the read missed an acknowledged write. Only scripted operations report this.
     pub stale: Option<bool>,
     /// The slot of the multi-get that this get belongs to.
     pub multi_get: Option<u32>,
-    pub restarts: Option<Box<Restarts>>,
+    pub restarts: Option<Box<RestartState>>,
 }
 
 impl PendingOperation {
@@ -116,35 +116,35 @@ impl PendingOperation {
             kind,
             stage: match kind {
                 OperationKind::Get => Stage::Get,
-                OperationKind::Update | OperationKind::Remove => Stage::GetOfUpdate,
+                OperationKind::Update | OperationKind::Remove => Stage::UpdateGet,
                 OperationKind::Put | OperationKind::Delete => Stage::Put,
-                OperationKind::WriteThenRead => Stage::PutThenRead,
+                OperationKind::WriteThenRead => Stage::PutBeforeReadBack,
             },
             key,
             profile: QuorumSettingsId(0),
             timeout: None,
-            retried: 0,
+            retry_count: 0,
             is_paced: false,
             is_between_parts: false,
-            backed_off: Span::ZERO,
-            tried_at: now,
+            last_backoff: Span::ZERO,
+            last_sent_at: now,
             hedged: None,
-            contacted: None,
-            avoided: Vec::new(),
+            target_node: None,
+            excluded_nodes: Vec::new(),
             intended_at: now,
-            began_at: now,
-            stage_at: now,
+            started_at: now,
+            stage_due_at: now,
             first_sent_at: now,
             windows: 0,
             value: Value::Tombstone,
             size: 0,
             context: Siblings::new(),
-            answers_before: 0,
-            fastest: None,
-            item: 0,
+            response_seq_at_start: 0,
+            fastest_replica: None,
+            item_selector: 0,
             step: None,
             via: None,
-            asked: None,
+            read_coordinator: None,
             stale: None,
             multi_get: None,
             restarts: None,
@@ -156,27 +156,27 @@ impl PendingOperation {
     }
 
     /// Whether the current part is a read.
-    pub fn reads(&self) -> bool {
-        matches!(self.stage, Stage::Get | Stage::GetOfUpdate | Stage::ReadBack)
+    pub fn is_read(&self) -> bool {
+        matches!(self.stage, Stage::Get | Stage::UpdateGet | Stage::ReadBack)
     }
 
     /// Returns the kind under which metrics count the current get or put, and whether it is a part of an update.
-    pub fn counted_as(&self) -> (OpKind, bool) {
+    pub fn metric_kind(&self) -> (OpKind, bool) {
         match self.stage {
             Stage::Get | Stage::ReadBack => (OpKind::Get, false),
-            Stage::GetOfUpdate => (OpKind::Get, true),
-            Stage::PutOfUpdate => (OpKind::Put, true),
+            Stage::UpdateGet => (OpKind::Get, true),
+            Stage::UpdatePut => (OpKind::Put, true),
             Stage::Put if self.kind == OperationKind::Delete => (OpKind::Delete, false),
-            Stage::Put | Stage::PutThenRead => (OpKind::Put, false),
+            Stage::Put | Stage::PutBeforeReadBack => (OpKind::Put, false),
         }
     }
 
     /// Returns the kind of request that follows if the current one succeeds; `None` if the operation ends with it.
     pub fn next_kind(&self) -> Option<OpKind> {
         match self.stage {
-            Stage::GetOfUpdate => Some(OpKind::Put),
-            Stage::PutThenRead => Some(OpKind::Get),
-            Stage::Get | Stage::PutOfUpdate | Stage::Put | Stage::ReadBack => None,
+            Stage::UpdateGet => Some(OpKind::Put),
+            Stage::PutBeforeReadBack => Some(OpKind::Get),
+            Stage::Get | Stage::UpdatePut | Stage::Put | Stage::ReadBack => None,
         }
     }
 
@@ -186,51 +186,51 @@ impl PendingOperation {
 
     /// Whether the rule allows a retry after this failure.
     pub fn may_retry(&self, outcome: Outcome, (times, rule): (u32, &RetryRule)) -> bool {
-        self.retried < times
+        self.retry_count < times
             && (rule.on.contains(&outcome) || mutant::is(Mutant::RETRIES_EVERY_FAILURE))
             && self.has_attempts_left()
     }
 
     /// Prepares the next attempt as a retry. `to` decides whether it goes to any node, the same node or an untried
     /// node.
-    pub fn retry(&mut self, to: RetryTo) {
-        self.retried += 1;
+    pub fn prepare_retry(&mut self, to: RetryTarget) {
+        self.retry_count += 1;
         self.attempt += 1;
         match to {
-            RetryTo::Any => self.contacted = None,
-            RetryTo::Same => {}
-            RetryTo::Next => self.avoided.extend(self.contacted.take()),
+            RetryTarget::Any => self.target_node = None,
+            RetryTarget::Same => {}
+            RetryTarget::Next => self.excluded_nodes.extend(self.target_node.take()),
         }
     }
 
     /// Prepares the next attempt as a hedge, which avoids the node of the outstanding request.
-    pub fn hedge(&mut self) {
-        self.hedged = Some(Hedged { contacted: self.contacted });
-        self.avoided.extend(self.contacted.take());
+    pub fn prepare_hedge(&mut self) {
+        self.hedged = Some(HedgedRequest { contacted: self.target_node });
+        self.excluded_nodes.extend(self.target_node.take());
         self.attempt += 1;
     }
 
     /// Given one attempt of a hedged get, returns the number of the other attempt; `None` if the get is not hedged.
-    pub fn twin_of(&self, attempt: u16) -> Option<u16> {
+    pub fn paired_attempt(&self, attempt: u16) -> Option<u16> {
         self.hedged.map(|_| if attempt == self.attempt { attempt - 1 } else { self.attempt })
     }
 
     /// Clears the hedge after both requests of a hedged get have ended. A retry to the same node will go to the node of
     /// the original request.
-    pub fn end_hedge(&mut self, to: RetryTo) {
+    pub fn end_hedge(&mut self, to: RetryTarget) {
         let Some(first) = self.hedged.take() else { return };
-        if to == RetryTo::Next {
+        if to == RetryTarget::Next {
             return;
         }
-        self.contacted = first.contacted;
-        self.avoided.clear();
+        self.target_node = first.contacted;
+        self.excluded_nodes.clear();
     }
 
     /// Returns the node to which an outstanding attempt was sent.
-    pub fn node_of(&self, attempt: u16) -> Option<NodeId> {
+    pub fn attempt_target(&self, attempt: u16) -> Option<NodeId> {
         match self.hedged {
             Some(first) if attempt < self.attempt => first.contacted,
-            _ => self.contacted,
+            _ => self.target_node,
         }
     }
 
@@ -240,7 +240,7 @@ impl PendingOperation {
         let has_attempts = self.has_attempts_left();
         if has_attempts {
             self.attempt += 1;
-            self.contacted = None;
+            self.target_node = None;
         }
         has_attempts
     }
@@ -248,7 +248,7 @@ impl PendingOperation {
     /// Resets the request state for the operation's second part (the put of an update, or a read-back), which has its
     /// own id.
     pub fn begin_second_part(&mut self, stage: Stage, now: SimTime) {
-        self.op = self.op.second_part();
+        self.op = self.op.second_request();
         self.begin_part(stage, now);
     }
 
@@ -256,21 +256,21 @@ impl PendingOperation {
     #[inline(always)]
     pub fn begin_part(&mut self, stage: Stage, now: SimTime) {
         self.stage = stage;
-        self.stage_at = now;
+        self.stage_due_at = now;
         self.first_sent_at = now;
         self.attempt = 0;
-        self.retried = 0;
-        self.contacted = None;
+        self.retry_count = 0;
+        self.target_node = None;
         self.is_between_parts = false;
-        self.backed_off = Span::ZERO;
-        self.avoided.clear();
+        self.last_backoff = Span::ZERO;
+        self.excluded_nodes.clear();
         self.context = Siblings::new();
     }
 
     /// Builds the message for the current get or put. `now` is the time on the client's clock, which may be skewed.
-    pub fn request(&self, now: SimTime) -> Message {
+    pub fn build_request(&self, now: SimTime) -> Message {
         let &PendingOperation { key, profile, .. } = self;
-        if self.reads() {
+        if self.is_read() {
             return Message::Get { key, profile };
         }
         let put = Put {
@@ -278,24 +278,24 @@ impl PendingOperation {
             size: self.size,
             context: self.context.clone(),
             client_stamp: now.0,
-            preferred: self.fastest,
+            preferred: self.fastest_replica,
         };
         Message::Put { key, profile, forwarded: RequestId::NONE, again: false, put: Rc::new(put) }
     }
 }
 
 /// The result of a get or put, as the client sees it.
-pub(super) struct Answer {
+pub(super) struct ClientResponse {
     pub outcome: Outcome,
     pub read: Siblings,
     pub written: Option<Version>,
     /// The replica that was the first to answer the coordinator.
-    pub fastest: Option<NodeId>,
+    pub fastest_replica: Option<NodeId>,
 }
 
-impl Answer {
-    pub fn without_data(outcome: Outcome) -> Answer {
-        Answer { outcome, read: Siblings::new(), written: None, fastest: None }
+impl ClientResponse {
+    pub fn without_data(outcome: Outcome) -> ClientResponse {
+        ClientResponse { outcome, read: Siblings::new(), written: None, fastest_replica: None }
     }
 }
 
@@ -307,14 +307,14 @@ mod tests {
     fn the_get_and_the_put_of_an_update_have_separate_ids() {
         let name = OpId::of_session(SessionId(4), 6);
         let mut update = PendingOperation::new(name, GroupId(0), OperationKind::Update, KeyId(1), SimTime(5));
-        assert_eq!((update.reads(), update.counted_as()), (true, (OpKind::Get, true)));
-        assert!(matches!(update.request(SimTime(5)), Message::Get { .. }));
+        assert_eq!((update.is_read(), update.metric_kind()), (true, (OpKind::Get, true)));
+        assert!(matches!(update.build_request(SimTime(5)), Message::Get { .. }));
         update.attempt = 2;
-        update.begin_second_part(Stage::PutOfUpdate, SimTime(9));
-        assert_eq!((update.reads(), update.counted_as()), (false, (OpKind::Put, true)));
-        assert!(matches!(update.request(SimTime(9)), Message::Put { .. }));
+        update.begin_second_part(Stage::UpdatePut, SimTime(9));
+        assert_eq!((update.is_read(), update.metric_kind()), (false, (OpKind::Put, true)));
+        assert!(matches!(update.build_request(SimTime(9)), Message::Put { .. }));
         assert_eq!((update.op, update.attempt), (OpId::of_session(SessionId(4), 7), 0));
-        assert_eq!((update.intended_at, update.stage_at), (SimTime(5), SimTime(9)));
+        assert_eq!((update.intended_at, update.stage_due_at), (SimTime(5), SimTime(9)));
     }
 
     #[test]
@@ -323,7 +323,7 @@ mod tests {
         let mut get = PendingOperation::new(name, GroupId(0), OperationKind::Get, KeyId(1), SimTime(0));
         let once = (1, &RetryRule::default());
         assert!(!get.may_retry(Outcome::Refused, once) && get.may_retry(Outcome::Timeout, once));
-        get.retry(RetryTo::Any);
+        get.prepare_retry(RetryTarget::Any);
         assert!(!get.may_retry(Outcome::Timeout, once), "one retry is all");
     }
 }

@@ -2,16 +2,16 @@
 //! Nothing here sends a message or sets a timer.
 
 use crate::kernel::time::{SimTime, Span};
-use crate::node::request::hedge::{Buckets, HedgeDelay};
+use crate::node::request::hedge::{BucketResolution, HedgeDelay};
 use crate::protocol::config::Hedge;
-use crate::workload::config::{Backoff, Budget, GroupConfig, Jitter};
-use crate::workload::session::scale;
+use crate::workload::config::{Backoff, GroupConfig, Jitter, RetryBudgetConfig};
+use crate::workload::session::scale_to_range;
 
 /// Returns the wait before the next retry. `retried` is the number of earlier retries, `last` is the previous wait, and
 /// `bits` are random bits for the jitter.
 pub(super) fn backoff(Backoff { base, cap, jitter }: Backoff, retried: u32, last: Span, bits: u64) -> Span {
     let doubled = (base * 2u64.saturating_pow(retried)).min(cap);
-    let between = |low: Span, high: Span| low + Span(scale(bits, high.0 - low.0));
+    let between = |low: Span, high: Span| low + Span(scale_to_range(bits, high.0 - low.0));
     match jitter {
         Jitter::None => doubled,
         Jitter::Equal => between(Span(doubled.0 / 2), doubled),
@@ -22,7 +22,7 @@ pub(super) fn backoff(Backoff { base, cap, jitter }: Backoff, retried: u32, last
 
 /// The retry budget (a token bucket) and the hedge delay, which all sessions of a group share.
 pub(super) struct Pacing {
-    budget: Option<Budget>,
+    budget: Option<RetryBudgetConfig>,
     balance: u64,
     hedge: Hedge,
     measured: Option<Box<HedgeDelay>>,
@@ -34,7 +34,7 @@ impl Pacing {
         let hedge = group.driver.hedge;
         let measured = match hedge {
             Hedge::Percentile(rules) => {
-                Some(Box::new(HedgeDelay::new(rules, Buckets::Fine, group.timeout, group.start)))
+                Some(Box::new(HedgeDelay::new(rules, BucketResolution::Fine, group.timeout, group.start)))
             }
             Hedge::Never | Hedge::Always | Hedge::After(_) => None,
         };
@@ -51,9 +51,9 @@ impl Pacing {
     /// Takes one token from the budget for a retry or a hedge. Returns whether the request is allowed, as it always is
     /// without a budget.
     pub fn withdraw(&mut self) -> bool {
-        let is_covered = self.balance >= Budget::TOKEN;
+        let is_covered = self.balance >= RetryBudgetConfig::UNITS_PER_TOKEN;
         if is_covered {
-            self.balance -= Budget::TOKEN;
+            self.balance -= RetryBudgetConfig::UNITS_PER_TOKEN;
         }
         is_covered || self.budget.is_none()
     }
@@ -64,20 +64,20 @@ impl Pacing {
             Hedge::Never => None,
             Hedge::Always => Some(Span::ZERO),
             Hedge::After(delay) => Some(delay),
-            Hedge::Percentile(_) => self.measured.as_mut()?.at(now),
+            Hedge::Percentile(_) => self.measured.as_mut()?.delay_at(now),
         }
     }
 
     /// Records the latency of a get that was answered or timed out, for a hedge delay that follows a percentile.
-    pub fn measure(&mut self, now: SimTime, latency: Span) {
+    pub fn record_latency(&mut self, now: SimTime, latency: Span) {
         if let Some(measured) = &mut self.measured {
             measured.record(now, latency);
         }
     }
 }
 
-fn capacity(budget: Budget) -> u64 {
-    u64::from(budget.burst) * Budget::TOKEN
+fn capacity(budget: RetryBudgetConfig) -> u64 {
+    u64::from(budget.burst) * RetryBudgetConfig::UNITS_PER_TOKEN
 }
 
 #[cfg(test)]

@@ -9,29 +9,29 @@ use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 
 /// Identifies a connection pool by client group and region. The group's sessions in that region share the pool.
-pub(super) type Pool = (GroupId, u32);
+pub(super) type PoolId = (GroupId, u32);
 
 #[derive(Default)]
-pub(super) struct GivenUp {
+pub(super) struct DownNodes {
     /// The time of the next reconnection attempt, for each node that a pool has given up.
-    nodes: BTreeMap<(Pool, NodeId), SimTime>,
+    nodes: BTreeMap<(PoolId, NodeId), SimTime>,
 }
 
-impl GivenUp {
+impl DownNodes {
     pub fn is_empty(&self) -> bool {
         self.nodes.is_empty()
     }
 
-    pub fn has(&self, pool: Pool, node: NodeId) -> bool {
+    pub fn contains(&self, pool: PoolId, node: NodeId) -> bool {
         self.nodes.contains_key(&(pool, node))
     }
 
-    pub fn add(&mut self, pool: Pool, node: NodeId, tried_next_at: SimTime) {
+    pub fn insert(&mut self, pool: PoolId, node: NodeId, tried_next_at: SimTime) {
         self.nodes.entry((pool, node)).or_insert(tried_next_at);
     }
 
     /// Makes the attempts to reconnect that are due. Returns whether one has succeeded.
-    pub fn reconnect(&mut self, pool: Pool, now: SimTime, period: Span, answers: impl Fn(NodeId) -> bool) -> bool {
+    pub fn reconnect(&mut self, pool: PoolId, now: SimTime, period: Span, answers: impl Fn(NodeId) -> bool) -> bool {
         let count = self.nodes.len();
         self.nodes.retain(|&(node_pool, node), tried_at| {
             if node_pool != pool || now < *tried_at {

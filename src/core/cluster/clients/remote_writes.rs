@@ -18,7 +18,7 @@ pub(super) fn observe_stale_read(
 ) {
     let home = region_of(env.config, get.session());
     let mut has_missed_a_local_write = false;
-    staleness.read_with_misses(env.now, get.key, get.first_sent_at, read, |put| {
+    staleness.check_read_with(env.now, get.key, get.first_sent_at, read, |put| {
         has_missed_a_local_write |= match put {
             Some(put) => region_of(env.config, put.session()) == home,
             // Every region has had the initial value.
@@ -31,5 +31,5 @@ pub(super) fn observe_stale_read(
 }
 
 fn region_of(config: &RunConfig, session: SessionId) -> Option<u32> {
-    config.place_of(config.group_of(session).index()).region_of(session)
+    config.client_location(config.session_group(session).index()).region_of(session)
 }

@@ -6,7 +6,7 @@
 
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
-use crate::cluster::observation::{Header, Observation, Resend};
+use crate::cluster::observation::{Header, Observation, ResendKind};
 use crate::cluster::script::Script;
 use crate::kernel::ids::OpId;
 use crate::kernel::mutant::{self, Mutant};
@@ -14,15 +14,15 @@ use crate::kernel::rng::{Purpose, tag};
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 
-use super::operation::{Answer, PendingOperation, Stage};
+use super::operation::{ClientResponse, PendingOperation, Stage};
 use super::{Clients, pacing, routing};
 
 impl Clients {
     /// Schedules the hedge of a get that is being sent, if its group hedges and the request is not itself a hedge.
-    pub(super) fn plan_hedge(&mut self, env: &mut Environment<'_>, slot: usize) {
+    pub(super) fn schedule_hedge(&mut self, env: &mut Environment<'_>, slot: usize) {
         let op = &mut self.operations[slot];
-        if op.reads() && op.hedged.is_none() {
-            op.tried_at = env.now;
+        if op.is_read() && op.hedged.is_none() {
+            op.last_sent_at = env.now;
             if let Some(delay) = self.groups[op.group.index()].pacing.hedge_delay(env.now) {
                 env.schedule(delay, Event::Hedge(op.op, op.attempt));
             }
@@ -32,37 +32,43 @@ impl Clients {
     /// Sends a hedge when its delay has passed, if the original request is still outstanding and the retry budget
     /// allows it.
     pub fn on_hedge_timer(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
-        let Some(slot) = env.waits.slot(op, attempt).map(|slot| slot as usize) else { return };
-        env.record(op.0, u64::from(attempt), 9 << 56);
+        let Some(slot) = env.outstanding.slot(op, attempt).map(|slot| slot as usize) else { return };
+        env.record_in_digest(op.0, u64::from(attempt), 9 << 56);
         let op = &mut self.operations[slot];
         if !op.has_attempts_left() {
             return;
         }
         if !self.groups[op.group.index()].pacing.withdraw() {
-            return notify(env, op, Resend::Denied);
+            return notify_resend(env, op, ResendKind::Denied);
         }
-        op.hedge();
-        notify(env, op, Resend::Hedge);
+        op.prepare_hedge();
+        notify_resend(env, op, ResendKind::Hedge);
         self.send_request(env, script, slot);
     }
 
     /// Handles the end of an attempt that may belong to a hedged get. Returns true if the attempt failed and the other
     /// request of the pair is still outstanding.
-    pub(super) fn awaits_twin(&mut self, env: &mut Environment<'_>, slot: usize, attempt: u16, is_ok: bool) -> bool {
+    pub(super) fn on_paced_attempt_end(
+        &mut self,
+        env: &mut Environment<'_>,
+        slot: usize,
+        attempt: u16,
+        is_ok: bool,
+    ) -> bool {
         let op = &mut self.operations[slot];
-        if let Some(twin) = op.twin_of(attempt) {
-            if !is_ok && env.waits.has(op.op, twin) {
+        if let Some(twin) = op.paired_attempt(attempt) {
+            if !is_ok && env.outstanding.contains(op.op, twin) {
                 return true;
             }
-            routing::orphan(env, op, twin);
-            env.waits.end(op.op, twin);
+            routing::orphan_request(env, op, twin);
+            env.outstanding.remove(op.op, twin);
             if is_ok && attempt > twin {
-                notify(env, op, Resend::HedgeWon);
+                notify_resend(env, op, ResendKind::HedgeWon);
             }
             op.end_hedge(env.config.groups[op.group.index()].driver.retry.to);
         }
-        if op.reads() {
-            self.groups[op.group.index()].pacing.measure(env.now, env.now.since(op.tried_at));
+        if op.is_read() {
+            self.groups[op.group.index()].pacing.record_latency(env.now, env.now.since(op.last_sent_at));
         }
         false
     }
@@ -78,25 +84,25 @@ impl Clients {
         Header { from, op, attempt, .. }: Header,
         was_in_flight: bool,
     ) {
-        let Some(slot) = env.waits.end(op, attempt).map(|slot| slot as usize) else { return };
+        let Some(slot) = env.outstanding.remove(op, attempt).map(|slot| slot as usize) else { return };
         let op = &self.operations[slot];
         let node = from.as_node().expect("connections lead to nodes");
         let group = env.config.groups.get(op.group.index());
-        self.router.give_up(env, op, node);
-        if was_in_flight && !group.is_some_and(|group| group.driver.resends(op.reads())) {
+        self.router.mark_down(env, op, node);
+        if was_in_flight && !group.is_some_and(|group| group.driver.resends_on_close(op.is_read())) {
             let is_last =
                 !group.is_some_and(|group| op.may_retry(Outcome::Timeout, (group.retries, &group.driver.retry)));
             let stats = &mut env.nodes[node.index()].stats;
-            *(if op.reads() { &mut stats.gets_closed } else { &mut stats.puts_closed }) += u64::from(is_last);
-            return self.on_end(env, script, (slot, attempt), Answer::without_data(Outcome::Timeout));
+            *(if op.is_read() { &mut stats.gets_closed } else { &mut stats.puts_closed }) += u64::from(is_last);
+            return self.on_end(env, script, (slot, attempt), ClientResponse::without_data(Outcome::Timeout));
         }
-        if op.is_paced && self.awaits_twin(env, slot, attempt, false) {
+        if op.is_paced && self.on_paced_attempt_end(env, slot, attempt, false) {
             return;
         }
         if self.operations[slot].try_another_node() {
             self.send_request(env, script, slot);
         } else {
-            self.on_answer(env, script, slot, Answer::without_data(Outcome::NoCoordinator));
+            self.on_answer(env, script, slot, ClientResponse::without_data(Outcome::NoCoordinator));
         }
     }
 
@@ -112,7 +118,7 @@ impl Clients {
     ) -> bool {
         let op = &mut self.operations[slot];
         let Some(group) = env.config.groups.get(op.group.index()) else { return false };
-        if (op.stage, outcome) == (Stage::PutOfUpdate, Outcome::Refused) {
+        if (op.stage, outcome) == (Stage::UpdatePut, Outcome::Refused) {
             return self.restart_update(env, slot);
         }
         let rule = &group.driver.retry;
@@ -120,20 +126,20 @@ impl Clients {
             return false;
         }
         if !self.groups[op.group.index()].pacing.withdraw() {
-            notify(env, op, Resend::Denied);
+            notify_resend(env, op, ResendKind::Denied);
             return false;
         }
-        op.backed_off = draw_backoff(env, op, op.retried, op.backed_off);
-        op.retry(rule.to);
+        op.last_backoff = sample_backoff(env, op, op.retry_count, op.last_backoff);
+        op.prepare_retry(rule.to);
         if mutant::is(Mutant::LATENCY_FROM_LAST_ATTEMPT) {
-            op.stage_at = env.now;
+            op.stage_due_at = env.now;
             op.first_sent_at = env.now;
         }
-        notify(env, op, Resend::Retry { after: op.backed_off });
-        if op.backed_off == Span::ZERO {
+        notify_resend(env, op, ResendKind::Retry { after: op.last_backoff });
+        if op.last_backoff == Span::ZERO {
             self.send_request(env, script, slot);
         } else {
-            env.schedule(op.backed_off, Event::Retry(slot as u32));
+            env.schedule(op.last_backoff, Event::Retry(slot as u32));
         }
         true
     }
@@ -141,9 +147,9 @@ impl Clients {
     /// Sends a retry whose backoff has passed.
     pub fn on_retry_timer(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: u32) {
         let op = &self.operations[slot as usize];
-        env.record(op.op.0, u64::from(op.attempt), 10 << 56);
+        env.record_in_digest(op.op.0, u64::from(op.attempt), 10 << 56);
         if op.is_between_parts {
-            self.read_again(env, script, slot as usize);
+            self.start_restarted_get(env, script, slot as usize);
         } else {
             self.send_request(env, script, slot as usize);
         }
@@ -151,15 +157,15 @@ impl Clients {
 }
 
 /// The wait before a retry that follows `retried` others, of which the latest waited for `last`.
-pub(super) fn draw_backoff(env: &Environment<'_>, op: &PendingOperation, retried: u32, last: Span) -> Span {
+pub(super) fn sample_backoff(env: &Environment<'_>, op: &PendingOperation, retried: u32, last: Span) -> Span {
     let Some(backoff) = env.config.groups[op.group.index()].driver.retry.backoff else { return Span::ZERO };
     let bits = env.shared.draws.bits(Purpose::Backoff, env.shared.draw_key(op.op), tag(0, 0, op.attempt));
     pacing::backoff(backoff, retried, last, bits)
 }
 
-pub(super) fn notify(env: &mut Environment<'_>, op: &PendingOperation, resend: Resend) {
+pub(super) fn notify_resend(env: &mut Environment<'_>, op: &PendingOperation, resend: ResendKind) {
     if env.interest.operations {
-        let (kind, part) = op.counted_as();
+        let (kind, part) = op.metric_kind();
         env.observe_due(op.intended_at, op.windows);
         let &PendingOperation { op, group, key, windows, .. } = op;
         env.observe(&Observation::Resent { op, kind, part, group, key, windows, resend });

@@ -5,13 +5,13 @@
 
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
-use crate::cluster::observation::{Observation, Resend};
+use crate::cluster::observation::{Observation, ResendKind};
 use crate::cluster::script::Script;
 use crate::kernel::ids::OpId;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 
-use super::operation::{Answer, PendingOperation, Restarts, Stage};
+use super::operation::{ClientResponse, PendingOperation, RestartState, Stage};
 use super::{Clients, notify_finished, resending};
 
 impl Clients {
@@ -20,33 +20,33 @@ impl Clients {
     pub(super) fn restart_update(&mut self, env: &mut Environment<'_>, slot: usize) -> bool {
         let op = &mut self.operations[slot];
         let config = &env.config.groups[op.group.index()];
-        let none = Restarts { first_put: op.op, count: 0, backed_off: Span::ZERO };
-        let &Restarts { first_put, count, backed_off } = op.restarts.as_deref().unwrap_or(&none);
+        let none = RestartState { first_put: op.op, count: 0, last_backoff: Span::ZERO };
+        let &RestartState { first_put, count, last_backoff: backed_off } = op.restarts.as_deref().unwrap_or(&none);
         if count >= config.retries || !config.driver.retry.on.contains(&Outcome::Refused) {
             return false;
         }
         if !self.groups[op.group.index()].pacing.withdraw() {
-            resending::notify(env, op, Resend::Denied);
+            retries::notify_resend(env, op, ResendKind::Denied);
             return false;
         }
-        let after = resending::draw_backoff(env, op, count, backed_off);
-        let get = OpId::of_session(op.session(), 2 * self.sessions[op.session().index()].next_number());
-        op.restarts = Some(Box::new(Restarts { first_put, count: count + 1, backed_off: after }));
+        let after = resending::sample_backoff(env, op, count, backed_off);
+        let get = OpId::of_session(op.session(), 2 * self.sessions[op.session().index()].next_operation_number());
+        op.restarts = Some(Box::new(RestartState { first_put, count: count + 1, last_backoff: after }));
         op.is_between_parts = true;
         if env.interest.operations {
             env.observe_due(op.intended_at, op.windows);
             let PendingOperation { op: put, group, key, windows, .. } = *op;
             env.observe(&Observation::UpdateRestarts { put, get, group, key, windows, after });
         }
-        notify_finished(env, op, &Answer::without_data(Outcome::Refused), None);
+        notify_finished(env, op, &ClientResponse::without_data(Outcome::Refused), None);
         op.op = get;
         env.schedule(after, Event::Retry(slot as u32));
         true
     }
 
     /// Sends the get of an update whose backoff has passed.
-    pub(super) fn read_again(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize) {
-        self.operations[slot].begin_part(Stage::GetOfUpdate, env.now);
+    pub(super) fn start_restarted_get(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize) {
+        self.operations[slot].begin_part(Stage::UpdateGet, env.now);
         self.start_part(env, script, slot);
     }
 }

@@ -18,10 +18,10 @@ use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::ring::{Placement, View};
 use crate::version::Scheme;
 use crate::workload::config::{Failover, Pick, ReplicaOrder, Routing};
-use crate::workload::session::scale;
+use crate::workload::session::scale_to_range;
 
 use super::operation::PendingOperation;
-use super::pool::{GivenUp, Pool};
+use super::pool::{DownNodes, PoolId};
 use super::unresponsive::UnresponsiveNodes;
 
 /// The ring as a group of clients knows it.
@@ -41,10 +41,10 @@ pub(super) struct Router {
     /// The state for which the cache `available` is valid: the count of reachability changes, and the number of
     /// restarted nodes that do not admit clients yet.
     connections: (u64, usize),
-    given_up: GivenUp,
+    given_up: DownNodes,
     unresponsive: UnresponsiveNodes,
     /// The id, starting at 1, of each connection whose outstanding requests are counted for load-aware routing.
-    counted: Map<(Pool, NodeId), u32>,
+    counted: Map<(PoolId, NodeId), u32>,
     /// How often ring-aware clients refreshed a stale ring.
     pub redirects: u64,
 }
@@ -53,10 +53,10 @@ impl Router {
     pub fn new(config: &RunConfig) -> Router {
         Router {
             known: config.groups.iter().map(|_| None).collect(),
-            turns: super::stagger::first_picks(config),
+            turns: super::stagger::initial_node_offsets(config),
             available: Map::default(),
             connections: (0, 0),
-            given_up: GivenUp::default(),
+            given_up: DownNodes::default(),
             unresponsive: UnresponsiveNodes::default(),
             counted: Map::default(),
             redirects: 0,
@@ -68,7 +68,7 @@ impl Router {
         if let Some(via) = op.via {
             // The machine of a crashed process refuses the connection. A machine without power cannot refuse, so the
             // request is sent and gets no response.
-            return (!env.processes.is_down(via) || env.processes.is_without_power(via)).then_some(via);
+            return (!env.processes.is_down(via) || env.processes.is_powered_off(via)).then_some(via);
         }
         if !self.unresponsive.is_empty() {
             self.give_up_unresponsive(env, op);
@@ -76,8 +76,11 @@ impl Router {
         if !self.given_up.is_empty() {
             self.reconnect(env, op);
         }
-        if op.contacted.is_some_and(|same| same.index() >= env.members || is_reachable(env, &self.given_up, op, same)) {
-            return op.contacted;
+        if op
+            .target_node
+            .is_some_and(|same| same.index() >= env.node_count || is_reachable(env, &self.given_up, op, same))
+        {
+            return op.target_node;
         }
         let bits = env.shared.draws.bits(Purpose::Routing, env.shared.draw_key(op.op), tag(0, 0, op.attempt));
         match env.config.groups.get(op.group.index()).map(|group| &group.routing) {
@@ -87,29 +90,29 @@ impl Router {
             }
             Some(Routing::RingAware { poll }) => {
                 self.poll(env, op, *poll, bits);
-                self.replica(env, op, bits).inspect(|&node| self.count_request(env, op, node))
+                self.replica(env, op, bits).inspect(|&node| self.track_in_flight(env, op, node))
             }
             Some(Routing::ClientDriven { poll }) => {
                 self.poll(env, op, *poll, bits);
                 // Dynamo §6.4: without vector clocks the client may coordinate writes too; with them a replica must.
-                if op.reads() || env.config.node.versioning.scheme == Scheme::LastWriteWins {
-                    env.transport.coordinator_of(op.group)
+                if op.is_read() || env.config.node.versioning.scheme == Scheme::LastWriteWins {
+                    env.transport.client_coordinator(op.group)
                 } else {
-                    self.replica(env, op, bits).inspect(|&node| self.count_request(env, op, node))
+                    self.replica(env, op, bits).inspect(|&node| self.track_in_flight(env, op, node))
                 }
             }
         }
     }
 
-    pub fn forget_rings(&mut self) {
+    pub fn invalidate_ring_caches(&mut self) {
         self.known.fill_with(|| None);
     }
 
     /// Marks a node as down in the client's connection pool until a reconnection succeeds. Does nothing unless the
     /// driver detects failures by itself (`reconnect` is set).
-    pub fn give_up(&mut self, env: &Environment<'_>, op: &PendingOperation, node: NodeId) {
+    pub fn mark_down(&mut self, env: &Environment<'_>, op: &PendingOperation, node: NodeId) {
         if let Some(period) = reconnect_period(env, op) {
-            self.given_up.add(pool_of(env, op), node, env.now + period);
+            self.given_up.insert(pool_of(env, op), node, env.now + period);
             self.available.clear();
         }
     }
@@ -121,12 +124,12 @@ impl Router {
         else {
             return;
         };
-        let Some(node) = op.node_of(attempt).filter(|&node| node.index() < env.members) else { return };
+        let Some(node) = op.attempt_target(attempt).filter(|&node| node.index() < env.node_count) else { return };
         if answers(env, op, node) {
-            return orphan(env, op, attempt);
+            return orphan_request(env, op, attempt);
         }
         let sent_at = SimTime(env.now.0 - group.timeout.map_or(0, |timeout| timeout.0));
-        self.unresponsive.abandon(pool_of(env, op), node, sent_at);
+        self.unresponsive.record_timeout(pool_of(env, op), node, sent_at);
         self.give_up_unresponsive(env, op);
     }
 
@@ -134,8 +137,10 @@ impl Router {
     fn give_up_unresponsive(&mut self, env: &Environment<'_>, op: &PendingOperation) {
         let Some(group) = env.config.groups.get(op.group.index()) else { return };
         let is_unresponsive = |node| !answers(env, op, node);
-        for node in self.unresponsive.take_lost(pool_of(env, op), env.now, group.driver.patience, is_unresponsive) {
-            self.give_up(env, op, node);
+        for node in
+            self.unresponsive.take_failed(pool_of(env, op), env.now, group.driver.unresponsive_limits, is_unresponsive)
+        {
+            self.mark_down(env, op, node);
         }
     }
 
@@ -158,7 +163,7 @@ impl Router {
         (pick, failover): (Pick, Failover),
         bits: u64,
     ) -> Option<NodeId> {
-        let connections = (env.connections, env.processes.starting(env.now).count());
+        let connections = (env.connectivity_epoch, env.processes.starting_nodes(env.now).count());
         if self.connections != connections {
             self.connections = connections;
             self.available.clear();
@@ -172,13 +177,13 @@ impl Router {
         if nodes.is_empty() {
             return None;
         }
-        if !op.avoided.is_empty()
+        if !op.excluded_nodes.is_empty()
             && let Some(next) = any_untried(op, nodes.iter().copied(), bits)
         {
             return Some(next);
         }
         let index = match pick {
-            Pick::Random => scale(bits, nodes.len() as u64) as usize,
+            Pick::Random => scale_to_range(bits, nodes.len() as u64) as usize,
             Pick::InTurn => {
                 let turn = &mut self.turns[op.group.index()];
                 *turn += 1;
@@ -220,7 +225,7 @@ impl Router {
 
     /// Merges a replica's membership view into the view of a client group. A replica sends its view when a coordinating
     /// client asks it for a range that it no longer owns.
-    pub fn learn(&mut self, env: &mut Environment<'_>, group: GroupId, theirs: &View) {
+    pub fn merge_view(&mut self, env: &mut Environment<'_>, group: GroupId, theirs: &View) {
         let Some(mut view) = self.known[group.index()].as_ref().map(|known| known.view.clone()) else { return };
         let difference = view.difference(theirs);
         if difference.theirs > 0 {
@@ -232,7 +237,7 @@ impl Router {
 
     fn adopt(&mut self, env: &mut Environment<'_>, group: GroupId, view: View) {
         let placement = env.shared.placement(&view);
-        if let Some(coordinator) = env.transport.coordinator_of(group) {
+        if let Some(coordinator) = env.transport.client_coordinator(group) {
             env.nodes[coordinator.index()].set_view(view.clone());
         }
         self.known[group.index()] = Some(KnownRing { placement, view, polled_at: env.now });
@@ -254,34 +259,36 @@ impl Router {
             let list = ring.list(segment).iter().copied().filter(|&node| is_reachable(env, &self.given_up, op, node));
             let mut reachable: SmallVec<[NodeId; 8]> = SmallVec::new();
             // Collecting into a `SmallVec` takes three times as long.
-            for node in list.take(n.min(ring.owners_max() as usize)) {
+            for node in list.take(n.min(ring.max_replicas() as usize)) {
                 reachable.push(node);
             }
             // A strict quorum has no stand-ins, so other nodes come only when no replica is left to try.
             if is_strict {
                 let replicas = ring.replicas_of(segment, n as u32);
                 let count = reachable.iter().take_while(|node| replicas.contains(node)).count();
-                if reachable[..count].iter().any(|node| !op.avoided.contains(node)) {
+                if reachable[..count].iter().any(|node| !op.excluded_nodes.contains(node)) {
                     reachable.truncate(count);
                 }
             }
             if reachable.is_empty() {
                 return None;
             }
-            let untried = self.preferred(env, op, reachable.iter().copied(), bits);
-            if !op.avoided.is_empty() && untried.is_some() {
+            let untried = self.preferred_replica(env, op, reachable.iter().copied(), bits);
+            if !op.excluded_nodes.is_empty() && untried.is_some() {
                 return untried;
             }
-            let any = untried.unwrap_or(reachable[scale(bits, reachable.len() as u64) as usize]);
+            let any = untried.unwrap_or(reachable[scale_to_range(bits, reachable.len() as u64) as usize]);
             let node = match env.config.node.coordination.write_coordinator {
-                _ if op.reads() => any,
+                _ if op.is_read() => any,
                 WriteCoordinator::First => reachable[0],
-                WriteCoordinator::FastestReader => op.fastest.filter(|node| reachable.contains(node)).unwrap_or(any),
+                WriteCoordinator::FastestReader => {
+                    op.fastest_replica.filter(|node| reachable.contains(node)).unwrap_or(any)
+                }
                 WriteCoordinator::AnyOfList | WriteCoordinator::Polled | WriteCoordinator::Contacted => any,
             };
             // A node that does not own the key by its own ring rejects the request, and the client refreshes its ring.
             let owns = known.view.hash() == env.nodes[node.index()].view().hash()
-                || env.placement_of(node).ring.list(segment).iter().take(n).any(|&owner| owner == node);
+                || env.node_placement(node).ring.list(segment).iter().take(n).any(|&owner| owner == node);
             if owns || is_refreshed {
                 return Some(node);
             }
@@ -305,7 +312,7 @@ impl Router {
         let is_local = |node: &NodeId| region == NOWHERE || env.config.ring.nodes[node.index()].region == region;
         let reachable =
             owners.iter().copied().filter(is_local).filter(|&node| is_reachable(env, &self.given_up, op, node));
-        self.preferred(env, op, reachable, bits)
+        self.preferred_replica(env, op, reachable, bits)
             .or_else(|| self.balance(env, op, None, (Pick::Random, Failover::Never), bits))
     }
 }
@@ -315,24 +322,24 @@ const NOWHERE: u32 = u32::MAX;
 
 /// Picks a random node among the `nodes` that the operation has not tried yet.
 fn any_untried(op: &PendingOperation, nodes: impl Iterator<Item = NodeId>, bits: u64) -> Option<NodeId> {
-    let untried: SmallVec<[NodeId; 8]> = nodes.filter(|node| !op.avoided.contains(node)).collect();
+    let untried: SmallVec<[NodeId; 8]> = nodes.filter(|node| !op.excluded_nodes.contains(node)).collect();
     if untried.is_empty() {
         return None;
     }
-    Some(untried[scale(bits, untried.len() as u64) as usize])
+    Some(untried[scale_to_range(bits, untried.len() as u64) as usize])
 }
 
 /// The serving nodes that a client can reach in its own region. If there are none, and the client may fail over, those
 /// of the nearest region that has some.
 fn nearest_reachable_nodes(
     env: &Environment<'_>,
-    given_up: &GivenUp,
+    given_up: &DownNodes,
     op: &PendingOperation,
     failover: Failover,
 ) -> Vec<NodeId> {
     let network = &env.transport.network;
     let client = Endpoint::client(op.session());
-    let serving = (0..env.members as u32).map(NodeId).filter(|node| env.serving[node.index()]);
+    let serving = (0..env.node_count as u32).map(NodeId).filter(|node| env.serving[node.index()]);
     let mut reachable: Vec<NodeId> = serving.filter(|&node| is_reachable(env, given_up, op, node)).collect();
     let mut region = network.region_of(client, op.group);
     if region.is_none() {
@@ -350,7 +357,7 @@ fn nearest_reachable_nodes(
     reachable
 }
 
-fn pool_of(env: &Environment<'_>, op: &PendingOperation) -> Pool {
+fn pool_of(env: &Environment<'_>, op: &PendingOperation) -> PoolId {
     (op.group, env.transport.network.region_of(Endpoint::client(op.session()), op.group).unwrap_or(NOWHERE))
 }
 
@@ -360,12 +367,12 @@ fn reconnect_period(env: &Environment<'_>, op: &PendingOperation) -> Option<Span
 
 /// Lets a driver that compares load count a request that it gives up until the response comes, as the Java driver's
 /// `InFlightHandler` does. If a node drops the request, it counts for as long as the driver would bear silence.
-pub(super) fn orphan(env: &mut Environment<'_>, op: &PendingOperation, attempt: u16) {
+pub(super) fn orphan_request(env: &mut Environment<'_>, op: &PendingOperation, attempt: u16) {
     let driver = &env.config.groups[op.group.index()].driver;
-    if let (ReplicaOrder::TwoChoices, Some(node)) = (driver.order, op.node_of(attempt))
-        && driver.patience.silent_for > Span::ZERO
+    if let (ReplicaOrder::TwoChoices, Some(node)) = (driver.order, op.attempt_target(attempt))
+        && driver.unresponsive_limits.max_silence > Span::ZERO
     {
-        env.waits.orphan((op.op, attempt), node, env.now + driver.patience.silent_for);
+        env.outstanding.mark_orphaned((op.op, attempt), node, env.now + driver.unresponsive_limits.max_silence);
     }
 }
 
@@ -377,12 +384,14 @@ fn answers(env: &Environment<'_>, op: &PendingOperation, node: NodeId) -> bool {
 
 /// Whether the client believes that it can connect to a node. A driver that detects failures by itself goes by the
 /// nodes that it has given up; other clients know the true state.
-fn is_reachable(env: &Environment<'_>, given_up: &GivenUp, op: &PendingOperation, node: NodeId) -> bool {
-    if env.processes.starting(env.now).any(|starting| starting == node) && op.group.index() < env.config.groups.len() {
+fn is_reachable(env: &Environment<'_>, given_up: &DownNodes, op: &PendingOperation, node: NodeId) -> bool {
+    if env.processes.starting_nodes(env.now).any(|starting| starting == node)
+        && op.group.index() < env.config.groups.len()
+    {
         return false;
     }
     if reconnect_period(env, op).is_some() {
-        return given_up.is_empty() || !given_up.has(pool_of(env, op), node);
+        return given_up.is_empty() || !given_up.contains(pool_of(env, op), node);
     }
     let client = Endpoint::client(op.session());
     !env.processes.is_down(node) && env.transport.network.reachable(client, Endpoint::node(node), op.group)
@@ -390,21 +399,21 @@ fn is_reachable(env: &Environment<'_>, given_up: &GivenUp, op: &PendingOperation
 
 /// Counts an operation that finds no coordinator as an effect of the faults that keep its client from the candidates.
 #[cold]
-pub(super) fn count_refusal(env: &mut Environment<'_>, op: &PendingOperation) {
+pub(super) fn record_refusal_hits(env: &mut Environment<'_>, op: &PendingOperation) {
     let client = Endpoint::client(op.session());
     let candidates = match (op.via, env.config.groups.get(op.group.index()).map(|group| &group.routing)) {
         (Some(via), _) => vec![via],
         (None, Some(Routing::LoadBalancer { among: Some(nodes), .. })) => nodes.to_vec(),
-        _ => (0..env.members as u32).map(NodeId).filter(|node| env.serving[node.index()]).collect(),
+        _ => (0..env.node_count as u32).map(NodeId).filter(|node| env.serving[node.index()]).collect(),
     };
     let mut crashes = BTreeSet::new();
     for &node in &candidates {
-        if env.processes.is_down(node) && crashes.insert(env.processes.stopped_by(node)) {
-            env.processes.count_miss(node);
+        if env.processes.is_down(node) && crashes.insert(env.processes.stopping_fault(node)) {
+            env.processes.record_missed_message(node);
         }
     }
     for node in candidates {
-        let is_cut_off = env.transport.network.count_cuts_between(client, Endpoint::node(node), op.group);
+        let is_cut_off = env.transport.network.record_cut_hits(client, Endpoint::node(node), op.group);
         if is_cut_off {
             break;
         }

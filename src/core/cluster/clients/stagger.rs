@@ -9,7 +9,7 @@ use crate::workload::config::{Arrival, GroupConfig, Pick, Routing, Spacing};
 
 /// Whether a group that began exactly at its start would be in step with an earlier one. Starts that differ by a part
 /// of a gap are a phase that the scenario has chosen.
-pub(super) fn is_in_step(group: &GroupConfig, earlier: &[GroupConfig]) -> bool {
+pub(super) fn is_in_lockstep(group: &GroupConfig, earlier: &[GroupConfig]) -> bool {
     let Some(gap) = gap_ns(group) else { return false };
     let overlaps = |other: &&GroupConfig| other.start < group.stop && group.start < other.stop;
     earlier.iter().filter(overlaps).filter_map(|other| Some((other.start, gap_ns(other)?))).any(|(start, other_gap)| {
@@ -29,7 +29,7 @@ fn gap_ns(group: &GroupConfig) -> Option<f64> {
 
 /// For each group, the index of the first node that its load balancer picks. It goes on from the earlier groups that
 /// pick among the same nodes in the same way.
-pub(super) fn first_picks(config: &RunConfig) -> Vec<u64> {
+pub(super) fn initial_node_offsets(config: &RunConfig) -> Vec<u64> {
     let mut taken = BTreeMap::new();
     let mut firsts = vec![0; config.groups.len() + config.scripted.len()];
     for ((group, site), first) in config.groups.iter().zip(&config.network.groups).zip(&mut firsts) {

@@ -7,46 +7,46 @@ use crate::kernel::time::SimTime;
 use crate::workload::OpKind;
 use crate::workload::config::OperationKind;
 
-use super::group::{Group, Intent};
+use super::group::{DueOperation, GroupRuntime};
 use super::operation::PendingOperation;
 use super::{Clients, multi_get};
 
 impl Clients {
     /// Whether no operation is in progress. Lock queues need no check: an operation waits for a lock only while another
     /// is in progress.
-    pub fn are_idle(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.operations.is_empty()
     }
 
     /// When the operations were due that are in progress or wait for a lock.
     pub fn due_times(&self) -> impl Iterator<Item = SimTime> {
-        self.open_operations().map(|(due, _)| due)
+        self.outstanding_operations().map(|(due, _)| due)
     }
 
     /// Those times, each with the windows of its operation.
-    pub(super) fn open_operations(&self) -> impl Iterator<Item = (SimTime, u64)> {
-        let waiting = self.groups.iter().flat_map(Group::waiting).map(|intent| (intent.at, intent.windows));
+    pub(super) fn outstanding_operations(&self) -> impl Iterator<Item = (SimTime, u64)> {
+        let waiting = self.groups.iter().flat_map(GroupRuntime::waiting).map(|intent| (intent.due_at, intent.windows));
         self.operations.iter().map(|(_, op)| (op.intended_at, op.windows)).chain(waiting)
     }
 
     /// Lists the operations that are in progress or wait for a lock, including their gets and puts that never started.
     /// Each comes with the time when it was due. Observers are notified of the unfinished multi-gets.
-    pub fn unfinished(&mut self, env: &mut Environment<'_>) -> Vec<(UnfinishedOperation, SimTime)> {
+    pub fn collect_unfinished(&mut self, env: &mut Environment<'_>) -> Vec<(UnfinishedOperation, SimTime)> {
         let mut all = Vec::new();
         for (_, op) in &self.operations {
             all.extend(parts_of(op, true).skip(usize::from(op.is_between_parts)));
         }
         for (_, pending) in &self.multi_gets {
-            multi_get::notify_end(env, pending.intent, None);
+            multi_get::notify_multi_get_end(env, pending.operation, None);
         }
-        for intent in self.groups.iter().flat_map(Group::waiting).collect::<Vec<Intent>>() {
+        for intent in self.groups.iter().flat_map(GroupRuntime::waiting).collect::<Vec<DueOperation>>() {
             let kind = self.plan(env, intent).kind;
-            let group = env.transport.group(intent.session);
-            let op = PendingOperation::new(OpId::of_session(intent.session, 0), group, kind, KeyId(0), intent.at);
+            let group = env.transport.session_group(intent.session);
+            let op = PendingOperation::new(OpId::of_session(intent.session, 0), group, kind, KeyId(0), intent.due_at);
             let op = PendingOperation { windows: intent.windows, ..op };
             let fan_out = if kind == OperationKind::Get { env.config.groups[group.index()].fan_out } else { None };
             if fan_out.is_some() {
-                multi_get::notify_end(env, intent, None);
+                multi_get::notify_multi_get_end(env, intent, None);
             }
             all.extend((0..fan_out.unwrap_or(1)).flat_map(|_| parts_of(&op, false)));
         }
@@ -57,7 +57,7 @@ impl Clients {
 /// Lists what is unfinished of one operation: its current get or put, the enclosing update if any, and the get or put
 /// that would have followed.
 fn parts_of(op: &PendingOperation, has_started: bool) -> impl Iterator<Item = (UnfinishedOperation, SimTime)> {
-    let (kind, is_part) = op.counted_as();
+    let (kind, is_part) = op.metric_kind();
     let group = op.group;
     let session = op.session();
     let windows = op.windows;

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use super::pool::Pool;
+use super::pool::PoolId;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
-use crate::workload::config::Patience;
+use crate::workload::config::UnresponsiveLimits;
 
 struct Unresponsive {
     since: SimTime,
@@ -18,7 +18,7 @@ struct Unresponsive {
 
 #[derive(Default)]
 pub(super) struct UnresponsiveNodes {
-    nodes: BTreeMap<(Pool, NodeId), Unresponsive>,
+    nodes: BTreeMap<(PoolId, NodeId), Unresponsive>,
 }
 
 impl UnresponsiveNodes {
@@ -28,21 +28,21 @@ impl UnresponsiveNodes {
 
     /// Records that a request to an unresponsive node has timed out. The node counts as unresponsive from the `sent_at`
     /// of the first such request.
-    pub fn abandon(&mut self, pool: Pool, node: NodeId, sent_at: SimTime) {
+    pub fn record_timeout(&mut self, pool: PoolId, node: NodeId, sent_at: SimTime) {
         self.nodes.entry((pool, node)).or_insert(Unresponsive { since: sent_at, abandoned: 0 }).abandoned += 1;
     }
 
-    pub fn abandoned(&self, pool: Pool, node: NodeId) -> u32 {
+    pub fn timeout_count(&self, pool: PoolId, node: NodeId) -> u32 {
         self.nodes.get(&(pool, node)).map_or(0, |state| state.abandoned)
     }
 
     /// Removes and returns the nodes that a pool should give up, because they have been unresponsive for too long or
     /// have too many timed-out requests. Nodes that respond again are forgotten.
-    pub fn take_lost(
+    pub fn take_failed(
         &mut self,
-        pool: Pool,
+        pool: PoolId,
         now: SimTime,
-        patience: Patience,
+        patience: UnresponsiveLimits,
         is_unresponsive: impl Fn(NodeId) -> bool,
     ) -> Vec<NodeId> {
         let mut lost = Vec::new();
@@ -53,8 +53,8 @@ impl UnresponsiveNodes {
             if !is_unresponsive(node) {
                 return false;
             }
-            let is_lost = now.since(state.since) >= patience.silent_for
-                || patience.abandoned_max.is_some_and(|most| state.abandoned > most);
+            let is_lost = now.since(state.since) >= patience.max_silence
+                || patience.max_timed_out.is_some_and(|most| state.abandoned > most);
             if is_lost {
                 lost.push(node);
             }

@@ -13,7 +13,7 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant;
 use crate::kernel::time::SimTime;
 use crate::network::{Leg, MessageFate};
-use crate::node::ended_wait::{EndedWait, WaitKind};
+use crate::node::ended_wait::{CompletedWait, WaitKind};
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, Output, Timer};
 use crate::protocol::operation::Outcome;
@@ -171,7 +171,7 @@ impl CriticalPaths {
             _ => step.ended_wait?.op,
         };
         let operation = &mut self.operations[*self.slots.get(&op)?];
-        let node = step.here.id();
+        let node = step.node.id();
         let is_inside_client = node.index() >= step.nodes.count();
 
         let cause = match step.input {
@@ -275,14 +275,14 @@ impl Operation {
 
     /// Extends the chain of the wait that `step` ends, up to the time at which its timer was due.
     fn end_wait(&mut self, now: SimTime, step: &NodeStep<'_>, pauses: &Pauses) -> Option<Cause> {
-        let EndedWait { attempt, kind, .. } = step.ended_wait?;
-        let node = step.here.id();
+        let CompletedWait { attempt, kind, .. } = step.ended_wait?;
+        let node = step.node.id();
         match kind {
             WaitKind::Disk(times) => {
                 let queue = Component::DiskQueue;
                 let queued = self.queue_entry(QueueKey { queue, node, attempt }, times.queued_at)?;
                 let has_worker = pauses.extend_queue_wait(&mut self.tree, queued, times.started_at, queue, node);
-                let has_disk = self.tree.extend(has_worker, times.pipe_entered_at, queue, Some(node));
+                let has_disk = self.tree.extend(has_worker, times.transfer_started_at, queue, Some(node));
                 Some(self.tree.extend(has_disk, times.ends_at, Component::DiskService, Some(node)))
             }
             WaitKind::Admission { queued_at } => {
@@ -315,13 +315,13 @@ impl Operation {
     fn note_queue_entries(&mut self, step: &NodeStep<'_>, cause: Cause) {
         let mut note = |message: &Message, attempt| {
             if let Some(queue) = queue_for(message) {
-                self.queue_entries.push((QueueKey { queue, node: step.here.id(), attempt }, cause));
+                self.queue_entries.push((QueueKey { queue, node: step.node.id(), attempt }, cause));
             }
         };
         if let Input::Message { message, attempt, .. } = step.input {
             note(message, *attempt);
         }
-        for local in step.local {
+        for local in step.local_messages {
             note(&local.message, local.attempt);
         }
     }
@@ -333,7 +333,7 @@ impl Operation {
                 Output::Wake { after, wake } if wake.request().is_some() => (TimerId::Background(wake), after),
                 Output::Wake { .. } | Output::Send { .. } | Output::Note(_) => continue,
             };
-            self.timers.push(PendingTimer { node: step.here.id(), id, due_at: cause.at + delay, cause });
+            self.timers.push(PendingTimer { node: step.node.id(), id, due_at: cause.at + delay, cause });
         }
     }
 }

@@ -9,7 +9,7 @@ use super::{
 /// What a metric is about.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Subject {
-    Of(Topic),
+    Mechanism(Topic),
     Operations,
     Consistency,
     Durability,
@@ -31,7 +31,7 @@ pub struct Section {
 #[doc(hidden)]
 pub fn catalogue() -> Vec<Section> {
     use Subject::*;
-    let topics = Topic::ALL.iter().copied().map(Of);
+    let topics = Topic::ALL.iter().copied().map(Mechanism);
     let subjects = topics.chain([Operations, Consistency, Durability, Resources, Simulation]);
     let mut sections = Vec::from_iter(subjects.map(Subject::section));
     sections.push(free_parts());
@@ -41,7 +41,7 @@ pub fn catalogue() -> Vec<Section> {
 impl Subject {
     fn heading(self) -> String {
         match self {
-            Subject::Of(topic) => format!("{}: {}", topic.names().join(", "), topic.title()),
+            Subject::Mechanism(topic) => format!("{}: {}", topic.names().join(", "), topic.title()),
             Subject::Operations => "Operations".into(),
             Subject::Consistency => "Staleness and consistency".into(),
             Subject::Durability => "Durability and recovery".into(),

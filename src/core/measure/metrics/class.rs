@@ -38,7 +38,7 @@ impl OpClass {
     }
 
     /// How a path writes it.
-    pub const fn word(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             OpClass::Single(op) => op.word(),
             OpClass::MultiGet => "multi_get",
@@ -46,30 +46,30 @@ impl OpClass {
     }
 
     /// The kind of a single operation; `None` for multi-gets.
-    pub const fn single(self) -> Option<MetricOp> {
+    pub const fn single_op(self) -> Option<MetricOp> {
         match self {
             OpClass::Single(op) => Some(op),
             OpClass::MultiGet => None,
         }
     }
 
-    /// Its metric `count`.
-    pub fn count(self) -> Metric {
-        self.single().map_or(Metric::MultiGetCount, Metric::Count)
+    /// Its metric `count_metric`.
+    pub fn count_metric(self) -> Metric {
+        self.single_op().map_or(Metric::MultiGetCount, Metric::Count)
     }
 
-    /// Its metric `success`.
-    pub fn success(self) -> Metric {
-        self.single().map_or(Metric::MultiGetSuccess, Metric::Success)
+    /// Its metric `success_metric`.
+    pub fn success_metric(self) -> Metric {
+        self.single_op().map_or(Metric::MultiGetSuccess, Metric::Success)
     }
 
-    /// One of its metrics `latency`.
-    pub fn latency(self, stat: Stat) -> Metric {
-        self.single().map_or(Metric::MultiGetLatency(stat), |op| Metric::Latency(op, stat))
+    /// One of its metrics `latency_metric`.
+    pub fn latency_metric(self, stat: Stat) -> Metric {
+        self.single_op().map_or(Metric::MultiGetLatency(stat), |op| Metric::Latency(op, stat))
     }
 
-    /// The inverse of [`OpClass::latency`]; `None` for any other metric.
-    pub fn of_latency(metric: &Metric) -> Option<(OpClass, Stat)> {
+    /// The inverse of [`OpClass::latency_metric`]; `None` for any other metric.
+    pub fn from_latency_metric(metric: &Metric) -> Option<(OpClass, Stat)> {
         match *metric {
             Metric::Latency(op, stat) => Some((op.into(), stat)),
             Metric::MultiGetLatency(stat) => Some((OpClass::MultiGet, stat)),

@@ -34,7 +34,7 @@ pub enum LevelStat {
 
 /// The times for which a metric has a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Period {
+pub(super) enum TimeScope {
     /// Each window, and each bucket of a series.
     Windows,
     /// The whole run, with `warmup` and `settle`, and the windows and series that a run is asked for.
@@ -74,7 +74,7 @@ pub(super) enum Preference {
 
 /// When result files have a metric. Expectations may use it in any case.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(in crate::measure) enum Presence {
+pub(in crate::measure) enum OutputCondition {
     Always,
     With(Feature),
     /// If the run had operations of this kind.
@@ -129,7 +129,7 @@ pub(in crate::measure) enum Scaling {
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Edit {
+pub enum NeutralEdit {
     /// A fault that has no effect.
     VoidFault,
     /// Spare nodes that never join.
@@ -157,7 +157,7 @@ impl Metric {
     /// If it measures a mechanism that can be off: a count that results have exactly if the mechanism is on.
     pub fn sign_of_mechanism(&self) -> Option<Metric> {
         use Feature::*;
-        let Presence::With(feature) = self.presence() else { return None };
+        let OutputCondition::With(feature) = self.presence() else { return None };
         Some(match feature {
             Hints => Metric::Hints(HintCount::Created),
             ReadRepair => Metric::ReadRepairWrites,
@@ -209,11 +209,11 @@ impl LoadKind {
         if self == LoadKind::Stored { Kind::Level(LevelStat::End) } else { Kind::PerRun }
     }
 
-    pub(super) fn period(self) -> Period {
+    pub(super) fn period(self) -> TimeScope {
         match self {
-            LoadKind::Load | LoadKind::LoadPerCapacity | LoadKind::Coordinator => Period::Windows,
-            LoadKind::Stored => Period::WindowsOnRequest,
-            LoadKind::Primary | LoadKind::Ring => Period::WholeRun,
+            LoadKind::Load | LoadKind::LoadPerCapacity | LoadKind::Coordinator => TimeScope::Windows,
+            LoadKind::Stored => TimeScope::WindowsOnRequest,
+            LoadKind::Primary | LoadKind::Ring => TimeScope::WholeRun,
         }
     }
 }

@@ -39,7 +39,7 @@ impl std::fmt::Display for Quantile {
 }
 
 /// Reads a path that ends like `p95`, `p99.5` or `p995`. A percentile that files hold gives that metric.
-pub(super) fn percentile(path: &str) -> Option<Metric> {
+pub(super) fn parse_percentile(path: &str) -> Option<Metric> {
     let (family, digits) = path.rsplit_once(".p")?;
     let (whole, decimals) =
         digits.split_once('.').or(digits.strip_prefix("99").map(|rest| ("99", rest))).unwrap_or((digits, ""));
@@ -67,7 +67,7 @@ impl Distribution {
     pub fn p99(self) -> Metric {
         let stat = Stat::P99;
         match self {
-            Distribution::Latency(class) => class.latency(stat),
+            Distribution::Latency(class) => class.latency_metric(stat),
             Distribution::LatencySent(op) => Metric::LatencySent(op, stat),
             Distribution::LatencyOk(op) => Metric::LatencyOk(op, stat),
             Distribution::StaleVersions => Metric::StaleVersions(stat),
@@ -91,7 +91,7 @@ impl Distribution {
     }
 
     /// The operations whose latencies these are.
-    pub fn operations(self) -> Option<OpClass> {
+    pub fn op_class(self) -> Option<OpClass> {
         match self {
             Distribution::Latency(class) => Some(class),
             Distribution::LatencySent(op) | Distribution::LatencyOk(op) => Some(op.into()),
@@ -100,12 +100,12 @@ impl Distribution {
     }
 
     /// Whether failed operations are among its samples.
-    pub fn has_failures(self) -> bool {
+    pub fn includes_failures(self) -> bool {
         matches!(self, Distribution::Latency(_) | Distribution::LatencySent(_))
     }
 
     /// A sample in the unit of its metrics. Histograms hold times in nanoseconds.
-    pub fn in_unit(self, sample: u64) -> f64 {
+    pub fn to_metric_unit(self, sample: u64) -> f64 {
         sample as f64 / if self.p99().unit() == Unit::Ms { 1e6 } else { 1.0 }
     }
 }

@@ -6,7 +6,7 @@ use super::Metric;
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
-pub enum Family {
+pub enum MetricFamily {
     Shadowing,
     Items,
     Throughput,
@@ -38,28 +38,28 @@ pub enum Family {
 
 /// The place of a metric in its family. The first that varies gets the column.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct Rank {
-    family: Family,
+pub(super) struct FamilyRank {
+    family: MetricFamily,
     place: u8,
 }
 
-impl Family {
-    pub(super) fn rank(self, place: u8) -> Option<Rank> {
-        Some(Rank { family: self, place })
+impl MetricFamily {
+    pub(super) fn rank(self, place: u8) -> Option<FamilyRank> {
+        Some(FamilyRank { family: self, place })
     }
 
     /// For a row with a free part: only the listed values of that part belong to the family.
-    pub(super) fn ranks<Part: PartialEq>(self, part: &Part, places: &[(Part, u8)]) -> Option<Rank> {
+    pub(super) fn ranks<Part: PartialEq>(self, part: &Part, places: &[(Part, u8)]) -> Option<FamilyRank> {
         let (_, place) = places.iter().find(|(listed, _)| listed == part)?;
         self.rank(*place)
     }
 
     /// The families of some metrics, each with its members among them. Both are in order.
-    pub fn among(metrics: &[Metric]) -> Vec<(Family, Vec<Metric>)> {
+    pub fn group_metrics(metrics: &[Metric]) -> Vec<(MetricFamily, Vec<Metric>)> {
         let mut ranked = Vec::from_iter(metrics.iter().filter_map(|metric| Some((metric.rank()?, metric))));
         crate::kernel::sort::by_key(&mut ranked, |(rank, _)| *rank);
 
-        let mut families: Vec<(Family, Vec<Metric>)> = Vec::new();
+        let mut families: Vec<(MetricFamily, Vec<Metric>)> = Vec::new();
         for (rank, metric) in ranked {
             match families.last_mut() {
                 Some((family, members)) if *family == rank.family => members.push(metric.clone()),
@@ -70,31 +70,32 @@ impl Family {
     }
 
     /// An axis sets the family's mechanism if its path has one of these words.
-    pub fn fields(self) -> &'static [&'static str] {
+    pub fn scenario_fields(self) -> &'static [&'static str] {
         match self {
-            Family::Shadowing => &["skew", "clocks", "timestamps"],
-            Family::Items => &["deletes", "data", "merge"],
-            Family::Throughput => &["rate", "arrival", "count", "factor"],
-            Family::Detection | Family::DetectionCoverage => &["detector", "membership"],
-            Family::PausesSuspected | Family::CutsSuspected | Family::SlownessSuspected | Family::FalseAlarms => {
-                &["detector"]
-            }
-            Family::MoveTime => &["transfer", "streaming", "join", "leave"],
-            Family::MoveSize => &["ring", "nodes", "join", "leave"],
-            Family::Recovery => &["anti_entropy", "hints", "read_repair", "repair"],
-            Family::Dissemination => &["membership"],
-            Family::Balance => &["ring", "keys", "zipf"],
-            Family::Siblings => &["versioning", "context"],
-            Family::ClockSize => &["versioning"],
-            Family::StandIns => &["quorum"],
-            Family::Hints => &["hints", "quorum"],
-            Family::ReadRepair | Family::RepairedStandIns => &["read_repair"],
-            Family::AntiEntropy | Family::SkippedRounds => &["anti_entropy"],
-            Family::GossipTraffic => &["membership"],
-            Family::Utilization => &["storage", "cpu", "rate", "nodes"],
-            Family::Resends => &["retries", "retry", "hedge"],
-            Family::Routing => &["routing", "write_coordinator"],
-            Family::Traffic => &["ask"],
+            MetricFamily::Shadowing => &["skew", "clocks", "timestamps"],
+            MetricFamily::Items => &["deletes", "data", "merge"],
+            MetricFamily::Throughput => &["rate", "arrival", "count", "factor"],
+            MetricFamily::Detection | MetricFamily::DetectionCoverage => &["detector", "membership"],
+            MetricFamily::PausesSuspected
+            | MetricFamily::CutsSuspected
+            | MetricFamily::SlownessSuspected
+            | MetricFamily::FalseAlarms => &["detector"],
+            MetricFamily::MoveTime => &["transfer", "streaming", "join", "leave"],
+            MetricFamily::MoveSize => &["ring", "nodes", "join", "leave"],
+            MetricFamily::Recovery => &["anti_entropy", "hints", "read_repair", "repair"],
+            MetricFamily::Dissemination => &["membership"],
+            MetricFamily::Balance => &["ring", "keys", "zipf"],
+            MetricFamily::Siblings => &["versioning", "context"],
+            MetricFamily::ClockSize => &["versioning"],
+            MetricFamily::StandIns => &["quorum"],
+            MetricFamily::Hints => &["hints", "quorum"],
+            MetricFamily::ReadRepair | MetricFamily::RepairedStandIns => &["read_repair"],
+            MetricFamily::AntiEntropy | MetricFamily::SkippedRounds => &["anti_entropy"],
+            MetricFamily::GossipTraffic => &["membership"],
+            MetricFamily::Utilization => &["storage", "cpu", "rate", "nodes"],
+            MetricFamily::Resends => &["retries", "retry", "hedge"],
+            MetricFamily::Routing => &["routing", "write_coordinator"],
+            MetricFamily::Traffic => &["ask"],
         }
     }
 }

@@ -20,25 +20,25 @@ use std::fmt;
 use catalogue::Subject;
 pub use catalogue::{Section, catalogue};
 pub use class::OpClass;
-use columns::{Breakdown, Period, Preference};
-pub use columns::{Edit, Kind, LevelStat};
-pub(super) use columns::{Feature, Presence, Scaling};
+use columns::{Breakdown, Preference, TimeScope};
+pub(super) use columns::{Feature, OutputCondition, Scaling};
+pub use columns::{Kind, LevelStat, NeutralEdit};
 pub use direction::Direction;
 pub use distribution::{Distribution, Quantile};
-pub use family::Family;
-use family::Rank;
+use family::FamilyRank;
+pub use family::MetricFamily;
 pub use parts::LossCause;
 pub use parts::{
     After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
     RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
 };
-pub use sampling::{Quantity, SamplingError};
+pub use sampling::{ErrorGroup, SamplingError};
 pub use topic::Topic;
 pub use totals::{AntiEntropyTotal, HintTotal};
 pub use unit::Unit;
 
 use crate::protocol::coverage::CoveragePoint;
-use parts::{PathPart, in_words, match_pattern};
+use parts::{PathPart, match_pattern, part_label};
 
 /// What a metric can be narrowed to, besides a window and the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +77,7 @@ macro_rules! metrics {
                         return Some(metric);
                     }
                 )+
-                distribution::percentile(path)
+                distribution::parse_percentile(path)
             }
 
             /// What it is called within a sentence, without its unit.
@@ -88,7 +88,7 @@ macro_rules! metrics {
                 match self {
                     Metric::Percentile(of, q) => of.p99().label().replace("P99", &format!("P{q}")),
                     $( Metric::$variant $(($($part),+))? => {
-                        String::from($label)$($(.replace(concat!("{", stringify!($part), "}"), &in_words(&$part.text())))+)?
+                        String::from($label)$($(.replace(concat!("{", stringify!($part), "}"), &part_label(&$part.text())))+)?
                     } )+
                 }
             }
@@ -110,8 +110,8 @@ macro_rules! metrics {
                 }
             }
 
-            pub(super) fn period(&self) -> Period {
-                use Period::*;
+            pub(super) fn period(&self) -> TimeScope {
+                use TimeScope::*;
                 match self {
                     $( Metric::$variant $(($($part),+))? => $period, )+
                     Metric::Percentile(of, _) => of.p99().period(),
@@ -140,8 +140,8 @@ macro_rules! metrics {
                 }
             }
 
-            pub(in crate::measure) fn presence(&self) -> Presence {
-                use {Feature::*, Presence::*};
+            pub(in crate::measure) fn presence(&self) -> OutputCondition {
+                use {Feature::*, OutputCondition::*};
                 match self {
                     $( Metric::$variant $(($($part),+))? => $presence, )+
                     Metric::Percentile(of, _) => of.p99().presence(),
@@ -175,8 +175,8 @@ macro_rules! metrics {
                 }
             }
 
-            pub(super) fn rank(&self) -> Option<Rank> {
-                use Family::*;
+            pub(super) fn rank(&self) -> Option<FamilyRank> {
+                use MetricFamily::*;
                 match self {
                     $( Metric::$variant $(($($part),+))? => metrics!(@or_none $($rank)?), )+
                     Metric::Percentile(..) => None,
@@ -201,9 +201,9 @@ macro_rules! metrics {
 
             /// Whether it rightly changes with an edit of the scenario that no client or member notices.
             #[doc(hidden)]
-            pub fn is_moved_by(&self, edit: Edit) -> bool {
+            pub fn is_moved_by(&self, edit: NeutralEdit) -> bool {
                 match self {
-                    $( Metric::$variant { .. } => [$($(Edit::$edit),+)?].contains(&edit), )+
+                    $( Metric::$variant { .. } => [$($(NeutralEdit::$edit),+)?].contains(&edit), )+
                     Metric::Percentile(of, _) => of.p99().is_moved_by(edit),
                 }
             }
@@ -257,7 +257,7 @@ mod table;
 
 pub use table::Metric;
 
-pub(crate) const FORGOTTEN: &str = "a read missed more writes than the judge remembers";
+pub(crate) const HISTORY_TRUNCATED_REASON: &str = "a read missed more writes than the judge remembers";
 
 /// A pattern with these parts in the place of each `{}`.
 fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
@@ -306,19 +306,19 @@ impl Metric {
 
     /// Whether it has a value only for one node.
     pub fn needs_node(&self) -> bool {
-        self.presence() == Presence::ForNodes
+        self.presence() == OutputCondition::ForNodes
     }
 
     /// Whether it covers the whole run, unless a run is asked for it in a window.
     pub fn is_of_the_whole_run(&self) -> bool {
-        matches!(self.period(), Period::WholeRun | Period::WindowsOnRequest)
+        matches!(self.period(), TimeScope::WholeRun | TimeScope::WindowsOnRequest)
     }
 
     /// Why it may be known only as a lower bound, unless the cause is the end of the run.
     #[doc(hidden)]
     pub fn cause_of_lower_bound(&self) -> Option<&'static str> {
         match self.row() {
-            Metric::StaleAge(_) | Metric::StaleVersions(_) => Some(FORGOTTEN),
+            Metric::StaleAge(_) | Metric::StaleVersions(_) => Some(HISTORY_TRUNCATED_REASON),
             Metric::Visibility(_) => Some("too few reads came late enough to show more"),
             _ => None,
         }

@@ -141,7 +141,7 @@ part! {
 }
 
 impl LevelName {
-    pub(crate) fn of(level: ConsistencyLevel) -> LevelName {
+    pub(crate) fn from_level(level: ConsistencyLevel) -> LevelName {
         match level {
             ConsistencyLevel::Count(count @ 1..=9) => LevelName::ALL[count as usize - 1],
             ConsistencyLevel::Count(_) => LevelName::Other,
@@ -334,7 +334,7 @@ pub(super) fn match_pattern<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a 
 }
 
 /// A part of a path as the label of its metric has it.
-pub(super) fn in_words(part: &str) -> String {
+pub(super) fn part_label(part: &str) -> String {
     let words = match part {
         "ops" => "operation",
         "p50" => "median",

@@ -18,13 +18,13 @@ pub enum SamplingError {
     /// It has the error of another metric.
     Like(Metric),
     /// It has the error of its group.
-    Shared(Quantity),
+    Shared(ErrorGroup),
 }
 
 /// A group of metrics that share one estimate of their sampling error.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
-pub enum Quantity {
+pub enum ErrorGroup {
     /// The number of operations of some group.
     Operations,
     /// The failed operations of some group.
@@ -45,20 +45,20 @@ pub enum Quantity {
     Movement,
 }
 
-impl Quantity {
+impl ErrorGroup {
     /// Its name within a sentence.
     #[doc(hidden)]
-    pub fn words(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         match self {
-            Quantity::Operations => "operation counts",
-            Quantity::Failures => "failures",
-            Quantity::StaleReads => "stale reads",
-            Quantity::LostWrites => "lost writes",
-            Quantity::Hints => "hints",
-            Quantity::Recovery => "recovery time",
-            Quantity::DifferingKeys => "differing keys",
-            Quantity::Repair => "repairs",
-            Quantity::Movement => "data movement",
+            ErrorGroup::Operations => "operation counts",
+            ErrorGroup::Failures => "failures",
+            ErrorGroup::StaleReads => "stale reads",
+            ErrorGroup::LostWrites => "lost writes",
+            ErrorGroup::Hints => "hints",
+            ErrorGroup::Recovery => "recovery time",
+            ErrorGroup::DifferingKeys => "differing keys",
+            ErrorGroup::Repair => "repairs",
+            ErrorGroup::Movement => "data movement",
         }
     }
 }
@@ -67,7 +67,7 @@ impl AntiEntropyCount {
     pub(super) fn sampling_error(self) -> SamplingError {
         use AntiEntropyCount::*;
         match self {
-            Keys => SamplingError::Shared(Quantity::Repair),
+            Keys => SamplingError::Shared(ErrorGroup::Repair),
             Rounds | Hashes | TreesRebuilt => SamplingError::Unaffected,
         }
     }

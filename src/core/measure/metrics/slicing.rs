@@ -1,17 +1,17 @@
 //! The parts of a run in which a metric is measured, and those for which results store it unasked.
 
 use super::OpClass;
-use super::{Breakdown, HintCount, Kind, MessageClass, Metric, MetricOp, Period, Stat};
+use super::{Breakdown, HintCount, Kind, MessageClass, Metric, MetricOp, Stat, TimeScope};
 
 impl Metric {
     /// Whether it has a value in each window, and so can be a series.
     pub fn has_windows(&self) -> bool {
-        matches!(self.period(), Period::Windows | Period::WindowsOnRequest)
+        matches!(self.period(), TimeScope::Windows | TimeScope::WindowsOnRequest)
     }
 
     /// Whether a run measures it in windows and buckets only if it is asked to.
     pub fn has_windows_on_request(&self) -> bool {
-        self.period() == Period::WindowsOnRequest
+        self.period() == TimeScope::WindowsOnRequest
     }
 
     /// Whether it has a value for each group of clients.
@@ -56,7 +56,7 @@ impl Metric {
         self.is_stored_by_part()
             || matches!(self, Metric::LatencyOk(MetricOp::Get | MetricOp::Put | MetricOp::Delete, _))
             || matches!(self, Metric::SiblingsWhenFound)
-            || self.is_whole() && self.period() == Period::Windows
+            || self.is_whole() && self.period() == TimeScope::Windows
     }
 
     /// Whether `windows.csv` and `differences.csv` have it.

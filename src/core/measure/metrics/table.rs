@@ -23,11 +23,11 @@ metrics! {
     /// Operations started per second.
     Rate(op: MetricOp) = "{}.rate" as "arrival rate of {op}s",
         Share, PerSecond, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder,
-        Operations, Shared(Quantity::Operations);
+        Operations, Shared(ErrorGroup::Operations);
     /// Share of started operations that succeeded.
     Success(op: MetricOp) = "{}.success" as "success rate of {op}s",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, WithOperations(*op), Recorder,
-        Operations, Shared(Quantity::Failures), drawn if *op == MetricOp::Ops => "success rate of all operations";
+        Operations, Shared(ErrorGroup::Failures), drawn if *op == MetricOp::Ops => "success rate of all operations";
     /// Share of operations that succeeded in the worst session.
     SuccessWorst(op: MetricOp) = "{}.success_worst" as "success rate of {op}s in the worst session",
         PerRun, Fraction, Windows, Client, LowerIsWorse, Unknown, WithOperations(*op), Recorder,
@@ -39,7 +39,7 @@ metrics! {
     /// Operations that succeeded in the window, per second, without stale reads.
     Goodput(op: MetricOp) = "{}.goodput" as "goodput of {op}s",
         Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder,
-        Operations, Shared(Quantity::Operations), drawn if *op == MetricOp::Ops => "goodput of successful operations";
+        Operations, Shared(ErrorGroup::Operations), drawn if *op == MetricOp::Ops => "goodput of successful operations";
     /// From the intended start to the answer; a timeout counts as its length.
     Latency(op: MetricOp, stat: Stat) = "{}.latency.{}" as "{stat} latency of {op}s",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
@@ -127,51 +127,51 @@ metrics! {
     /// Siblings per read.
     Siblings(stat: Stat) = "siblings.{}" as "{stat} siblings per read",
         Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder,
-        Of(Clocks), OfKeys, compared as Siblings.ranks(stat, &[(Stat::Max, 2)]);
+        Mechanism(Clocks), OfKeys, compared as Siblings.ranks(stat, &[(Stat::Max, 2)]);
     /// Reads with exactly K versions.
     SiblingsShare(versions: Versions) = "siblings.share({})" as "{versions}-version reads",
         Share, Fraction, Windows, Client, Descriptive, Same, Always, Recorder,
-        Of(Clocks), OfKeys;
+        Mechanism(Clocks), OfKeys;
     /// Bytes of the versions of a read.
     SiblingsBytes(stat: Stat) = "siblings.bytes.{}" as "{stat} size of the siblings of a read",
         Distribution, Bytes, Windows, Client, Descriptive, Same, Always, Recorder,
-        Of(Clocks), OfKeys;
+        Mechanism(Clocks), OfKeys;
     /// Returned versions that a sibling descends from.
     SiblingsFalse = "siblings.false" as "false siblings",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
-        Of(Clocks), OfKeys;
+        Mechanism(Clocks), OfKeys;
     /// Concurrent versions that were dropped.
     SiblingsFalseDominance = "siblings.false_dominance" as "siblings wrongly dropped",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
-        Of(Clocks), OfKeys;
+        Mechanism(Clocks), OfKeys;
     /// Clock entries per version written.
     ClockEntries(stat: Stat) = "clock.entries.{}" as "{stat} entries per clock",
         Distribution, Count, Windows, Run, Descriptive, Same, Always, Recorder,
-        Of(Clocks), OfKeys, compared as ClockSize.ranks(stat, &[(Stat::Max, 1), (Stat::Mean, 2)]);
+        Mechanism(Clocks), OfKeys, compared as ClockSize.ranks(stat, &[(Stat::Max, 1), (Stat::Mean, 2)]);
     /// Clock entries evicted.
     ClockTruncated = "clock.truncated" as "truncated clock entries",
         Count, Count, Windows, Node, Descriptive, Sampled, Always, Recorder,
-        Of(Clocks), OfKeys;
+        Mechanism(Clocks), OfKeys;
     /// End of a fault until each write acknowledged before then has N durable copies.
     RecoveryTime = "recovery.time" as "time until disks are in sync",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge,
-        Durability, Shared(Quantity::Repair), moved by VoidFault | LateFault;
+        Durability, Shared(ErrorGroup::Repair), moved by VoidFault | LateFault;
     /// Last end of a fault with an effect, acknowledged write or change of a view until all live replicas are equal.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
-        Durability, Shared(Quantity::Repair), moved by LateFault;
+        Durability, Shared(ErrorGroup::Repair), moved by LateFault;
     /// Maximum number of keys whose replicas differ.
     DivergentKeysMax = "divergent_keys.max" as "maximum divergent keys",
         Level(Max), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge,
-        Durability, Shared(Quantity::DifferingKeys);
+        Durability, Shared(ErrorGroup::DifferingKeys);
     /// Mean number of keys whose replicas differ.
     DivergentKeysMean = "divergent_keys.mean" as "mean divergent keys",
         Level(Mean), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge,
-        Durability, Shared(Quantity::DifferingKeys), compared as Recovery.rank(2);
+        Durability, Shared(ErrorGroup::DifferingKeys), compared as Recovery.rank(2);
     /// Keys whose replicas differ at the end.
     DivergentKeysEnd = "divergent_keys.end" as "divergent keys at the end",
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Weighted, Always, Judge,
-        Durability, Shared(Quantity::DifferingKeys);
+        Durability, Shared(ErrorGroup::DifferingKeys);
     /// Replicas that hold an acknowledged write or something newer, at its ack.
     CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} copies at the ack",
         Distribution, Count, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Judge,
@@ -191,7 +191,7 @@ metrics! {
     /// Share of acknowledged writes with fewer than N copies at the end.
     CopiesBelowNEnd = "copies.below_n_end" as "writes below N copies at the end",
         Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
-        Durability, Shared(Quantity::DifferingKeys);
+        Durability, Shared(ErrorGroup::DifferingKeys);
     /// From ack until N durable copies.
     Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies",
         Distribution, Ms, WindowsOnRequest, Run, HigherIsWorse, Unknown, Always, Judge,
@@ -199,172 +199,172 @@ metrics! {
     /// Mean over maximum of the nodes.
     Efficiency(load: LoadKind) = "{}.efficiency" as "{load} balance: mean load / maximum load",
         load.kind(), Fraction, load.period(), Node, MoreIsBetter, Same, Always, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Maximum over mean of the nodes.
     MaxOverMean(load: LoadKind) = "{}.max_over_mean" as "{load} imbalance: maximum load / mean load",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected, compared as Balance.ranks(load, &[(LoadKind::Ring, 2)]);
+        Mechanism(Ring), Unaffected, compared as Balance.ranks(load, &[(LoadKind::Ring, 2)]);
     /// Coefficient of variation over the nodes.
     LoadCv(load: LoadKind) = "{}.cv" as "{load} imbalance: coefficient of variation",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Jain's index of fairness.
     LoadJain(load: LoadKind) = "{}.jain" as "{load} balance: Jain's index",
         load.kind(), Ratio, load.period(), Node, MoreIsBetter, Same, Always, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// One node's share of the total; needs `node`.
     LoadShare(load: LoadKind) = "{}.share" as "share of the {load} load",
         load.kind(), Ratio, load.period(), Node, Descriptive, Same, ForNodes, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Share of nodes 15 % or more from the mean, averaged over `load_window`s.
     LoadImbalanced(load: LoadKind) = "{}.imbalanced" as "nodes out of {load} balance",
         load.kind(), Fraction, load.period(), Node, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Preference lists with fewer nodes than N, or fewer racks or regions than the placement asks for.
     SpreadViolations = "ring.spread_violations" as "preference lists in too few failure domains",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Hints by their result.
     Hints(what: HintCount) = "hints.{}" as "hints {what}",
         what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// Maximum number of hints held.
     HintsHeldMax = "hints.held_max" as "most hints held",
         Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// Maximum bytes of hints held.
     HintsBytesMax = "hints.bytes_max" as "maximum size of hints",
         Level(Max), Bytes, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// Age of the oldest hint.
     HintsAgeMax = "hints.age_max" as "age of the oldest hint",
         PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Recovery), given Metric::Hints(HintCount::Created);
+        Mechanism(Hints), Shared(ErrorGroup::Recovery), given Metric::Hints(HintCount::Created);
     /// The longest time from a node's recovery until no hint for it is left, be they delivered, expired or lost.
     HintsDrainTime = "hints.drain_time" as "time to clear the hint backlog",
         PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Recovery), given Metric::Hints(HintCount::Created),
+        Mechanism(Hints), Shared(ErrorGroup::Recovery), given Metric::Hints(HintCount::Created),
         compared as Hints.rank(4);
     /// Writes to stale replicas after reads.
     ReadRepairWrites = "read_repair.writes" as "read repairs",
         Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
-        Of(Quorum), OfKeys;
+        Mechanism(Quorum), OfKeys;
     /// Read repair writes per read.
     ReadRepairWritesPerRead = "read_repair.writes_per_read" as "read repairs per read",
         Share, Ratio, Windows, Run, Descriptive, Same, With(ReadRepair), Recorder,
-        Of(Quorum), Like(Metric::ReadRepairWrites);
+        Mechanism(Quorum), Like(Metric::ReadRepairWrites);
     /// What anti-entropy did.
     AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}" as "anti-entropy {what}",
         Count, Count, Windows, Node, Descriptive, what.scaling(), With(AntiEntropy), Recorder,
-        Of(Merkle), what.sampling_error();
+        Mechanism(Merkle), what.sampling_error();
     /// Bytes that anti-entropy sent.
     AntiEntropyBytes = "anti_entropy.bytes" as "anti-entropy traffic",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
-        Of(Merkle), Unaffected;
+        Mechanism(Merkle), Unaffected;
     /// Bytes that anti-entropy would have sent with lists of all keys in the place of Merkle trees.
     AntiEntropyFullScan = "anti_entropy.full_scan_bytes" as "traffic of a full scan",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
-        Of(Merkle), Unaffected;
+        Mechanism(Merkle), Unaffected;
     /// Share of keys sent that were equal.
     AntiEntropyWasted = "anti_entropy.wasted" as "keys sent although equal",
         Share, Fraction, Windows, Run, Descriptive, Same, With(AntiEntropy), Recorder,
-        Of(Merkle), Unaffected;
+        Mechanism(Merkle), Unaffected;
     /// Bytes sent over bytes that differed.
     AntiEntropyAmplification = "anti_entropy.amplification" as "anti-entropy amplification",
         Share, Ratio, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
-        Of(Merkle), Unaffected;
+        Mechanism(Merkle), Unaffected;
     /// Copies sent for joins and leaves, as often as they were sent.
     MovementKeys = "movement.keys" as "copies sent",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Of(Ring), Shared(Quantity::Movement);
+        Mechanism(Ring), Shared(ErrorGroup::Movement);
     /// Keys read to find what moves.
     MovementScanned = "movement.scanned" as "keys scanned for a move",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Of(Ring), Shared(Quantity::Movement);
+        Mechanism(Ring), Shared(ErrorGroup::Movement);
     /// Keys sent that the receiver already had.
     MovementDuplicates = "movement.duplicates" as "copies sent needlessly",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Of(Ring), Shared(Quantity::Movement);
+        Mechanism(Ring), Shared(ErrorGroup::Movement);
     /// Nodes that received or gave up a range, each once.
     MovementNodesAffected = "movement.nodes_affected" as "nodes affected by moves",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Copies sent, as a share of all copies.
     MovementShare = "movement.share" as "copies sent / all copies",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected, compared as MoveSize.rank(2);
+        Mechanism(Ring), Unaffected, compared as MoveSize.rank(2);
     /// Copies sent, divided by those that had to move.
     MovementRatio = "movement.ratio" as "copies sent / copies moved",
         PerRun, Ratio, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Bytes moved.
     MovementBytes = "movement.bytes" as "data moved",
         Count, Bytes, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Of(Ring), Shared(Quantity::Movement);
+        Mechanism(Ring), Shared(ErrorGroup::Movement);
     /// Time until all copies are in place.
     MovementTime = "movement.time" as "time to move data",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder,
-        Of(Ring), Shared(Quantity::Movement), compared as MoveTime.rank(1);
+        Mechanism(Ring), Shared(ErrorGroup::Movement), compared as MoveTime.rank(1);
     /// Gossip messages.
     GossipMessages = "gossip.messages" as "gossip messages",
         Count, Count, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
-        Of(Gossip), Unaffected, compared as GossipTraffic.rank(1);
+        Mechanism(Gossip), Unaffected, compared as GossipTraffic.rank(1);
     /// Bytes of gossip.
     GossipBytes = "gossip.bytes" as "gossip traffic",
         Count, Bytes, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
-        Of(Gossip), Unaffected, compared as GossipTraffic.rank(2);
+        Mechanism(Gossip), Unaffected, compared as GossipTraffic.rank(2);
     /// Rounds from the last announced change until every running member knows all changes.
     GossipConvergenceRounds = "gossip.convergence.rounds" as "gossip rounds until every node knows",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected;
+        Mechanism(Gossip), Unaffected;
     /// Time from the last announced change until every running member knows all changes.
     GossipConvergenceTime = "gossip.convergence.time" as "time until every node knows",
         PerRun, Ms, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, compared as Dissemination.rank(1);
+        Mechanism(Gossip), Unaffected, compared as Dissemination.rank(1);
     /// Pairs of nodes with equal views, at the worst moment.
     GossipAgreementMin = "gossip.agreement.min" as "lowest agreement of views",
         Level(Min), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder,
-        Of(Gossip), Unaffected;
+        Mechanism(Gossip), Unaffected;
     /// Pairs of nodes with equal views at the end.
     GossipAgreementEnd = "gossip.agreement.end" as "agreement of views at the end",
         Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder,
-        Of(Gossip), Unaffected;
+        Mechanism(Gossip), Unaffected;
     /// Groups of nodes with equal views at the end.
     GossipSplitRings = "gossip.split_rings" as "rings at the end",
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Same, Always, Recorder,
-        Of(Gossip), Unaffected;
+        Mechanism(Gossip), Unaffected;
     /// Time from a crash or a pause until a member that has been running since suspects the node.
     DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect an outage",
         Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, compared as Detection.ranks(stat, &[(Stat::Mean, 1)]), moved by LateFault;
+        Mechanism(Gossip), Unaffected, compared as Detection.ranks(stat, &[(Stat::Mean, 1)]), moved by LateFault;
     /// Length of false suspicions.
     DetectionMistake(stat: Stat) = "detection.mistake.{}" as "{stat} length of false suspicions",
         Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, given Metric::DetectionFalsePositive;
+        Mechanism(Gossip), Unaffected, given Metric::DetectionFalsePositive;
     /// Share of the time for which a running member suspects another, over all such pairs.
     DetectionFalsePositive = "detection.false_positive" as "time under false suspicion",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected;
+        Mechanism(Gossip), Unaffected;
     /// Share of suspicions whose node was running, also if it was cut off.
     DetectionFalseShare = "detection.false_share" as "suspicions that are false",
         Share, Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, given Metric::DetectionFalsePositive;
+        Mechanism(Gossip), Unaffected, given Metric::DetectionFalsePositive;
     /// Share of pairs of running members that disagree on whether a third member is up.
     DetectionDisagreement = "detection.disagreement" as "disagreement on who is up",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected;
+        Mechanism(Gossip), Unaffected;
     /// Forwarded requests per operation.
     RoutingExtraHops = "routing.extra_hops" as "extra hops",
         Share, PerOp, Windows, AllClients, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected, compared as Routing.rank(1);
+        Mechanism(Ring), Unaffected, compared as Routing.rank(1);
     /// Share of requests sent to a node that does not own the key.
     RoutingMisrouted = "routing.misrouted" as "misrouted requests",
         Share, Fraction, Windows, AllClients, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Refreshes of a stale ring.
     RoutingRedirects = "routing.redirects" as "refreshes of a stale ring",
         Count, Count, OnlyWholeRun, AllClients, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Messages of a class per client operation.
     Messages(class: MessageClass) = "messages.{}" as "{class} messages",
         Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder,
@@ -432,7 +432,7 @@ metrics! {
     /// Hints that a newer write of the same key replaced before they were delivered.
     HintsReplaced = "hints.replaced" as "hints replaced",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// From the intended start to the response, for successful operations only.
     LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}" as "{stat} latency of successful {op}s",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
@@ -448,15 +448,15 @@ metrics! {
     /// Share of coordinated reads that asked one replica more than they needed: speculative retries.
     ReadsHedged = "reads.hedged" as "reads with a speculative retry",
         Share, Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder,
-        Of(Quorum), Unaffected, compared as Resends.rank(2);
+        Mechanism(Quorum), Unaffected, compared as Resends.rank(2);
     /// Share of coordinated reads that needed a second round because digests differed.
     ReadsMismatched = "reads.digest_mismatches" as "reads with a digest mismatch",
         Share, Fraction, Windows, Node, Descriptive, Same, Always, Recorder,
-        Of(Quorum), OfKeys;
+        Mechanism(Quorum), OfKeys;
     /// Hints that were not made because their owner had been down for longer than the window.
     HintsPastWindow = "hints.past_window" as "hints past the window",
         Count, Count, Windows, Node, Descriptive, Weighted, Always, Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// Tries per operation: one, plus its retries and hedges.
     Tries(op: MetricOp) = "{}.tries" as "tries per {op}",
         Share, Ratio, Windows, Client, Descriptive, Same, WithResends(*op), Recorder,
@@ -484,11 +484,11 @@ metrics! {
     /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
     OverwrittenWrites = "overwritten.writes" as "overwritten writes",
         Count, Count, WholeRun, Run, Descriptive, Sampled, With(Overwrites), Judge,
-        Of(Clocks), OfKeys;
+        Mechanism(Clocks), OfKeys;
     /// Operations that succeeded in the window, per second, whenever they began.
     Throughput(op: MetricOp) = "{}.throughput" as "throughput of {op}s",
         Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder,
-        Operations, Shared(Quantity::Operations), compared as Throughput.ranks(op, &[(MetricOp::Ops, 1)]),
+        Operations, Shared(ErrorGroup::Operations), compared as Throughput.ranks(op, &[(MetricOp::Ops, 1)]),
         drawn if *op == MetricOp::Ops => "throughput of successful operations";
     /// Utilization of the CPU of the busiest node, where requests cost any.
     CpuUtilization = "cpu.utilization" as "utilization of the busiest CPU",
@@ -509,7 +509,7 @@ metrics! {
     /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
     RecoveredAfter = "recovered.after" as "time until the cluster has recovered",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder,
-        Durability, Shared(Quantity::Recovery), moved by VoidFault | LateFault;
+        Durability, Shared(ErrorGroup::Recovery), moved by VoidFault | LateFault;
     /// The real keys and operations that a simulated one stands for.
     RunSample = "run.sample" as "real operations per simulated one",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Sample), Recorder,
@@ -517,7 +517,7 @@ metrics! {
     /// Share of a level among the choices of policies for reads or for writes.
     LevelShare(side: LevelSide, level: LevelName) = "levels.{}.{}" as "{side} at level {level}",
         Share, Fraction, Windows, Client, Descriptive, Same, WithLevel(*side, *level), Recorder,
-        Of(Quorum), Unaffected;
+        Mechanism(Quorum), Unaffected;
     /// Reads of several keys that were started in the window.
     MultiGetCount = "multi_get.count" as "number of multi-gets",
         Count, Count, Windows, Client, MoreIsBetter, Sampled, With(MultiGets), Recorder,
@@ -525,7 +525,7 @@ metrics! {
     /// Share of started multi-gets whose gets all succeeded.
     MultiGetSuccess = "multi_get.success" as "success rate of multi-gets",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, With(MultiGets), Recorder,
-        Operations, Shared(Quantity::Failures);
+        Operations, Shared(ErrorGroup::Failures);
     /// From the intended start of a multi-get to the end of its last get.
     MultiGetLatency(stat: Stat) = "multi_get.latency.{}" as "{stat} latency of multi-gets",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, With(MultiGets), Recorder,
@@ -541,7 +541,7 @@ metrics! {
     /// Keys whose replicas differ at the end. It has no value if some do, and it is too early to tell.
     DivergentKeysLasting = "divergent_keys.lasting" as "keys that stay divergent",
         Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
-        Durability, Shared(Quantity::DifferingKeys);
+        Durability, Shared(ErrorGroup::DifferingKeys);
     /// Requests that had to wait for admission at a coordinator.
     AdmissionWaited = "admission.waited" as "requests that waited for admission",
         Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
@@ -561,15 +561,15 @@ metrics! {
     /// Acknowledged writes that lose to the timestamp of a write which was acknowledged before they began.
     ShadowedWrites = "shadowed.writes" as "shadowed writes",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
-        Of(Clocks), OfKeys;
+        Mechanism(Clocks), OfKeys;
     /// Share of the acknowledged writes that are shadowed.
     ShadowedFraction = "shadowed.fraction" as "share of shadowed writes",
         Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Judge,
-        Of(Clocks), Unaffected, compared as Shadowing.rank(1);
+        Mechanism(Clocks), Unaffected, compared as Shadowing.rank(1);
     /// Shadowed writes that no later write stands for, so that they are also among the lost writes.
     ShadowedLost = "shadowed.lost" as "shadowed writes among the lost ones",
         Count, Count, WholeRun, Run, Descriptive, Sampled, With(Timestamps), Judge,
-        Of(Clocks), OfKeys;
+        Mechanism(Clocks), OfKeys;
     /// Acknowledged writes that no node held when a later write began, which stands for them in the end.
     MaskedWrites = "masked.writes" as "masked writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
@@ -577,7 +577,7 @@ metrics! {
     /// The share of the running members that know all announced changes.
     GossipInformed = "gossip.informed" as "nodes that know the last change",
         Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, With(Moves), Recorder,
-        Of(Gossip), Unaffected;
+        Mechanism(Gossip), Unaffected;
     /// The keys of the masked writes.
     MaskedKeys = "masked.keys" as "keys with masked writes",
         Count, Count, WholeRun, Run, Descriptive, Sampled, Always, Judge,
@@ -593,128 +593,128 @@ metrics! {
     /// Share of the coordinated gets and puts that asked a stand-in.
     StandInsFraction = "stand_ins.fraction" as "requests with a stand-in",
         Share, Fraction, Windows, Run, Descriptive, Same, Always, Recorder,
-        Of(Quorum), Unaffected, compared as StandIns.rank(1);
+        Mechanism(Quorum), Unaffected, compared as StandIns.rank(1);
     /// Hints stored for the writes of clients.
     HintsForWrites = "hints.for_writes" as "hints for writes",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// Hints stored because read repair brought a stand-in up to date.
     HintsByReadRepair = "hints.by_read_repair" as "hints by read repair",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// Rounds that began no exchange, because earlier ones went on or peers were suspected.
     AntiEntropySkipped = "anti_entropy.skipped" as "anti-entropy rounds skipped",
         Count, Count, Windows, Node, Descriptive, Same, With(AntiEntropy), Recorder,
-        Of(Merkle), Unaffected;
+        Mechanism(Merkle), Unaffected;
     /// Share of all copies that got a new owner, however often each was sent.
     MovementReassigned = "movement.reassigned" as "share of copies moved",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected, compared as MoveSize.rank(1);
+        Mechanism(Ring), Unaffected, compared as MoveSize.rank(1);
     /// Suspicions of a member during its crash, or up to 2 s later.
     SuspicionsCrashed = "suspicions.crashed" as "suspicions due to crashes",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, moved by LateFault;
+        Mechanism(Gossip), Unaffected, moved by LateFault;
     /// Suspicions of a member during its pause, or up to 2 s later.
     SuspicionsPaused = "suspicions.paused" as "suspicions due to pauses",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, compared as PausesSuspected.rank(1), moved by LateFault;
+        Mechanism(Gossip), Unaffected, compared as PausesSuspected.rank(1), moved by LateFault;
     /// Suspicions of a member during a network partition between it and the observer, or up to 2 s later.
     SuspicionsCutOff = "suspicions.cut_off" as "suspicions due to partitions",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, compared as CutsSuspected.rank(1);
+        Mechanism(Gossip), Unaffected, compared as CutsSuspected.rank(1);
     /// Suspicions of a member while it is slow, has disk errors or is behind a bad link, or up to 2 s later.
     SuspicionsDegraded = "suspicions.degraded" as "suspicions due to degradation",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, compared as SlownessSuspected.rank(1), moved by VoidFault;
+        Mechanism(Gossip), Unaffected, compared as SlownessSuspected.rank(1), moved by VoidFault;
     /// Suspicions of a member that had no fault.
     SuspicionsHealthy = "suspicions.healthy" as "suspicions of healthy nodes",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, compared as FalseAlarms.rank(1), moved by VoidFault;
+        Mechanism(Gossip), Unaffected, compared as FalseAlarms.rank(1), moved by VoidFault;
     /// Time from the end of a fault until all owners can serve every write that was acknowledged before then.
     SyncTime = "sync.time" as "time to sync acknowledged writes",
         PerRun, Ms, WholeRun, Step, Descriptive, Same, Always, Judge,
-        Durability, Shared(Quantity::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
+        Durability, Shared(ErrorGroup::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
     /// Keys of which an owner lacks an acknowledged write at the end of a run with a fault, without writes in flight.
     SyncKeysBehind = "sync.keys_behind" as "keys behind at the end",
         Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
-        Durability, Shared(Quantity::DifferingKeys), moved by VoidFault | LateFault;
+        Durability, Shared(ErrorGroup::DifferingKeys), moved by VoidFault | LateFault;
     /// Requests served by the busiest node over the mean. If the members change, it covers the window `before`.
     RequestImbalance = "imbalance.requests" as "request imbalance: maximum / mean",
         PerRun, Ratio, WholeRun, Node, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected, compared as Balance.rank(1);
+        Mechanism(Ring), Unaffected, compared as Balance.rank(1);
     /// As `imbalance.requests`, with each node's requests divided by its capacity.
     RequestImbalanceByCapacity = "imbalance.by_capacity" as "request imbalance by capacity",
         PerRun, Ratio, WholeRun, Node, Descriptive, Same, With(Capacities), Recorder,
-        Of(Ring), Unaffected;
+        Mechanism(Ring), Unaffected;
     /// Copies that the completed membership changes gave a new owner.
     MovementCopies = "movement.total.reassigned" as "copies with a new owner",
         Count, Count, WholeRun, Run, Descriptive, Moved, With(Moves), Recorder,
-        Of(Ring), Shared(Quantity::Movement);
+        Mechanism(Ring), Shared(ErrorGroup::Movement);
     /// Copies sent for joins and leaves in the whole run, as often as they were sent.
     MovementTotalKeys = "movement.total.keys" as "total copies sent",
         Count, Count, WholeRun, Node, Descriptive, Moved, With(Moves), Recorder,
-        Of(Ring), Shared(Quantity::Movement), compared as MoveSize.rank(3);
+        Mechanism(Ring), Shared(ErrorGroup::Movement), compared as MoveSize.rank(3);
     /// Mean number of siblings in the reads that found their key.
     SiblingsWhenFound = "siblings.when_found" as "mean siblings per non-empty read",
         Share, Count, Windows, Client, Descriptive, Same, Always, Recorder,
-        Of(Clocks), OfKeys, compared as Siblings.rank(1);
+        Mechanism(Clocks), OfKeys, compared as Siblings.rank(1);
     /// Read repairs that were sent to a stand-in instead of an owner.
     ReadRepairToStandIns = "read_repair.to_stand_ins" as "read repairs of stand-ins",
         Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
-        Of(Quorum), OfKeys;
+        Mechanism(Quorum), OfKeys;
     /// `read_repair.writes`, including `settle`.
     ReadRepairTotal = "read_repair.total.writes" as "total read repairs",
         Count, Count, WholeRun, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
-        Of(Quorum), OfKeys, compared as ReadRepair.rank(1);
+        Mechanism(Quorum), OfKeys, compared as ReadRepair.rank(1);
     /// `read_repair.to_stand_ins`, including `settle`.
     ReadRepairTotalToStandIns = "read_repair.total.to_stand_ins" as "total read repairs of stand-ins",
         Count, Count, WholeRun, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
-        Of(Quorum), OfKeys, compared as RepairedStandIns.rank(1);
+        Mechanism(Quorum), OfKeys, compared as RepairedStandIns.rank(1);
     /// A count of hints, including `settle`.
     HintsTotal(what: HintTotal) = "hints.total.{}" as "total hints {what}",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints),
+        Mechanism(Hints), Shared(ErrorGroup::Hints),
         compared as Hints.ranks(what, &[(HintTotal::Dropped, 1), (HintTotal::Expired, 2), (HintTotal::PastWindow, 3),
             (HintTotal::ForWrites, 5), (HintTotal::ByReadRepair, 6)]);
     /// Hints that are held when the warm-up ends.
     HintsFromWarmup = "hints.from_warmup" as "hints left from the warm-up",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// Hints that are held when the run ends, after `settle`.
     HintsPendingEnd = "hints.pending_end" as "hints pending at the end",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Of(Hints), Shared(Quantity::Hints);
+        Mechanism(Hints), Shared(ErrorGroup::Hints);
     /// Keys that anti-entropy delivered to a node that already had the same or newer versions.
     AntiEntropyUnneeded = "anti_entropy.unneeded" as "keys sent needlessly",
         Count, Count, Windows, Node, Descriptive, Weighted, With(AntiEntropy), Recorder,
-        Of(Merkle), Shared(Quantity::Repair);
+        Mechanism(Merkle), Shared(ErrorGroup::Repair);
     /// A count of anti-entropy, including `settle`.
     AntiEntropyTotal(what: AntiEntropyTotal) = "anti_entropy.total.{}" as "total anti-entropy {what}",
         Count, Count, WholeRun, Node, Descriptive, what.count().scaling(), With(AntiEntropy), Recorder,
-        Of(Merkle), what.count().sampling_error(),
+        Mechanism(Merkle), what.count().sampling_error(),
         compared as AntiEntropy.ranks(what, &[(AntiEntropyTotal::Hashes, 2)])
             .or(SkippedRounds.ranks(what, &[(AntiEntropyTotal::Skipped, 1)])),
         moved by Settle | LateFault;
     /// `anti_entropy.bytes`, including `settle`.
     AntiEntropyTotalBytes = "anti_entropy.total.bytes" as "total anti-entropy traffic",
         Count, Bytes, WholeRun, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
-        Of(Merkle), Unaffected, compared as AntiEntropy.rank(1), moved by Settle | LateFault;
+        Mechanism(Merkle), Unaffected, compared as AntiEntropy.rank(1), moved by Settle | LateFault;
     /// Fraction of the running members that suspected a crashed or paused node before it was back, over all outages.
     DetectionNoticed = "detection.noticed" as "nodes that detected an outage",
         Share, Fraction, WholeRun, Run, MoreIsBetter, Same, Always, Recorder,
-        Of(Gossip), Unaffected, compared as DetectionCoverage.rank(1), moved by LateFault;
+        Mechanism(Gossip), Unaffected, compared as DetectionCoverage.rank(1), moved by LateFault;
     /// Suspicions that are attributed to a fault, but began after it had ended.
     SuspicionsAfterFault = "suspicions.after_fault" as "suspicions just after their fault",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, moved by VoidFault | LateFault;
+        Mechanism(Gossip), Unaffected, moved by VoidFault | LateFault;
     /// Reads that waited for a peer timeout before their coordinator asked another node.
     PeerTimeoutReads = "peer_timeouts.reads" as "reads that waited for a peer timeout",
         Count, Count, Windows, Run, Descriptive, Sampled, With(PeerTimeouts), Recorder,
-        Of(Quorum), OfOperations;
+        Mechanism(Quorum), OfOperations;
     /// Puts and deletes that waited for a peer timeout, at their coordinator or at the node that forwarded them.
     PeerTimeoutWrites = "peer_timeouts.writes" as "writes that waited for a peer timeout",
         Count, Count, Windows, Run, Descriptive, Sampled, With(PeerTimeouts), Recorder,
-        Of(Quorum), OfOperations;
+        Mechanism(Quorum), OfOperations;
     /// Acknowledged writes that only non-owners hold, and that no enabled mechanism will deliver to an owner.
     LostStranded = "lost.stranded" as "lost writes: stranded",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,

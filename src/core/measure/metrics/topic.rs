@@ -162,7 +162,7 @@ impl Topic {
     }
 
     /// The names of the scenario's fields that configure it.
-    pub fn fields(self) -> &'static [&'static str] {
+    pub fn scenario_fields(self) -> &'static [&'static str] {
         self.declaration().fields
     }
 

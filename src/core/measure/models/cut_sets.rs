@@ -11,63 +11,63 @@ use crate::kernel::rng::derive;
 use crate::protocol::level::Quota;
 
 /// The most owners of a range. All subsets of them are looked at.
-pub const OWNERS_MAX: usize = 16;
+pub const MAX_OWNERS: usize = 16;
 /// The most distinct cuts, which bounds the memory.
-pub const CUTS_MAX: usize = 1 << 23;
+pub const MAX_CUT_SETS: usize = 1 << 23;
 /// The most sets of parts that are looked at, which bounds the time.
 const STEPS_MAX: u64 = 1 << 27;
 
 /// Where a node is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Site {
+pub struct NodeLocation {
     region: u32,
     domains: [Option<u32>; 2],
 }
 
-impl Site {
+impl NodeLocation {
     /// `domains` are the parts of its region and its rack, if those can fail. Their numbers follow those of the nodes.
-    pub fn new(region: u32, domains: [Option<u32>; 2]) -> Site {
-        Site { region, domains }
+    pub fn new(region: u32, domains: [Option<u32>; 2]) -> NodeLocation {
+        NodeLocation { region, domains }
     }
 }
 
 /// Failures of many nodes at once, anywhere in the cluster.
 #[derive(Clone, Copy, Debug)]
-pub struct Burst {
+pub struct FailureBurst {
     rate: f64,
     chance: f64,
     lasts: f64,
 }
 
-impl Burst {
+impl FailureBurst {
     /// It comes at this rate, hits each node with this chance, and lasts this long on average.
-    pub fn new(rate: f64, chance: f64, lasts: f64) -> Burst {
-        Burst { rate, chance, lasts }
+    pub fn new(rate: f64, chance: f64, lasts: f64) -> FailureBurst {
+        FailureBurst { rate, chance, lasts }
     }
 
     /// How many are in progress on average.
-    pub fn load(self) -> f64 {
+    pub fn mean_active(self) -> f64 {
         self.rate * self.lasts
     }
 }
 
 /// How a part fails.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Component {
+pub struct FailureModel {
     rate: f64,
     /// Its time down over its time up.
     odds: f64,
 }
 
-impl Component {
+impl FailureModel {
     /// Adds failures that come at this rate while it is up, and last this long on average.
-    pub fn add(&mut self, rate: f64, down_for: f64) {
+    pub fn add_failure_mode(&mut self, rate: f64, down_for: f64) {
         self.rate += rate;
         self.odds += rate * down_for;
     }
 
     /// The share of time in which it is down.
-    pub fn down(self) -> f64 {
+    pub fn unavailability(self) -> f64 {
         self.odds / (1.0 + self.odds)
     }
 
@@ -81,18 +81,18 @@ impl Component {
 /// together count one by one.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 #[non_exhaustive]
-pub struct Sum {
+pub struct OutageRates {
     /// How often some range is cut off.
-    pub events: f64,
+    pub outage_rate: f64,
     /// The share of the data that is cut off in a unit of time.
-    pub data: f64,
+    pub data_outage_rate: f64,
     /// The share of time in which a range is cut off, averaged over the data.
-    pub time: f64,
+    pub unavailability: f64,
 }
 
 /// The distinct cuts of all ranges.
 #[derive(Clone, Debug, Default)]
-pub struct Cuts {
+pub struct MinimalCutSets {
     /// The parts of all cuts, one cut after the other.
     parts: Vec<u32>,
     sizes: Vec<u8>,
@@ -106,13 +106,18 @@ pub struct Cuts {
     fatal: Vec<f64>,
 }
 
-impl Cuts {
+impl MinimalCutSets {
     /// `sets` are the owners of ranges, equally many in each, with their share of the data. A node may be among them several
     /// times. Requests need the quotas of one of the `levels`, in equal shares. `None` if there are too many owners or cuts.
-    pub fn find(sets: &[(&[usize], f64)], sites: &[Site], levels: &[Vec<Quota>]) -> Option<Cuts> {
-        let copies = sets.first().map(|set| set.0.len()).filter(|copies| *copies <= OWNERS_MAX)?;
+    pub fn find(sets: &[(&[usize], f64)], sites: &[NodeLocation], levels: &[Vec<Quota>]) -> Option<MinimalCutSets> {
+        let copies = sets.first().map(|set| set.0.len()).filter(|copies| *copies <= MAX_OWNERS)?;
         let by_size = vec![0.0; copies + 1];
-        let mut cuts = Cuts { nodes: sites.len(), of_nodes: by_size.clone(), fatal: by_size, ..Cuts::default() };
+        let mut cuts = MinimalCutSets {
+            nodes: sites.len(),
+            of_nodes: by_size.clone(),
+            fatal: by_size,
+            ..MinimalCutSets::default()
+        };
         let mut shapes = BTreeMap::new();
         let mut steps = 0;
         // A cut is known by a sum of 64 random bits for each part, so that two of 2^23 collide in one ring of 500,000.
@@ -124,7 +129,7 @@ impl Cuts {
             }
             let found = &shapes[&shape];
             steps += found.cuts.len() as u64;
-            if steps > STEPS_MAX || cuts.sizes.len() > CUTS_MAX {
+            if steps > STEPS_MAX || cuts.sizes.len() > MAX_CUT_SETS {
                 return None;
             }
             for (all, part) in cuts.fatal.iter_mut().zip(&found.fatal) {
@@ -150,43 +155,45 @@ impl Cuts {
     }
 
     /// The sum where the parts, by their numbers, fail like this. Up to two bursts are taken to overlap.
-    pub fn sum(&self, parts: &[Component], bursts: &[Burst]) -> Sum {
+    pub fn outage_rates(&self, parts: &[FailureModel], bursts: &[FailureBurst]) -> OutageRates {
         let (baseline, ln_whole_at_baseline) = self.during(parts, 0.0);
         // What a burst adds while it lasts, and the chance that it cuts off a range that was whole.
         let added = |chance: f64| {
-            let (Sum { events, data, time }, ln_whole) = self.during(parts, chance);
-            let more = Sum {
-                events: events - baseline.events,
-                data: data - baseline.data,
-                time: (time - baseline.time).min(1.0),
+            let (OutageRates { outage_rate: events, data_outage_rate: data, unavailability: time }, ln_whole) =
+                self.during(parts, chance);
+            let more = OutageRates {
+                outage_rate: events - baseline.outage_rate,
+                data_outage_rate: data - baseline.data_outage_rate,
+                unavailability: (time - baseline.unavailability).min(1.0),
             };
             (more, -math::exp_m1(ln_whole - ln_whole_at_baseline))
         };
-        let alone: Vec<(Sum, f64)> = bursts.iter().map(|burst| added(burst.chance)).collect();
+        let alone: Vec<(OutageRates, f64)> = bursts.iter().map(|burst| added(burst.chance)).collect();
         let mut sum = baseline;
         for (burst, &(more, any)) in bursts.iter().zip(&alone) {
-            sum.events += burst.rate * any + burst.load() * more.events.max(0.0);
-            sum.data += burst.rate * more.time + burst.load() * more.data.max(0.0);
-            sum.time += burst.load() * more.time;
+            sum.outage_rate += burst.rate * any + burst.mean_active() * more.outage_rate.max(0.0);
+            sum.data_outage_rate +=
+                burst.rate * more.unavailability + burst.mean_active() * more.data_outage_rate.max(0.0);
+            sum.unavailability += burst.mean_active() * more.unavailability;
             for (earlier, &(its_more, its_any)) in bursts.iter().zip(&alone) {
                 let (both, any_of_both) = added(burst.chance + (1.0 - burst.chance) * earlier.chance);
-                let share = (both.time - more.time - its_more.time).max(0.0);
-                sum.events += earlier.load() * burst.rate * (any_of_both - any - its_any).max(0.0);
-                sum.data += earlier.load() * burst.rate * share;
-                sum.time += earlier.load() * burst.load() / 2.0 * share;
+                let share = (both.unavailability - more.unavailability - its_more.unavailability).max(0.0);
+                sum.outage_rate += earlier.mean_active() * burst.rate * (any_of_both - any - its_any).max(0.0);
+                sum.data_outage_rate += earlier.mean_active() * burst.rate * share;
+                sum.unavailability += earlier.mean_active() * burst.mean_active() / 2.0 * share;
             }
         }
         sum
     }
 
     /// The sum while a burst holds each node down with this chance. Also the logarithm of the chance that no cut is down.
-    fn during(&self, parts: &[Component], hit: f64) -> (Sum, f64) {
-        let state = |(number, part): (usize, &Component)| {
+    fn during(&self, parts: &[FailureModel], hit: f64) -> (OutageRates, f64) {
+        let state = |(number, part): (usize, &FailureModel)| {
             let hit = if number < self.nodes { hit } else { 0.0 };
-            (part.down() + (1.0 - part.down()) * hit, part.frequency() * (1.0 - hit))
+            (part.unavailability() + (1.0 - part.unavailability()) * hit, part.frequency() * (1.0 - hit))
         };
         let parts: Vec<(f64, f64)> = parts.iter().enumerate().map(state).collect();
-        let mut sum = Sum::default();
+        let mut sum = OutageRates::default();
         let mut ln_whole = 0.0;
         let mut rest = &self.parts[..];
         for (&size, &share) in self.sizes.iter().zip(&self.shares) {
@@ -197,15 +204,16 @@ impl Cuts {
                 let (part_down, part_frequency) = parts[part as usize];
                 (down * part_down, frequency * part_down + down * part_frequency)
             });
-            sum.events += frequency;
-            sum.data += share * frequency;
-            sum.time += share * down;
-            ln_whole += ln_none_of(1.0, down);
+            sum.outage_rate += frequency;
+            sum.data_outage_rate += share * frequency;
+            sum.unavailability += share * down;
+            ln_whole += ln_survival_probability(1.0, down);
         }
         // A large burst takes several cuts of a range at once, so what it does by itself is counted exactly.
         let copies = self.fatal.len() - 1;
         for (size, (fatal, of_nodes)) in self.fatal.iter().zip(&self.of_nodes).enumerate() {
-            sum.time += math::pow(hit, size as f64) * (fatal * math::pow(1.0 - hit, (copies - size) as f64) - of_nodes);
+            sum.unavailability +=
+                math::pow(hit, size as f64) * (fatal * math::pow(1.0 - hit, (copies - size) as f64) - of_nodes);
         }
         (sum, ln_whole)
     }
@@ -213,7 +221,7 @@ impl Cuts {
 
 /// The logarithm of the chance that none of so many cuts is down, if each is with this chance. Where cuts share parts, the
 /// true chance is greater (Harris 1960).
-pub fn ln_none_of(cuts: f64, chance: f64) -> f64 {
+pub fn ln_survival_probability(cuts: f64, chance: f64) -> f64 {
     cuts * math::ln_1p(-chance)
 }
 
@@ -244,8 +252,8 @@ struct ShapeCuts {
 
 impl Shape {
     /// Also returns the numbers of its parts.
-    fn of(owners: &[usize], sites: &[Site]) -> (Shape, Vec<u32>) {
-        let mut nodes: Vec<(Site, u32)> = owners.iter().map(|&owner| (sites[owner], owner as u32)).collect();
+    fn of(owners: &[usize], sites: &[NodeLocation]) -> (Shape, Vec<u32>) {
+        let mut nodes: Vec<(NodeLocation, u32)> = owners.iter().map(|&owner| (sites[owner], owner as u32)).collect();
         nodes.sort_unstable();
         let mut parts = Vec::new();
         let mut masks = Vec::new();

@@ -11,7 +11,7 @@ use crate::kernel::ids::{Endpoint, GroupId, NodeId, SegmentId, SessionId};
 use crate::kernel::map::Map;
 use crate::network::{Leg, Network, Site};
 use crate::protocol::config::WriteCoordinator;
-use crate::protocol::config::{Fanout, Hedge, NotFound, RemoteWrites};
+use crate::protocol::config::{Fanout, Hedge, NotFoundPolicy, RemoteWriteMode};
 use crate::version::Scheme;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind, Pick, Routing};
 
@@ -64,7 +64,7 @@ pub fn questions(config: &RunConfig) -> Vec<Question> {
 }
 
 /// What the WARS model, in which all N replicas are asked and any R or W of them suffice, has no place for.
-pub fn outside_the_model(config: &RunConfig) -> Option<&'static str> {
+pub fn unsupported_reason(config: &RunConfig) -> Option<&'static str> {
     let node = &config.node;
     let mut profiles = config.groups.iter().map(|group| &node.profiles[usize::from(group.profile.0)]);
     if config.groups.iter().any(|group| group.levels.is_some()) {
@@ -77,9 +77,9 @@ pub fn outside_the_model(config: &RunConfig) -> Option<&'static str> {
         Some("its clients send each read once, and here their `hedge` sends a second")
     } else if node.reads.digests {
         Some("its reads take one round, and here `cluster.reads.digests` can add a second")
-    } else if node.reads.not_found != NotFound::Counts {
+    } else if node.reads.not_found != NotFoundPolicy::Counts {
         Some("it counts every response, and here `cluster.reads.not_found` does not")
-    } else if node.coordination.remote_writes == RemoteWrites::Relayed && config.network.regions > 1 {
+    } else if node.coordination.remote_writes == RemoteWriteMode::Relayed && config.network.regions > 1 {
         Some("its writes go to each replica directly, and here `cluster.coordination.remote_writes` relays them")
     } else {
         None
@@ -113,7 +113,7 @@ fn reads(group: &GroupConfig) -> bool {
 /// # Errors
 /// Why there are none.
 pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup, String> {
-    if let Some(reason) = outside_the_model(config) {
+    if let Some(reason) = unsupported_reason(config) {
         return Err(format!("the model does not apply: {reason}"));
     }
     let network = Network::new(&config.network, config.seed);

@@ -14,7 +14,7 @@ const BAND_OPERATIONS_MIN: u64 = 10;
 /// The successful operations above some latency.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Band {
+pub struct TailBand {
     /// The number of operations.
     pub operations: u64,
     /// The components that took any time, the largest first.
@@ -30,7 +30,7 @@ pub struct ComponentTotal {
     /// The sum over all operations.
     pub time_ns: u128,
     /// The number of operations in which this component was the largest.
-    pub largest_in: u64,
+    pub dominant_count: u64,
     /// The node with the largest part of the time, and that part.
     pub top_node: Option<(NodeId, u128)>,
 }
@@ -39,7 +39,7 @@ impl OperationSums {
     /// Returns about the slowest `1 / one_in` of the successful operations, or `None` if they are too few.
     ///
     /// A band has whole buckets, so it ends at the bucket boundary that is nearest to the wanted count.
-    pub fn band(&self, one_in: u64) -> Option<Band> {
+    pub fn slowest_band(&self, one_in: u64) -> Option<TailBand> {
         let wanted = self.succeeded() / one_in;
         let needed = if one_in == 1 { 1 } else { BAND_OPERATIONS_MIN };
         if wanted < needed {
@@ -60,18 +60,18 @@ impl OperationSums {
         let mut components = Vec::from_iter(Component::ALL.iter().map(|&component| total(component, &buckets)));
         components.retain(|total| total.time_ns > 0);
         sort::by_key(&mut components, |total| Reverse(total.time_ns));
-        Some(Band { operations, components })
+        Some(TailBand { operations, components })
     }
 }
 
 fn total(component: Component, buckets: &[&BucketSums]) -> ComponentTotal {
-    let mut total = ComponentTotal { component, time_ns: 0, largest_in: 0, top_node: None };
+    let mut total = ComponentTotal { component, time_ns: 0, dominant_count: 0, top_node: None };
     let mut by_node: BTreeMap<NodeId, u128> = BTreeMap::new();
     for bucket in buckets {
-        if let Some((_, operations)) = bucket.largest().iter().find(|(largest, _)| *largest == component) {
-            total.largest_in += operations;
+        if let Some((_, operations)) = bucket.dominant_counts().iter().find(|(largest, _)| *largest == component) {
+            total.dominant_count += operations;
         }
-        for (_, node, time_ns) in bucket.times().filter(|(other, ..)| *other == component) {
+        for (_, node, time_ns) in bucket.component_times().filter(|(other, ..)| *other == component) {
             total.time_ns += u128::from(time_ns);
             if let Some(node) = node {
                 *by_node.entry(node).or_default() += u128::from(time_ns);

@@ -1,12 +1,12 @@
 //! The latency breakdown: where the slowest operations spent their time.
 //!
-//! [`TailRecorder`] adds the critical paths of a run to [`TailSums`]. A [`Band`] is computed from those sums after any
+//! [`TailRecorder`] adds the critical paths of a run to [`TailSums`]. A [`TailBand`] is computed from those sums after any
 //! number of runs have been merged.
 
 mod band;
 mod recorder;
 mod sums;
 
-pub use band::{Band, ComponentTotal};
+pub use band::{ComponentTotal, TailBand};
 pub use recorder::TailRecorder;
 pub use sums::{BucketSums, OperationSums, TailSums};

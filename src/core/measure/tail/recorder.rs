@@ -62,8 +62,8 @@ impl TailRecorder {
         TailRecorder {
             paths: CriticalPaths::new(config),
             groups: Groups::default(),
-            undecided_before: config.mask_of(WindowSpan::Before),
-            during: config.mask_of(WindowSpan::During),
+            undecided_before: config.window_mask(WindowSpan::Before),
+            during: config.window_mask(WindowSpan::During),
             due_at: SimTime::ZERO,
             held: Vec::new(),
             open_parts: Map::default(),

@@ -52,17 +52,17 @@ fn add_sorted<K: Ord + Copy>(entries: &mut Vec<(K, u64)>, key: K, amount: u64) {
 
 impl BucketSums {
     /// For each component, the number of operations in which it was the largest.
-    pub fn largest(&self) -> &[(Component, u64)] {
+    pub fn dominant_counts(&self) -> &[(Component, u64)] {
         &self.largest
     }
 
     /// Lists the nanoseconds of each component at each node.
-    pub fn times(&self) -> impl ExactSizeIterator<Item = (Component, Option<NodeId>, u64)> {
+    pub fn component_times(&self) -> impl ExactSizeIterator<Item = (Component, Option<NodeId>, u64)> {
         self.times.iter().map(|&((component, node), time_ns)| (component, node, time_ns))
     }
 
     /// Counts operations in which `component` was the largest.
-    pub fn add_largest(&mut self, component: Component, operations: u64) {
+    pub fn add_dominant(&mut self, component: Component, operations: u64) {
         add_sorted(&mut self.largest, component, operations);
     }
 
@@ -74,9 +74,9 @@ impl BucketSums {
     fn merge(&mut self, other: &BucketSums) {
         self.operations += other.operations;
         for &(component, operations) in &other.largest {
-            self.add_largest(component, operations);
+            self.add_dominant(component, operations);
         }
-        for (component, node, time_ns) in other.times() {
+        for (component, node, time_ns) in other.component_times() {
             self.add_time(component, node, time_ns);
         }
     }
@@ -96,7 +96,7 @@ impl OperationSums {
             bucket.add_time(segment.component, segment.node, segment.duration().0);
         }
         if let Some((largest, _)) = time_by_component(path).max_by_key(|(_, time)| *time) {
-            bucket.add_largest(largest, 1);
+            bucket.add_dominant(largest, 1);
         }
     }
 

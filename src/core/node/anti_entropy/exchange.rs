@@ -7,15 +7,15 @@ use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::message::{HEADER_BYTES, Message};
-use crate::store::Tree;
-use crate::store::merkle::{self, Difference};
+use crate::store::MerkleTree;
+use crate::store::merkle::{self, KeyDiff};
 use crate::version::Siblings;
 
 use super::message::{Branches, ExchangeMessage, LeafKeys};
 
 /// The maximum number of keys in one batch. It is also the number of keys and hashes that are adjacent on disk, and
 /// that one read of a leaf fetches.
-pub(super) const BATCH: usize = 64;
+pub(super) const MAX_BATCH_KEYS: usize = 64;
 /// The size in bytes at which a batch of keys is full.
 const BATCH_BYTES: f64 = 1e6;
 /// The maximum number of batches of one exchange that are being read or are in flight.
@@ -68,14 +68,14 @@ pub(super) enum SendAction {
 pub(super) struct Exchange {
     pub op: OpId,
     pub peer: NodeId,
-    pub is_begun_here: bool,
+    pub is_initiator: bool,
     /// Whether the exchange is part of a full repair, like that of `nodetool repair`.
     pub is_repair: bool,
     /// Whether the peer has sent a message since the exchange was opened.
-    pub has_answer: bool,
+    pub peer_responded: bool,
     pub phase: Phase,
     /// Snapshots of this node's Merkle trees of the differing ranges, taken when the peer's hashes first arrived.
-    pub trees: BTreeMap<SegmentId, Tree>,
+    pub trees: BTreeMap<SegmentId, MerkleTree>,
     /// The differing ranges that this exchange has claimed. Other exchanges, except repairs, skip these ranges.
     /// Otherwise a node that has lost its disk would receive every key from each of the other replicas.
     pub ranges: BTreeSet<SegmentId>,
@@ -84,7 +84,7 @@ pub(super) struct Exchange {
     /// The keys that the peer has and this node lacks.
     pub wanted: Vec<KeyId>,
     /// The number of unfinished storage tasks of this exchange.
-    pub jobs: u32,
+    pub pending_tasks: u32,
     /// The numbers of the batches that have been sent and are not acknowledged yet.
     pub in_flight: BTreeSet<u32>,
     pub next_batch: u32,
@@ -100,7 +100,7 @@ pub(super) struct Exchange {
     pub check_at: SimTime,
     /// The number of messages sent. It keys the network's random draws for each message.
     sent: u16,
-    pub begun_at: SimTime,
+    pub started_at: SimTime,
 }
 
 impl Exchange {
@@ -108,15 +108,15 @@ impl Exchange {
         Exchange {
             op,
             peer,
-            is_begun_here,
+            is_initiator: is_begun_here,
             is_repair: false,
-            has_answer: false,
+            peer_responded: false,
             phase: Phase::Descend { step: if is_begun_here { 1 } else { 2 } },
             trees: BTreeMap::new(),
             ranges: BTreeSet::new(),
             outbox: VecDeque::new(),
             wanted: Vec::new(),
-            jobs: 0,
+            pending_tasks: 0,
             in_flight: BTreeSet::new(),
             next_batch: 0,
             batches_seen: BTreeSet::new(),
@@ -125,7 +125,7 @@ impl Exchange {
             last_heard_at: now,
             check_at: now + timeout,
             sent: 0,
-            begun_at: now,
+            started_at: now,
         }
     }
 
@@ -134,19 +134,19 @@ impl Exchange {
             cx.stats.tree_bytes += HEADER_BYTES + message.bytes();
         }
         // The initiator uses odd attempt numbers and its peer even ones, so that no two messages share a random draw.
-        let attempt = (self.sent.wrapping_mul(2) % ACK_ATTEMPT_BIT) | u16::from(self.is_begun_here);
+        let attempt = (self.sent.wrapping_mul(2) % ACK_ATTEMPT_BIT) | u16::from(self.is_initiator);
         self.sent = self.sent.wrapping_add(1);
         cx.out.send(Endpoint::node(self.peer), self.op, attempt, Message::Exchange(Box::new(message)));
     }
 
     /// Whether this node is waiting for the message with this step number in the descent of the trees.
-    pub fn awaits(&self, step: u32) -> bool {
+    pub fn is_awaiting_step(&self, step: u32) -> bool {
         matches!(self.phase, Phase::Descend { step: awaited } if awaited == step)
     }
 
     /// Returns the child nodes whose hashes differ from the peer's, or `None` if this exchange has no tree of the
     /// range.
-    pub fn differing(&self, level: u32, theirs: &Branches) -> Option<Vec<u32>> {
+    pub fn differing_children(&self, level: u32, theirs: &Branches) -> Option<Vec<u32>> {
         let tree = self.trees.get(&theirs.range)?;
         Some(merkle::differing_children(tree, &theirs.hashes, level, &theirs.nodes))
     }
@@ -156,7 +156,7 @@ impl Exchange {
     pub fn descend(&mut self, step: u32, level: u32, differing: Vec<(SegmentId, Vec<u32>)>) -> ExchangeMessage {
         self.phase = Phase::Descend { step: step + 1 };
         let below = |(range, nodes): (SegmentId, Vec<u32>)| {
-            let hashes = self.trees[&range].children_of(level, &nodes);
+            let hashes = self.trees[&range].collect_child_hashes(level, &nodes);
             Branches { range, nodes, hashes }
         };
         ExchangeMessage::Children { step, level, branches: differing.into_iter().map(below).collect() }
@@ -171,14 +171,14 @@ impl Exchange {
             leaves.extend(nodes.into_iter().map(|leaf| LeafKeys {
                 range,
                 leaf,
-                entries: tree.leaf_keys(leaf).to_vec(),
+                entries: tree.leaf_entries(leaf).to_vec(),
             }));
         }
         let keys: usize = leaves.iter().map(|leaf| leaf.entries.len()).sum();
-        let reads = keys.div_ceil(BATCH).max(1) as u32;
+        let reads = keys.div_ceil(MAX_BATCH_KEYS).max(1) as u32;
         self.trees.clear();
         self.phase = Phase::ReadLeaves { reads, step, leaves };
-        self.jobs += reads;
+        self.pending_tasks += reads;
         reads
     }
 
@@ -188,12 +188,12 @@ impl Exchange {
         for theirs in leaves {
             // A range has no tree if the ring has changed or another exchange has claimed the range.
             let Some(tree) = self.trees.get(&theirs.range) else { continue };
-            for difference in merkle::differing_keys(tree.leaf_keys(theirs.leaf), &theirs.entries) {
+            for difference in merkle::differing_keys(tree.leaf_entries(theirs.leaf), &theirs.entries) {
                 match difference {
-                    Difference::Missing(key) => self.wanted.push(key),
+                    KeyDiff::MissingLocally(key) => self.wanted.push(key),
                     // Hashes do not show which side has the newer versions. This node sends its own, and the peer sends
                     // back any versions that were not among them.
-                    Difference::RemoteMissing(key) | Difference::Different(key) => {
+                    KeyDiff::MissingRemotely(key) | KeyDiff::Mismatch(key) => {
                         self.outbox.push_back((key, Siblings::new()));
                     }
                 }
@@ -205,14 +205,14 @@ impl Exchange {
 
     /// Decides the next action in sending keys, and takes the next batch from the outbox if one may be sent. `throttle`
     /// holds the rate in bytes per second and the earliest time of the next batch.
-    pub fn next(
+    pub fn next_send_action(
         &mut self,
         now: SimTime,
         throttle: Option<(f64, SimTime)>,
         bytes_of: impl Fn(KeyId) -> u64,
     ) -> SendAction {
         let Phase::Send { last } = self.phase else { return SendAction::Wait };
-        let under_way = self.jobs + self.in_flight.len() as u32;
+        let under_way = self.pending_tasks + self.in_flight.len() as u32;
         if self.outbox.is_empty() {
             return if under_way == 0 { SendAction::EndOfTurn(last) } else { SendAction::Wait };
         }
@@ -227,19 +227,19 @@ impl Exchange {
         let limit = throttle.map_or(BATCH_BYTES, |(rate, _)| rate.min(BATCH_BYTES));
         let mut keys = Vec::new();
         let mut bytes = 0;
-        while keys.len() < BATCH && (bytes as f64) < limit {
+        while keys.len() < MAX_BATCH_KEYS && (bytes as f64) < limit {
             let Some((key, theirs)) = self.outbox.pop_front() else { break };
             bytes += bytes_of(key);
             keys.push((key, theirs));
         }
-        self.jobs += 1;
+        self.pending_tasks += 1;
         SendAction::Read { keys, bytes }
     }
 
     /// Checks whether the peer has timed out. Returns `None` if it has, and otherwise the time of the next check.
-    pub fn check(&mut self, now: SimTime, timeout: Span) -> Option<SimTime> {
+    pub fn check_timeout(&mut self, now: SimTime, timeout: Span) -> Option<SimTime> {
         // The peer does not time out while this node is waiting for its own storage or throttle.
-        let is_busy = self.jobs > 0 || self.paused_until.is_some();
+        let is_busy = self.pending_tasks > 0 || self.paused_until.is_some();
         self.check_at = if is_busy { now } else { self.last_heard_at } + timeout;
         (self.check_at > now).then_some(self.check_at)
     }
@@ -253,8 +253,11 @@ mod tests {
     fn a_side_sends_its_keys_in_batches_and_then_asks_for_what_it_lacks() {
         let timeout = Span::from_secs(5);
         let mut side = Exchange::new(OpId(1), NodeId(1), true, SimTime::ZERO, timeout);
-        let next = |side: &mut Exchange, throttle| side.next(SimTime(7), throttle, |_| 100);
-        assert!(side.awaits(1) && matches!(next(&mut side, None), SendAction::Wait), "the trees are compared first");
+        let next = |side: &mut Exchange, throttle| side.next_send_action(SimTime(7), throttle, |_| 100);
+        assert!(
+            side.is_awaiting_step(1) && matches!(next(&mut side, None), SendAction::Wait),
+            "the trees are compared first"
+        );
         side.phase = Phase::Send { last: EndOfTurn::Want };
         side.outbox = (0..70).map(|key| (KeyId(key), Siblings::new())).collect();
         assert!(matches!(next(&mut side, Some((1e6, SimTime(9)))), SendAction::Pause(SimTime(9))));
@@ -264,9 +267,9 @@ mod tests {
         assert!(matches!(next(&mut side, Some((150.0, SimTime(3)))), SendAction::Read { bytes: 200, .. }));
         assert!(matches!(next(&mut side, None), SendAction::Read { bytes: 400, .. }));
         assert!(matches!(next(&mut side, None), SendAction::Wait), "three batches are not taken");
-        assert_eq!(side.check(SimTime::ZERO + timeout, timeout), Some(SimTime::ZERO + timeout + timeout));
-        side.jobs = 0;
+        assert_eq!(side.check_timeout(SimTime::ZERO + timeout, timeout), Some(SimTime::ZERO + timeout + timeout));
+        side.pending_tasks = 0;
         assert!(matches!(next(&mut side, None), SendAction::EndOfTurn(EndOfTurn::Want)));
-        assert_eq!(side.check(SimTime::ZERO + timeout, timeout), None, "nothing has come from the other side");
+        assert_eq!(side.check_timeout(SimTime::ZERO + timeout, timeout), None, "nothing has come from the other side");
     }
 }

@@ -8,7 +8,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::message::Message;
-use crate::protocol::node_event::{AppliedBy, NodeEvent, QuietWork};
+use crate::protocol::node_event::{AppliedBy, NodeEvent, TraceDetail};
 use crate::version::{self, Siblings};
 
 use super::Exchanges;
@@ -25,9 +25,9 @@ impl Exchanges {
         // Storage may finish a read immediately, which can end the exchange.
         while let Some(exchange) = self.exchanges.get_mut(&number) {
             // The throttle is charged for all the real keys that a key of a sample stands for.
-            let weight = |key: KeyId| if throttle.is_some() { cx.shared.keys.weights.of(key) } else { 1 };
+            let weight = |key: KeyId| if throttle.is_some() { cx.shared.keys.weights.weight(key) } else { 1 };
             let bytes_of = |key: KeyId| item_bytes(&Siblings::from(cx.disk.table.get(key))) * weight(key);
-            match exchange.next(cx.now, throttle.map(|rate| (rate, self.free_at)), bytes_of) {
+            match exchange.next_send_action(cx.now, throttle.map(|rate| (rate, self.free_at)), bytes_of) {
                 SendAction::Wait => return,
                 SendAction::Pause(until) => return pause(cx, number, exchange, until),
                 SendAction::Read { keys, bytes } => {
@@ -54,12 +54,12 @@ impl Exchanges {
     pub(super) fn on_batch_read(&mut self, cx: &mut Context, number: u32, keys: Vec<(KeyId, Siblings)>) {
         // The peer may have ended the exchange during the read.
         let Some(exchange) = self.get_mut(number) else { return };
-        exchange.jobs -= 1;
+        exchange.pending_tasks -= 1;
         let mut items = Vec::with_capacity(keys.len());
         for (key, theirs) in keys {
-            let lacking = version::missing(cx.disk.table.get(key), &theirs);
+            let lacking = version::missing_versions(cx.disk.table.get(key), &theirs);
             if !lacking.is_empty() {
-                cx.stats.exchange_keys += cx.shared.keys.weights.of(key);
+                cx.stats.exchange_keys += cx.shared.keys.weights.weight(key);
                 cx.stats.exchange_bytes += item_bytes(&lacking);
                 items.push((key, lacking));
             }
@@ -75,7 +75,7 @@ impl Exchanges {
         cx.out.record_change(|| NodeEvent::KeysExchanged {
             to: exchange.peer,
             op: exchange.op,
-            begun_at: exchange.begun_at,
+            begun_at: exchange.started_at,
             keys: items.iter().map(|(key, _)| *key).collect(),
         });
         exchange.send(cx, ExchangeMessage::Keys { batch, items });
@@ -95,7 +95,7 @@ impl Exchanges {
             if !exchange.batches_seen.insert(batch) {
                 return;
             }
-            exchange.jobs += 1;
+            exchange.pending_tasks += 1;
         }
         self.submit(cx, (from, op), Task::Store { from, op, batch, items });
     }
@@ -112,27 +112,27 @@ impl Exchanges {
         let mut exchange = self.find(from, op).and_then(|number| self.get_mut(number));
         for (key, theirs) in items {
             if theirs.same(cx.disk.table.get(key)) {
-                cx.stats.exchange_wasted += cx.shared.keys.weights.of(key);
-                cx.out.record_quiet_work(QuietWork::KeyWasEqual { key });
+                cx.stats.exchange_wasted += cx.shared.keys.weights.weight(key);
+                cx.out.record_trace_detail(TraceDetail::KeyAlreadyInSync { key });
             }
             let mut is_useful = false;
             for version in theirs.iter() {
-                is_useful |= cx.apply_by(key, version, AppliedBy::AntiEntropy);
+                is_useful |= cx.apply_from(key, version, AppliedBy::AntiEntropy);
             }
             if is_useful {
                 cx.stats.exchange_useful_bytes += item_bytes(&theirs);
             } else {
-                cx.stats.exchange_unneeded += cx.shared.keys.weights.of(key);
+                cx.stats.exchange_unneeded += cx.shared.keys.weights.weight(key);
             }
             if let Some(exchange) = &mut exchange
                 && let Phase::Receive { sends_afterwards: true } = exchange.phase
-                && !version::missing(cx.disk.table.get(key), &theirs).is_empty()
+                && !version::missing_versions(cx.disk.table.get(key), &theirs).is_empty()
             {
                 exchange.outbox.push_back((key, theirs));
             }
         }
         if let Some(exchange) = exchange {
-            exchange.jobs = exchange.jobs.saturating_sub(1);
+            exchange.pending_tasks = exchange.pending_tasks.saturating_sub(1);
         }
         // The batch is acknowledged even if this node has forgotten the exchange, so that the peer can send its
         // remaining keys.
@@ -156,7 +156,7 @@ impl Exchanges {
     }
 
     /// Whether this node is in the final sending phase of an exchange, after which the peer sends no keys back.
-    pub fn sends_last(&self, peer: NodeId, op: OpId) -> bool {
+    pub fn is_in_final_send(&self, peer: NodeId, op: OpId) -> bool {
         self.find(peer, op).is_some_and(|at| matches!(self.exchanges[&at].phase, Phase::Send { last: EndOfTurn::Done }))
     }
 }

@@ -10,7 +10,7 @@ use crate::version::Siblings;
 /// Bytes of a hash on the wire.
 pub(super) const HASH_BYTES: u64 = 8;
 /// Bytes of a range's or tree node's number on the wire.
-pub(super) const NUMBER_BYTES: u64 = 4;
+pub(super) const INDEX_BYTES: u64 = 4;
 
 /// The Merkle root of one range. The range is identified by its last segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,7 +21,7 @@ pub struct RangeRoot {
     pub root: u64,
     /// Whether the comparison is part of a full repair, which must not skip a range that another exchange is
     /// synchronising.
-    pub is_ordered: bool,
+    pub is_full_repair: bool,
 }
 
 /// The differing nodes of one range's Merkle tree, with the sender's hashes of the two children of each node.
@@ -66,17 +66,17 @@ impl ExchangeMessage {
     pub fn bytes(&self) -> u64 {
         let sum = |count: usize| count as u64;
         match self {
-            ExchangeMessage::Roots(roots) => sum(roots.len()) * (NUMBER_BYTES + HASH_BYTES),
+            ExchangeMessage::Roots(roots) => sum(roots.len()) * (INDEX_BYTES + HASH_BYTES),
             ExchangeMessage::Children { branches, .. } => branches
                 .iter()
-                .map(|b| NUMBER_BYTES + NUMBER_BYTES * sum(b.nodes.len()) + HASH_BYTES * sum(b.hashes.len()))
+                .map(|b| INDEX_BYTES + INDEX_BYTES * sum(b.nodes.len()) + HASH_BYTES * sum(b.hashes.len()))
                 .sum(),
             ExchangeMessage::Leaves { leaves, .. } => {
-                leaves.iter().map(|l| 2 * NUMBER_BYTES + (KEY_BYTES + HASH_BYTES) * sum(l.entries.len())).sum()
+                leaves.iter().map(|l| 2 * INDEX_BYTES + (KEY_BYTES + HASH_BYTES) * sum(l.entries.len())).sum()
             }
             ExchangeMessage::Keys { items, .. } => items.iter().map(|(_, siblings)| item_bytes(siblings)).sum(),
             ExchangeMessage::Want(keys) => KEY_BYTES * sum(keys.len()),
-            ExchangeMessage::Taken { .. } => NUMBER_BYTES,
+            ExchangeMessage::Taken { .. } => INDEX_BYTES,
             ExchangeMessage::Done => 0,
         }
     }

@@ -15,7 +15,7 @@ impl Exchanges {
         let placement = cx.placement();
         let me = cx.id;
         let ring = &placement.ring;
-        let owned = ownership::owned(cx, &placement);
+        let owned = ownership::owned_ranges(cx, &placement);
         let mut pairs = owned[me.index()].iter().flat_map(|&range| {
             let owners = ring.replicas_of(range, ring.replicas());
             let others = owners.iter().enumerate().filter(move |(_, peer)| **peer != me);

@@ -20,7 +20,7 @@ impl OwnedRanges {
     const KNOWN_MAX: usize = 4;
 
     /// The ranges that each node replicates under `placement`, indexed by node.
-    pub(super) fn of(&mut self, placement: &Placement, nodes: usize) -> Rc<Vec<Vec<SegmentId>>> {
+    pub(super) fn get_or_compute(&mut self, placement: &Placement, nodes: usize) -> Rc<Vec<Vec<SegmentId>>> {
         if let Some((_, owned)) = self.known.iter().find(|(view, _)| *view == placement.view) {
             return Rc::clone(owned);
         }
@@ -41,7 +41,7 @@ impl OwnedRanges {
 }
 
 /// The ranges that each node replicates under `placement`, indexed by node and taken from the shared cache.
-pub(super) fn owned(cx: &mut Context, placement: &Placement) -> Rc<Vec<Vec<SegmentId>>> {
+pub(super) fn owned_ranges(cx: &mut Context, placement: &Placement) -> Rc<Vec<Vec<SegmentId>>> {
     let nodes = cx.shared.layout.config().nodes.len();
-    cx.shared.owned.of(placement, nodes)
+    cx.shared.owned.get_or_compute(placement, nodes)
 }

@@ -4,13 +4,13 @@
 use crate::kernel::ids::SegmentId;
 use crate::node::Context;
 use crate::ring::{Boundary, Directory, Layout, Ring};
-use crate::store::merkle::{LeafEntry, Tree, leaf_of};
-use crate::store::{Roots, Table};
+use crate::store::merkle::{LeafEntry, MerkleTree, leaf_index};
+use crate::store::{MerkleRoots, Table};
 
 use super::message::RangeRoot;
 
 /// The ring segments that make up a range. `range` is the last of these segments.
-pub(super) fn segments_of(ring: &Ring, range: SegmentId) -> impl Iterator<Item = SegmentId> {
+pub(super) fn range_segments(ring: &Ring, range: SegmentId) -> impl Iterator<Item = SegmentId> {
     let ends = ring.range_ends();
     let all = ring.segments();
     let wrapped = move |segment: u32| if segment < all { segment } else { segment - all };
@@ -21,19 +21,19 @@ pub(super) fn segments_of(ring: &Ring, range: SegmentId) -> impl Iterator<Item =
 
 /// Visits the segments of a range. If every token of the run is in use, each range is one segment, which needs no search.
 #[inline(always)]
-pub(super) fn each_segment(ring: &Ring, range: SegmentId, mut visit: impl FnMut(SegmentId)) {
+pub(super) fn for_each_segment(ring: &Ring, range: SegmentId, mut visit: impl FnMut(SegmentId)) {
     if range.0 > 0 && ring.range_ends().get(range.index()) == Some(&range) {
         visit(range);
     } else {
-        segments_of(ring, range).for_each(visit);
+        range_segments(ring, range).for_each(visit);
     }
 }
 
 /// The Merkle root of a range. It is the sum of the roots of the range's segments, which every write keeps up to date.
 #[inline(always)]
-pub(super) fn root_in(roots: &Roots, ring: &Ring, range: SegmentId) -> RangeRoot {
-    let mut found = RangeRoot { range, segments: 0, root: 0, is_ordered: false };
-    each_segment(ring, range, |segment| {
+pub(super) fn range_root(roots: &MerkleRoots, ring: &Ring, range: SegmentId) -> RangeRoot {
+    let mut found = RangeRoot { range, segments: 0, root: 0, is_full_repair: false };
+    for_each_segment(ring, range, |segment| {
         found.segments += 1;
         found.root = found.root.wrapping_add(roots.root(segment));
     });
@@ -41,14 +41,14 @@ pub(super) fn root_in(roots: &Roots, ring: &Ring, range: SegmentId) -> RangeRoot
 }
 
 /// The number of levels below the root of a Merkle tree.
-pub(super) fn depth(cx: &Context) -> u32 {
+pub(super) fn tree_depth(cx: &Context) -> u32 {
     cx.shared.config.anti_entropy.map_or(0, |config| u32::from(config.depth))
 }
 
 /// Builds the Merkle tree of a range from the current data. A real node stores the inner hashes; the simulator computes
 /// them on demand.
-pub(super) fn tree_of(cx: &Context, ring: &Ring, range: SegmentId) -> Tree {
-    merkle_tree(&cx.disk.table, &cx.shared.layout, &cx.shared.keys, ring, range, depth(cx))
+pub(super) fn build_tree(cx: &Context, ring: &Ring, range: SegmentId) -> MerkleTree {
+    merkle_tree(&cx.disk.table, &cx.shared.layout, &cx.shared.keys, ring, range, tree_depth(cx))
 }
 
 /// The Merkle tree that a node with this table has of a range.
@@ -59,8 +59,8 @@ pub fn merkle_tree(
     ring: &Ring,
     range: SegmentId,
     depth: u32,
-) -> Tree {
-    let first = segments_of(ring, range).next().expect("a range has a segment");
+) -> MerkleTree {
+    let first = range_segments(ring, range).next().expect("a range has a segment");
     let start = layout.segment_bounds(first).start;
     let end = layout.segment_bounds(range).end;
     // With placement by modulus a range is not contiguous, so its tree spans the whole hash space.
@@ -71,14 +71,14 @@ pub fn merkle_tree(
         Boundary::After => start,
     };
     let mut entries = Vec::new();
-    for segment in segments_of(ring, range) {
+    for segment in range_segments(ring, range) {
         for &key in keys.keys_of(segment) {
             let hash = table.hash(key);
             if hash != 0 {
-                let leaf = leaf_of(keys.position(key).wrapping_sub(start), length, depth);
+                let leaf = leaf_index(keys.position(key).wrapping_sub(start), length, depth);
                 entries.push(LeafEntry { leaf, key, hash });
             }
         }
     }
-    Tree::from_leaves(depth, entries)
+    MerkleTree::from_leaves(depth, entries)
 }

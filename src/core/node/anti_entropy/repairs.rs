@@ -10,19 +10,19 @@ use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::BackgroundTimer;
-use crate::protocol::config::Commands;
+use crate::protocol::config::AdminCommandPolicy;
 use crate::protocol::node_event::NodeEvent;
 
 use super::{Exchanges, ownership};
 
 /// A request that a node repair its ranges.
 #[derive(Clone, Debug)]
-pub struct Order {
+pub struct RepairRequest {
     /// The number that identifies the repair in the scenario's script. `None` for a periodic round, which covers only
     /// the node's primary ranges.
-    pub number: Option<u32>,
+    pub script_id: Option<u32>,
     /// Restricts the repair to these peers. `None` includes all replicas.
-    pub with: Option<Rc<[NodeId]>>,
+    pub peer_filter: Option<Rc<[NodeId]>>,
 }
 
 #[derive(Debug)]
@@ -36,15 +36,15 @@ struct Repair {
 
 /// A node's running repair, and the requests queued behind it.
 #[derive(Debug, Default)]
-pub(super) struct Repairs {
-    waiting: VecDeque<Order>,
+pub(super) struct RepairQueue {
+    waiting: VecDeque<RepairRequest>,
     current: Option<Repair>,
 }
 
-impl Repairs {
+impl RepairQueue {
     /// Handles the end of one exchange of the repair. If the exchange is incomplete, the repair gives up on that peer.
     /// A timer without delay begins the next exchange in a separate event.
-    pub fn on_exchange_over(&mut self, cx: &mut Context, peer: NodeId, is_complete: bool) {
+    pub fn on_exchange_finished(&mut self, cx: &mut Context, peer: NodeId, is_complete: bool) {
         let repair = self.current.as_mut().expect("a repair outlasts its exchanges");
         if !is_complete {
             repair.peers.retain(|&other| other != peer);
@@ -58,21 +58,21 @@ impl Repairs {
 /// replicates.
 fn ranges_of(cx: &mut Context, is_round: bool) -> Vec<SegmentId> {
     let placement = cx.placement();
-    let mut owned = ownership::owned(cx, &placement)[cx.id.index()].clone();
+    let mut owned = ownership::owned_ranges(cx, &placement)[cx.id.index()].clone();
     owned.retain(|&range| !is_round || placement.ring.list(range)[0] == cx.id);
     owned
 }
 
 /// Lists the peers of both passes of a repair. Under Cassandra's rules (`Commands::Checked`) nothing is repaired if a
 /// replica is suspected.
-fn plan(cx: &mut Context, Order { number, with }: Order) -> Repair {
+fn plan(cx: &mut Context, RepairRequest { script_id: number, peer_filter: with }: RepairRequest) -> Repair {
     let ring = cx.placement().ring.clone();
     let ranges = ranges_of(cx, number.is_none());
     let owners = ranges.iter().flat_map(|&range| ring.replicas_of(range, ring.replicas())).copied();
     let is_peer = |node: &NodeId| *node != cx.id && with.as_ref().is_none_or(|with| with.contains(node));
     let owners: BTreeSet<NodeId> = owners.filter(is_peer).collect();
     let (mut peers, missed): (Vec<NodeId>, Vec<NodeId>) = owners.into_iter().partition(|&node| cx.trusts(node));
-    if cx.shared.config.membership.commands == Commands::Checked && !missed.is_empty() {
+    if cx.shared.config.membership.commands == AdminCommandPolicy::Checked && !missed.is_empty() {
         peers.clear();
     }
     // The last peer of the first pass has received every version, so the second pass omits that peer.
@@ -82,9 +82,9 @@ fn plan(cx: &mut Context, Order { number, with }: Order) -> Repair {
 
 impl Exchanges {
     /// Starts a repair, or queues it behind the running repair. A periodic round is skipped instead of queued.
-    pub fn order(&mut self, cx: &mut Context, order: Order) {
+    pub fn request_repair(&mut self, cx: &mut Context, order: RepairRequest) {
         let is_idle = self.repairs.current.is_none();
-        if is_idle || order.number.is_some() {
+        if is_idle || order.script_id.is_some() {
             self.repairs.waiting.push_back(order);
         }
         if is_idle {

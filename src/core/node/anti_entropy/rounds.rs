@@ -6,9 +6,9 @@ use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::Pairs;
-use crate::protocol::node_event::QuietWork;
+use crate::protocol::node_event::TraceDetail;
 
-use super::{Exchanges, Order, ownership};
+use super::{Exchanges, RepairRequest, ownership};
 
 /// A node chooses no further peer while this many exchanges that it has begun are still open.
 const BEGUN_MAX: usize = 4;
@@ -31,7 +31,7 @@ impl Exchanges {
             self.compare_next_range(cx);
         } else {
             let open_before = self.in_progress();
-            self.run(cx, None);
+            self.run_round(cx, None);
             if self.in_progress() == open_before && shares_a_range(cx) {
                 count_skipped_round(cx);
             }
@@ -42,9 +42,9 @@ impl Exchanges {
 
     /// Runs one anti-entropy round, which compares all ranges shared with one peer. If a script names no peer in
     /// `with`, the node chooses a peer, or with [`Pairs::All`] repairs its primary ranges with all their replicas.
-    pub fn run(&mut self, cx: &mut Context, with: Option<NodeId>) {
+    pub fn run_round(&mut self, cx: &mut Context, with: Option<NodeId>) {
         if with.is_none() && cx.shared.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::All) {
-            self.order(cx, Order { number: None, with: None });
+            self.request_repair(cx, RepairRequest { script_id: None, peer_filter: None });
         } else if let Some(peer) = with.or_else(|| self.choose_peer(cx)) {
             self.begin(cx, peer);
         }
@@ -54,7 +54,7 @@ impl Exchanges {
     fn choose_peer(&mut self, cx: &mut Context) -> Option<NodeId> {
         let config = cx.shared.config.anti_entropy?;
         // In a run without keys nothing can differ, so the cost of computing the ring is saved.
-        let begun = self.exchanges.values().filter(|exchange| exchange.is_begun_here);
+        let begun = self.exchanges.values().filter(|exchange| exchange.is_initiator);
         if cx.shared.keys.is_empty() || begun.count() >= BEGUN_MAX {
             return None;
         }
@@ -62,7 +62,7 @@ impl Exchanges {
         self.rounds += 1;
         let placement = cx.placement();
         let ring = &placement.ring;
-        let owned = ownership::owned(cx, &placement);
+        let owned = ownership::owned_ranges(cx, &placement);
         let owned = &owned[cx.id.index()];
         let is_eligible = |node: NodeId| node != cx.id && cx.trusts(node) && !self.has_begun_with(node);
         let owners = |range: SegmentId| {
@@ -97,13 +97,13 @@ fn shares_a_range(cx: &mut Context) -> bool {
     }
     let placement = cx.placement();
     let ring = &placement.ring;
-    let owned = ownership::owned(cx, &placement);
+    let owned = ownership::owned_ranges(cx, &placement);
     owned[cx.id.index()].iter().any(|&range| ring.replicas_of(range, ring.replicas()).len() > 1)
 }
 
 pub(super) fn count_skipped_round(cx: &mut Context) {
     cx.stats.rounds_skipped += 1;
-    cx.out.record_quiet_work(QuietWork::RoundSkipped);
+    cx.out.record_trace_detail(TraceDetail::RoundSkipped);
 }
 
 /// A number below `bound`. `what` tells the draws of one round apart.

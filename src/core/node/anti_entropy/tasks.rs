@@ -51,7 +51,7 @@ impl Exchanges {
     fn on_leaf_read(&mut self, cx: &mut Context, number: u32) {
         // The peer may have ended the exchange during the read.
         let Some(exchange) = self.get_mut(number) else { return };
-        exchange.jobs -= 1;
+        exchange.pending_tasks -= 1;
         let Phase::ReadLeaves { reads, step, leaves } = &mut exchange.phase else {
             unreachable!("only the last read of leaves ends their phase")
         };

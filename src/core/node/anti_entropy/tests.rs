@@ -1,7 +1,7 @@
 //! Tests of anti-entropy exchanges in small clusters.
 
-use super::message::NUMBER_BYTES;
-use super::ranges::segments_of;
+use super::message::INDEX_BYTES;
+use super::ranges::range_segments;
 use super::*;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::KeyId;
@@ -10,13 +10,13 @@ use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::Span;
 use crate::node::message::{HEADER_BYTES, Message};
 use crate::node::outputs::{Input, Output};
-use crate::node::testing::{Fate, TestCluster, config};
+use crate::node::testing::{MessageFault, TestCluster, config};
 use crate::protocol::admin::Task;
 use crate::protocol::config::{AntiEntropy, Background, Config, Pairs, Storage};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::stats::Stats;
 use crate::ring::{self, HashKind, Layout, NodeSpec, RingKind, Spread};
-use crate::store::merkle::leaf_of;
+use crate::store::merkle::leaf_index;
 use crate::version::{Siblings, Value};
 
 const A: u32 = 0;
@@ -37,13 +37,13 @@ fn pair(config: Config, keys: u32) -> (TestCluster, Vec<KeyId>) {
 
 /// Gives one node a newer version of a key.
 fn update(world: &mut TestCluster, node: u32, key: KeyId) {
-    let held = world.held(node, key);
+    let held = world.versions(node, key);
     let version = world.version(node, &held, Value::Blob(7));
     world.preload(node, key, &version);
 }
 
 fn exchange(world: &mut TestCluster, from: u32, with: u32) {
-    world.give(NodeId(from), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(with)) });
+    world.deliver(NodeId(from), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(with)) });
     world.run_for(Span::from_secs(1));
 }
 
@@ -67,7 +67,7 @@ fn a_machine_alone_answers_equal_roots_with_the_end_and_others_with_hashes() {
             update(&mut world, B, keys[3]);
         }
         let (mut left, mut right) = (Exchanges::default(), Exchanges::default());
-        let mut roots = world.outputs(A, |cx| left.run(cx, Some(NodeId(B))));
+        let mut roots = world.outputs(A, |cx| left.run_round(cx, Some(NodeId(B))));
         let Some(Output::Send { op, message: Message::Exchange(roots), .. }) = roots.pop() else { panic!("{roots:?}") };
         let answer = world.outputs(B, |cx| right.on_message(cx, NodeId(A), op, *roots));
         let [Output::Send { message: Message::Exchange(answer), .. }] = &answer[..] else { panic!("{answer:?}") };
@@ -80,9 +80,9 @@ fn a_machine_alone_answers_equal_roots_with_the_end_and_others_with_hashes() {
 fn one_differing_key_costs_two_hashes_a_level_and_one_key() {
     let (mut world, keys) = pair(config(2), 500);
     update(&mut world, B, keys[123]);
-    assert!(!world.agree(A, B));
+    assert!(!world.are_in_sync(A, B));
     exchange(&mut world, A, B);
-    assert!(world.agree(A, B));
+    assert!(world.are_in_sync(A, B));
     let stats = sums(&world);
     assert_eq!((stats.exchanges, stats.hashes), (1, 20), "depth 10: two children a level, the root not counted");
     // The node that compares the key lists cannot know which version is newer, so it sends its own and receives the
@@ -100,7 +100,7 @@ fn equal_trees_exchange_roots_and_nothing_else() {
     let stats = sums(&world);
     assert_eq!((stats.exchanges, stats.hashes, stats.exchange_keys), (1, 0, 0));
     assert_eq!(world.sent, 2, "the roots, and that there is no more to say");
-    assert_eq!(world.bytes, 2 * HEADER_BYTES + 2 * (NUMBER_BYTES + HASH_BYTES));
+    assert_eq!(world.bytes, 2 * HEADER_BYTES + 2 * (INDEX_BYTES + HASH_BYTES));
     assert_eq!(open(&world), 0);
 }
 
@@ -118,10 +118,10 @@ fn exactly_the_differing_paths_are_compared() {
                 update(&mut world, i as u32 % 2, key);
             }
             exchange(&mut world, A, B);
-            assert!(world.agree(A, B));
+            assert!(world.are_in_sync(A, B));
             let leaves: Vec<u32> = chosen
                 .iter()
-                .map(|&key| leaf_of(world.shared.keys.position(key).wrapping_sub(1), 1 << 127, depth))
+                .map(|&key| leaf_index(world.shared.keys.position(key).wrapping_sub(1), 1 << 127, depth))
                 .collect();
             let paths: u64 = (0..depth)
                 .map(|level| {
@@ -154,11 +154,11 @@ fn exactly_the_differing_paths_are_compared() {
 fn siblings_and_tombstones_travel_in_both_directions() {
     for begins in [A, B] {
         let (mut world, keys) = pair(config(2), 100);
-        let common = world.held(A, keys[0]);
+        let common = world.versions(A, keys[0]);
         let (left, right) = (world.version(A, &common, Value::Blob(1)), world.version(B, &common, Value::Blob(2)));
         world.preload(A, keys[0], &left);
         world.preload(B, keys[0], &right);
-        let held = world.held(B, keys[1]);
+        let held = world.versions(B, keys[1]);
         let tombstone = world.version(B, &held, Value::Tombstone);
         world.preload(B, keys[1], &tombstone);
         let fresh = world.add_keys_where(2, |_| true);
@@ -166,11 +166,11 @@ fn siblings_and_tombstones_travel_in_both_directions() {
         world.preload(A, fresh[0], &only_a);
         world.preload(B, fresh[1], &only_b);
         exchange(&mut world, begins, 1 - begins);
-        assert!(world.agree(A, B));
-        assert_eq!(world.held(A, keys[0]).len(), 2, "concurrent versions become siblings");
-        assert!(matches!(world.held(A, keys[1])[0].value(), Value::Tombstone));
-        assert_eq!((world.held(B, fresh[0]).len(), world.held(A, fresh[1]).len()), (1, 1));
-        assert_eq!(world.held(A, fresh[1])[0].write(), only_b.write());
+        assert!(world.are_in_sync(A, B));
+        assert_eq!(world.versions(A, keys[0]).len(), 2, "concurrent versions become siblings");
+        assert!(matches!(world.versions(A, keys[1])[0].value(), Value::Tombstone));
+        assert_eq!((world.versions(B, fresh[0]).len(), world.versions(A, fresh[1]).len()), (1, 1));
+        assert_eq!(world.versions(A, fresh[1])[0].write(), only_b.write());
         assert_eq!(sums(&world).exchange_wasted, 0);
         assert!(
             sums(&world).exchange_useful_bytes > 0 && sums(&world).exchange_useful_bytes <= sums(&world).exchange_bytes
@@ -189,25 +189,25 @@ fn a_lost_message_at_any_place_leaves_no_stuck_exchange_and_the_next_round_repai
     };
     let mut whole = prepare();
     exchange(&mut whole, A, B);
-    assert!(whole.agree(A, B));
+    assert!(whole.are_in_sync(A, B));
     let messages = whole.sent;
     assert!(messages > 14, "the story has a message for each level and several batches: {messages}");
     for lost in 0..messages {
         let mut world = prepare();
-        world.fates.insert(lost, Fate::Lost);
+        world.faults.insert(lost, MessageFault::Drop);
         exchange(&mut world, A, B);
         world.run_for(Span::from_secs(20));
         assert_eq!(open(&world), 0, "message {lost} was lost");
         world.run_for(Span::from_secs(2));
         exchange(&mut world, A, B);
-        assert!(world.agree(A, B), "message {lost} was lost");
+        assert!(world.are_in_sync(A, B), "message {lost} was lost");
     }
     for doubled in 0..messages {
         for by in [Span::ZERO, Span::from_ms(3), Span::from_secs(2)] {
             let mut world = prepare();
-            world.fates.insert(doubled, Fate::Twice(by));
+            world.faults.insert(doubled, MessageFault::Duplicate(by));
             exchange(&mut world, A, B);
-            assert!(world.agree(A, B), "message {doubled} came twice");
+            assert!(world.are_in_sync(A, B), "message {doubled} came twice");
             world.run_for(Span::from_secs(20));
             assert_eq!(open(&world), 0, "message {doubled} came twice");
         }
@@ -226,14 +226,14 @@ fn messages_that_overtake_each_other_do_no_harm() {
         }
         for message in 0..200 {
             match stream.below(6) {
-                0 => drop(world.fates.insert(message, Fate::Late(Span::from_ms(stream.below(30))))),
-                1 => drop(world.fates.insert(message, Fate::Twice(Span::from_ms(stream.below(30))))),
+                0 => drop(world.faults.insert(message, MessageFault::Delay(Span::from_ms(stream.below(30))))),
+                1 => drop(world.faults.insert(message, MessageFault::Duplicate(Span::from_ms(stream.below(30))))),
                 _ => {}
             }
         }
         exchange(&mut world, A, B);
         world.run_for(Span::from_secs(20));
-        assert!(world.agree(A, B), "seed {seed}");
+        assert!(world.are_in_sync(A, B), "seed {seed}");
         assert_eq!(open(&world), 0, "seed {seed}");
     }
 }
@@ -245,13 +245,13 @@ fn writes_during_an_exchange_are_never_lost() {
         for (i, &key) in keys.iter().enumerate().step_by(2) {
             update(&mut world, i as u32 % 2, key);
         }
-        world.give(NodeId(A), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(B)) });
+        world.deliver(NodeId(A), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(B)) });
         let mut stream = Stream::new(seed, Purpose::Key, 0);
         let mut written: Vec<(u32, KeyId, crate::version::Version)> = Vec::new();
         for _ in 0..60 {
             world.run_for(Span::from_us(400));
             let (node, key) = (stream.below(2) as u32, keys[stream.below(400) as usize]);
-            let held = world.held(node, key);
+            let held = world.versions(node, key);
             let version = world.version(node, &held, Value::Blob(9));
             world.preload(node, key, &version);
             written.push((node, key, version));
@@ -260,14 +260,14 @@ fn writes_during_an_exchange_are_never_lost() {
         let scheme = world.shared.config.versioning.scheme;
         for (node, key, version) in &written {
             assert!(
-                world.held(*node, *key).covers(std::slice::from_ref(version), scheme),
+                world.versions(*node, *key).covers(std::slice::from_ref(version), scheme),
                 "seed {seed}: {key} lost {version:?}"
             );
         }
         exchange(&mut world, B, A);
-        assert!(world.agree(A, B), "seed {seed}");
+        assert!(world.are_in_sync(A, B), "seed {seed}");
         for (_, key, version) in &written {
-            assert!(world.held(A, *key).covers(std::slice::from_ref(version), scheme));
+            assert!(world.versions(A, *key).covers(std::slice::from_ref(version), scheme));
         }
     }
 }
@@ -279,7 +279,7 @@ fn a_crash_forgets_exchanges_and_the_other_side_gives_up() {
         for &key in keys.iter().step_by(2) {
             update(&mut world, B, key);
         }
-        world.give(NodeId(A), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(B)) });
+        world.deliver(NodeId(A), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(B)) });
         world.run_for(Span::from_us(500 + after * 1_000));
         world.crash(B, DiskFate::Kept);
         world.run_for(Span::from_ms(200));
@@ -287,7 +287,7 @@ fn a_crash_forgets_exchanges_and_the_other_side_gives_up() {
         world.run_for(Span::from_secs(20));
         assert_eq!(open(&world), 0, "crash after {after} ms");
         exchange(&mut world, B, A);
-        assert!(world.agree(A, B), "crash after {after} ms");
+        assert!(world.are_in_sync(A, B), "crash after {after} ms");
     }
 }
 
@@ -309,7 +309,7 @@ fn only_ranges_that_both_own_are_compared_and_all_of_them() {
     for &key in &keys {
         let owners = ring.replicas_of(world.shared.keys.segment(key), 3);
         if owners.contains(&NodeId(A)) && owners.contains(&NodeId(B)) {
-            assert!(world.held(A, key).same(&world.held(B, key)), "{key}");
+            assert!(world.versions(A, key).same(&world.versions(B, key)), "{key}");
         }
     }
     for (node, before) in world.nodes.iter().zip(before).skip(2) {
@@ -323,7 +323,7 @@ fn only_ranges_that_both_own_are_compared_and_all_of_them() {
     exchange(&mut world, A, B);
     for &key in &keys {
         for owner in ring.replicas_of(world.shared.keys.segment(key), 3) {
-            assert_eq!(world.held(owner.0, key).len(), 1, "{key} at {owner}");
+            assert_eq!(world.versions(owner.0, key).len(), 1, "{key} at {owner}");
         }
     }
 }
@@ -346,7 +346,7 @@ fn ranges_of_random_tokens_span_the_tokens_of_spares() {
     let placement = world.shared.placement(&world.nodes[0].view().clone());
     let mut seen = Vec::new();
     for &range in placement.ring.range_ends() {
-        for segment in segments_of(&placement.ring, range) {
+        for segment in range_segments(&placement.ring, range) {
             assert_eq!(placement.ring.range_of(segment), range);
             seen.push(segment);
         }
@@ -366,7 +366,7 @@ fn ranges_of_random_tokens_span_the_tokens_of_spares() {
     }
     for &key in &keys {
         for owner in placement.ring.replicas_of(world.shared.keys.segment(key), 2) {
-            assert_eq!(world.held(owner.0, key).len(), 1);
+            assert_eq!(world.versions(owner.0, key).len(), 1);
         }
     }
 }
@@ -389,7 +389,7 @@ fn rounds_repair_a_lost_disk_with_random_pairs_and_in_turn() {
         world.run_for(Span::from_secs(60));
         for &key in &keys {
             for owner in ring.replicas_of(world.shared.keys.segment(key), 3) {
-                assert_eq!(world.held(owner.0, key).len(), 1, "{pairs:?}: {key} at {owner}");
+                assert_eq!(world.versions(owner.0, key).len(), 1, "{pairs:?}: {key} at {owner}");
             }
         }
         let rounds = sums(&world).exchanges;
@@ -410,7 +410,10 @@ fn suspects_are_not_chosen_and_silence_makes_one() {
     world.run_for(Span::from_secs(60));
     assert_eq!(world.nodes[A as usize].stats.exchanges, 1, "its silence made a suspect of the other");
     assert!(
-        world.notes.iter().any(|(_, _, node_event)| matches!(node_event, NodeEvent::Suspected { peer: NodeId(B) }))
+        world
+            .node_events
+            .iter()
+            .any(|(_, _, node_event)| matches!(node_event, NodeEvent::Suspected { peer: NodeId(B) }))
     );
 }
 
@@ -423,13 +426,13 @@ fn the_throttle_paces_keys() {
         let version = world.version(A, &[], Value::Blob(1));
         world.preload(A, key, &version);
     }
-    world.give(NodeId(A), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(B)) });
+    world.deliver(NodeId(A), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(B)) });
     // 1 000 keys of 140 bytes at 10 kB/s take 14 s.
     world.run_for(Span::from_secs(7));
     let half = world.nodes[B as usize].table().len();
     assert!((450..=580).contains(&half), "{half} of 1000 keys at half time");
     world.run_for(Span::from_secs(8));
-    assert!(world.agree(A, B));
+    assert!(world.are_in_sync(A, B));
 }
 
 #[test]
@@ -443,11 +446,11 @@ fn an_exchange_costs_storage_a_read_and_a_write_for_each_key() {
             let version = world.version(A, &[], Value::Blob(1));
             world.preload(A, key, &version);
         }
-        world.give(NodeId(A), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(B)) });
+        world.deliver(NodeId(A), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(B)) });
         world.run_for(Span::from_ms(640 * 2));
-        assert!(!world.agree(A, B), "B alone has 640 writes of 2 ms to do");
+        assert!(!world.are_in_sync(A, B), "B alone has 640 writes of 2 ms to do");
         world.run_for(Span::from_ms(640 + 100));
-        assert!(world.agree(A, B));
+        assert!(world.are_in_sync(A, B));
         assert_eq!(sums(&world).exchange_keys, 640, "no key is sent twice");
         [A, B].map(|node| world.nodes[node as usize].stats.background_done)
     };
@@ -472,9 +475,9 @@ fn exercise_h1_a_recovered_owner_gets_what_it_missed() {
     world.run_for(Span::from_ms(300));
     world.restart(list[0].0);
     world.run_until(SimTime::ZERO + Span::from_ms(600));
-    assert!(matches!(world.held(list[0].0, key)[0].value(), Value::Blob(0)));
-    world.give(list[0], Input::Run { task: Task::AntiEntropy, with: Some(list[1]) });
+    assert!(matches!(world.versions(list[0].0, key)[0].value(), Value::Blob(0)));
+    world.deliver(list[0], Input::Run { task: Task::AntiEntropy, with: Some(list[1]) });
     world.run_until(SimTime::ZERO + Span::from_ms(700));
-    assert!(matches!(world.held(list[0].0, key)[0].value(), Value::Blob(1)));
+    assert!(matches!(world.versions(list[0].0, key)[0].value(), Value::Blob(1)));
     assert_eq!(sums(&world).hashes, 20);
 }

@@ -32,7 +32,7 @@ impl Exchanges {
             self.send_keys(cx, number);
             // Another exchange may have used the throttle first. A progress report then keeps the peer from timing out.
             if let Some(waiting) = self.get_mut(number).filter(|exchange| exchange.paused_until.is_some())
-                && waiting.jobs == 0
+                && waiting.pending_tasks == 0
                 && waiting.in_flight.is_empty()
             {
                 cx.report_progress(waiting.peer, waiting.op);
@@ -47,12 +47,12 @@ impl Exchanges {
         let Some(exchange) = self.get_mut(number).filter(|exchange| cx.now >= exchange.check_at) else {
             return;
         };
-        if let Some(next) = exchange.check(cx.now, PEER_TIMEOUT) {
+        if let Some(next) = exchange.check_timeout(cx.now, PEER_TIMEOUT) {
             cx.out.set_background_timer(next.since(cx.now), BackgroundTimer::Exchange(number));
             return;
         }
         let peer = exchange.peer;
-        let is_unanswered = exchange.is_begun_here && !exchange.has_answer;
+        let is_unanswered = exchange.is_initiator && !exchange.peer_responded;
         self.remove(cx, number, false);
         cx.out.reach(CoveragePoint::ExchangeSilent);
         if is_unanswered {

@@ -19,16 +19,16 @@ impl Context<'_> {
     /// Brings the hint buffer, the idle times of ranges and the lifetimes of tombstones up to date.
     pub(super) fn prepare_for_hint(&mut self, key: KeyId, version: &Version) {
         self.flush_hints_if_due();
-        self.stands_in_for(key);
+        self.record_stand_in_activity(key);
         self.disk.record_tombstones(self.shared, key, std::slice::from_ref(version));
-        self.await_tombstones();
-        self.gauge_age_of_hints();
+        self.schedule_tombstone_expiry();
+        self.record_hint_age();
     }
 
     /// The real writes that a simulated one stands for. A key is repaired once, however many real reads ask for it.
     fn real_writes(&self, key: KeyId, source: HintSource) -> u64 {
         match source {
-            HintSource::Write => self.shared.keys.weights.sample,
+            HintSource::Write => self.shared.keys.weights.default_weight,
             HintSource::ReadRepair => self.disk.hints.weight(key),
         }
     }
@@ -73,17 +73,17 @@ impl Context<'_> {
                 self.out.report(|| NodeEvent::HintDropped { owner, key, expired: false, version: version.clone() });
             }
         }
-        self.gauge_hints();
+        self.update_hint_gauges();
     }
 
     /// Counts the age of the hints, before some may be removed.
-    pub(in crate::node) fn gauge_age_of_hints(&mut self) {
-        self.stats.gauge_hint_age(self.disk.hints.oldest_at(), self.now);
+    pub(in crate::node) fn record_hint_age(&mut self) {
+        self.stats.record_hint_age(self.disk.hints.oldest_at(), self.now);
     }
 
     /// Updates the statistics of the current and peak number and size of the stored hints.
-    pub(in crate::node) fn gauge_hints(&mut self) {
-        self.stats.hints_held = self.disk.hints.real_len();
+    pub(in crate::node) fn update_hint_gauges(&mut self) {
+        self.stats.hints_held = self.disk.hints.weighted_len();
         self.stats.hints_bytes = self.disk.hints.bytes();
         self.stats.hints_held_max = self.stats.hints_held_max.max(self.stats.hints_held);
         self.stats.hints_held_peak = self.stats.hints_held_peak.max(self.stats.hints_held);

@@ -5,7 +5,7 @@
 
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
-use crate::node::context::Periodic;
+use crate::node::context::PeriodicTask;
 
 /// Tracks which hints have been flushed. After a restart all stored hints count as flushed.
 #[derive(Debug, Default)]
@@ -23,14 +23,14 @@ impl Context<'_> {
         }
         self.memory.hint_buffer.flushed = self.disk.hints.next_seq();
         if period != Span::ZERO {
-            let first = self.memory.started_at + self.initial_offset(Periodic::HintFlush, period);
+            let first = self.memory.started_at + self.initial_offset(PeriodicTask::HintFlush, period);
             let passed = self.now.0.checked_sub(first.0).map_or(0, |since| since / period.0 + 1);
             self.memory.hint_buffer.next_flush_at = first + period * passed;
         }
     }
 
     /// Returns the sequence number below which all hints have been flushed, after performing a flush that is due.
-    pub(super) fn hints_flushed(&mut self) -> u64 {
+    pub(super) fn hint_flush_watermark(&mut self) -> u64 {
         self.flush_hints_if_due();
         self.memory.hint_buffer.flushed
     }

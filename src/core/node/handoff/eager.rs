@@ -11,7 +11,7 @@ use super::{Handoff, HintRoute};
 impl Handoff {
     /// Handles the recovery of a suspected peer. If hints are delivered on recovery, the peer is sent its own hints,
     /// and the hints that it has inherited from nodes that have left the ring.
-    pub fn on_owner_back(&mut self, cx: &mut Context, peer: NodeId) {
+    pub fn on_owner_recovered(&mut self, cx: &mut Context, peer: NodeId) {
         if delivers_at_once(cx) {
             for owner in cx.disk.hints.owners() {
                 if owner == peer || has_left(cx, owner) {

@@ -11,14 +11,14 @@ use crate::version::Version;
 /// Drops the hints that have outlived their time to live.
 pub(super) fn expire(cx: &mut Context) {
     let Some(ttl) = cx.shared.config.hints.and_then(|hints| hints.ttl) else { return };
-    cx.gauge_age_of_hints();
+    cx.record_hint_age();
     let expired = cx.disk.hints.expire(cx.now, ttl);
     report(cx, expired);
 }
 
 /// Drops the hints for a node that has left the ring.
 pub(super) fn expire_all_for(cx: &mut Context, owner: NodeId) {
-    cx.gauge_age_of_hints();
+    cx.record_hint_age();
     let expired = cx.disk.hints.batch(owner, None, u32::MAX, |_| true);
     expired.iter().for_each(|(at, _)| _ = cx.disk.hints.remove(*at));
     report(cx, expired);
@@ -29,7 +29,7 @@ fn report(cx: &mut Context, expired: Vec<(HintKey, Version)>) {
         cx.stats.hints_expired += cx.disk.hints.weight(at.key);
         cx.out.report(|| NodeEvent::HintDropped { owner: at.owner, key: at.key, expired: true, version });
     }
-    cx.gauge_hints();
+    cx.update_hint_gauges();
 }
 
 /// Drops expired hints between two scans if their time to live is the lifetime of tombstones. An older hint could
@@ -44,7 +44,7 @@ impl Context<'_> {
     /// Whether `owner` has been down for longer than the hint window, so that no more hints are stored for it. The
     /// outage counts from the start of this node's suspicion or from the owner's oldest hint here, whichever is
     /// earlier. Unlike the suspicion, the hint survives a restart of this node.
-    pub(super) fn is_past_window(&self, owner: NodeId) -> bool {
+    pub(super) fn is_past_hint_window(&self, owner: NodeId) -> bool {
         let Some(window) = self.shared.config.hints.and_then(|hints| hints.window) else { return false };
         let suspected_at = self.memory.suspected_at.get(&owner).copied();
         let suspected_at =

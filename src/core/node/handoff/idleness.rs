@@ -34,27 +34,27 @@ impl Context<'_> {
     /// Records that this node has served a request for `key` as a stand-in, which restarts the inactivity timeout of
     /// the key's range.
     #[cold]
-    pub(in crate::node) fn stands_in_for(&mut self, key: KeyId) {
+    pub(in crate::node) fn record_stand_in_activity(&mut self, key: KeyId) {
         let Some(rule) = rule_of(self) else { return };
         let segment = self.shared.keys.segment(key);
         let mut housekeeping_at =
-            self.memory.stood_in.get(&segment).map_or(self.now, |stand_in| stand_in.housekeeping_at);
+            self.memory.stand_in_activity.get(&segment).map_or(self.now, |stand_in| stand_in.housekeeping_at);
         while housekeeping_at <= self.now {
             housekeeping_at = housekeeping_after(rule, self.bits_of(segment), housekeeping_at);
         }
-        self.memory.stood_in.insert(segment, Activity { requested_at: self.now, housekeeping_at });
+        self.memory.stand_in_activity.insert(segment, Activity { requested_at: self.now, housekeeping_at });
     }
 
     /// Whether a range has been idle long enough for its hints to be handed off. Always true in other delivery modes.
     ///
     /// The inactivity timeout is drawn once per range, between one and two times the configured idle time. Requests and
     /// housekeeping restart the timeout, but housekeeping does not stop a handoff that has begun.
-    pub(super) fn is_idle(&self, segment: SegmentId) -> bool {
+    pub(super) fn is_range_idle(&self, segment: SegmentId) -> bool {
         let Some(rule) = rule_of(self) else { return true };
         let bits = self.bits_of(segment);
         let started_at = self.memory.started_at;
         let wait = inactivity_timeout(rule, bits).0;
-        let (mut since, mut next) = match self.memory.stood_in.get(&segment) {
+        let (mut since, mut next) = match self.memory.stand_in_activity.get(&segment) {
             Some(activity) => (activity.requested_at, activity.housekeeping_at),
             None => (started_at, housekeeping_after(rule, bits, started_at)),
         };

@@ -61,7 +61,7 @@ impl Recovery {
         self.answered.clear();
         let called = self.waits_for(cx);
         for &node in &called {
-            cx.out.send_node(node, op, Message::HintsCall { call: self.call });
+            cx.out.send_to_node(node, op, Message::HintsCall { call: self.call });
         }
         self.called.extend(called);
     }
@@ -73,10 +73,10 @@ impl Recovery {
         let placement = cx.placement();
         let holders = placement.ring.holders();
         let is_early = cx.now.since(self.called_at) < CALL_EVERY;
-        let is_awaited = |node: &NodeId| match cx.shared.changes.standing(&cx.disk.view, *node) {
+        let is_awaited = |node: &NodeId| match cx.shared.changes.member_status(&cx.disk.view, *node) {
             MemberStatus::Left(_) => is_early,
             MemberStatus::Replaced(_) => is_early && holders.contains(node),
-            MemberStatus::Member | MemberStatus::Stranger => holders.contains(node),
+            MemberStatus::Member | MemberStatus::Unknown => holders.contains(node),
         };
         let former = self.called.iter().filter(|node| !holders.contains(node));
         let may_keep = |node: &NodeId| *node != cx.id && !self.answered.contains(node) && is_awaited(node);
@@ -104,7 +104,7 @@ impl Recovery {
         if self.called_at < cx.now {
             let op = cx.next_background_op();
             for node in silent {
-                cx.out.send_node(node, op, Message::HintsCall { call: self.call });
+                cx.out.send_to_node(node, op, Message::HintsCall { call: self.call });
             }
         }
         self.finish_if_all_answered(cx);
@@ -141,19 +141,19 @@ fn serve_again(cx: &mut Context, without: Vec<NodeId>) {
 
 impl Handoff {
     /// Handles a restarted owner's request for its hints. Delivery starts now, whatever the configured delivery mode.
-    pub fn on_call(&mut self, cx: &mut Context, owner: NodeId, op: OpId, call: u32) {
+    pub fn on_hint_request(&mut self, cx: &mut Context, owner: NodeId, op: OpId, call: u32) {
         self.callers.insert(owner, (op, call));
         self.hand_over(cx, owner);
-        self.answer_call(cx, owner);
+        self.notify_if_drained(cx, owner);
     }
 
     /// Notifies an owner that has asked for its hints once this node holds no more hints for it. An owner that has left
     /// the ring is notified immediately, because its hints go to the new owners.
-    pub(super) fn answer_call(&mut self, cx: &mut Context, owner: NodeId) {
+    pub(super) fn notify_if_drained(&mut self, cx: &mut Context, owner: NodeId) {
         let Some(&(op, call)) = self.callers.get(&owner) else { return };
         if cx.disk.hints.of_owner(owner).next().is_none() || has_left(cx, owner) {
             self.callers.remove(&owner);
-            cx.out.send_node(owner, op, Message::NoHints { call });
+            cx.out.send_to_node(owner, op, Message::NoHints { call });
         }
     }
 }
@@ -162,7 +162,7 @@ impl Handoff {
 mod tests {
     use super::*;
     use crate::kernel::ids::KeyId;
-    use crate::node::testing::{Fate, TestCluster, config};
+    use crate::node::testing::{MessageFault, TestCluster, config};
     use crate::protocol::config::{Deliver, Hints, RecoveredNode};
     use crate::protocol::disk::DiskFate;
     use crate::version::{Value, Version};
@@ -173,7 +173,7 @@ mod tests {
         config.hints = Some(Hints {
             flush_every: Span::ZERO,
             ttl_follows_tombstones: false,
-            keeps: crate::protocol::config::KeptHints::Newest,
+            keeps: crate::protocol::config::HintRetention::Newest,
             scan_every: None,
             deliver: Deliver::Scan,
             ttl: None,
@@ -193,7 +193,7 @@ mod tests {
 
     /// Stores a hint for node 0 at node `at`.
     fn hint(world: &mut TestCluster, at: u32, key: KeyId, version: &Version) {
-        world.step(at, |cx| cx.store_hint(NodeId(0), key, version, crate::node::handoff::HintSource::Write));
+        world.with_context(at, |cx| cx.store_hint(NodeId(0), key, version, crate::node::handoff::HintSource::Write));
     }
 
     fn waits(world: &TestCluster) -> bool {
@@ -210,8 +210,8 @@ mod tests {
         for peer in 1..4 {
             assert!(waits(&world));
             let call = recovery.call;
-            world.step(0, |cx| recovery.on_no_hints(cx, NodeId(peer), call - 1));
-            world.step(0, |cx| recovery.on_no_hints(cx, NodeId(peer), call));
+            world.with_context(0, |cx| recovery.on_no_hints(cx, NodeId(peer), call - 1));
+            world.with_context(0, |cx| recovery.on_no_hints(cx, NodeId(peer), call));
         }
         assert!(!waits(&world));
     }
@@ -226,8 +226,8 @@ mod tests {
         world.run_for(Span::from_ms(3));
         assert!(waits(&world), "a call, a batch and its ack take three delays, and then it is told");
         world.run_for(Span::from_ms(1));
-        assert!(!waits(&world) && !world.held(0, key).is_empty() && world.nodes[1].hints().is_empty());
-        let told: Vec<String> = world.notes.iter().map(|(_, _, node_event)| format!("{node_event:?}")).collect();
+        assert!(!waits(&world) && !world.versions(0, key).is_empty() && world.nodes[1].hints().is_empty());
+        let told: Vec<String> = world.node_events.iter().map(|(_, _, node_event)| format!("{node_event:?}")).collect();
         let (first, last) =
             ("WaitsForHints { of: [NodeId(1), NodeId(2), NodeId(3)] }", "WaitedForHints { without: [] }");
         assert!(
@@ -238,17 +238,19 @@ mod tests {
 
     #[test]
     fn whichever_message_is_lost_or_comes_twice_the_hints_come_first() {
-        for fate in [Fate::Lost, Fate::Twice(Span::from_ms(700)), Fate::Late(Span::from_ms(2_500))] {
+        for fate in
+            [MessageFault::Drop, MessageFault::Duplicate(Span::from_ms(700)), MessageFault::Delay(Span::from_ms(2_500))]
+        {
             for message in 0..12 {
                 let (mut world, key, version) = world();
                 hint(&mut world, 1, key, &version);
                 world.crash(0, DiskFate::Kept);
-                world.fates.insert(world.sent + message, fate);
+                world.faults.insert(world.sent + message, fate);
                 world.restart(0);
                 while waits(&world) {
                     world.run_for(Span::from_ms(1));
                 }
-                assert!(!world.held(0, key).is_empty(), "{fate:?} {message}");
+                assert!(!world.versions(0, key).is_empty(), "{fate:?} {message}");
                 assert!(world.now < SimTime::ZERO + Span::from_secs(5), "{fate:?} {message}: {}", world.now);
             }
         }
@@ -273,9 +275,9 @@ mod tests {
             }
             world.run_for(Span::from_ms(1_010));
             assert!(!waits(&world));
-            assert_eq!(world.held(0, key).is_empty(), !comes_back);
+            assert_eq!(world.versions(0, key).is_empty(), !comes_back);
             let without = if comes_back { vec![] } else { vec![NodeId(1)] };
-            let last = world.notes.iter().rev().find_map(|(_, node, node_event)| match node_event {
+            let last = world.node_events.iter().rev().find_map(|(_, node, node_event)| match node_event {
                 NodeEvent::WaitedForHints { without } if *node == NodeId(0) => Some(without.clone()),
                 _ => None,
             });
@@ -296,6 +298,6 @@ mod tests {
         while waits(&world) {
             world.run_for(Span::from_ms(1));
         }
-        assert!(!world.held(0, key).is_empty());
+        assert!(!world.versions(0, key).is_empty());
     }
 }

@@ -37,7 +37,7 @@ impl Handoff {
         for at in kept {
             self.delete_if_delivered(cx, at, None);
         }
-        cx.gauge_hints();
+        cx.update_hint_gauges();
         for to in new_owners {
             if cx.trusts(to) {
                 self.deliver(cx, HintRoute { owner, to }, None);
@@ -66,7 +66,7 @@ impl Handoff {
     }
 
     /// Whether `node` is a new owner of a hint's key, and has not acknowledged that hint yet.
-    pub(super) fn is_owed_to(&self, cx: &Context, ring: &Ring, at: &HintKey, node: NodeId) -> bool {
+    pub(super) fn needs_delivery_to(&self, cx: &Context, ring: &Ring, at: &HintKey, node: NodeId) -> bool {
         ring.replicas_of(cx.shared.keys.segment(at.key), ring.replicas()).contains(&node)
             && self.acked_by.get(at).is_none_or(|by| !by.contains(&node))
     }
@@ -87,7 +87,7 @@ impl Handoff {
     }
 
     /// Sends a new owner the hints that it has requested from an offered batch. `wanted` holds indexes into that batch.
-    pub fn on_wanted(&mut self, cx: &mut Context, (from, op): (NodeId, OpId), number: u32, wanted: &[u32]) {
+    pub fn on_hints_wanted(&mut self, cx: &mut Context, (from, op): (NodeId, OpId), number: u32, wanted: &[u32]) {
         // Since the offer, the batch may have been acknowledged, superseded or forgotten in a crash.
         let Some(batch) = self.batches.get_mut(&number) else { return };
         assert_eq!(batch.route.to, from, "a batch is offered to one node only");
@@ -113,5 +113,5 @@ pub(in crate::node) fn on_offer(cx: &mut Context, (from, op): (NodeId, OpId), ba
     } else {
         Message::HintsWanted { batch, wanted: Box::new(wanted) }
     };
-    cx.out.send_node(from, op, answer);
+    cx.out.send_to_node(from, op, answer);
 }

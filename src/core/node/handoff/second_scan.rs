@@ -15,7 +15,7 @@ impl Handoff {
     /// Marks all hint files on disk as closed, as a restarted process does (`HintsCatalog.load`).
     pub(super) fn load_hint_files(&mut self, cx: &mut Context) {
         for owner in cx.disk.hints.owners() {
-            self.closed.insert(owner, cx.hints_flushed());
+            self.closed.insert(owner, cx.hint_flush_watermark());
         }
     }
 
@@ -27,20 +27,20 @@ impl Handoff {
         // kill that the first scans had not noticed, it also finds the file that this scan closes.
         let closed_below = self.closed_below(owner);
         if closes_file && cx.disk.hints.of_owner(owner).any(|(at, _)| at.seq < closed_below) {
-            self.closed.insert(owner, cx.hints_flushed());
+            self.closed.insert(owner, cx.hint_flush_watermark());
         }
         self.hand_over(cx, owner);
         if closes_file {
-            self.closed.insert(owner, cx.hints_flushed());
+            self.closed.insert(owner, cx.hint_flush_watermark());
         }
     }
 
     /// The sequence number below which the hints of `owner` may be sent. Cassandra's dispatcher sends only hints in
     /// closed files; other delivery modes send all flushed hints.
-    pub(super) fn sendable_below(&self, cx: &mut Context, owner: NodeId) -> u64 {
+    pub(super) fn sendable_watermark(&self, cx: &mut Context, owner: NodeId) -> u64 {
         let needs_closed_file = cx.shared.config.hints.is_some_and(|hints| hints.deliver == Deliver::SecondScan)
             && !mutant::is(Mutant::DELIVERS_AT_FIRST_SCAN);
-        if needs_closed_file { self.closed_below(owner) } else { cx.hints_flushed() }
+        if needs_closed_file { self.closed_below(owner) } else { cx.hint_flush_watermark() }
     }
 
     fn closed_below(&self, owner: NodeId) -> u64 {

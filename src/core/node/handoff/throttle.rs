@@ -101,7 +101,7 @@ impl Handoff {
     }
 
     /// Handles the timer of the node-wide throttle: sends the first queued batch.
-    pub fn on_turn(&mut self, cx: &mut Context) {
+    pub fn on_throttle_timer(&mut self, cx: &mut Context) {
         self.throttle.is_timer_set = false;
         let (route, after) = self.throttle.waiting.pop_front().expect("the timer is set only while a batch is queued");
         self.deliver(cx, route, after);

@@ -34,7 +34,7 @@ const ROUND_DELAY_MAX: Span = Span::from_secs(4);
 
 /// The gossiped heartbeat counters that a process knows.
 #[derive(Debug, Default)]
-pub(crate) struct Counters {
+pub(crate) struct HeartbeatCounters {
     /// The highest known counter of each node, or 0 if none is known. The upper 32 bits hold the node's incarnation,
     /// and the lower 32 bits its number of rounds.
     known: Vec<u64>,
@@ -43,7 +43,7 @@ pub(crate) struct Counters {
     convicts_from: SimTime,
 }
 
-impl Counters {
+impl HeartbeatCounters {
     /// Moves the time of the last round forward, so that rounds skipped by the simulator are not mistaken for a pause
     /// of the process.
     pub fn skip_rounds(&mut self, now: SimTime, skipped: Span) {
@@ -106,7 +106,7 @@ pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_watched: bo
         let digest: Rc<[u64]> = Rc::from(&known(cx)[..]);
         for peer in choose(cx, peers, round) {
             let op = cx.next_background_op();
-            cx.out.send_node(peer, op, Message::Counters { counters: Rc::clone(&digest), answers: false });
+            cx.out.send_to_node(peer, op, Message::Counters { counters: Rc::clone(&digest), answers: false });
         }
     }
     cx.memory.counters.begin_round(cx.now, period)
@@ -115,7 +115,7 @@ pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_watched: bo
 /// Answers a peer's digest with an ack.
 pub fn on_digest(cx: &mut Context, from: NodeId, op: OpId, digest: Rc<[u64]>) {
     let counters = Rc::from(&known(cx)[..]);
-    cx.out.send_node(from, op, Message::CountersAck { digest, counters });
+    cx.out.send_to_node(from, op, Message::CountersAck { digest, counters });
 }
 
 /// Merges the counters of an ack, and answers with the counters that the responder has requested.
@@ -129,7 +129,7 @@ pub fn on_ack(cx: &mut Context, from: NodeId, op: OpId, digest: &[u64], theirs: 
     let is_requested = digest.iter().zip(theirs).map(|(sent, theirs)| sent > theirs);
     let counters =
         known(cx).iter().zip(is_requested).map(|(&mine, is_requested)| if is_requested { mine } else { 0 }).collect();
-    cx.out.send_node(from, op, Message::Counters { counters, answers: true });
+    cx.out.send_to_node(from, op, Message::Counters { counters, answers: true });
 }
 
 /// Merges a peer's counters into this node's. Records a heartbeat for each counter that has increased, and probes the
@@ -160,16 +160,16 @@ pub fn merge(cx: &mut Context, theirs: &[u64]) {
             } else if previous != 0 {
                 (peer, CounterIncrease::Restarted)
             } else if runs_since_start(cx.id, cx.disk.incarnation) && runs_since_start(peer, incarnation) {
-                (peer, CounterIncrease::FirstOfRun)
+                (peer, CounterIncrease::Initial)
             } else {
                 (peer, CounterIncrease::FirstContact)
             }
         });
-        detector.counters_have_risen(&cx.shared.config.detector, cx.now, increases);
+        detector.record_counter_increases(&cx.shared.config.detector, cx.now, increases);
         for peer in places.take_while(|_| !is_quiescent).map(|at| NodeId((first + at) as u32)) {
             if !cx.trusts(peer) {
                 let op = cx.next_background_op();
-                cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now });
+                cx.out.send_to_node(peer, op, Message::Probe { sent_at: cx.now });
             }
         }
     }

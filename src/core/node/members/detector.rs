@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
-use crate::node::members::phi::{Arrivals, Windows};
+use crate::node::members::phi::{ArrivalHistory, IntervalWindows};
 use crate::protocol::config::Detector as Config;
 
 /// A gossiped claim that a node is suspected or alive. The claim with the higher number wins, and at equal numbers
@@ -23,7 +23,7 @@ use crate::protocol::config::Detector as Config;
 pub struct Rumour {
     pub node: NodeId,
     /// How often the node had denied a suspicion when the claim was made. SWIM calls this the incarnation number.
-    pub number: u32,
+    pub incarnation: u32,
     /// True if the claim is that the node is suspected, false if the node itself claims to be alive.
     pub suspected: bool,
 }
@@ -37,7 +37,7 @@ impl Rumour {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CounterIncrease {
     /// The first counter that this process sees, if both processes were members when the run began.
-    FirstOfRun,
+    Initial,
     /// The first counter that this process sees, after a restart or a join of either node.
     FirstContact,
     /// The previous counter was from an earlier incarnation of the peer.
@@ -49,15 +49,15 @@ pub(crate) enum CounterIncrease {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RumourEffect {
     /// No suspicion has changed: the rumour is outdated, or agrees with what this node already believed.
-    Nothing,
+    Unchanged,
     /// The node that the rumour is about is now suspected.
     Suspected,
     /// The node that the rumour is about is no longer suspected.
     Trusted,
     /// The rumour suspects the receiving node itself, which denies it.
-    Denied {
+    Refuted {
         /// The rumour number of the denial, which supersedes the suspicion.
-        number: u32,
+        incarnation: u32,
     },
 }
 
@@ -90,8 +90,8 @@ pub struct Detector {
     /// A one-word Bloom filter of the peers in `records`, which saves a map lookup for most messages.
     filter: u64,
     /// The heartbeat history of each monitored peer, indexed by node.
-    arrivals: Vec<Option<Arrivals>>,
-    windows: Windows,
+    arrivals: Vec<Option<ArrivalHistory>>,
+    windows: IntervalWindows,
     rumoured: BTreeMap<NodeId, LatestRumour>,
     /// Whether the timer that probes suspected peers is set.
     pub is_probing: bool,
@@ -100,7 +100,7 @@ pub struct Detector {
 impl Detector {
     /// Creates the detector of node `me` at the start of its process. `denied` is the rumour number with which the node
     /// last denied a suspicion before the restart, or 0.
-    pub fn after(me: NodeId, denied: u32) -> Detector {
+    pub fn new(me: NodeId, denied: u32) -> Detector {
         let latest = LatestRumour { number: denied, suspected: false, disproved: false };
         let mut detector = Detector::default();
         if denied > 0 {
@@ -110,7 +110,7 @@ impl Detector {
     }
 
     /// The number of the latest rumour about a node, if there was any.
-    pub fn number_of(&self, node: NodeId) -> Option<u32> {
+    pub fn rumour_incarnation(&self, node: NodeId) -> Option<u32> {
         self.rumoured.get(&node).map(|latest| latest.number)
     }
 
@@ -127,7 +127,7 @@ impl Detector {
     }
 
     /// Whether the peer has timed out or has been suspected since its last sign of life.
-    pub(crate) fn doubts(&self, peer: NodeId) -> bool {
+    pub(crate) fn has_recent_failure(&self, peer: NodeId) -> bool {
         self.filter & bit_of(peer) != 0 && self.records.contains_key(&peer)
     }
 
@@ -145,7 +145,7 @@ impl Detector {
         };
         let is_new = self.count_failure(peer, limit);
         if is_new && matches!(config, Config::Gossiped { .. }) {
-            let number = self.number_of(peer).unwrap_or(0);
+            let number = self.rumour_incarnation(peer).unwrap_or(0);
             self.rumoured.insert(peer, LatestRumour { number, suspected: true, disproved: false });
         }
         is_new
@@ -159,22 +159,22 @@ impl Detector {
         record.failures >= limit && self.suspect(peer)
     }
 
-    fn arrivals_of(&self, peer: NodeId) -> Option<&Arrivals> {
+    fn arrivals_of(&self, peer: NodeId) -> Option<&ArrivalHistory> {
         self.arrivals.get(peer.index())?.as_ref()
     }
 
-    fn arrivals_mut(&mut self, peer: NodeId) -> Option<&mut Arrivals> {
+    fn arrivals_mut(&mut self, peer: NodeId) -> Option<&mut ArrivalHistory> {
         self.arrivals.get_mut(peer.index())?.as_mut()
     }
 
     /// Returns the peer's heartbeat history and the storage of its intervals. Starts to monitor the peer if it has no
     /// history yet.
     #[inline]
-    fn watch(&mut self, now: SimTime, peer: NodeId) -> (&mut Arrivals, &mut Windows) {
+    fn watch(&mut self, now: SimTime, peer: NodeId) -> (&mut ArrivalHistory, &mut IntervalWindows) {
         if self.arrivals.len() <= peer.index() {
             self.arrivals.resize(peer.index() + 1, None);
         }
-        (self.arrivals[peer.index()].get_or_insert_with(|| Arrivals::since(now, peer.0)), &mut self.windows)
+        (self.arrivals[peer.index()].get_or_insert_with(|| ArrivalHistory::new(now, peer.0)), &mut self.windows)
     }
 
     /// Keeps the peer's current heartbeat interval out of the mean if the interval exceeds `longest`. Call before
@@ -185,8 +185,8 @@ impl Detector {
         }
     }
 
-    /// Records a heartbeat from the given incarnation of the peer. Call before [`Detector::sign_of_life`].
-    pub fn heartbeat(&mut self, now: SimTime, peer: NodeId, incarnation: u32, window: u32) {
+    /// Records a heartbeat from the given incarnation of the peer. Call before [`Detector::mark_alive`].
+    pub fn record_heartbeat(&mut self, now: SimTime, peer: NodeId, incarnation: u32, window: u32) {
         let (arrivals, windows) = self.watch(now, peer);
         arrivals.record(now, incarnation, window, windows);
     }
@@ -202,7 +202,7 @@ impl Detector {
 
     /// Records one heartbeat for each peer whose gossiped heartbeat counter has increased. Source: Cassandra's
     /// `Gossiper.notifyFailureDetector` and `ArrivalWindow.add`.
-    pub(crate) fn counters_have_risen(
+    pub(crate) fn record_counter_increases(
         &mut self,
         config: &Config,
         now: SimTime,
@@ -216,18 +216,18 @@ impl Detector {
             // A new window starts with a long interval, so that two early heartbeats cannot cause a conviction.
             let first_interval = match increase {
                 // A run begins in a cluster that has been up for long, where the mean interval is the period.
-                CounterIncrease::FirstOfRun => Some(heartbeat_every),
+                CounterIncrease::Initial => Some(heartbeat_every),
                 CounterIncrease::FirstContact => Some(heartbeat_every * 2),
                 CounterIncrease::Restarted if !self.trusts(peer) => Some(heartbeat_every * 2),
                 CounterIncrease::Restarted | CounterIncrease::SameIncarnation => None,
             };
             let (arrivals, windows) = self.watch(now, peer);
-            let interval = arrivals.beat(now);
+            let interval = arrivals.advance_heartbeat(now);
             if let Some(first_interval) = first_interval {
                 arrivals.clear(windows);
-                arrivals.add(first_interval, window, windows);
+                arrivals.push_interval(first_interval, window, windows);
             } else if interval <= longest {
-                arrivals.add(interval, window, windows);
+                arrivals.push_interval(interval, window, windows);
             }
         }
     }
@@ -239,14 +239,14 @@ impl Detector {
             if self.trusts(peer)
                 && let Some(arrivals) = self.arrivals_mut(peer)
             {
-                arrivals.skip(now, skipped);
+                arrivals.skip_time(now, skipped);
             }
         }
     }
 
     /// The time of the peer's last sign of life, or `None` if its heartbeats are not monitored.
-    pub(crate) fn heard_at(&self, peer: NodeId) -> Option<SimTime> {
-        self.arrivals_of(peer).map(Arrivals::last_at)
+    pub(crate) fn last_heard_at(&self, peer: NodeId) -> Option<SimTime> {
+        self.arrivals_of(peer).map(ArrivalHistory::last_seen_at)
     }
 
     /// Whether the peer has been silent for so long that phi exceeds the threshold.
@@ -269,7 +269,7 @@ impl Detector {
         let limit = if let Config::Phi { threshold, .. } = config { threshold * std::f64::consts::LN_10 } else { 0.0 };
         let safe_intervals = (limit * 0.99).min(1e6) as u32;
         for peer in peers {
-            if self.arrivals_of(peer).is_some_and(|arrivals| arrivals.is_within(now, safe_intervals)) {
+            if self.arrivals_of(peer).is_some_and(|arrivals| arrivals.is_silence_within(now, safe_intervals)) {
                 continue;
             }
             self.watch(now, peer);
@@ -283,22 +283,22 @@ impl Detector {
     /// The rumours that this node gossips, in order of node id. Disproved suspicions are left out.
     pub fn rumours(&self) -> Vec<Rumour> {
         let alive = self.rumoured.iter().filter(|(_, latest)| !latest.disproved);
-        alive.map(|(&node, latest)| Rumour { node, number: latest.number, suspected: latest.suspected }).collect()
+        alive.map(|(&node, latest)| Rumour { node, incarnation: latest.number, suspected: latest.suspected }).collect()
     }
 
     /// Applies a rumour that node `me` has received, and returns its effect. A node denies a suspicion of itself, and
     /// believes a rumour about another node if it is newer than the known rumour.
     pub fn on_rumour(&mut self, me: NodeId, rumour: Rumour) -> RumourEffect {
-        let Rumour { node, number, suspected } = rumour;
+        let Rumour { node, incarnation: number, suspected } = rumour;
         let known = self.rumoured.get(&node).copied();
         if node == me {
             let mine = known.map_or(0, |latest| latest.number);
             if !suspected || number < mine {
-                return RumourEffect::Nothing;
+                return RumourEffect::Unchanged;
             }
             let number = if mutant::is(Mutant::NEVER_REFUTES_SUSPICION) { number } else { number + 1 };
             self.rumoured.insert(me, LatestRumour { number, suspected: false, disproved: false });
-            return RumourEffect::Denied { number };
+            return RumourEffect::Refuted { incarnation: number };
         }
         let newer = known.is_none_or(|latest| {
             let is_other = mutant::is(Mutant::ACCEPTS_OLD_RUMOURS) && suspected != latest.suspected;
@@ -306,12 +306,12 @@ impl Detector {
         });
         // A node about which no rumour is known counts as alive with rumour number 0.
         if !newer || (known.is_none() && number == 0 && !suspected) {
-            return RumourEffect::Nothing;
+            return RumourEffect::Unchanged;
         }
         self.rumoured.insert(node, LatestRumour { number, suspected, disproved: false });
         let is_news = if suspected { self.suspect(node) } else { self.clear(node) };
         match (is_news, suspected) {
-            (false, _) => RumourEffect::Nothing,
+            (false, _) => RumourEffect::Unchanged,
             (true, true) => RumourEffect::Suspected,
             (true, false) => RumourEffect::Trusted,
         }
@@ -328,12 +328,12 @@ impl Detector {
     /// Records that a message has arrived from the peer, which clears its failures and its suspicion. Returns whether
     /// the peer was suspected.
     #[inline(always)]
-    pub fn sign_of_life(&mut self, now: SimTime, peer: NodeId) -> bool {
+    pub fn mark_alive(&mut self, now: SimTime, peer: NodeId) -> bool {
         if mutant::is(Mutant::NEVER_REFUTES_SUSPICION) && !self.trusts(peer) {
             return false;
         }
         if let Some(arrivals) = self.arrivals_mut(peer) {
-            arrivals.seen(now);
+            arrivals.mark_seen(now);
         }
         if let Some(latest) = self.rumoured.get_mut(&peer) {
             latest.disproved |= latest.suspected;
@@ -367,7 +367,7 @@ impl Detector {
 mod tests {
     use super::*;
     use crate::kernel::time::Span;
-    use crate::protocol::config::Heartbeats;
+    use crate::protocol::config::HeartbeatMode;
 
     const PEER: NodeId = NodeId(7);
     const PHI: Config = Config::Phi {
@@ -375,15 +375,15 @@ mod tests {
         window: 10,
         heartbeat_every: Span::from_secs(1),
         longest_interval: None,
-        heartbeats: Heartbeats::Direct,
+        heartbeats: HeartbeatMode::Direct,
     };
 
     #[test]
     fn peers_that_share_a_bit_of_the_filter_are_told_apart() {
         let (mut detector, other) = (Detector::default(), NodeId(PEER.0 + 64));
         assert!(detector.suspect(PEER) && detector.trusts(other) && detector.suspect(other));
-        assert!(detector.sign_of_life(SimTime::ZERO, PEER) && !detector.trusts(other) && !detector.is_quiescent());
-        assert!(detector.sign_of_life(SimTime::ZERO, other) && detector.is_quiescent());
+        assert!(detector.mark_alive(SimTime::ZERO, PEER) && !detector.trusts(other) && !detector.is_quiescent());
+        assert!(detector.mark_alive(SimTime::ZERO, other) && detector.is_quiescent());
     }
 
     #[test]
@@ -395,7 +395,7 @@ mod tests {
         assert!(detector.on_timeout(&config, SimTime(2), PEER));
         assert!(!detector.trusts(PEER));
         assert!(!detector.on_timeout(&config, SimTime(3), PEER), "it is a suspect already");
-        assert!(detector.sign_of_life(SimTime(9), PEER));
+        assert!(detector.mark_alive(SimTime(9), PEER));
         assert!(detector.trusts(PEER) && detector.is_quiescent());
     }
 
@@ -404,7 +404,7 @@ mod tests {
         let config = Config::Local { failures: 2, retry_every: Span::from_secs(1) };
         let mut detector = Detector::default();
         detector.on_timeout(&config, SimTime(1), PEER);
-        assert!(!detector.sign_of_life(SimTime(9), PEER));
+        assert!(!detector.mark_alive(SimTime(9), PEER));
         assert!(!detector.on_timeout(&config, SimTime(2), PEER));
     }
 
@@ -425,13 +425,13 @@ mod tests {
             window: 10,
             heartbeat_every: period,
             longest_interval: None,
-            heartbeats: Heartbeats::Direct,
+            heartbeats: HeartbeatMode::Direct,
         };
         let at = |s: u64| SimTime::ZERO + Span::from_secs(s);
         let mut detector = Detector::default();
         assert!(detector.check_heartbeats(&config, at(0), [PEER].into_iter()).is_empty());
         for second in 1..=20 {
-            detector.heartbeat(at(second), PEER, 1, 10);
+            detector.record_heartbeat(at(second), PEER, 1, 10);
             assert!(detector.check_heartbeats(&config, at(second), [PEER].into_iter()).is_empty());
         }
         assert!(
@@ -440,8 +440,8 @@ mod tests {
         );
         assert_eq!(detector.check_heartbeats(&config, at(39), [PEER].into_iter()), [PEER]);
         assert!(!detector.on_timeout(&config, at(39), PEER), "it is a suspect already");
-        detector.heartbeat(at(60), PEER, 2, 10);
-        assert!(detector.sign_of_life(at(60), PEER) && detector.trusts(PEER));
+        detector.record_heartbeat(at(60), PEER, 2, 10);
+        assert!(detector.mark_alive(at(60), PEER) && detector.trusts(PEER));
         assert_eq!(
             detector.check_heartbeats(&config, at(79), [PEER].into_iter()),
             [PEER],
@@ -460,7 +460,7 @@ mod tests {
             window: 1000,
             heartbeat_every: period,
             longest_interval: None,
-            heartbeats: Heartbeats::Direct,
+            heartbeats: HeartbeatMode::Direct,
         };
         let mut draws = crate::kernel::rng::Stream::new(7, crate::kernel::rng::Purpose::Phase, 0);
         let mut detector = Detector::default();
@@ -469,10 +469,10 @@ mod tests {
             let interval = Span((-crate::kernel::math::ln(1.0 - draws.unit()) * 1e9) as u64);
             now += interval;
             wrong += detector.check_heartbeats(&config, now, [PEER].into_iter()).len() as u32;
-            detector.heartbeat(now, PEER, 1, 1000);
-            detector.sign_of_life(now, PEER);
+            detector.record_heartbeat(now, PEER, 1, 1000);
+            detector.mark_alive(now, PEER);
             if number % 4 == 0 {
-                detector.sign_of_life(now + Span(1), PEER);
+                detector.mark_alive(now + Span(1), PEER);
             }
         }
         let share = f64::from(wrong) / f64::from(heartbeats);
@@ -486,8 +486,8 @@ mod tests {
         let at = |s: u64| SimTime::ZERO + Span::from_secs(s);
         let mut detector = Detector::default();
         for second in 1..=20 {
-            detector.heartbeat(at(2 * second), PEER, 1, 10);
-            detector.sign_of_life(at(2 * second + 1), PEER);
+            detector.record_heartbeat(at(2 * second), PEER, 1, 10);
+            detector.mark_alive(at(2 * second + 1), PEER);
         }
         assert!(
             detector.check_heartbeats(&config, at(41 + 36), [PEER].into_iter()).is_empty(),
@@ -519,37 +519,41 @@ mod tests {
         let (mut left, mut right, mut peer) = (Detector::default(), Detector::default(), Detector::default());
         assert!(left.on_timeout(&config, SimTime(1), PEER));
         let sent = left.rumours();
-        assert_eq!(sent, [Rumour { node: PEER, number: 0, suspected: true }]);
+        assert_eq!(sent, [Rumour { node: PEER, incarnation: 0, suspected: true }]);
         assert_eq!(right.on_rumour(ME, sent[0]), RumourEffect::Suspected);
-        assert_eq!(right.on_rumour(ME, sent[0]), RumourEffect::Nothing);
-        assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Denied { number: 1 });
-        assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Nothing, "it is denied already");
+        assert_eq!(right.on_rumour(ME, sent[0]), RumourEffect::Unchanged);
+        assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Refuted { incarnation: 1 });
+        assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Unchanged, "it is denied already");
         let denial = peer.rumours()[0];
-        assert_eq!(denial, Rumour { node: PEER, number: 1, suspected: false });
+        assert_eq!(denial, Rumour { node: PEER, incarnation: 1, suspected: false });
         for detector in [&mut left, &mut right] {
             assert_eq!(detector.on_rumour(ME, denial), RumourEffect::Trusted);
-            assert_eq!(detector.on_rumour(ME, sent[0]), RumourEffect::Nothing, "the old suspicion does not come back");
+            assert_eq!(
+                detector.on_rumour(ME, sent[0]),
+                RumourEffect::Unchanged,
+                "the old suspicion does not come back"
+            );
             assert!(detector.trusts(PEER));
         }
         assert!(left.on_timeout(&config, SimTime(7), PEER));
-        assert_eq!(peer.on_rumour(PEER, left.rumours()[0]), RumourEffect::Denied { number: 2 });
-        assert_eq!(peer.rumours()[0].number, 2);
+        assert_eq!(peer.on_rumour(PEER, left.rumours()[0]), RumourEffect::Refuted { incarnation: 2 });
+        assert_eq!(peer.rumours()[0].incarnation, 2);
     }
 
     #[test]
     fn a_denial_of_a_later_incarnation_has_a_higher_number() {
         const ME: NodeId = NodeId(0);
-        let suspicion = |number| Rumour { node: ME, number, suspected: true };
+        let suspicion = |number| Rumour { node: ME, incarnation: number, suspected: true };
         let mut detector = Detector::default();
-        assert_eq!(detector.on_rumour(ME, suspicion(2)), RumourEffect::Denied { number: 3 });
-        let mut restarted = Detector::after(ME, 3);
+        assert_eq!(detector.on_rumour(ME, suspicion(2)), RumourEffect::Refuted { incarnation: 3 });
+        let mut restarted = Detector::new(ME, 3);
         assert_eq!(
             restarted.on_rumour(ME, suspicion(0)),
-            RumourEffect::Nothing,
+            RumourEffect::Unchanged,
             "it was denied by the last incarnation"
         );
         assert_eq!(restarted.rumours(), detector.rumours());
-        assert_eq!(restarted.on_rumour(ME, suspicion(3)), RumourEffect::Denied { number: 4 });
+        assert_eq!(restarted.on_rumour(ME, suspicion(3)), RumourEffect::Refuted { incarnation: 4 });
     }
 
     #[test]
@@ -557,11 +561,11 @@ mod tests {
         let config = Config::Gossiped { failures: 1, retry_every: Span::from_secs(1) };
         let mut detector = Detector::default();
         detector.on_timeout(&config, SimTime(1), PEER);
-        assert!(detector.sign_of_life(SimTime(2), PEER));
+        assert!(detector.mark_alive(SimTime(2), PEER));
         assert!(detector.rumours().is_empty());
         assert_eq!(
-            detector.on_rumour(NodeId(0), Rumour { node: PEER, number: 0, suspected: true }),
-            RumourEffect::Nothing
+            detector.on_rumour(NodeId(0), Rumour { node: PEER, incarnation: 0, suspected: true }),
+            RumourEffect::Unchanged
         );
         assert!(detector.trusts(PEER));
     }

@@ -25,7 +25,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::Stream;
 use crate::node::Context;
-use crate::node::context::Periodic;
+use crate::node::context::PeriodicTask;
 use crate::node::members::rumours;
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
@@ -34,7 +34,7 @@ use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::{Difference, View};
 
-use peers::takes_part;
+use peers::is_participant;
 
 pub(in crate::node) use message::DIGEST_BYTES;
 pub use message::GossipMessage;
@@ -60,7 +60,7 @@ impl Gossip {
     pub fn on_timer(&mut self, cx: &mut Context) {
         let config = &cx.shared.config.membership;
         let period = config.gossip_every.expect("only periodic gossip has a timer");
-        self.is_running = takes_part(cx);
+        self.is_running = is_participant(cx);
         if !self.is_running {
             return;
         }
@@ -72,7 +72,7 @@ impl Gossip {
         }
         let mut chosen: SmallVec<[NodeId; 4]> = SmallVec::new();
         for _ in 0..config.fan_out {
-            let Some(peer) = self.draw_peer(cx, &chosen) else { break };
+            let Some(peer) = self.choose_peer(cx, &chosen) else { break };
             chosen.push(peer);
         }
         for peer in chosen {
@@ -100,7 +100,7 @@ impl Gossip {
                     let entries = lacking.mine + if mode == GossipMode::Pull { 0 } else { lacking.theirs };
                     if entries > 0 {
                         let answer = GossipMessage::Answer { view: mine, entries };
-                        cx.out.send_node(from, op, Message::Gossip(Box::new(answer)));
+                        cx.out.send_to_node(from, op, Message::Gossip(Box::new(answer)));
                     }
                 }
                 self.accepts_view(cx, &view, mode) && self.merge(cx, &view, difference)
@@ -125,7 +125,7 @@ impl Gossip {
             cx.disk.view.merge_known(view, difference);
         }
         if difference.theirs > 0 {
-            self.count_learnt(cx, difference.theirs);
+            self.record_new_changes(cx, difference.theirs);
             cx.out.notify(NodeEvent::ViewChanged);
         }
         difference.theirs > 0
@@ -135,20 +135,20 @@ impl Gossip {
     pub fn start(&mut self, cx: &mut Context) {
         let config = &cx.shared.config.membership;
         let Some(period) = config.gossip_every else { return };
-        if self.is_running || !takes_part(cx) {
+        if self.is_running || !is_participant(cx) {
             return;
         }
         self.is_running = true;
         let wait = match config.rounds {
-            Rounds::Spread => cx.initial_offset(Periodic::Gossip, period),
-            Rounds::Together => variants::until_synchronous_round(cx.now, period),
+            Rounds::Spread => cx.initial_offset(PeriodicTask::Gossip, period),
+            Rounds::Together => variants::time_to_synchronous_round(cx.now, period),
         };
         cx.out.set_background_timer(wait, BackgroundTimer::Gossip);
     }
 
     /// Starts one gossip exchange outside the periodic rounds, with the peer `with` or else with a random peer.
-    pub fn run(&mut self, cx: &mut Context, with: Option<NodeId>) {
-        if let Some(peer) = with.or_else(|| self.draw_peer(cx, &[])) {
+    pub fn gossip_once(&mut self, cx: &mut Context, with: Option<NodeId>) {
+        if let Some(peer) = with.or_else(|| self.choose_peer(cx, &[])) {
             self.exchange_views(cx, peer, false);
         }
     }
@@ -156,7 +156,7 @@ impl Gossip {
 
 pub(super) fn send(cx: &mut Context, peer: NodeId, message: GossipMessage) {
     let op = cx.next_background_op();
-    cx.out.send_node(peer, op, Message::Gossip(Box::new(message)));
+    cx.out.send_to_node(peer, op, Message::Gossip(Box::new(message)));
 }
 
 #[cfg(test)]
@@ -164,20 +164,20 @@ mod tests {
     use super::*;
     use crate::kernel::time::Span;
     use crate::node::outputs::Output;
-    use crate::node::testing::{Plan, TestCluster};
+    use crate::node::testing::{MembershipSetup, TestCluster};
     use crate::protocol::admin::Admin;
     use crate::ring::agreement;
 
     #[test]
     fn two_views_are_merged_by_one_message_and_its_answer() {
-        let mut world = Plan::new(4, 0).world();
+        let mut world = MembershipSetup::new(4, 0).build();
         let (mut left, mut right) = (Gossip::default(), Gossip::default());
         let sent = world.outputs(0, |cx| {
             assert!(left.on_admin(cx, Admin::Leave(NodeId(3))), "it has left");
             assert!(!left.on_admin(cx, Admin::Leave(NodeId(3))), "it has left already");
-            left.run(cx, Some(NodeId(1)));
+            left.gossip_once(cx, Some(NodeId(1)));
         });
-        world.step(1, |cx| right.on_admin(cx, Admin::Leave(NodeId(2))));
+        world.with_context(1, |cx| right.on_admin(cx, Admin::Leave(NodeId(2))));
         let message = |outputs: Vec<Output>| match outputs.into_iter().next_back() {
             Some(Output::Send { message: Message::Gossip(gossip), .. }) => *gossip,
             other => panic!("{other:?} is no gossip"),
@@ -186,13 +186,13 @@ mod tests {
         let answer = world.outputs(1, |cx| assert!(right.on_message(cx, from, op, message(sent))));
         let answer = message(answer.into_iter().filter(|output| matches!(output, Output::Send { .. })).collect());
         assert!(matches!(answer, GossipMessage::Answer { entries: 2, .. }), "each lacked one change: {answer:?}");
-        assert!(world.step(0, |cx| left.on_message(cx, NodeId(1), op, answer)));
+        assert!(world.with_context(0, |cx| left.on_message(cx, NodeId(1), op, answer)));
         assert_eq!(world.nodes[0].view(), world.nodes[1].view());
     }
 
     #[test]
     fn a_join_is_known_to_all_after_a_few_rounds() {
-        let mut world = Plan::new(30, 1).world();
+        let mut world = MembershipSetup::new(30, 1).build();
         world.run_for(Span::from_secs(3));
         world.admin(7, Admin::Join(NodeId(30)));
         assert!(agreement(world.nodes.iter().map(|node| node.view())) < 1.0);
@@ -204,18 +204,18 @@ mod tests {
 
     #[test]
     fn equal_views_cost_one_message_an_exchange() {
-        let mut world = Plan::new(10, 2).world();
+        let mut world = MembershipSetup::new(10, 2).build();
         world.run_for(Span::from_secs(10));
         let digests = (100, 100 * (48 + 96));
         assert_eq!((world.sent, world.bytes), digests, "ten members, ten rounds; spares send nothing");
     }
 
     fn rounds_to_inform(nodes: u32, mode: GossipMode, seed: u64) -> u32 {
-        let mut plan = Plan::new(nodes, 0);
+        let mut plan = MembershipSetup::new(nodes, 0);
         plan.seed = seed;
         plan.membership.mode = mode;
         plan.membership.rounds = Rounds::Together;
-        let mut world = plan.world();
+        let mut world = plan.build();
         world.run_for(Span::from_ms(500));
         world.admin(0, Admin::Leave(NodeId(nodes - 1)));
         for round in 1..60 {
@@ -253,10 +253,10 @@ mod tests {
     fn two_rings_stay_apart_without_a_seed_and_meet_at_one() {
         for seeds in [vec![], vec![NodeId(0)]] {
             let healed = !seeds.is_empty();
-            let mut plan = Plan::new(3, 3);
+            let mut plan = MembershipSetup::new(3, 3);
             plan.membership.seeds = seeds;
-            let mut world = plan.world();
-            world.fill(200);
+            let mut world = plan.build();
+            world.preload_keys(200);
             world.run_for(Span::from_secs(1));
             for node in [3, 4, 5] {
                 world.admin(3, Admin::Join(NodeId(node)));
@@ -273,20 +273,20 @@ mod tests {
                 assert!(placement.pending.is_empty());
             }
             if healed {
-                world.assert_in_place(0);
+                world.assert_keys_on_owners(0);
             }
         }
     }
 
     #[test]
     fn one_exchange_can_be_called_for() {
-        let mut plan = Plan::new(4, 0);
+        let mut plan = MembershipSetup::new(4, 0);
         plan.membership.gossip_every = None;
-        let mut world = plan.world();
+        let mut world = plan.build();
         world.admin(0, Admin::Leave(NodeId(3)));
         let input =
             crate::node::outputs::Input::Run { task: crate::protocol::admin::Task::Gossip, with: Some(NodeId(2)) };
-        world.give(NodeId(0), input);
+        world.deliver(NodeId(0), input);
         world.run_for(Span::from_secs(5));
         let know: Vec<bool> = world.nodes.iter().map(|node| node.view().contains(4)).collect();
         assert_eq!(know, [true, false, true, false]);
@@ -294,7 +294,7 @@ mod tests {
 
     #[test]
     fn a_view_survives_a_crash() {
-        let mut world = Plan::new(5, 1).world();
+        let mut world = MembershipSetup::new(5, 1).build();
         world.admin(1, Admin::Join(NodeId(5)));
         world.crash(1, crate::protocol::disk::DiskFate::Kept);
         world.restart(1);

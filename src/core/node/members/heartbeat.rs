@@ -7,11 +7,11 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
 use crate::node::Context;
-use crate::node::context::Periodic;
+use crate::node::context::PeriodicTask;
 use crate::node::members::{counters, ping, verdicts};
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
-use crate::protocol::config::{AfterRestart, Config, CrashedPeers, Detector};
+use crate::protocol::config::{Config, CrashVisibility, Detector, RestartPeerState};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::policy::Evidence;
@@ -33,7 +33,7 @@ pub fn on_peer_down(cx: &mut Context, peer: NodeId) {
         verdicts::on_failure(cx, peer, Evidence::Down);
     } else if !cx.shared.certain && cx.memory.detector.suspect(peer) {
         on_suspected(cx, peer);
-        begin_probing(cx);
+        start_probing(cx);
     }
 }
 
@@ -43,14 +43,14 @@ pub fn announce_shutdown(cx: &mut Context) {
     let me = cx.id;
     let op = cx.next_background_op();
     for &peer in placement.ring.members().iter().filter(|&&peer| peer != me && placement.ring.is_member(me)) {
-        cx.out.send_node(peer, op, Message::ShuttingDown { life: cx.disk.incarnation });
+        cx.out.send_to_node(peer, op, Message::ShuttingDown { life: cx.disk.incarnation });
     }
 }
 
 /// Handles a peer's announcement that the given incarnation of its process is shutting down.
-pub fn on_shutdown_of(cx: &mut Context, peer: NodeId, incarnation: u32) {
+pub fn on_peer_shutdown(cx: &mut Context, peer: NodeId, incarnation: u32) {
     cx.out.reach(CoveragePoint::ShutdownAnnounced);
-    cx.memory.shut_down.insert(peer, incarnation);
+    cx.memory.shut_down_peers.insert(peer, incarnation);
     if !mutant::is(Mutant::IGNORES_SHUTDOWN) {
         on_peer_down(cx, peer);
     }
@@ -63,7 +63,7 @@ pub fn on_shutdown_of(cx: &mut Context, peer: NodeId, incarnation: u32) {
 /// gossiped, only the answer to a probe ever does.
 #[inline(always)]
 pub fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
-    let shows = match (message, cx.memory.shut_down.get(&peer)) {
+    let shows = match (message, cx.memory.shut_down_peers.get(&peer)) {
         (Message::Refused(_) | Message::ShuttingDown { .. }, _) => false,
         (Message::Announcement { .. }, _) => true,
         _ if ping::awaits_announcements(cx) && !cx.trusts(peer) => false,
@@ -73,8 +73,8 @@ pub fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) ->
         (_, None) => true,
         (_, Some(_)) => cx.trusts(peer),
     };
-    if shows && !cx.memory.shut_down.is_empty() {
-        cx.memory.shut_down.remove(&peer);
+    if shows && !cx.memory.shut_down_peers.is_empty() {
+        cx.memory.shut_down_peers.remove(&peer);
     }
     shows
 }
@@ -93,7 +93,7 @@ pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
         verdicts::on_failure(cx, peer, Evidence::Timeout);
     } else if peer != cx.id && cx.memory.detector.on_timeout(&cx.shared.config.detector, cx.now, peer) {
         on_suspected(cx, peer);
-        begin_probing(cx);
+        start_probing(cx);
     }
 }
 
@@ -104,13 +104,13 @@ pub fn probe_period(config: &Config) -> Option<Span> {
         Detector::Policy { every } => Some(every),
         // A non-member suspects a peer that refuses a connection, but gets no heartbeat or ping that would end the
         // suspicion. So it has to probe.
-        _ if config.coordination.crashed_peers != CrashedPeers::Silent => Some(RECONNECT),
+        _ if config.coordination.crashed_peers != CrashVisibility::Silent => Some(RECONNECT),
         Detector::Phi { .. } | Detector::Ping { .. } | Detector::Perfect => None,
     }
 }
 
 /// Sets the timer that probes suspected peers, unless the timer is already set or this node sends no probes.
-pub fn begin_probing(cx: &mut Context) {
+pub fn start_probing(cx: &mut Context) {
     let Some(retry_every) = probe_period(&cx.shared.config) else {
         return;
     };
@@ -127,11 +127,11 @@ pub fn on_probe_timer(cx: &mut Context) {
     let suspects: Vec<NodeId> = cx.memory.detector.suspects().collect();
     for &peer in &suspects {
         let op = cx.next_background_op();
-        cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now });
+        cx.out.send_to_node(peer, op, Message::Probe { sent_at: cx.now });
     }
     cx.memory.detector.is_probing = false;
     if !suspects.is_empty() {
-        begin_probing(cx);
+        start_probing(cx);
     }
 }
 
@@ -140,11 +140,11 @@ pub fn start(cx: &mut Context) {
     if let Detector::Phi { heartbeat_every: every, .. } | Detector::Ping { every, .. } | Detector::Policy { every } =
         cx.shared.config.detector
     {
-        cx.out.set_background_timer(cx.initial_offset(Periodic::Heartbeat, every), BackgroundTimer::Heartbeat);
+        cx.out.set_background_timer(cx.initial_offset(PeriodicTask::Heartbeat, every), BackgroundTimer::Heartbeat);
     }
     ping::start(cx);
     if cx.disk.incarnation > 0
-        && cx.shared.config.membership.after_restart == AfterRestart::Suspects
+        && cx.shared.config.membership.after_restart == RestartPeerState::Suspects
         && !cx.shared.certain
     {
         suspect_all(cx);
@@ -173,7 +173,7 @@ pub fn on_timer(cx: &mut Context) {
     cx.out.set_background_timer(heartbeat_every, BackgroundTimer::Heartbeat);
     let placement = cx.placement();
     let me = cx.id;
-    let watched = placement.watched(cx.shared.config.watches_joiners());
+    let watched = placement.monitored_nodes(cx.shared.config.monitors_joiners());
     let is_watched = watched.binary_search(&me).is_ok();
     let others = || watched.iter().copied().filter(move |&node| node != me);
     if cx.shared.config.gossips_heartbeats() {
@@ -188,7 +188,7 @@ pub fn on_timer(cx: &mut Context) {
     } else if is_watched {
         let op = cx.next_background_op();
         for peer in others() {
-            cx.out.send_node(peer, op, Message::Heartbeat { life: cx.disk.incarnation });
+            cx.out.send_to_node(peer, op, Message::Heartbeat { life: cx.disk.incarnation });
         }
     } else {
         // Spare nodes and former members receive no heartbeats, so silence gives them no reason to suspect a peer.
@@ -204,8 +204,8 @@ mod tests {
     use super::*;
     use crate::kernel::time::Span;
     use crate::node::outputs::Output;
-    use crate::node::testing::{Fate, TestCluster, config};
-    use crate::protocol::config::Heartbeats;
+    use crate::node::testing::{MessageFault, TestCluster, config};
+    use crate::protocol::config::HeartbeatMode;
     use crate::protocol::disk::DiskFate;
 
     const PHI: Detector = Detector::Phi {
@@ -213,7 +213,7 @@ mod tests {
         window: 100,
         heartbeat_every: Span::from_ms(100),
         longest_interval: None,
-        heartbeats: Heartbeats::Direct,
+        heartbeats: HeartbeatMode::Direct,
     };
 
     fn suspects(world: &TestCluster, node: u32) -> Vec<u32> {
@@ -254,7 +254,7 @@ mod tests {
         world.run_for(Span::from_ms(10));
         // A request from node 0 to node 4 times out although node 4 is up.
         let time_out = |world: &mut TestCluster| {
-            world.step(0, |cx| on_peer_timeout(cx, NodeId(4)));
+            world.with_context(0, |cx| on_peer_timeout(cx, NodeId(4)));
         };
         time_out(&mut world);
         assert_eq!(suspects(&world, 0), [4]);
@@ -281,12 +281,15 @@ mod tests {
         world.run_for(Span::from_secs(2));
         let sent = world.sent;
         for message in sent..sent + 30 {
-            world.fates.insert(message, Fate::Lost);
+            world.faults.insert(message, MessageFault::Drop);
         }
         world.run_for(Span::from_secs(4));
         assert_eq!(world.sent, sent + 80);
-        let suspected =
-            world.notes.iter().filter(|(_, _, node_event)| matches!(node_event, NodeEvent::Suspected { .. })).count();
+        let suspected = world
+            .node_events
+            .iter()
+            .filter(|(_, _, node_event)| matches!(node_event, NodeEvent::Suspected { .. }))
+            .count();
         assert_eq!(suspected, 0);
     }
 
@@ -294,15 +297,15 @@ mod tests {
     fn a_suspect_is_probed_once_a_period_however_often_it_was_suspected() {
         let mut world = TestCluster::new(config(2), 2, 2);
         for _ in 0..5 {
-            let probes = world.step(0, |cx| {
+            let probes = world.with_context(0, |cx| {
                 on_peer_timeout(cx, NodeId(1));
-                cx.memory.detector.sign_of_life(cx.now, NodeId(1));
+                cx.memory.detector.mark_alive(cx.now, NodeId(1));
                 on_peer_timeout(cx, NodeId(1));
                 let is_probe = |output: &Output| matches!(output, Output::Wake { wake: BackgroundTimer::Probe, .. });
                 cx.out.drain().filter(is_probe).count()
             });
             assert!(probes <= 1);
-            world.nodes[0].memory.detector.sign_of_life(world.now, NodeId(1));
+            world.nodes[0].memory.detector.mark_alive(world.now, NodeId(1));
         }
     }
 }

@@ -18,9 +18,9 @@ const BLOCK: usize = 16;
 /// The sliding windows of recent heartbeat intervals for all peers of a node. Each row has one block of intervals per
 /// peer. All peers write to nearly the same row at any time, so a large cluster touches few pages of memory.
 #[derive(Clone, Debug, Default)]
-pub struct Windows(Vec<Vec<[u32; BLOCK]>>);
+pub struct IntervalWindows(Vec<Vec<[u32; BLOCK]>>);
 
-impl Windows {
+impl IntervalWindows {
     #[inline]
     fn entry(&mut self, column: usize, place: usize) -> &mut u32 {
         let row = place / BLOCK;
@@ -41,8 +41,8 @@ impl Windows {
 
 /// The arrival history of one peer's heartbeats.
 #[derive(Clone, Debug)]
-pub struct Arrivals {
-    /// The peer's column in [`Windows`].
+pub struct ArrivalHistory {
+    /// The peer's column in [`IntervalWindows`].
     column: u32,
     /// The number of intervals in the peer's window.
     count: u32,
@@ -58,11 +58,11 @@ pub struct Arrivals {
     incarnation: Option<u32>,
 }
 
-impl Arrivals {
-    /// Creates an empty history for the peer that has `column` in [`Windows`]. The peer's silence is measured from
+impl ArrivalHistory {
+    /// Creates an empty history for the peer that has `column` in [`IntervalWindows`]. The peer's silence is measured from
     /// `now`.
-    pub fn since(now: SimTime, column: u32) -> Arrivals {
-        Arrivals { column, count: 0, next: 0, sum: 0, last_at: now, heartbeat_at: now, incarnation: None }
+    pub fn new(now: SimTime, column: u32) -> ArrivalHistory {
+        ArrivalHistory { column, count: 0, next: 0, sum: 0, last_at: now, heartbeat_at: now, incarnation: None }
     }
 
     /// Records a heartbeat from the given incarnation of the peer, and keeps the last `window` intervals.
@@ -71,24 +71,24 @@ impl Arrivals {
     /// false suspicions more frequent than the threshold promises. The gap between two incarnations is not an interval,
     /// because a dead process sends nothing.
     #[inline]
-    pub fn record(&mut self, now: SimTime, incarnation: u32, window: u32, windows: &mut Windows) {
-        let interval = self.beat(now);
+    pub fn record(&mut self, now: SimTime, incarnation: u32, window: u32, windows: &mut IntervalWindows) {
+        let interval = self.advance_heartbeat(now);
         if self.incarnation.replace(incarnation) == Some(incarnation) {
-            self.add(interval, window, windows);
+            self.push_interval(interval, window, windows);
         }
     }
 
     /// Records the time of a heartbeat, and returns the interval since the previous one.
     #[inline]
-    pub(crate) fn beat(&mut self, now: SimTime) -> Span {
+    pub(crate) fn advance_heartbeat(&mut self, now: SimTime) -> Span {
         self.last_at = now;
         now.since(std::mem::replace(&mut self.heartbeat_at, now))
     }
 
     /// Empties the window.
     #[cold]
-    pub(crate) fn clear(&mut self, windows: &mut Windows) {
-        // `add` subtracts the entry that it overwrites from the sum.
+    pub(crate) fn clear(&mut self, windows: &mut IntervalWindows) {
+        // `push_interval` subtracts the entry that it overwrites from the sum.
         for index in 0..self.count {
             *windows.entry(self.column as usize, index as usize) = 0;
         }
@@ -109,7 +109,7 @@ impl Arrivals {
     /// Adds an interval to the window, replacing the oldest interval if the window is full.
     // Without inlining, the call would take a tenth of the time of a quiet run of 300 nodes.
     #[inline(always)]
-    pub(crate) fn add(&mut self, interval: Span, window: u32, windows: &mut Windows) {
+    pub(crate) fn push_interval(&mut self, interval: Span, window: u32, windows: &mut IntervalWindows) {
         let interval = u32::try_from(interval.0 / UNIT).unwrap_or(u32::MAX);
         let oldest = std::mem::replace(windows.entry(self.column as usize, self.next as usize), interval);
         self.sum = self.sum + u64::from(interval) - u64::from(oldest);
@@ -119,7 +119,7 @@ impl Arrivals {
 
     /// Prefetches the memory to which the next interval will be written.
     #[inline]
-    pub(crate) fn prefetch(&self, windows: &Windows) {
+    pub(crate) fn prefetch(&self, windows: &IntervalWindows) {
         if let Some(row) = windows.0.get(self.next as usize / BLOCK) {
             let block = row.as_ptr().wrapping_add(self.column as usize).cast::<u32>();
             prefetch(block.wrapping_add(self.next as usize % BLOCK));
@@ -129,25 +129,25 @@ impl Arrivals {
     /// Whether the peer's silence is certainly shorter than `intervals` mean intervals. Unlike phi, this check needs no
     /// division.
     #[inline]
-    pub(crate) fn is_within(&self, now: SimTime, intervals: u32) -> bool {
+    pub(crate) fn is_silence_within(&self, now: SimTime, intervals: u32) -> bool {
         let silence = u128::from(now.since(self.last_at).0);
         silence * u128::from(self.count) < u128::from(self.sum) * u128::from(u64::from(intervals) * UNIT)
     }
 
     /// Moves the recorded times forward by `skipped`, so that time in which no heartbeat rounds were simulated counts
     /// neither as silence nor towards an interval.
-    pub(crate) fn skip(&mut self, now: SimTime, skipped: Span) {
+    pub(crate) fn skip_time(&mut self, now: SimTime, skipped: Span) {
         self.last_at = now.min(self.last_at + skipped);
         self.heartbeat_at = now.min(self.heartbeat_at + skipped);
     }
 
-    pub(crate) fn last_at(&self) -> SimTime {
+    pub(crate) fn last_seen_at(&self) -> SimTime {
         self.last_at
     }
 
     /// Records a sign of life other than a heartbeat. The peer's silence restarts, but the current heartbeat interval
     /// continues.
-    pub fn seen(&mut self, now: SimTime) {
+    pub fn mark_seen(&mut self, now: SimTime) {
         self.last_at = self.last_at.max(now);
     }
 
@@ -173,7 +173,7 @@ mod tests {
 
     #[test]
     fn phi_is_that_of_cassandras_arrival_window() {
-        let (mut arrivals, mut windows) = (Arrivals::since(SimTime::ZERO, 3), Windows::default());
+        let (mut arrivals, mut windows) = (ArrivalHistory::new(SimTime::ZERO, 3), IntervalWindows::default());
         for at in [111, 222, 333, 444, 555] {
             arrivals.record(ms(at), 0, 4, &mut windows);
         }
@@ -184,19 +184,21 @@ mod tests {
 
     #[test]
     fn threshold_8_convicts_after_18_42_mean_intervals() {
-        let (mut arrivals, mut windows) = (Arrivals::since(SimTime::ZERO, 3), Windows::default());
+        let (mut arrivals, mut windows) = (ArrivalHistory::new(SimTime::ZERO, 3), IntervalWindows::default());
         for at in 1..=10 {
             arrivals.record(ms(at * 100), 0, 5, &mut windows);
         }
-        assert!(arrivals.is_within(ms(1_000 + 1_799), 18) && !arrivals.is_within(ms(1_000 + 1_801), 18));
+        assert!(
+            arrivals.is_silence_within(ms(1_000 + 1_799), 18) && !arrivals.is_silence_within(ms(1_000 + 1_801), 18)
+        );
         assert!(arrivals.phi(ms(1_000 + 1_842), Span::from_secs(1)) < 8.0);
         assert!(arrivals.phi(ms(1_000 + 1_843), Span::from_secs(1)) > 8.0);
     }
 
     #[test]
     fn the_mean_is_the_period_before_an_interval_is_known_and_the_windows_after() {
-        let (mut arrivals, mut windows) = (Arrivals::since(ms(50), 3), Windows::default());
-        let after = |arrivals: &Arrivals, span: u64| {
+        let (mut arrivals, mut windows) = (ArrivalHistory::new(ms(50), 3), IntervalWindows::default());
+        let after = |arrivals: &ArrivalHistory, span: u64| {
             arrivals.phi(SimTime(arrivals.last_at.0 + Span::from_ms(span).0), Span::from_ms(10))
         };
         assert!((after(&arrivals, 10) - std::f64::consts::LOG10_E).abs() < 1e-12);
@@ -213,7 +215,7 @@ mod tests {
     fn a_threshold_is_wrong_as_often_as_it_promises() {
         // Exponential intervals of a known mean: P(φ > 1 before the next heartbeat) = 10^-1.
         let mut stream = Stream::new(7, Purpose::Phase, 0);
-        let (mut arrivals, mut windows) = (Arrivals::since(SimTime::ZERO, 3), Windows::default());
+        let (mut arrivals, mut windows) = (ArrivalHistory::new(SimTime::ZERO, 3), IntervalWindows::default());
         let (mut now, mut wrong, heartbeats) = (0u64, 0u32, 40_000);
         for _ in 0..heartbeats {
             now += (-math::ln(1.0 - stream.unit()) * 1e9) as u64;

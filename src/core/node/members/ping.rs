@@ -11,7 +11,7 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::node::Context;
-use crate::node::context::Periodic;
+use crate::node::context::PeriodicTask;
 use crate::node::members::heartbeat;
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
@@ -19,7 +19,7 @@ use crate::protocol::config::Detector;
 
 /// The state of a node's ping-based failure detector.
 #[derive(Debug, Default)]
-pub(crate) struct Pings {
+pub(crate) struct PingState {
     /// The ping rounds whose timeout has not expired, oldest first, each with its start time and the pinged peers.
     rounds: VecDeque<(SimTime, Vec<NodeId>)>,
     /// When each peer last answered a ping.
@@ -32,17 +32,17 @@ pub(crate) struct Pings {
 /// Whether this node suspects a peer until the peer announces that it is up. False for a coordinator inside a client,
 /// which runs no ping rounds and probes instead.
 pub fn awaits_announcements(cx: &Context) -> bool {
-    cx.shared.config.detector.announces_within().is_some() && !cx.is_within_client()
+    cx.shared.config.detector.announces_within().is_some() && !cx.is_client_coordinator()
 }
 
 /// Schedules the periodic announcements at the start of the process, if they are configured. A restarted node also
 /// announces itself immediately.
 pub fn start(cx: &mut Context) {
     let Detector::Ping { announce_every: Some(period), .. } = cx.shared.config.detector else { return };
-    cx.memory.pings.announces_at = cx.now + cx.initial_offset(Periodic::Announcement, period);
+    cx.memory.pings.announces_at = cx.now + cx.initial_offset(PeriodicTask::Announcement, period);
     if cx.disk.incarnation > 0 {
         let placement = cx.placement();
-        announce(cx, &placement.watched(true));
+        announce(cx, &placement.monitored_nodes(true));
     }
 }
 
@@ -50,7 +50,7 @@ fn announce(cx: &mut Context, peers: &[NodeId]) {
     let op = cx.next_background_op();
     let me = cx.id;
     for &peer in peers.iter().filter(|&&peer| peer != me) {
-        cx.out.send_node(peer, op, Message::Announcement { answers: false });
+        cx.out.send_to_node(peer, op, Message::Announcement { answers: false });
     }
 }
 
@@ -72,13 +72,16 @@ pub fn on_timer(cx: &mut Context) {
     let placement = cx.placement();
     let op = cx.next_background_op();
     // A banned node gets no answer even over healthy links, so all pings are simulated while any node is banned.
-    let may_skip = cx.shared.quiescent_links.is_quiescent(cx.now, cx.id) && !cx.shared.bans_anybody();
+    let may_skip = cx.shared.quiescent_links.is_quiescent(cx.now, cx.id) && !cx.shared.has_banned_nodes();
     let mut peers = Vec::new();
-    for &peer in placement.watched(cx.shared.config.watches_joiners()).iter().filter(|&&node| node != cx.id) {
-        if may_skip && cx.shared.quiescent_links.is_quiescent(cx.now, peer) && !cx.memory.detector.doubts(peer) {
+    for &peer in placement.monitored_nodes(cx.shared.config.monitors_joiners()).iter().filter(|&&node| node != cx.id) {
+        if may_skip
+            && cx.shared.quiescent_links.is_quiescent(cx.now, peer)
+            && !cx.memory.detector.has_recent_failure(peer)
+        {
             cx.shared.quiescent_links.skipped_pings.push(peer);
         } else {
-            cx.out.send_node(peer, op, Message::Probe { sent_at: cx.now });
+            cx.out.send_to_node(peer, op, Message::Probe { sent_at: cx.now });
             peers.push(peer);
         }
     }
@@ -88,7 +91,7 @@ pub fn on_timer(cx: &mut Context) {
     }
 }
 
-pub fn on_answer(cx: &mut Context, peer: NodeId) {
+pub fn on_ack(cx: &mut Context, peer: NodeId) {
     if matches!(cx.shared.config.detector, Detector::Ping { .. }) {
         cx.memory.pings.answered_at.insert(peer, cx.now);
     }

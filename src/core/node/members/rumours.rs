@@ -20,12 +20,12 @@ pub fn send(cx: &mut Context, peer: NodeId) {
 }
 
 /// Replies to a peer's `rumours` with the rumours of this node that were not among them.
-pub fn answer(cx: &mut Context, from: NodeId, op: OpId, rumours: &[Rumour]) {
+pub fn reply(cx: &mut Context, from: NodeId, op: OpId, rumours: &[Rumour]) {
     let mut mine = cx.memory.detector.rumours();
     mine.retain(|rumour| !rumours.contains(rumour));
     if !mine.is_empty() {
         let message = GossipMessage::Rumours { rumours: mine, answers: true };
-        cx.out.send_node(from, op, Message::Gossip(Box::new(message)));
+        cx.out.send_to_node(from, op, Message::Gossip(Box::new(message)));
     }
 }
 
@@ -35,16 +35,16 @@ pub fn on_rumour(cx: &mut Context, rumour: Rumour) -> bool {
     let peer = rumour.node;
     let effect = cx.memory.detector.on_rumour(cx.id, rumour);
     match effect {
-        RumourEffect::Nothing => {}
-        RumourEffect::Denied { number } => {
+        RumourEffect::Unchanged => {}
+        RumourEffect::Refuted { incarnation: number } => {
             cx.out.reach(CoveragePoint::RumourDenied);
-            cx.disk.denied = number;
+            cx.disk.refuted_incarnation = number;
             cx.out.report(|| NodeEvent::Denied { number });
         }
         RumourEffect::Suspected => {
             cx.out.reach(CoveragePoint::SuspectedByRumour);
             heartbeat::on_suspected(cx, peer);
-            heartbeat::begin_probing(cx);
+            heartbeat::start_probing(cx);
         }
         RumourEffect::Trusted => cx.out.notify(NodeEvent::Trusted { peer }),
     }

@@ -11,10 +11,10 @@ use crate::protocol::policy::{Evidence, FailureDetector, PolicyContext};
 /// Calls this node's failure detection policy, which is created on first use.
 fn call<R>(cx: &mut Context, call: impl FnOnce(&mut (dyn FailureDetector + 'static), &mut PolicyContext) -> R) -> R {
     let config = &cx.shared.config;
-    let policy = cx.memory.detection.get_or_insert_with(|| {
+    let policy = cx.memory.detector_policy.get_or_insert_with(|| {
         let draws =
             Stream::new(config.seed, Purpose::Detection, u64::from(cx.disk.incarnation) << 32 | u64::from(cx.id.0));
-        Box::new(config.detection.as_ref().expect("the detector has its policy").start(draws))
+        Box::new(config.detection.as_ref().expect("the detector has its policy").instantiate(draws))
     });
     policy.call(cx.now, call)
 }
@@ -40,7 +40,7 @@ pub fn on_failure(cx: &mut Context, peer: NodeId, evidence: Evidence) {
 
 /// Asks the user's failure detection policy whether it suspects each member and each current suspect, and records new
 /// suspicions. Returns the suspected peers that should be trusted again.
-pub fn review_all(cx: &mut Context) -> Vec<NodeId> {
+pub fn evaluate_peers(cx: &mut Context) -> Vec<NodeId> {
     let placement = cx.placement();
     let me = cx.id;
     let others = cx.memory.detector.suspects().filter(|&peer| !placement.ring.is_member(peer));
@@ -54,7 +54,7 @@ fn review(cx: &mut Context, peer: NodeId) -> bool {
     let is_suspect = call(cx, |policy, cx| policy.suspects(cx, peer));
     if is_suspect && cx.memory.detector.suspect(peer) {
         heartbeat::on_suspected(cx, peer);
-        heartbeat::begin_probing(cx);
+        heartbeat::start_probing(cx);
     }
     is_suspect
 }

@@ -13,18 +13,18 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, RequestHeader};
-use crate::node::request::tally::{Request, Work};
-use crate::node::request::{Arrival, Requests, forward, get, profile, timeout_of};
+use crate::node::request::tally::{Request, RequestState};
+use crate::node::request::{IncomingPut, Requests, forward, get, profile, timeout_of};
 use crate::protocol::config::RequestAdmission;
-use crate::protocol::node_event::{AdmissionStep, NodeEvent};
+use crate::protocol::node_event::{AdmissionEvent, NodeEvent};
 use crate::protocol::operation::{Outcome, RequestId};
 
 /// A request that has not been admitted.
 #[derive(Debug)]
-pub(in crate::node) enum Incoming {
+pub(in crate::node) enum IncomingRequest {
     Get(RequestHeader),
     /// With its sender: the client, or the node that forwarded it.
-    Put(Endpoint, Arrival),
+    Put(Endpoint, IncomingPut),
 }
 
 /// The places of a coordinator, and the requests that wait for one. Without a limit it stays empty.
@@ -37,32 +37,33 @@ pub(crate) struct Admission {
     is_timer_set: bool,
     admitted: u32,
     /// With their arrival times, oldest first.
-    waiting: VecDeque<(SimTime, Incoming)>,
+    waiting: VecDeque<(SimTime, IncomingRequest)>,
 }
 
 impl Admission {
-    pub fn waiting(&self) -> usize {
+    pub fn queue_len(&self) -> usize {
         self.waiting.len()
     }
 
     /// The request that is admitted next, with its arrival time.
     pub fn oldest_waiting(&self) -> Option<(SimTime, RequestHeader)> {
-        let (arrived_at, Incoming::Get(header) | Incoming::Put(_, Arrival { header, .. })) = self.waiting.front()?;
+        let (arrived_at, IncomingRequest::Get(header) | IncomingRequest::Put(_, IncomingPut { header, .. })) =
+            self.waiting.front()?;
         Some((*arrived_at, *header))
     }
 
     /// The waiting requests that came straight from a client. The node that has forwarded a put still answers for it.
-    pub fn waiting_of_clients(&self) -> impl Iterator<Item = RequestHeader> {
+    pub fn queued_client_requests(&self) -> impl Iterator<Item = RequestHeader> {
         self.waiting.iter().filter_map(|(_, incoming)| match incoming {
-            Incoming::Get(header) => Some(*header),
-            Incoming::Put(from, arrival) => from.as_client().map(|_| arrival.header),
+            IncomingRequest::Get(header) => Some(*header),
+            IncomingRequest::Put(from, arrival) => from.as_client().map(|_| arrival.header),
         })
     }
 
     /// For how many microseconds the requests that hold a place have held it, together.
-    pub fn time_in_places(&self, requests: &Requests, now: SimTime) -> u64 {
-        let holders = requests.unanswered().filter(|request| !matches!(request.work, Work::Forward { .. }));
-        holders.take(self.admitted as usize).map(|request| microseconds(now.since(request.began_at))).sum()
+    pub fn total_in_flight_micros(&self, requests: &Requests, now: SimTime) -> u64 {
+        let holders = requests.unanswered().filter(|request| !matches!(request.state, RequestState::Forward { .. }));
+        holders.take(self.admitted as usize).map(|request| microseconds(now.since(request.started_at))).sum()
     }
 }
 
@@ -72,12 +73,12 @@ fn microseconds(time: Span) -> u64 {
 
 /// A coordinator inside a client stands for the libraries of all its sessions, and has no limits.
 fn limits(cx: &Context) -> RequestAdmission {
-    if cx.is_within_client() { RequestAdmission::default() } else { cx.shared.config.coordination.admission }
+    if cx.is_client_coordinator() { RequestAdmission::default() } else { cx.shared.config.coordination.admission }
 }
 
 /// How long a put may take from its arrival, by the shorter of its own timeout and that of admission.
 #[inline(always)]
-pub(super) fn time_for_put(cx: &Context, header: RequestHeader) -> Option<Span> {
+pub(super) fn put_time_budget(cx: &Context, header: RequestHeader) -> Option<Span> {
     let timeout = profile(cx, header.profile).put_timeout;
     match cx.shared.config.coordination.admission.timeout {
         Some(longest) => Some(timeout.map_or(longest, |timeout| timeout.min(longest))),
@@ -85,18 +86,20 @@ pub(super) fn time_for_put(cx: &Context, header: RequestHeader) -> Option<Span> 
     }
 }
 
-impl Incoming {
-    fn report(&self, cx: &mut Context, step: AdmissionStep) {
-        let (Incoming::Get(header) | Incoming::Put(_, Arrival { header, .. })) = self;
+impl IncomingRequest {
+    fn report(&self, cx: &mut Context, step: AdmissionEvent) {
+        let (IncomingRequest::Get(header) | IncomingRequest::Put(_, IncomingPut { header, .. })) = self;
         cx.out.report(|| NodeEvent::Admission { op: header.op, key: header.key, step });
     }
 
-    fn refuse(self, cx: &mut Context, why: AdmissionStep) {
-        cx.stats.admission_refused += u64::from(why != AdmissionStep::Stopping);
+    fn refuse(self, cx: &mut Context, why: AdmissionEvent) {
+        cx.stats.admission_refused += u64::from(why != AdmissionEvent::Stopping);
         self.report(cx, why);
         match self {
-            Incoming::Get(header) => cx.out.answer(header, get::without_data(cx, Outcome::NoCoordinator)),
-            Incoming::Put(from, arrival) => forward::refuse(cx, from, &arrival, Outcome::NoCoordinator),
+            IncomingRequest::Get(header) => {
+                cx.out.reply_to_client(header, get::error_reply(cx, Outcome::NoCoordinator))
+            }
+            IncomingRequest::Put(from, arrival) => forward::refuse(cx, from, &arrival, Outcome::NoCoordinator),
         }
     }
 
@@ -104,15 +107,15 @@ impl Incoming {
     #[cold]
     pub fn enqueue(self, cx: &mut Context) {
         if cx.memory.admission.is_stopping {
-            return self.refuse(cx, AdmissionStep::Stopping);
+            return self.refuse(cx, AdmissionEvent::Stopping);
         }
         let RequestAdmission { limit, queue, .. } = limits(cx);
         let admission = &cx.memory.admission;
         let present = u64::from(admission.admitted) + admission.waiting.len() as u64;
         if limit.zip(queue).is_some_and(|(limit, queue)| present >= u64::from(limit) + u64::from(queue)) {
-            return self.refuse(cx, AdmissionStep::QueueFull);
+            return self.refuse(cx, AdmissionEvent::QueueFull);
         }
-        self.report(cx, AdmissionStep::Queued { ahead: admission.waiting.len() as u32 });
+        self.report(cx, AdmissionEvent::Queued { ahead: admission.waiting.len() as u32 });
         cx.stats.admission_waited += 1;
         cx.memory.admission.waiting.push_back((cx.now, self));
     }
@@ -134,9 +137,9 @@ fn call_next(cx: &mut Context, limit: u32) {
 /// Replies to the client of an admitted request, which frees its place.
 #[inline(always)]
 pub(super) fn reply(cx: &mut Context, request: &Request, reply: Message) {
-    cx.out.answer(request.header, reply);
+    cx.out.reply_to_client(request.header, reply);
     if cx.memory.admission.admitted > 0 {
-        free_place(cx, request.began_at);
+        free_place(cx, request.started_at);
     }
 }
 
@@ -156,12 +159,12 @@ impl Requests {
         cx.stats.admission_dequeued += 1;
         cx.stats.admission_wait += microseconds(waited);
         if timeout.is_some_and(|timeout| waited >= timeout) {
-            next.refuse(cx, AdmissionStep::Expired { waited });
+            next.refuse(cx, AdmissionEvent::Expired { waited });
         } else {
-            next.report(cx, AdmissionStep::Admitted { waited });
+            next.report(cx, AdmissionEvent::Admitted { waited });
             match next {
-                Incoming::Get(header) => self.on_get(cx, header, arrived_at),
-                Incoming::Put(from, arrival) => self.on_put(cx, from, arrival),
+                IncomingRequest::Get(header) => self.on_get(cx, header, arrived_at),
+                IncomingRequest::Put(from, arrival) => self.on_put(cx, from, arrival),
             }
         }
         cx.memory.admission.is_timer_set = false;

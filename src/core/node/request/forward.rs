@@ -12,8 +12,8 @@ use crate::node::Context;
 use crate::node::members::heartbeat;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::{BackgroundTimer, RequestHeader, Timer};
-use crate::node::request::admission::time_for_put;
-use crate::node::request::tally::{Request, Work};
+use crate::node::request::admission::put_time_budget;
+use crate::node::request::tally::{Request, RequestState};
 use crate::node::request::{Requests, profile, profile_on, unreachable_with_unique_ids, vnodes};
 use crate::protocol::config::{Coordination, Quorum, QuorumSettings, QuorumSettingsId, Unavailable, WriteCoordinator};
 use crate::protocol::coverage::CoveragePoint;
@@ -22,14 +22,14 @@ use crate::ring::{Placement, Ring};
 
 /// A put that has arrived at this node, from a client or from a forwarding node.
 #[derive(Debug)]
-pub(in crate::node) struct Arrival {
+pub(in crate::node) struct IncomingPut {
     pub header: RequestHeader,
     /// The id of the request at the forwarding node, or [`RequestId::NONE`] if the put came straight from the client.
-    pub forwarded: RequestId,
+    pub forwarder_request: RequestId,
     /// When the put reached this node. Repeated forwarding keeps this time, so that all tries share one timeout.
-    pub began_at: SimTime,
+    pub arrived_at: SimTime,
     /// Whether the put was sent to another node before, which may be coordinating it already.
-    pub again: bool,
+    pub maybe_duplicate: bool,
     pub put: Rc<Put>,
 }
 
@@ -40,12 +40,12 @@ fn failure_reply(outcome: Outcome, again: bool) -> Message {
 }
 
 /// Rejects a put with `outcome`. The answer goes to the sender: the client, or the node that forwarded the put.
-pub(super) fn refuse(cx: &mut Context, from: Endpoint, arrival: &Arrival, outcome: Outcome) {
+pub(super) fn refuse(cx: &mut Context, from: Endpoint, arrival: &IncomingPut, outcome: Outcome) {
     let RequestHeader { op, attempt, .. } = arrival.header;
     match from.as_node() {
-        None => cx.out.answer(arrival.header, failure_reply(outcome, arrival.again)),
+        None => cx.out.reply_to_client(arrival.header, failure_reply(outcome, arrival.maybe_duplicate)),
         Some(_) => {
-            let request = arrival.forwarded;
+            let request = arrival.forwarder_request;
             let refused = Some(outcome);
             cx.out.send(from, op, attempt, Message::ForwardAck { request, refused });
         }
@@ -77,7 +77,8 @@ fn able_vnodes(
     is_healthy: &dyn Fn(NodeId) -> bool,
 ) -> SmallVec<[NodeId; 8]> {
     let mut able = SmallVec::new();
-    for node in able_to_coordinate(&vnodes::list(ring, segment, profile.n, is_healthy), profile, is_healthy) {
+    for node in able_to_coordinate(&vnodes::preference_list(ring, segment, profile.n, is_healthy), profile, is_healthy)
+    {
         if !able.contains(&node) {
             able.push(node);
         }
@@ -87,7 +88,7 @@ fn able_vnodes(
 
 /// Whether this node may coordinate a write of the key.
 fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: QuorumSettingsId) -> bool {
-    if cx.is_within_client() {
+    if cx.is_client_coordinator() {
         return true;
     }
     let ring = &placement.ring;
@@ -127,7 +128,7 @@ fn candidates(cx: &Context, placement: &Placement, header: RequestHeader, tried:
 
 /// Chooses the node to forward a put to, by the configured rule and without the nodes in `tried`.
 #[inline(always)]
-fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tried: &[NodeId]) -> Option<NodeId> {
+fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &IncomingPut, tried: &[NodeId]) -> Option<NodeId> {
     let RequestHeader { op, attempt, key, .. } = arrival.header;
     let able = if tried.is_empty() && cx.memory.detector.is_quiescent() {
         placement.ring.replicas_of(cx.shared.keys.segment(key), profile(cx, arrival.header.profile).n.into())
@@ -144,7 +145,7 @@ fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tr
         | WriteCoordinator::FastestReader
         | WriteCoordinator::Polled
         | WriteCoordinator::Contacted => {
-            if let Some(picked) = cx.shared.picks_of(op).and_then(|picks| picks.forward(able)) {
+            if let Some(picked) = cx.shared.scripted_choices(op).and_then(|picks| picks.forward_target(able)) {
                 return Some(picked);
             }
             let bits = cx.shared.draws.bits(Purpose::Coordinator, cx.shared.draw_key(op), tag(0, 0, attempt));
@@ -155,7 +156,7 @@ fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tr
 
 /// How long a put that arrived at `began_at` may still wait for a coordinator.
 fn time_left(cx: &Context, header: RequestHeader, began_at: SimTime) -> Option<Span> {
-    time_for_put(cx, header).map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(began_at).0)))
+    put_time_budget(cx, header).map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(began_at).0)))
 }
 
 /// Sets the timer of a forwarded put: to the time that its coordinator has for an answer, or to what is left of the
@@ -173,10 +174,10 @@ fn set_forward_timer(cx: &mut Context, id: RequestId, began_at: SimTime, timeout
 
 impl Requests {
     /// Coordinates a put if this node may, and forwards it otherwise. A forwarded put is never forwarded further.
-    pub(in crate::node) fn on_put(&mut self, cx: &mut Context, from: Endpoint, arrival: Arrival) {
+    pub(in crate::node) fn on_put(&mut self, cx: &mut Context, from: Endpoint, arrival: IncomingPut) {
         let placement = cx.placement();
         let RequestHeader { key, profile, .. } = arrival.header;
-        if arrival.forwarded != RequestId::NONE || may_coordinate(cx, &placement, key, profile) {
+        if arrival.forwarder_request != RequestId::NONE || may_coordinate(cx, &placement, key, profile) {
             self.coordinate_put(cx, &placement, from, arrival);
         } else {
             self.forward(cx, &placement, arrival, SmallVec::new());
@@ -184,7 +185,7 @@ impl Requests {
     }
 
     /// Forwards a put to a node that may coordinate it, after polling the candidates if the configuration says so.
-    fn forward(&mut self, cx: &mut Context, placement: &Placement, arrival: Arrival, tried: SmallVec<[NodeId; 3]>) {
+    fn forward(&mut self, cx: &mut Context, placement: &Placement, arrival: IncomingPut, tried: SmallVec<[NodeId; 3]>) {
         let chosen = choose_coordinator(cx, placement, &arrival, &tried);
         if chosen.is_some() && cx.shared.config.coordination.write_coordinator == WriteCoordinator::Polled {
             self.poll(cx, placement, arrival, tried);
@@ -195,11 +196,16 @@ impl Requests {
 
     /// Polls all nodes that may coordinate a put. The first node to answer becomes the coordinator.
     #[inline(never)]
-    fn poll(&mut self, cx: &mut Context, placement: &Placement, arrival: Arrival, tried: SmallVec<[NodeId; 3]>) {
-        let Arrival { header, began_at, put, .. } = arrival;
+    fn poll(&mut self, cx: &mut Context, placement: &Placement, arrival: IncomingPut, tried: SmallVec<[NodeId; 3]>) {
+        let IncomingPut { header, arrived_at: began_at, put, .. } = arrival;
         let polled = candidates(cx, placement, header, &tried);
-        let request =
-            self.open.insert(Request::new(header, 1, began_at, (SmallVec::new(), 0), Work::Forward { put, tried }));
+        let request = self.open.insert(Request::new(
+            header,
+            1,
+            began_at,
+            (SmallVec::new(), 0),
+            RequestState::Forward { put, tried },
+        ));
         for node in polled {
             cx.out.send(Endpoint::node(node), header.op, header.attempt, Message::Poll { request });
         }
@@ -212,15 +218,23 @@ impl Requests {
     /// Forwards a put to the node that answered the poll `first`, or to a random candidate if the poll timed out.
     pub(in crate::node) fn end_poll(&mut self, cx: &mut Context, id: RequestId, first: Option<NodeId>) {
         // The first answer or the timeout ends the poll, so later answers find no request.
-        let Some(Request { header, began_at, work, .. }) = self.open.remove(id) else { return };
-        let Work::Forward { put, tried } = work else { return unreachable_with_unique_ids("only a forward polls") };
+        let Some(Request { header, started_at: began_at, state: work, .. }) = self.open.remove(id) else { return };
+        let RequestState::Forward { put, tried } = work else {
+            return unreachable_with_unique_ids("only a forward polls");
+        };
         // A paused process may get here after the deadline.
         if time_left(cx, header, began_at) == Some(Span::ZERO) {
-            return cx.out.answer(header, failure_reply(Outcome::Timeout, true));
+            return cx.out.reply_to_client(header, failure_reply(Outcome::Timeout, true));
         }
         let placement = cx.placement();
         let again = !tried.is_empty();
-        let arrival = Arrival { header, forwarded: RequestId::NONE, began_at, again, put };
+        let arrival = IncomingPut {
+            header,
+            forwarder_request: RequestId::NONE,
+            arrived_at: began_at,
+            maybe_duplicate: again,
+            put,
+        };
         let chosen = first.or_else(|| choose_coordinator(cx, &placement, &arrival, &tried));
         self.forward_to(cx, chosen, arrival, tried);
     }
@@ -230,44 +244,46 @@ impl Requests {
         &mut self,
         cx: &mut Context,
         chosen: Option<NodeId>,
-        arrival: Arrival,
+        arrival: IncomingPut,
         mut tried: SmallVec<[NodeId; 3]>,
     ) {
-        let Arrival { header, began_at, again, put, .. } = arrival;
+        let IncomingPut { header, arrived_at: began_at, maybe_duplicate: again, put, .. } = arrival;
         let Some(to) = chosen else {
-            cx.out.answer(header, failure_reply(Outcome::NoCoordinator, again));
+            cx.out.reply_to_client(header, failure_reply(Outcome::NoCoordinator, again));
             return;
         };
         cx.stats.forwarded += 1;
         tried.push(to);
-        let work = Work::Forward { put: Rc::clone(&put), tried };
+        let work = RequestState::Forward { put: Rc::clone(&put), tried };
         let id = self.open.insert(Request::new(header, 1, began_at, (SmallVec::new(), 0), work));
         let RequestHeader { op, attempt, key, profile: profile_id, .. } = header;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };
         cx.out.send(Endpoint::node(to), op, attempt, message);
-        set_forward_timer(cx, id, began_at, time_for_put(cx, header));
+        set_forward_timer(cx, id, began_at, put_time_budget(cx, header));
     }
 
     /// Ends a forwarded put that the coordinator has accepted or refused. A refusal is passed on to the client.
     pub(in crate::node) fn on_forward_ack(&mut self, cx: &mut Context, id: RequestId, refused: Option<Outcome>) {
         // A late or duplicate answer finds no request.
         if let Some(outcome) = refused
-            && let Some(Request { header, work, .. }) = self.open.get_mut(id)
+            && let Some(Request { header, state: work, .. }) = self.open.get_mut(id)
         {
             match work {
-                Work::Forward { tried, .. } => cx.out.answer(*header, failure_reply(outcome, tried.len() > 1)),
-                Work::Get(_) | Work::Put { .. } => {
+                RequestState::Forward { tried, .. } => {
+                    cx.out.reply_to_client(*header, failure_reply(outcome, tried.len() > 1))
+                }
+                RequestState::Get(_) | RequestState::Put { .. } => {
                     unreachable_with_unique_ids("only a forward waits for a coordinator")
                 }
             }
         }
-        self.open.end(id);
+        self.open.discard(id);
     }
 
     /// Handles the timeout of a forwarded put: reports the silent coordinator to the failure detector, and tries
     /// another.
     pub(super) fn on_forward_timeout(&mut self, cx: &mut Context, id: RequestId) {
-        let Some(Request { work: Work::Forward { tried, .. }, .. }) = self.open.get_mut(id) else {
+        let Some(Request { state: RequestState::Forward { tried, .. }, .. }) = self.open.get_mut(id) else {
             unreachable!("only a forward waits like this")
         };
         cx.out.reach(CoveragePoint::ForwardSilent);
@@ -275,19 +291,26 @@ impl Requests {
             super::probes::waited_for_peer(cx, false);
         }
         heartbeat::on_peer_timeout(cx, *tried.last().expect("it went to somebody"));
-        self.forward_again(cx, id);
+        self.retry_forward(cx, id);
     }
 
     /// Forwards a put to another node, or fails it if its overall timeout has passed.
-    pub(super) fn forward_again(&mut self, cx: &mut Context, id: RequestId) {
-        let Request { header, began_at, work, .. } = self.open.remove(id).expect("the caller found it");
-        let Work::Forward { put, tried } = work else { unreachable!("only a forward is passed on") };
+    pub(super) fn retry_forward(&mut self, cx: &mut Context, id: RequestId) {
+        let Request { header, started_at: began_at, state: work, .. } =
+            self.open.remove(id).expect("the caller found it");
+        let RequestState::Forward { put, tried } = work else { unreachable!("only a forward is passed on") };
         if time_left(cx, header, began_at) != Some(Span::ZERO) {
             let placement = cx.placement();
-            let arrival = Arrival { header, forwarded: RequestId::NONE, began_at, again: true, put };
+            let arrival = IncomingPut {
+                header,
+                forwarder_request: RequestId::NONE,
+                arrived_at: began_at,
+                maybe_duplicate: true,
+                put,
+            };
             self.forward(cx, &placement, arrival, tried);
         } else {
-            cx.out.answer(header, failure_reply(Outcome::Timeout, true));
+            cx.out.reply_to_client(header, failure_reply(Outcome::Timeout, true));
         }
     }
 }

@@ -26,7 +26,7 @@ const EDGES: [u64; BUCKETS] = {
 
 /// The resolution of the latency histogram.
 #[derive(Clone, Copy, Debug)]
-pub enum Buckets {
+pub enum BucketResolution {
     /// Each bucket's edge is 20 % above the previous edge, as at Cassandra's coordinators.
     Coarse,
     /// A bucket spans at most 0.1 % of its value, as in the HDR histograms of drivers. If latencies differ little, one
@@ -34,13 +34,13 @@ pub enum Buckets {
     Fine,
 }
 
-impl Buckets {
+impl BucketResolution {
     fn upper_edge(self, latency: Span) -> Span {
         match self {
-            Buckets::Coarse => {
+            BucketResolution::Coarse => {
                 Span::from_us(EDGES[EDGES.partition_point(|&edge| edge < latency.0 / 1_000).min(BUCKETS - 1)])
             }
-            Buckets::Fine => Span(
+            BucketResolution::Fine => Span(
                 (latency.0 | latency.0.checked_ilog2().map_or(0, |top| (1 << top.saturating_sub(10)) - 1))
                     .saturating_add(1),
             ),
@@ -52,7 +52,7 @@ impl Buckets {
 #[derive(Debug)]
 pub struct HedgeDelay {
     rules: HedgePercentile,
-    buckets: Buckets,
+    buckets: BucketResolution,
     /// The decayed sample count of each bucket, keyed by the bucket's upper edge.
     weights: BTreeMap<Span, f64>,
     /// The delay before it is clamped to the configured limits. `None` while there is neither a sample nor a timeout.
@@ -78,7 +78,12 @@ struct WarmStart {
 impl HedgeDelay {
     /// Creates an empty histogram. Until it has samples, the delay is half of the read timeout, or the configured
     /// minimum if the samples are round trips to replicas.
-    pub fn new(mut rules: HedgePercentile, buckets: Buckets, timeout: Option<Span>, now: SimTime) -> HedgeDelay {
+    pub fn new(
+        mut rules: HedgePercentile,
+        buckets: BucketResolution,
+        timeout: Option<Span>,
+        now: SimTime,
+    ) -> HedgeDelay {
         let half_timeout = timeout.map(|timeout| Span(timeout.0 / 2));
         let delay = match rules.of {
             HedgeSamples::Reads => half_timeout,
@@ -104,7 +109,7 @@ impl HedgeDelay {
     }
 
     /// Begins a warm start that lasts for at least a period. If it is `for_good`, measurements never count.
-    pub fn warmed(self, for_good: bool) -> HedgeDelay {
+    pub fn with_warm_start(self, for_good: bool) -> HedgeDelay {
         let warm_start =
             WarmStart { estimates: Vec::new(), delay: Span::ZERO, until: self.next_renewal(self.renews_at) };
         let renews_at = if for_good { SimTime::MAX } else { self.renews_at };
@@ -112,7 +117,7 @@ impl HedgeDelay {
     }
 
     /// During a warm start, counts the estimated latency of a read that begins.
-    pub fn expect(&mut self, estimate: impl FnOnce() -> Span) {
+    pub fn record_estimate(&mut self, estimate: impl FnOnce() -> Span) {
         let Some(WarmStart { estimates, delay, .. }) = &mut self.warm_start else { return };
         let estimate = estimate();
         match estimates.binary_search_by_key(&estimate, |(known, _)| *known) {
@@ -135,7 +140,7 @@ impl HedgeDelay {
     }
 
     /// The delay of the speculative retry for a read that begins at `now`.
-    pub fn at(&mut self, now: SimTime) -> Option<Span> {
+    pub fn delay_at(&mut self, now: SimTime) -> Option<Span> {
         self.advance(now);
         let least = self.warm_start.as_ref().map_or(Span::ZERO, |warm| warm.delay).max(self.rules.at_least);
         let delay = self.delay.map(|delay| delay.max(least));
@@ -221,7 +226,7 @@ mod tests {
     }
 
     fn after_reads(rules: HedgePercentile) -> HedgeDelay {
-        let mut delay = HedgeDelay::new(rules, Buckets::Coarse, Some(Span::from_secs(5)), at(0));
+        let mut delay = HedgeDelay::new(rules, BucketResolution::Coarse, Some(Span::from_secs(5)), at(0));
         for _ in 0..995 {
             delay.record(at(1), Span::from_ms(1));
         }
@@ -235,19 +240,19 @@ mod tests {
     fn the_delay_is_half_the_timeout_and_then_the_upper_edge_of_the_percentile() {
         assert!(EDGES.windows(3).any(|edges| edges == [924, 1109, 1331]));
         let mut delay = after_reads(RULES);
-        assert_eq!(delay.at(at(4)), Some(Span::from_ms(2_500)));
-        assert_eq!(delay.at(at(5)), Some(Span::from_us(1_109)));
-        assert_eq!(delay.at(at(100_000)), Some(Span::from_us(1_109)));
+        assert_eq!(delay.delay_at(at(4)), Some(Span::from_ms(2_500)));
+        assert_eq!(delay.delay_at(at(5)), Some(Span::from_us(1_109)));
+        assert_eq!(delay.delay_at(at(100_000)), Some(Span::from_us(1_109)));
     }
 
     #[test]
     fn a_warm_start_ignores_a_kind_of_read_that_is_rarer_than_the_tail() {
-        let mut delay = HedgeDelay::new(RULES, Buckets::Coarse, None, at(0)).warmed(false);
+        let mut delay = HedgeDelay::new(RULES, BucketResolution::Coarse, None, at(0)).with_warm_start(false);
         let mut after = |reads: u32, us: u64| {
             for _ in 0..reads {
-                delay.expect(|| Span::from_us(us));
+                delay.record_estimate(|| Span::from_us(us));
             }
-            delay.at(at(1))
+            delay.delay_at(at(1))
         };
         assert_eq!(after(1, 1_300), Some(Span::from_us(1_331)));
         assert_eq!(after(90, 1_000), Some(Span::from_us(1_331)), "1 of 91 is more than 1 %");
@@ -257,10 +262,10 @@ mod tests {
     #[test]
     fn the_first_renewal_of_a_warm_start_may_only_raise_the_delay() {
         let delays = |measured_us: u64| {
-            let mut delay = HedgeDelay::new(RULES, Buckets::Coarse, None, at(0)).warmed(false);
-            delay.expect(|| Span::from_us(1_000));
+            let mut delay = HedgeDelay::new(RULES, BucketResolution::Coarse, None, at(0)).with_warm_start(false);
+            delay.record_estimate(|| Span::from_us(1_000));
             delay.record(at(1), Span::from_us(measured_us));
-            [4, 5, 10].map(|second| delay.at(at(second)).map(|delay| delay.0 / 1_000))
+            [4, 5, 10].map(|second| delay.delay_at(at(second)).map(|delay| delay.0 / 1_000))
         };
         assert_eq!(delays(1_300), [1_109, 1_331, 1_331].map(Some));
         assert_eq!(delays(900), [1_109, 1_109, 924].map(Some));
@@ -270,9 +275,9 @@ mod tests {
     fn a_delay_from_round_trips_has_whole_milliseconds_and_is_at_most_half_the_timeout() {
         let rules = HedgePercentile { of: HedgeSamples::Replies, ..RULES };
         for (trip_us, delay_ms) in [(2_500, 2), (4_000_000, 2_500)] {
-            let mut delay = HedgeDelay::new(rules, Buckets::Coarse, Some(Span::from_secs(5)), at(0));
+            let mut delay = HedgeDelay::new(rules, BucketResolution::Coarse, Some(Span::from_secs(5)), at(0));
             delay.record(at(1), Span::from_us(trip_us));
-            assert_eq!(delay.at(at(5)), Some(Span::from_ms(delay_ms)));
+            assert_eq!(delay.delay_at(at(5)), Some(Span::from_ms(delay_ms)));
         }
     }
 
@@ -282,24 +287,24 @@ mod tests {
     fn round_trip_counts_decay_in_integers() {
         let (every, half_life) = (Span::from_secs(1), Span::from_ms(6_600));
         let rules = HedgePercentile { of: HedgeSamples::Replies, every, half_life, ..RULES };
-        let mut delay = HedgeDelay::new(rules, Buckets::Coarse, None, at(0));
+        let mut delay = HedgeDelay::new(rules, BucketResolution::Coarse, None, at(0));
         for trip_us in [2_500; 8].into_iter().chain([9_500; 2]) {
             delay.record(at(0), Span::from_us(trip_us));
         }
-        assert_eq!([1, 2].map(|second| delay.at(at(second))), [9, 2].map(|ms| Some(Span::from_ms(ms))));
+        assert_eq!([1, 2].map(|second| delay.delay_at(at(second))), [9, 2].map(|ms| Some(Span::from_ms(ms))));
     }
 
     #[test]
     fn old_samples_fade() {
         let mut delay = after_reads(RULES);
         delay.record(at(600), Span::from_us(1_200));
-        assert_eq!(delay.at(at(605)), Some(Span::from_us(1_331)));
+        assert_eq!(delay.delay_at(at(605)), Some(Span::from_us(1_331)));
     }
 
     #[test]
     fn the_delay_keeps_to_its_limits() {
         let (at_least, at_most) = (Span::from_ms(2), Some(Span::from_ms(50)));
         let mut delay = after_reads(HedgePercentile { at_least, at_most, ..RULES });
-        assert_eq!((delay.at(at(4)), delay.at(at(5))), (at_most, Some(at_least)));
+        assert_eq!((delay.delay_at(at(4)), delay.delay_at(at(5))), (at_most, Some(at_least)));
     }
 }

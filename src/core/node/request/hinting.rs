@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
-use crate::node::request::tally::{Request, Work};
+use crate::node::request::tally::{Request, RequestState};
 use crate::node::request::{Requests, unreachable_with_unique_ids};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::RequestId;
@@ -16,25 +16,25 @@ use crate::store::Added;
 
 /// Stores a hint of the put for each of `replicas` other than this node, and counts the hints that were kept.
 fn hint(cx: &mut Context, request: &mut Request, replicas: &[NodeId]) {
-    let (Work::Put { version }, Some(level_state)) = (&request.work, &mut request.level_state) else {
+    let (RequestState::Put { version }, Some(level_state)) = (&request.state, &mut request.level_state) else {
         return unreachable_with_unique_ids("a coordinator keeps hints only for an extended put");
     };
     for &replica in replicas {
         if replica != cx.id && cx.store_hint(replica, request.header.key, version, HintSource::Write) != Added::Dropped
         {
-            level_state.needs.hints += 1;
+            level_state.quotas.hints += 1;
         }
     }
 }
 
 /// Returns the open request if this coordinator stores hints. A coordinator inside a client has no disk for them.
 fn hinting<'a>(requests: &'a mut Requests, cx: &Context, id: RequestId) -> Option<&'a mut Request> {
-    let keeps_hints = cx.shared.config.coordinators_hint() && !cx.is_within_client();
+    let keeps_hints = cx.shared.config.coordinators_hint() && !cx.is_client_coordinator();
     keeps_hints.then(|| requests.open.get_mut(id).expect("the caller found it"))
 }
 
 /// Stores hints for the owners and the suspected pending replicas that a put is not sent to.
-pub(super) fn hint_for_skipped(requests: &mut Requests, cx: &mut Context, id: RequestId, placement: &Placement) {
+pub(super) fn store_hints_for_skipped(requests: &mut Requests, cx: &mut Context, id: RequestId, placement: &Placement) {
     let Some(request) = hinting(requests, cx, id) else { return };
     let segment = cx.shared.keys.segment(request.header.key);
     let n = cx.shared.config.profiles[usize::from(request.header.profile.0)].n;
@@ -45,7 +45,7 @@ pub(super) fn hint_for_skipped(requests: &mut Requests, cx: &mut Context, id: Re
 }
 
 /// Stores a hint for a replica that has failed to store a put.
-pub(super) fn hint_for_failed(requests: &mut Requests, cx: &mut Context, id: RequestId, replica: NodeId) {
+pub(super) fn store_hint_for_failed(requests: &mut Requests, cx: &mut Context, id: RequestId, replica: NodeId) {
     if let Some(request) = hinting(requests, cx, id) {
         cx.out.reach(CoveragePoint::HintAfterRequest);
         hint(cx, request, &[replica]);
@@ -53,9 +53,9 @@ pub(super) fn hint_for_failed(requests: &mut Requests, cx: &mut Context, id: Req
 }
 
 /// Stores hints for the targets that have not answered by the end of a put.
-pub(super) fn hint_for_silent(requests: &mut Requests, cx: &mut Context, id: RequestId) {
+pub(super) fn store_hints_for_unresponsive(requests: &mut Requests, cx: &mut Context, id: RequestId) {
     let Some(request) = hinting(requests, cx, id) else { return };
-    let silent = request.targets.iter().filter(|target| target.reply_state.is_open());
+    let silent = request.targets.iter().filter(|target| target.reply_state.is_outstanding());
     let silent: SmallVec<[NodeId; 4]> = silent.map(|target| target.node).collect();
     let is_forgotten = mutant::is(Mutant::NO_HINT_AFTER_REPLY) && request.replied;
     if !silent.is_empty() && !is_forgotten {

@@ -6,13 +6,13 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::RequestHeader;
-use crate::node::request::scores::{self, Scores};
+use crate::node::request::scores::{self, LatencyScores};
 use crate::node::request::selector::{LeastOutstanding, Selector, TwoChoices};
 use crate::node::request::tally::Target;
 use crate::node::request::{Requests, profile};
 use crate::protocol::config::ReadOrder;
 use crate::protocol::coverage::CoveragePoint;
-use crate::protocol::plugin::Instance;
+use crate::protocol::plugin::PolicyInstance;
 use crate::protocol::policy::ReplicaSelection;
 
 /// The latency that an unanswered read is recorded with, if reads have no timeout.
@@ -27,27 +27,30 @@ impl Requests {
         let order = shared.config.reads.order;
         match order {
             ReadOrder::List | ReadOrder::LeastOutstanding | ReadOrder::TwoChoices | ReadOrder::Policy => {}
-            ReadOrder::Random => sort::few_by_key(replicas, |replica| {
+            ReadOrder::Random => sort::insertion_sort_by_key(replicas, |replica| {
                 shared.draws.bits(Purpose::ReadOrder, shared.draw_key(op), tag(0, replica.node.0, attempt))
             }),
             ReadOrder::Nearest | ReadOrder::Latency { .. } => {
-                sort::few_by_key(replicas, |replica| shared.geography.remoteness(cx.id, op, replica.node));
+                sort::insertion_sort_by_key(replicas, |replica| {
+                    shared.geography.proximity_key(cx.id, op, replica.node)
+                });
             }
         }
         if !cx.memory.detector.is_quiescent() && !shared.reads_as_dynamo {
             replicas.sort_by_key(|replica| !cx.trusts(replica.node) && !mutant::is(Mutant::SUSPECTS_NOT_ASKED_LAST));
         }
         if let ReadOrder::Latency { badness, every, reset, tick, .. } = order {
-            let rules = scores::Rules {
-                every,
-                reset,
-                tick,
+            let rules = scores::SnitchConfig {
+                update_interval: every,
+                reset_interval: reset,
+                resolution: tick,
                 timeout: profile(cx, header.profile).timeout.unwrap_or(FALLBACK_TIMEOUT),
             };
-            let scores = self.scores.get_or_insert_with(|| Box::new(Scores::new(rules, cx.now)));
+            let scores = self.scores.get_or_insert_with(|| Box::new(LatencyScores::new(rules, cx.now)));
             scores.advance(cx.now);
             let trusted = replicas.partition_point(|replica| cx.trusts(replica.node));
-            if scores::sort_if_bad(&mut replicas[..trusted], badness, |replica| scores.of(replica.node)) {
+            if scores::sort_if_badness_exceeded(&mut replicas[..trusted], badness, |replica| scores.score(replica.node))
+            {
                 cx.out.reach(CoveragePoint::OrderedByLatency);
             }
         } else if let Some(selector) = self.selector(cx, header) {
@@ -56,11 +59,11 @@ impl Requests {
                 selector.rank(cx.now, &mut replicas[..trusted]);
             }
         }
-        if let Some(picks) = cx.shared.picks_of(op)
-            && order.is_left_to_chance()
+        if let Some(picks) = cx.shared.scripted_choices(op)
+            && order.is_unpredictable()
         {
-            let rank = |node| picks.asks.iter().position(|asked| *asked == node).unwrap_or(usize::MAX);
-            sort::few_by_key(replicas, |replica| (!cx.trusts(replica.node), rank(replica.node)));
+            let rank = |node| picks.read_order.iter().position(|asked| *asked == node).unwrap_or(usize::MAX);
+            sort::insertion_sort_by_key(replicas, |replica| (!cx.trusts(replica.node), rank(replica.node)));
         }
     }
 
@@ -72,10 +75,12 @@ impl Requests {
             let draws = || {
                 Stream::new(config.seed, Purpose::Selection, u64::from(cx.disk.incarnation) << 32 | u64::from(cx.id.0))
             };
-            let policy: Instance<dyn ReplicaSelection> = match config.reads.order {
-                ReadOrder::LeastOutstanding => Instance::new("least_outstanding", Box::new(LeastOutstanding), draws()),
-                ReadOrder::TwoChoices => Instance::new("two_choices", Box::new(TwoChoices), draws()),
-                ReadOrder::Policy => config.selection.as_ref().expect("the order has its policy").start(draws()),
+            let policy: PolicyInstance<dyn ReplicaSelection> = match config.reads.order {
+                ReadOrder::LeastOutstanding => {
+                    PolicyInstance::new("least_outstanding", Box::new(LeastOutstanding), draws())
+                }
+                ReadOrder::TwoChoices => PolicyInstance::new("two_choices", Box::new(TwoChoices), draws()),
+                ReadOrder::Policy => config.selection.as_ref().expect("the order has its policy").instantiate(draws()),
                 ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random | ReadOrder::Latency { .. } => return None,
             };
             let timeout = profile(cx, header.profile).timeout.unwrap_or(FALLBACK_TIMEOUT);

@@ -7,9 +7,9 @@ use crate::node::Context;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::RequestHeader;
 use crate::node::request::Requests;
-use crate::node::request::tally::{ReplyState, Request, Target, Work};
+use crate::node::request::tally::{ReplyState, Request, RequestState, Target};
 use crate::protocol::coverage::CoveragePoint;
-use crate::protocol::node_event::{NodeEvent, QuietWork};
+use crate::protocol::node_event::{NodeEvent, TraceDetail};
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::{self, Scheme, Siblings, Version};
 
@@ -19,13 +19,13 @@ use crate::version::{self, Scheme, Siblings, Version};
 pub(super) fn version_created(cx: &mut Context, key: KeyId, local: &Siblings, put: &Put, made: &Version) {
     match cx.disk.scheme {
         _ if !cx.out.interest.marks => {}
-        Scheme::LastWriteWins if made.stamp() < version::newest_stamp(local, &put.context) => {
+        Scheme::LastWriteWins if made.stamp() < version::max_timestamp(local, &put.context) => {
             cx.out.reach(CoveragePoint::StampBehind);
         }
         Scheme::LastWriteWins => {}
         Scheme::VectorClock { .. } | Scheme::Dotted => {
-            let shown = version::last_counter(local, cx.disk.actor);
-            if cx.disk.issued.get(&key).is_some_and(|&issued| issued > shown) {
+            let shown = version::max_counter(local, cx.disk.actor);
+            if cx.disk.issued_counters.get(&key).is_some_and(|&issued| issued > shown) {
                 cx.out.reach(CoveragePoint::DotBeyondStored);
             }
         }
@@ -47,7 +47,7 @@ pub(super) fn put_coordinated(cx: &mut Context, header: RequestHeader, put: &Put
 
 /// A seeded bug: acknowledges a put when its copies are sent, before they are stored.
 #[inline(always)]
-pub(super) fn copies_sent(
+pub(super) fn writes_sent(
     requests: &mut Requests,
     cx: &mut Context,
     id: RequestId,
@@ -58,7 +58,7 @@ pub(super) fn copies_sent(
         && let Some(request) = requests.open.get_mut(id)
         && !std::mem::replace(&mut request.replied, true)
     {
-        cx.out.answer(header, Message::PutReply { outcome: Outcome::Ok, version: Some(version.clone()) });
+        cx.out.reply_to_client(header, Message::PutReply { outcome: Outcome::Ok, version: Some(version.clone()) });
     }
 }
 
@@ -75,7 +75,10 @@ pub(super) fn write_counted(cx: &Context, request: &mut Request, from: NodeId, s
 pub(super) fn put_has_quorum(cx: &mut Context, request: &Request) {
     let has_answered = |target: &Target| target.reply_state == ReplyState::Answered;
     if cx.out.interest.marks
-        && request.targets.iter().any(|target| target.owner.is_some() && target.counts && has_answered(target))
+        && request
+            .targets
+            .iter()
+            .any(|target| target.owner.is_some() && target.counts_toward_quorum && has_answered(target))
     {
         cx.out.reach(CoveragePoint::AckedWithStandIn);
     }
@@ -102,7 +105,7 @@ pub(super) fn read_counted(cx: &mut Context, target: &Target, siblings: Option<&
 
 /// Notes that the target at index `place` is being asked.
 #[inline(always)]
-pub(super) fn target_asked(cx: &mut Context, request: &mut Request, place: usize) {
+pub(super) fn target_contacted(cx: &mut Context, request: &mut Request, place: usize) {
     if let Some(owner) = request.targets[place].owner {
         stand_in_asked(cx, request, request.targets[place].node, owner);
     }
@@ -115,13 +118,13 @@ fn stand_in_asked(cx: &mut Context, request: &mut Request, stand_in: NodeId, own
         cx.stats.sloppy_requests += 1;
     }
     let RequestHeader { op, key, .. } = request.header;
-    let is_write = matches!(request.work, Work::Put { .. });
-    cx.out.record_quiet_work(QuietWork::StandInAsked { op, key, stand_in, owner, is_write });
+    let is_write = matches!(request.state, RequestState::Put { .. });
+    cx.out.record_trace_detail(TraceDetail::StandInAsked { op, key, stand_in, owner, is_write });
 }
 
 /// Keeps a put from being counted twice: its forwarding node has already waited for another coordinator.
 #[cold]
-pub(super) fn forwarded_again(requests: &mut Requests, id: RequestId) {
+pub(super) fn forward_retried(requests: &mut Requests, id: RequestId) {
     requests.open.get_mut(id).expect("the caller has just opened it").is_wait_counted = true;
 }
 

@@ -7,61 +7,67 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::message::ReadPart;
 use crate::node::request::tally::{ReplyState, Request, Target};
-use crate::protocol::config::NotFound;
+use crate::protocol::config::NotFoundPolicy;
 use crate::version::{Scheme, Siblings, Version};
 
 /// The repairs that a blocking read waits for.
 #[derive(Debug)]
-pub struct Repairing {
+pub struct BlockingRepair {
     /// The repairs that are not acknowledged yet: each replica with the version that it was sent.
-    pub due: Vec<(NodeId, Version)>,
+    pub unacked: Vec<(NodeId, Version)>,
     /// The number of answers when the repair began. Later answers are not part of the reply, and their replicas are not
     /// repaired before it.
-    pub replies: usize,
+    pub reply_count: usize,
 }
 
 /// The state of one get. After its first round a get may need a second round (on a digest mismatch) and a blocking
 /// repair. It then replies, and waits for late answers.
 #[derive(Debug)]
-pub struct Read {
+pub struct ReadState {
     /// The answers of the current round in order of arrival: each replica with its versions.
     pub replies: SmallVec<[(NodeId, Siblings); 3]>,
     /// For each answer of a stand-in: its index in `replies`, and the owner that it stands in for.
     pub stand_ins: Vec<(usize, NodeId)>,
     /// The state of the blocking read repair, once one has begun.
-    pub repairing: Option<Box<Repairing>>,
+    pub blocking_repair: Option<Box<BlockingRepair>>,
     /// Whether this get performs read repair.
-    pub repairs: bool,
+    pub repair_enabled: bool,
     pub is_second_round: bool,
 }
 
 /// What an undecided read does next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Next {
+pub enum ReadAction {
     Wait,
     /// Reply to the client: the answers meet the consistency level, and include the full value.
     Reply,
     /// Begin a second round: the digests differ, or no target will supply the full value.
-    AskAgain,
+    StartSecondRound,
     /// Reply "not found": too many replicas lack the key for the others to meet the consistency level.
-    Missing,
+    ReplyNotFound,
     /// Reply with an error: the consistency level cannot be met.
-    GiveUp,
+    Fail,
 }
 
 fn is_value(target: &Target) -> bool {
     target.part != ReadPart::Digest
 }
 
-impl Read {
+impl ReadState {
     #[inline(always)]
-    pub fn new(repairs: bool) -> Read {
-        Read { replies: SmallVec::new(), stand_ins: Vec::new(), repairing: None, repairs, is_second_round: false }
+    pub fn new(repairs: bool) -> ReadState {
+        ReadState {
+            replies: SmallVec::new(),
+            stand_ins: Vec::new(),
+            blocking_repair: None,
+            repair_enabled: repairs,
+            is_second_round: false,
+        }
     }
 
     /// Whether all replicas that have answered hold the same versions.
     #[inline(always)]
-    pub fn agrees(&self) -> bool {
+    pub fn replies_agree(&self) -> bool {
         self.replies.windows(2).all(|pair| pair[0].1.same(&pair[1].1))
     }
 
@@ -71,7 +77,7 @@ impl Read {
 
     /// Records the versions that `target` has answered with.
     #[inline(always)]
-    pub fn add(&mut self, target: &Target, held: Siblings) {
+    pub fn add_reply(&mut self, target: &Target, held: Siblings) {
         if let Some(owner) = target.owner {
             self.stand_ins.push((self.replies.len(), owner));
         }
@@ -81,56 +87,67 @@ impl Read {
     /// Takes an answer that may be a digest, or a "not found" that does not count. `is_decided` says that the get already
     /// has its quorum.
     #[inline(always)]
-    pub fn take(&mut self, target: &mut Target, held: Siblings, not_found: NotFound, is_decided: bool) {
-        if not_found != NotFound::Counts && held.is_empty() {
+    pub fn record_response(
+        &mut self,
+        target: &mut Target,
+        held: Siblings,
+        not_found: NotFoundPolicy,
+        is_decided: bool,
+    ) {
+        if not_found != NotFoundPolicy::Counts && held.is_empty() {
             target.reply_state = ReplyState::NotFound;
         }
         // A late digest is of no use to read repair, because it does not show which version is newer.
         if !is_decided || is_value(target) {
-            self.add(target, held);
+            self.add_reply(target, held);
         }
     }
 
     /// Decides the next step of a get whose answers meet the consistency level, but may include digests.
     #[inline(always)]
-    pub fn next_with_quorum(&self, targets: &[Target]) -> Next {
+    pub fn next_with_quorum(&self, targets: &[Target]) -> ReadAction {
         let answered = || targets.iter().filter(|target| target.reply_state == ReplyState::Answered);
         if answered().all(is_value) {
-            return Next::Reply;
+            return ReadAction::Reply;
         }
         let has_value = answered().any(is_value);
-        if has_value && (self.agrees() || mutant::is(Mutant::IGNORES_DIGEST_MISMATCH)) {
-            Next::Reply
-        } else if !has_value && targets.iter().any(|target| is_value(target) && target.reply_state.is_open()) {
-            Next::Wait
+        if has_value && (self.replies_agree() || mutant::is(Mutant::IGNORES_DIGEST_MISMATCH)) {
+            ReadAction::Reply
+        } else if !has_value && targets.iter().any(|target| is_value(target) && target.reply_state.is_outstanding()) {
+            ReadAction::Wait
         } else {
-            Next::AskAgain
+            ReadAction::StartSecondRound
         }
     }
 
     /// Decides the next step of a get of `n` replicas whose answers do not meet the consistency level yet.
-    pub fn next_without_quorum(&self, request: &Request, (not_found, n): (NotFound, u8), scheme: Scheme) -> Next {
+    pub fn next_without_quorum(
+        &self,
+        request: &Request,
+        (not_found, n): (NotFoundPolicy, u8),
+        scheme: Scheme,
+    ) -> ReadAction {
         let count =
             |reply_state: ReplyState| request.targets.iter().filter(|target| target.reply_state == reply_state).count();
         let failed = count(ReplyState::Failed);
         let missing = count(ReplyState::NotFound);
-        let is_majority = not_found == NotFound::Majority
+        let is_majority = not_found == NotFoundPolicy::Majority
             && failed + missing + usize::from(mutant::is(Mutant::HALF_IS_NOT_FOUND_MAJORITY)) > usize::from(n) / 2;
         if request.can_succeed() && !is_majority {
-            Next::Wait
+            ReadAction::Wait
         } else if missing > 0
             && (failed == 0 || mutant::is(Mutant::NOT_FOUND_DESPITE_FAILURE))
             && self.merged(scheme).iter().all(Version::is_tombstone)
         {
-            Next::Missing
+            ReadAction::ReplyNotFound
         } else {
-            Next::GiveUp
+            ReadAction::Fail
         }
     }
 
     /// Resets the get for its second round. Returns the indices of the targets to ask again, which are all that have
     /// neither failed nor been replaced.
-    pub fn ask_again(&mut self, targets: &mut [Target]) -> SmallVec<[usize; 4]> {
+    pub fn start_second_round(&mut self, targets: &mut [Target]) -> SmallVec<[usize; 4]> {
         self.is_second_round = true;
         self.replies.clear();
         self.stand_ins.clear();
@@ -138,7 +155,7 @@ impl Read {
         for (place, target) in targets.iter_mut().enumerate() {
             if !matches!(target.reply_state, ReplyState::Failed | ReplyState::Replaced) {
                 target.reply_state = ReplyState::Waiting;
-                target.part = ReadPart::DataAgain;
+                target.part = ReadPart::DataAfterMismatch;
                 places.push(place);
             }
         }
@@ -152,11 +169,11 @@ mod tests {
     use crate::kernel::ids::{Endpoint, KeyId, OpId};
     use crate::kernel::time::SimTime;
     use crate::node::outputs::RequestHeader;
-    use crate::node::request::tally::Work;
+    use crate::node::request::tally::RequestState;
     use crate::node::testing::{TestCluster, config};
     use crate::protocol::config::QuorumSettingsId;
     use crate::version::Value;
-    use ReadPart::{Data, DataAgain, Digest};
+    use ReadPart::{Data, DataAfterMismatch, Digest};
 
     /// What a replica answers.
     #[derive(Clone, Copy)]
@@ -170,7 +187,11 @@ mod tests {
 
     /// Feeds `answers` to a get with R = 2 whose targets were asked for `parts`. Returns the decision after each
     /// answer, and the final state of the get and its targets.
-    fn steps(parts: &[ReadPart], not_found: NotFound, answers: &[(u32, Answer)]) -> (Vec<Next>, Read, Vec<Target>) {
+    fn steps(
+        parts: &[ReadPart],
+        not_found: NotFoundPolicy,
+        answers: &[(u32, Answer)],
+    ) -> (Vec<ReadAction>, ReadState, Vec<Target>) {
         let mut world = TestCluster::new(config(3), 3, 4);
         let old = world.version(0, &[], Value::Blob(1));
         let new = world.version(0, std::slice::from_ref(&old), Value::Blob(2));
@@ -179,15 +200,16 @@ mod tests {
             node: NodeId(node),
             vnode: 0,
             owner: None,
-            counts: true,
+            counts_toward_quorum: true,
             reply_state: ReplyState::Waiting,
             part,
         };
         let (client, op) = (Endpoint::node(NodeId(0)), OpId(0));
         let header = RequestHeader { client, op, attempt: 0, key: KeyId(0), profile: QuorumSettingsId(0) };
         let targets = (0..).zip(parts).map(target).collect();
-        let mut request = Request::new(header, 2, SimTime::ZERO, (targets, 0), Work::Get(Read::new(false)));
-        let (mut read, mut steps) = (Read::new(false), Vec::new());
+        let mut request =
+            Request::new(header, 2, SimTime::ZERO, (targets, 0), RequestState::Get(ReadState::new(false)));
+        let (mut read, mut steps) = (ReadState::new(false), Vec::new());
         for &(node, answer) in answers {
             let held = match answer {
                 Old => Some(Siblings::one(old.clone())),
@@ -195,13 +217,13 @@ mod tests {
                 Nothing => Some(Siblings::new()),
                 Error => None,
             };
-            let place = request.add((NodeId(node), 0), held.is_some()).expect("it was asked");
+            let place = request.record_response((NodeId(node), 0), held.is_some()).expect("it was asked");
             if let Some(held) = held {
-                read.take(&mut request.targets[place], held, not_found, false);
+                read.record_response(&mut request.targets[place], held, not_found, false);
             }
             request.counted =
                 request.targets.iter().filter(|target| target.reply_state == ReplyState::Answered).count() as u8;
-            steps.push(if request.enough() {
+            steps.push(if request.has_quorum() {
                 read.next_with_quorum(&request.targets)
             } else {
                 read.next_without_quorum(&request, (not_found, 3), scheme)
@@ -212,36 +234,40 @@ mod tests {
 
     #[test]
     fn values_that_differ_are_an_answer_and_digests_that_differ_are_not() {
-        let next = |parts: &[ReadPart], answers: &[(u32, Answer)]| steps(parts, NotFound::Counts, answers).0;
-        assert_eq!(next(&[Data, Data], &[(0, Old), (1, New)]), [Next::Wait, Next::Reply]);
-        assert_eq!(next(&[Data, Digest], &[(0, New), (1, New)]), [Next::Wait, Next::Reply]);
-        assert_eq!(next(&[Data, Digest], &[(0, Old), (1, New)]), [Next::Wait, Next::AskAgain]);
+        let next = |parts: &[ReadPart], answers: &[(u32, Answer)]| steps(parts, NotFoundPolicy::Counts, answers).0;
+        assert_eq!(next(&[Data, Data], &[(0, Old), (1, New)]), [ReadAction::Wait, ReadAction::Reply]);
+        assert_eq!(next(&[Data, Digest], &[(0, New), (1, New)]), [ReadAction::Wait, ReadAction::Reply]);
+        assert_eq!(next(&[Data, Digest], &[(0, Old), (1, New)]), [ReadAction::Wait, ReadAction::StartSecondRound]);
     }
 
     #[test]
     fn digests_alone_wait_for_the_value_while_it_can_come() {
-        let (next, ..) = steps(&[Data, Digest, Digest], NotFound::Counts, &[(1, New), (2, New), (0, Error)]);
-        assert_eq!(next, [Next::Wait, Next::Wait, Next::AskAgain]);
+        let (next, ..) = steps(&[Data, Digest, Digest], NotFoundPolicy::Counts, &[(1, New), (2, New), (0, Error)]);
+        assert_eq!(next, [ReadAction::Wait, ReadAction::Wait, ReadAction::StartSecondRound]);
     }
 
     #[test]
     fn the_second_round_forgets_the_first_and_leaves_out_who_has_failed() {
-        let (_, mut read, mut targets) = steps(&[Data, Digest, Digest], NotFound::Counts, &[(1, Error), (0, Old)]);
-        assert_eq!(read.ask_again(&mut targets)[..], [0, 2]);
+        let (_, mut read, mut targets) =
+            steps(&[Data, Digest, Digest], NotFoundPolicy::Counts, &[(1, Error), (0, Old)]);
+        assert_eq!(read.start_second_round(&mut targets)[..], [0, 2]);
         assert!(read.replies.is_empty() && read.is_second_round);
-        assert_eq!(targets.iter().map(|target| target.part).collect::<Vec<_>>(), [DataAgain, Digest, DataAgain]);
+        assert_eq!(
+            targets.iter().map(|target| target.part).collect::<Vec<_>>(),
+            [DataAfterMismatch, Digest, DataAfterMismatch]
+        );
     }
 
     #[test]
     fn a_read_ends_as_soon_as_too_few_are_left() {
         let last = |not_found, answers: &[(u32, Answer)]| steps(&[Data; 3], not_found, answers).0[answers.len() - 1];
-        assert_eq!(last(NotFound::Counts, &[(0, Error)]), Next::Wait);
-        assert_eq!(last(NotFound::Counts, &[(0, Error), (1, Error)]), Next::GiveUp);
-        assert_eq!(last(NotFound::Counts, &[(0, Nothing), (1, Nothing)]), Next::Reply);
-        assert_eq!(last(NotFound::Waits, &[(0, Nothing), (1, New)]), Next::Wait);
-        assert_eq!(last(NotFound::Waits, &[(0, Nothing), (1, Nothing)]), Next::Missing);
+        assert_eq!(last(NotFoundPolicy::Counts, &[(0, Error)]), ReadAction::Wait);
+        assert_eq!(last(NotFoundPolicy::Counts, &[(0, Error), (1, Error)]), ReadAction::Fail);
+        assert_eq!(last(NotFoundPolicy::Counts, &[(0, Nothing), (1, Nothing)]), ReadAction::Reply);
+        assert_eq!(last(NotFoundPolicy::Waits, &[(0, Nothing), (1, New)]), ReadAction::Wait);
+        assert_eq!(last(NotFoundPolicy::Waits, &[(0, Nothing), (1, Nothing)]), ReadAction::ReplyNotFound);
         // After a single value or a single error, the coordinator cannot claim that the key is missing.
-        assert_eq!(last(NotFound::Waits, &[(2, New), (0, Nothing), (1, Nothing)]), Next::GiveUp);
-        assert_eq!(last(NotFound::Majority, &[(0, Nothing), (1, Error)]), Next::GiveUp);
+        assert_eq!(last(NotFoundPolicy::Waits, &[(2, New), (0, Nothing), (1, Nothing)]), ReadAction::Fail);
+        assert_eq!(last(NotFoundPolicy::Majority, &[(0, Nothing), (1, Error)]), ReadAction::Fail);
     }
 }

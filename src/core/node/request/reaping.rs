@@ -9,11 +9,11 @@ use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::outputs::{RequestHeader, Timer};
 use crate::node::request::quorum::{self, Access};
-use crate::node::request::read::Read;
-use crate::node::request::tally::{ReplyState, Request, Work};
+use crate::node::request::read::ReadState;
+use crate::node::request::tally::{ReplyState, Request, RequestState};
 use crate::node::request::{Requests, profile_on, replica_message, target_rules};
 use crate::node::storage::tombstones;
-use crate::protocol::config::{Deletes, KeptFrom};
+use crate::protocol::config::{Deletes, TombstoneTtlStart};
 use crate::protocol::coverage::CoveragePoint;
 use crate::version::{Siblings, Version};
 
@@ -21,12 +21,12 @@ use crate::version::{Siblings, Version};
 const FALLBACK_TIMEOUT: Span = Span::from_secs(60);
 
 fn is_enabled(cx: &Context) -> bool {
-    matches!(cx.shared.config.deletes, Deletes::Tombstone { keep: Some(_), from: KeptFrom::AllHaveIt })
+    matches!(cx.shared.config.deletes, Deletes::Tombstone { keep: Some(_), from: TombstoneTtlStart::AllHaveIt })
 }
 
 /// Orders all owners to begin the grace period of their tombstones, if `replies` show that every owner holds the same
 /// tombstones and no value.
-pub(super) fn order_if_all_agree(
+pub(super) fn request_reap_if_all_agree(
     cx: &mut Context,
     RequestHeader { op, attempt, key, .. }: RequestHeader,
     replies: &[(NodeId, Siblings)],
@@ -48,7 +48,7 @@ pub(super) fn order_if_all_agree(
     cx.out.reach(CoveragePoint::ReapingOrdered);
     for &owner in owners {
         if owner == cx.id {
-            tombstones::on_order(cx, key, first.clone());
+            tombstones::on_reap_request(cx, key, first.clone());
         } else {
             let order = Message::Reap { key, tombstones: Box::new(first.clone()) };
             cx.out.send(Endpoint::node(owner), op, attempt, order);
@@ -60,7 +60,7 @@ impl Requests {
     /// If the finished `write` is a delete that all owners have stored, reads the key from all of them, so that the
     /// tombstone can be reaped.
     pub(super) fn verify_delete(&mut self, cx: &mut Context, write: &Request) {
-        if !is_enabled(cx) || !matches!(&write.work, Work::Put { version } if version.is_tombstone()) {
+        if !is_enabled(cx) || !matches!(&write.state, RequestState::Put { version } if version.is_tombstone()) {
             return;
         }
         let header = write.header;
@@ -73,9 +73,10 @@ impl Requests {
             return;
         }
         let profile = profile_on(cx, &placement, header.profile);
-        let targets =
-            owners.iter().map(|&owner| quorum::target(target_rules(cx, owners, profile, Access::Read), owner, None));
-        let work = Work::Get(Read::new(false));
+        let targets = owners
+            .iter()
+            .map(|&owner| quorum::make_target(target_rules(cx, owners, profile, Access::Read), owner, None));
+        let work = RequestState::Get(ReadState::new(false));
         let read = Request::new(header, owners.len() as u8, cx.now, (targets.collect(), 0), work);
         // No client waits for this get.
         let id = self.open.insert(read.already_answered());

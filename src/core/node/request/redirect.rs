@@ -6,7 +6,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
 use crate::node::outputs::RequestHeader;
 use crate::node::request::quorum::{self, Access};
-use crate::node::request::tally::{Replica, ReplyState, Target, Work};
+use crate::node::request::tally::{Replica, ReplyState, RequestState, Target};
 use crate::node::request::{Requests, profile, replica_message, set_later_timer, target_rules};
 use crate::protocol::operation::RequestId;
 use crate::ring::View;
@@ -21,11 +21,11 @@ impl Requests {
         id: RequestId,
         view: &View,
     ) {
-        self.measure_refusal(cx, id, from);
+        self.record_not_owner(cx, id, from);
         // The answer may arrive after the request has ended.
         let Some(request) = self.open.get_mut(id) else { return };
         let RequestHeader { op, attempt, key, .. } = request.header;
-        let access = if matches!(request.work, Work::Get(_)) { Access::Read } else { Access::Write };
+        let access = if matches!(request.state, RequestState::Get(_)) { Access::Read } else { Access::Write };
         let placement = cx.shared.placement(view);
         let profile = profile(cx, request.header.profile);
         let owners = placement.ring.replicas_of(cx.shared.keys.segment(key), profile.n.into());
@@ -42,8 +42,9 @@ impl Requests {
         let rules = target_rules(cx, owners, profile, access);
         let new_owner = owners.iter().find(|&&node| {
             let may_answer = cx.trusts(node) || !cx.shared.certain;
-            let counts = access == Access::Write || quorum::target(rules, node, None).counts;
-            let serves_the_level = request.level_state.as_ref().is_none_or(|level| level.needs.can_replace(node, from));
+            let counts = access == Access::Write || quorum::make_target(rules, node, None).counts_toward_quorum;
+            let serves_the_level =
+                request.level_state.as_ref().is_none_or(|level| level.quotas.can_replace(node, from));
             is_needed && !request.has_tried(node) && may_answer && counts && serves_the_level
         });
         let Some(&new_owner) = new_owner else {
@@ -54,19 +55,19 @@ impl Requests {
         };
 
         // The answer may be a duplicate, or come from a pending replica that is not a target.
-        let Some(index) = request.add(replica, false) else { return };
+        let Some(index) = request.record_response(replica, false) else { return };
         request.targets[index].reply_state = ReplyState::Replaced;
         let part = request.targets[index].part;
-        let target = Target { part, ..quorum::target(rules, new_owner, None) };
+        let target = Target { part, ..quorum::make_target(rules, new_owner, None) };
         if let Some(level_state) = &mut request.level_state {
             level_state.spares.retain(|spare| spare.node != new_owner);
         }
         request.targets.push(target);
-        request.asked_later.push((target.replica(), cx.now));
+        request.late_targets.push((target.replica(), cx.now));
         set_later_timer(cx, id, request);
         let message = replica_message(id, request, &target, false);
         if access == Access::Read {
-            self.measure_sent(cx, id, new_owner, part);
+            self.record_read_sent(cx, id, new_owner, part);
         }
         self.send(cx, new_owner, (op, attempt), message);
     }

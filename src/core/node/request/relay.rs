@@ -11,24 +11,24 @@ use crate::node::Context;
 use crate::node::message::{Message, RelayedCopy, RelayedWrite};
 use crate::node::outputs::RequestHeader;
 use crate::node::request::put::is_durable;
-use crate::node::request::tally::{Target, Work};
+use crate::node::request::tally::{RequestState, Target};
 use crate::node::request::{Requests, probes};
 use crate::node::storage::queue::{Job, JobWork};
-use crate::protocol::config::RemoteWrites;
+use crate::protocol::config::RemoteWriteMode;
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::RequestId;
 
 impl Requests {
     /// Sends a put to its targets from index `first` on: directly, or through one node of each remote region if remote
     /// writes are relayed.
-    pub(super) fn send_copies_by_region(&mut self, cx: &mut Context, id: RequestId, first: usize) {
+    pub(super) fn send_writes_by_region(&mut self, cx: &mut Context, id: RequestId, first: usize) {
         let request = self.open.get_mut(id).expect("it has just begun");
         let RequestHeader { op, attempt, key, .. } = request.header;
-        let Work::Put { version } = &request.work else { unreachable!("only a put has copies to send") };
+        let RequestState::Put { version } = &request.state else { unreachable!("only a put has copies to send") };
         let geography = &cx.shared.geography;
         let region_at = |place: usize| geography.regions[request.targets[place].node.index()];
         let local = geography.region_of(cx.id, op);
-        let relays = cx.shared.config.coordination.remote_writes == RemoteWrites::Relayed;
+        let relays = cx.shared.config.coordination.remote_writes == RemoteWriteMode::Relayed;
         let (mut remote, direct): (SmallVec<[usize; 8]>, SmallVec<[usize; 8]>) =
             (first..request.targets.len()).partition(|&place| relays && region_at(place) != local);
         remote.sort_by_key(|&place| region_at(place));
@@ -46,17 +46,23 @@ impl Requests {
             }
             let bits =
                 cx.shared.draws.bits(Purpose::Relay, cx.shared.draw_key(op), tag(0, region_at(places[0]), attempt));
-            let picked = cx.shared.picks_of(op).and_then(|picks| picks.forward(&able));
+            let picked = cx.shared.scripted_choices(op).and_then(|picks| picks.forward_target(&able));
             let to = picked.unwrap_or(able[((u128::from(bits) * able.len() as u128) >> 64) as usize]);
             let deadline = request.propagated_deadline;
-            let relay =
-                RelayedWrite { coordinator: cx.id, request: id, key, version: version.clone(), copies, deadline };
+            let relay = RelayedWrite {
+                coordinator: cx.id,
+                request: id,
+                key,
+                version: version.clone(),
+                recipients: copies,
+                deadline,
+            };
             cx.out.send(Endpoint::node(to), op, attempt, Message::Relay(Box::new(relay)));
         }
         for place in remote {
-            probes::target_asked(cx, request, place);
+            probes::target_contacted(cx, request, place);
         }
-        self.send_copies(cx, id, direct.into_iter());
+        self.send_writes(cx, id, direct.into_iter());
     }
 
     /// Handles a refused connection to the relaying node: the other targets of its region get the write directly.
@@ -66,11 +72,11 @@ impl Requests {
         if relay.coordinator != cx.id {
             return;
         }
-        let is_left_out = |node: NodeId| node != from && relay.copies.iter().any(|copy| copy.node == node);
+        let is_left_out = |node: NodeId| node != from && relay.recipients.iter().any(|copy| copy.node == node);
         let places: SmallVec<[usize; 4]> =
             (0..request.targets.len()).filter(|&place| is_left_out(request.targets[place].node)).collect();
-        self.send_copies(cx, relay.request, places.into_iter());
-        for copy in relay.copies.iter().filter(|copy| copy.node == from) {
+        self.send_writes(cx, relay.request, places.into_iter());
+        for copy in relay.recipients.iter().filter(|copy| copy.node == from) {
             self.on_write_ack(cx, (from, copy.vnode), relay.request, false);
         }
     }
@@ -78,13 +84,13 @@ impl Requests {
 
 /// Handles a relayed write: forwards the copies for other nodes of the region first, and then stores this node's copy.
 pub(in crate::node) fn on_relay(cx: &mut Context, (op, attempt): (OpId, u16), relay: RelayedWrite) {
-    let RelayedWrite { coordinator, request, key, version, copies, deadline } = relay;
+    let RelayedWrite { coordinator, request, key, version, recipients: copies, deadline } = relay;
     let me = cx.id;
     for &copy in copies.iter().filter(|copy| copy.node != me).skip(usize::from(mutant::is(Mutant::RELAY_SKIPS_REPLICA)))
     {
         cx.out.reach(CoveragePoint::WriteRelayed);
         let forwarded =
-            RelayedWrite { coordinator, request, key, version: version.clone(), copies: vec![copy], deadline };
+            RelayedWrite { coordinator, request, key, version: version.clone(), recipients: vec![copy], deadline };
         cx.out.send(Endpoint::node(copy.node), op, attempt, Message::Relay(Box::new(forwarded)));
     }
     for &RelayedCopy { vnode, owner, durable, .. } in copies.iter().filter(|copy| copy.node == me) {

@@ -8,8 +8,8 @@ use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::{RequestHeader, Timer};
-use crate::node::request::read::{Read, Repairing};
-use crate::node::request::tally::Work;
+use crate::node::request::read::{BlockingRepair, ReadState};
+use crate::node::request::tally::RequestState;
 use crate::node::request::{Requests, profile, reaping, spares, unreachable_with_unique_ids, versions};
 use crate::protocol::config::{RepairMode, StandIns};
 use crate::protocol::coverage::CoveragePoint;
@@ -27,22 +27,22 @@ struct Repair {
 
 /// Draws whether this get performs read repair, with the configured probability.
 #[inline(always)]
-pub(super) fn draws_repair(cx: &Context, RequestHeader { op, attempt, .. }: RequestHeader) -> bool {
+pub(super) fn should_repair(cx: &Context, RequestHeader { op, attempt, .. }: RequestHeader) -> bool {
     cx.shared.config.read_repair.is_some_and(|repair| {
         let bits = || cx.shared.draws.bits(Purpose::ReadRepair, cx.shared.draw_key(op), tag(0, 0, attempt));
-        let picked = || if repair.chance > 0.0 { cx.shared.picks_of(op)?.read_repair } else { None };
+        let picked = || if repair.chance > 0.0 { cx.shared.scripted_choices(op)?.read_repair } else { None };
         repair.chance >= 1.0 || picked().unwrap_or_else(|| unit(bits()) < repair.chance)
     })
 }
 
 /// How long a get waits for late answers after its reply, so that read repair covers those replicas too.
-pub(super) fn late_wait(cx: &Context) -> Span {
+pub(super) fn late_response_timeout(cx: &Context) -> Span {
     cx.shared.config.read_repair.map_or(Span::ZERO, |repair| repair.wait)
 }
 
 /// Works out which replica lacks which versions. A stand-in's answer helps to find the newest versions, even if
 /// stand-ins are not repaired.
-fn plan_repairs(cx: &mut Context, Read { replies: held, stand_ins, .. }: &Read) -> Vec<Repair> {
+fn plan_repairs(cx: &mut Context, ReadState { replies: held, stand_ins, .. }: &ReadState) -> Vec<Repair> {
     let passes_over = cx.shared.config.read_repair.is_some_and(|repair| repair.stand_ins == StandIns::PassedOver);
     let mut plan = Vec::new();
     for (place, lacking) in version::read_repair_plan(cx.shared.config.versioning.scheme, held) {
@@ -75,8 +75,14 @@ fn under_new_dots(cx: &mut Context, header: RequestHeader, mut plan: Vec<Repair>
                 let value = version.value().clone();
                 let context = Siblings::one(version.clone());
                 let put = Put { value, size: version.size(), context, client_stamp: version.stamp(), preferred: None };
-                let new = versions::make(cx, key, &cx.disk.held(key), &put, write_id(header.op, header.attempt));
-                cx.disk.issued.insert(key, new.dot().counter);
+                let new = versions::create_version(
+                    cx,
+                    key,
+                    &cx.disk.local_versions(key),
+                    &put,
+                    write_id(header.op, header.attempt),
+                );
+                cx.disk.issued_counters.insert(key, new.dot().counter);
                 again.push((version.clone(), new));
             }
         }
@@ -91,14 +97,14 @@ impl Requests {
     /// Marks a get as answered. A get that performs read repair stays open for a while, to collect late answers.
     #[inline(always)]
     pub(super) fn after_reply(&mut self, cx: &mut Context, id: RequestId) {
-        spares::measure_read(self, cx, id);
+        spares::record_read_latency(self, cx, id);
         let request = self.open.get_mut(id).expect("the caller found it");
         request.replied = true;
-        if matches!(request.work, Work::Get(Read { repairs: true, .. })) && request.is_waiting() {
+        if matches!(request.state, RequestState::Get(ReadState { repair_enabled: true, .. })) && request.is_waiting() {
             // Usually the peer timeout fires within the wait. `on_peer_timeout` then schedules the rest of the wait,
             // and no timer is needed here.
-            let began_at = request.began_at;
-            let wait = late_wait(cx);
+            let began_at = request.started_at;
+            let wait = late_response_timeout(cx);
             let timeout = profile(cx, request.header.profile).timeout;
             let is_first = |peer: Span| {
                 timeout.is_none_or(|timeout| peer < timeout)
@@ -117,16 +123,16 @@ impl Requests {
     pub(in crate::node) fn finish_get(&mut self, cx: &mut Context, id: RequestId) {
         // The last answer may have ended the get before its timer fires.
         let Some(request) = self.open.get_mut(id) else { return };
-        let Work::Get(read) = &request.work else { unreachable!("only a get waits for late answers") };
+        let RequestState::Get(read) = &request.state else { unreachable!("only a get waits for late answers") };
         if !cx.shared.has_plain_reads {
-            reaping::order_if_all_agree(cx, request.header, &read.replies);
+            reaping::request_reap_if_all_agree(cx, request.header, &read.replies);
         }
-        if !read.repairs || read.agrees() {
-            self.open.end(id);
+        if !read.repair_enabled || read.replies_agree() {
+            self.open.discard(id);
             return;
         }
         let request = self.open.remove(id).expect("it was there just now");
-        let Work::Get(read) = request.work else { unreachable!("it was a get just now") };
+        let RequestState::Get(read) = request.state else { unreachable!("it was a get just now") };
         if let [(_, first), (_, two), (_, three), ..] = &read.replies[..]
             && !first.same(two)
             && !two.same(three)
@@ -147,9 +153,9 @@ impl Requests {
         }
         let plan = if mutant::is(Mutant::REPAIR_MAKES_NEW_DOT) { under_new_dots(cx, header, plan) } else { plan };
         if let Some(request) = self.open.get_mut(request)
-            && let Work::Get(Read { repairing: Some(repairing), .. }) = &mut request.work
+            && let RequestState::Get(ReadState { blocking_repair: Some(repairing), .. }) = &mut request.state
         {
-            repairing.due = plan.iter().map(|repair| (repair.to, repair.lacking[0].clone())).collect();
+            repairing.unacked = plan.iter().map(|repair| (repair.to, repair.lacking[0].clone())).collect();
         }
         for Repair { to, owner, lacking } in plan {
             cx.stats.repairs_sent += 1;
@@ -167,14 +173,14 @@ impl Requests {
     /// instead, and the reply follows their acknowledgements.
     pub(super) fn repair_or_reply(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        let Work::Get(read) = &mut request.work else { unreachable!("only a get repairs replicas") };
-        let is_blocking =
-            read.repairs && cx.shared.config.read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
+        let RequestState::Get(read) = &mut request.state else { unreachable!("only a get repairs replicas") };
+        let is_blocking = read.repair_enabled
+            && cx.shared.config.read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
         let count = read.replies.len();
-        if is_blocking && !read.agrees() {
+        if is_blocking && !read.replies_agree() {
             let plan = plan_repairs(cx, read);
             if !plan.is_empty() {
-                read.repairing = Some(Box::new(Repairing { due: Vec::new(), replies: count }));
+                read.blocking_repair = Some(Box::new(BlockingRepair { unacked: Vec::new(), reply_count: count }));
                 let header = request.header;
                 cx.out.reach(CoveragePoint::BlockingRepairWaited);
                 self.send_repairs(cx, id, header, plan);
@@ -188,19 +194,19 @@ impl Requests {
     pub(in crate::node) fn on_repair_ack(&mut self, cx: &mut Context, from: NodeId, id: RequestId, version: &Version) {
         // Only a blocking get waits for its repairs, and even that get may have timed out.
         let Some(request) = self.open.get_mut(id).filter(|request| !request.replied) else { return };
-        let Work::Get(Read { replies, repairing: Some(repairing), .. }) = &mut request.work else {
+        let RequestState::Get(ReadState { replies, blocking_repair: Some(repairing), .. }) = &mut request.state else {
             return unreachable_with_unique_ids("only a blocking get sends repairs before its reply");
         };
         // A duplicate acknowledgement is no longer in `due`, and is ignored.
-        let Some(at) = repairing.due.iter().position(|(node, due)| *node == from && due == version) else { return };
-        repairing.due.swap_remove(at);
-        if !repairing.due.is_empty() && !mutant::is(Mutant::BLOCKING_REPAIR_ENDS_EARLY) {
+        let Some(at) = repairing.unacked.iter().position(|(node, due)| *node == from && due == version) else { return };
+        repairing.unacked.swap_remove(at);
+        if !repairing.unacked.is_empty() && !mutant::is(Mutant::BLOCKING_REPAIR_ENDS_EARLY) {
             return;
         }
         // The replicas that had answered before the repair now agree, so the client gets its reply. A replica that has
         // answered since may be newer or older, and is handled after the reply like any late answer.
         let scheme = cx.shared.config.versioning.scheme;
-        let repaired = repairing.replies;
+        let repaired = repairing.reply_count;
         let merged = Siblings::merged(scheme, replies[..repaired].iter().map(|(_, held)| held));
         for (_, held) in &mut replies[..repaired] {
             *held = merged.clone();
@@ -214,7 +220,7 @@ mod tests {
     use super::*;
     use crate::kernel::ids::KeyId;
     use crate::kernel::time::SimTime;
-    use crate::node::testing::{Fate, TestCluster, config};
+    use crate::node::testing::{MessageFault, TestCluster, config};
     use crate::protocol::config::{QuorumSettingsId, ReadRepair};
     use crate::protocol::operation::Outcome;
     use crate::version::Value;
@@ -238,7 +244,7 @@ mod tests {
     }
 
     fn read(world: &mut TestCluster, at: u32, key: KeyId) {
-        world.ask(at, Message::Get { key, profile: QuorumSettingsId(0) });
+        world.send_request(at, Message::Get { key, profile: QuorumSettingsId(0) });
     }
 
     /// The time and the versions of the only reply that the client got.
@@ -266,7 +272,7 @@ mod tests {
             assert_eq!(reply(&world), (SimTime::ZERO + Span::from_ms(4), vec![second.clone()]), "newer: {newer}");
             let newest = if newer { third } else { second };
             for owner in owners {
-                assert_eq!(world.held(owner, key).iter().collect::<Vec<_>>(), [&newest], "newer: {newer}");
+                assert_eq!(world.versions(owner, key).iter().collect::<Vec<_>>(), [&newest], "newer: {newer}");
             }
         }
     }
@@ -280,7 +286,12 @@ mod tests {
         world.preload(owners[1], key, &two);
         // Messages 0 to 2 are reads, 3 to 5 their answers, 6 and 7 repairs. The second repair is delayed, and the
         // acknowledgement of the first is duplicated.
-        world.fates = [(5, Fate::Lost), (7, Fate::Late(Span::from_ms(50))), (8, Fate::Twice(Span::from_ms(5)))].into();
+        world.faults = [
+            (5, MessageFault::Drop),
+            (7, MessageFault::Delay(Span::from_ms(50))),
+            (8, MessageFault::Duplicate(Span::from_ms(5))),
+        ]
+        .into();
         read(&mut world, other, key);
         world.run_for(Span::from_ms(40));
         assert!(world.replies.is_empty(), "one replica has not been repaired yet");

@@ -32,7 +32,7 @@ impl RoundTrips {
         RoundTrips { timeout, reads: Map::default(), begun: VecDeque::new() }
     }
 
-    pub fn sent(&mut self, now: SimTime, read: RequestId, to: NodeId) {
+    pub fn on_sent(&mut self, now: SimTime, read: RequestId, to: NodeId) {
         if self.reads.get(&read.0).is_none() {
             self.forget_overdue(now);
             self.begun.push_back((now, read.0));
@@ -40,7 +40,7 @@ impl RoundTrips {
         self.reads.entry(read.0).or_default().open.push((to, now));
     }
 
-    pub fn answered(&mut self, now: SimTime, read: RequestId, from: NodeId, is_error: bool) {
+    pub fn on_response(&mut self, now: SimTime, read: RequestId, from: NodeId, is_error: bool) {
         // The get may have ended already, and the answer may be a duplicate.
         let Some(trips) = self.reads.get_mut(&read.0) else { return };
         let Some(index) = trips.open.iter().position(|(node, _)| *node == from) else { return };
@@ -51,7 +51,7 @@ impl RoundTrips {
     }
 
     /// Stops tracking a get, and returns its longest round trip so far.
-    pub fn end(&mut self, read: RequestId) -> Option<Span> {
+    pub fn finish(&mut self, read: RequestId) -> Option<Span> {
         self.reads.remove(&read.0)?.longest
     }
 
@@ -75,13 +75,13 @@ mod tests {
         let at = |ms| SimTime::ZERO + Span::from_ms(ms);
         let (mut trips, [a, b, c]) = (RoundTrips::new(Span::from_ms(100)), [0, 1, 2].map(NodeId));
         let read = RequestId(1);
-        trips.sent(at(0), read, a);
-        trips.sent(at(0), read, b);
-        trips.answered(at(2), read, a, false);
-        trips.sent(at(10), read, c);
-        trips.answered(at(13), read, c, false);
-        assert_eq!(trips.end(read), Some(Span::from_ms(3)));
-        trips.answered(at(40), read, b, false);
-        assert_eq!(trips.end(read), None, "a late reply does not count");
+        trips.on_sent(at(0), read, a);
+        trips.on_sent(at(0), read, b);
+        trips.on_response(at(2), read, a, false);
+        trips.on_sent(at(10), read, c);
+        trips.on_response(at(13), read, c, false);
+        assert_eq!(trips.finish(read), Some(Span::from_ms(3)));
+        trips.on_response(at(40), read, b, false);
+        assert_eq!(trips.finish(read), None, "a late reply does not count");
     }
 }

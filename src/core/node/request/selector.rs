@@ -13,7 +13,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::message::ReadPart;
 use crate::node::request::tally::Target;
 use crate::protocol::operation::RequestId;
-use crate::protocol::plugin::Instance;
+use crate::protocol::plugin::PolicyInstance;
 use crate::protocol::policy::{Load, PolicyContext, Replica, ReplicaSelection, Response};
 
 /// Prefers the replicas with the fewest outstanding reads.
@@ -54,14 +54,14 @@ pub(super) struct ReplicaRead {
 
 impl ReplicaRead {
     pub fn new(request: RequestId, node: NodeId, part: ReadPart) -> ReplicaRead {
-        ReplicaRead { request: request.0, node, is_second_round: part == ReadPart::DataAgain }
+        ReplicaRead { request: request.0, node, is_second_round: part == ReadPart::DataAfterMismatch }
     }
 }
 
 /// Runs a replica selection policy, and notifies it of each read that is sent, answered or timed out.
 #[derive(Debug)]
 pub(super) struct Selector {
-    policy: Instance<dyn ReplicaSelection>,
+    policy: PolicyInstance<dyn ReplicaSelection>,
     timeout: Span,
     /// The time at which each unanswered read was sent.
     open: Map<ReplicaRead, SimTime>,
@@ -71,7 +71,7 @@ pub(super) struct Selector {
 }
 
 impl Selector {
-    pub fn new(policy: Instance<dyn ReplicaSelection>, timeout: Span) -> Selector {
+    pub fn new(policy: PolicyInstance<dyn ReplicaSelection>, timeout: Span) -> Selector {
         Selector { policy, timeout, open: Map::default(), sent: VecDeque::new(), outstanding: Map::default() }
     }
 
@@ -90,7 +90,7 @@ impl Selector {
         }
     }
 
-    pub fn sent(&mut self, now: SimTime, read: ReplicaRead) {
+    pub fn on_sent(&mut self, now: SimTime, read: ReplicaRead) {
         self.open.insert(read, now);
         self.sent.push_back(read);
         *self.outstanding.entry(read.node).or_default() += 1;
@@ -98,7 +98,7 @@ impl Selector {
     }
 
     /// Reports a replica's answer to the policy. `load` is `None` if the replica failed.
-    pub fn answered(&mut self, now: SimTime, read: ReplicaRead, load: Option<Load>) {
+    pub fn on_response(&mut self, now: SimTime, read: ReplicaRead, load: Option<Load>) {
         self.expire(now);
         // A read is no longer open if it has been answered before, or reported as a timeout.
         if let Some(sent_at) = self.open.remove(&read) {

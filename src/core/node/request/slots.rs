@@ -92,7 +92,7 @@ impl<T> Slots<T> {
     }
 
     /// The coverage point for an answer to an unknown id: its request has either ended or was lost in a crash.
-    pub(super) fn stray_answer_point(&self, id: RequestId) -> CoveragePoint {
+    pub(super) fn stale_id_coverage_point(&self, id: RequestId) -> CoveragePoint {
         let incarnation = |upper: u32, generation: u32| upper >> SLOT_BITS << 10 | generation >> 22;
         if incarnation(id.0 as u32, (id.0 >> 32) as u32) < incarnation(self.upper, self.base) {
             CoveragePoint::AnswerToEarlierLife
@@ -106,7 +106,7 @@ impl<T> Slots<T> {
     }
 
     /// Removes a value by dropping it in place, which is cheaper than moving it out.
-    pub(super) fn end(&mut self, id: RequestId) {
+    pub(super) fn discard(&mut self, id: RequestId) {
         if let Some(value) = self.free(id) {
             *value = None;
         }
@@ -146,7 +146,7 @@ mod tests {
         let second = slots.insert('b');
         assert_ne!(first, second);
         assert!(slots.get_mut(first).is_none() && slots.contains(second));
-        slots.end(first);
+        slots.discard(first);
         assert_eq!(slots.len(), 1, "it has ended already");
         let third = Slots::new(4).insert('c');
         assert!(third != first && third != second && !slots.contains(third));
@@ -164,10 +164,10 @@ mod tests {
             );
             for &earlier in ids.iter().filter(|earlier| **earlier != id) {
                 assert!(!slots.contains(earlier) && slots.remove(earlier).is_none());
-                assert_eq!(slots.stray_answer_point(earlier), CoveragePoint::AnswerToEarlierLife);
+                assert_eq!(slots.stale_id_coverage_point(earlier), CoveragePoint::AnswerToEarlierLife);
             }
-            slots.end(id);
-            assert_eq!((slots.len(), slots.stray_answer_point(id)), (0, CoveragePoint::AnswerAfterEnd));
+            slots.discard(id);
+            assert_eq!((slots.len(), slots.stale_id_coverage_point(id)), (0, CoveragePoint::AnswerAfterEnd));
         }
     }
 }

@@ -8,13 +8,13 @@ use crate::node::geography::Geography;
 
 /// Times in nanoseconds, each at the percentile of hedges. Their sum is an upper estimate.
 #[derive(Debug)]
-pub(crate) struct SlowReads {
+pub(crate) struct TailLatencyEstimates {
     /// The round trip between two nodes of a rack, by region.
-    pub within_rack: Vec<u64>,
+    pub rack_rtt: Vec<u64>,
     /// Other round trips between nodes, by the regions of coordinator and replica.
-    pub from_nodes: Vec<Vec<u64>>,
+    pub node_rtt: Vec<Vec<u64>>,
     /// Those of clients that coordinate. The last row is for clients in no region.
-    pub from_clients: Vec<Vec<u64>>,
+    pub client_rtt: Vec<Vec<u64>>,
     pub storage: u64,
     /// For each group of clients, its start and the time that a disk takes for the bytes of its values.
     pub transfers: Vec<(SimTime, u64)>,
@@ -22,7 +22,7 @@ pub(crate) struct SlowReads {
     pub replace_measurements: bool,
 }
 
-impl SlowReads {
+impl TailLatencyEstimates {
     /// The estimate for a read that `coordinator` begins `now`. `is_client` says that it runs inside a client.
     pub fn estimate(
         &self,
@@ -31,11 +31,11 @@ impl SlowReads {
         (coordinator, is_client, op): (NodeId, bool, OpId),
         replicas: impl Iterator<Item = NodeId>,
     ) -> Span {
-        let rows = if is_client { &self.from_clients } else { &self.from_nodes };
+        let rows = if is_client { &self.client_rtt } else { &self.node_rtt };
         let here = (geography.region_of(coordinator, op) as usize).min(rows.len() - 1);
-        let round_trip = |replica: NodeId| match geography.remoteness(coordinator, op, replica).0 {
+        let round_trip = |replica: NodeId| match geography.proximity_key(coordinator, op, replica).0 {
             0 => 0,
-            1 if !is_client => self.within_rack[here],
+            1 if !is_client => self.rack_rtt[here],
             _ => rows[here][geography.regions[replica.index()] as usize],
         };
         let transfer = self.transfers.iter().filter(|(start, _)| *start <= now).map(|(_, time)| *time).max();

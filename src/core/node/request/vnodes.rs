@@ -9,10 +9,15 @@ use crate::ring::Ring;
 
 /// The preference list with one entry per vnode, so that nodes may repeat. The list ends once `n` entries pass
 /// `is_able`, which provides a stand-in for each owner that does not.
-pub(super) fn list(ring: &Ring, segment: SegmentId, n: u8, is_able: impl Fn(NodeId) -> bool) -> SmallVec<[NodeId; 8]> {
+pub(super) fn preference_list(
+    ring: &Ring,
+    segment: SegmentId,
+    n: u8,
+    is_able: impl Fn(NodeId) -> bool,
+) -> SmallVec<[NodeId; 8]> {
     let mut list = SmallVec::new();
     let mut missing = n;
-    for node in ring.vnodes(segment) {
+    for node in ring.vnode_owners(segment) {
         if missing == 0 {
             break;
         }
@@ -23,7 +28,7 @@ pub(super) fn list(ring: &Ring, segment: SegmentId, n: u8, is_able: impl Fn(Node
 }
 
 /// Numbers the targets on each node from 0, so that their answers can be distinguished. Owners get the lower numbers.
-pub(super) fn number(targets: &mut [Target]) {
+pub(super) fn assign_indices(targets: &mut [Target]) {
     for at in 1..targets.len() {
         targets[at].vnode = targets[..at].iter().filter(|other| other.node == targets[at].node).count() as u8;
     }
@@ -31,6 +36,6 @@ pub(super) fn number(targets: &mut [Target]) {
 
 /// Orders the targets so that a node's stand-in vnodes answer a read before its owner vnodes, if both take equally
 /// long. The reason is that Riak's storage engines find that a key is missing without reading the disk.
-pub(super) fn ask_stand_ins_first(targets: &mut [Target]) {
+pub(super) fn sort_stand_ins_first(targets: &mut [Target]) {
     targets.sort_by_key(|target| target.owner.is_none() || target.vnode == 0);
 }

@@ -14,7 +14,7 @@ use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::Background;
 
 /// How often the admission controller checks read latency and adjusts the slices.
-pub(crate) const POLL_EVERY: Span = Span::from_secs(1);
+pub(crate) const POLL_INTERVAL: Span = Span::from_secs(1);
 /// Latencies below 2^LOWEST ns share the first bucket.
 const LOWEST: u32 = 13;
 /// Each doubling of latency is split into 2^PER_OCTAVE_BITS buckets, so a bucket's width is at most an eighth of its
@@ -61,7 +61,7 @@ pub struct SlidingPercentile {
 impl SlidingPercentile {
     /// Creates an empty sliding window of length `over`.
     pub fn new(over: Span) -> SlidingPercentile {
-        let slot_length = Span((over.0 / SLOTS_MAX).max(POLL_EVERY.0));
+        let slot_length = Span((over.0 / SLOTS_MAX).max(POLL_INTERVAL.0));
         SlidingPercentile {
             slot_length,
             slots_max: over.0.div_ceil(slot_length.0).max(1),
@@ -139,13 +139,13 @@ pub fn on_timer(cx: &mut Context) {
     let Background::Admission { target, percentile, slices, .. } = cx.shared.config.storage.background else {
         unreachable!("only admission control sets this timer")
     };
-    cx.out.set_background_timer(POLL_EVERY, BackgroundTimer::Admission);
+    cx.out.set_background_timer(POLL_INTERVAL, BackgroundTimer::Admission);
     let latencies = cx.memory.read_latencies.as_mut().expect("admission control measures reads");
     let is_slow = latencies.percentile(cx.now, percentile).is_some_and(|latency| latency > target);
-    let granted = regulate(cx.memory.storage.slices.unwrap_or(slices), is_slow, slices);
+    let granted = regulate(cx.memory.storage.background_limit.unwrap_or(slices), is_slow, slices);
     cx.stats.slices_granted += u64::from(granted);
     cx.stats.slice_samples += 1;
-    cx.memory.storage.slices = Some(granted);
+    cx.memory.storage.background_limit = Some(granted);
     cx.start_jobs();
 }
 

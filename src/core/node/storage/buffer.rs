@@ -9,7 +9,7 @@ use std::ops::Bound;
 
 use crate::kernel::ids::KeyId;
 use crate::node::Context;
-use crate::node::state::Tail;
+use crate::node::state::UndoLog;
 use crate::node::storage::queue::{BackgroundTask, Job, JobWork};
 use crate::protocol::config::Flush;
 use crate::protocol::node_event::NodeEvent;
@@ -19,7 +19,7 @@ use crate::version::Siblings;
 #[derive(Debug, Default)]
 pub(crate) struct BufferWriter {
     /// Whether the writer is active: its next step is scheduled, or one of its disk writes is in progress.
-    pub is_awake: bool,
+    pub is_active: bool,
     /// The key that is being written to disk, with the versions that it had when the disk write began.
     pub(super) writing: Option<(KeyId, Siblings)>,
     /// The key that the writer chose last. The writer continues with the next higher key.
@@ -28,7 +28,7 @@ pub(crate) struct BufferWriter {
 
 /// Whether a write buffer with capacity `count` accepts a write of `key`: the key is already buffered, or there is
 /// room.
-pub fn takes(buffered: &Tail, key: KeyId, count: u32) -> bool {
+pub fn has_room_for(buffered: &UndoLog, key: KeyId, count: u32) -> bool {
     buffered.len() < count as usize || buffered.contains_key(&key)
 }
 
@@ -38,7 +38,7 @@ pub fn on_timer(cx: &mut Context) {
     let last = cx.memory.buffer_writer.last;
     let next = last.and_then(|last| buffered.range((Bound::Excluded(last), Bound::Unbounded)).next());
     let Some((&key, _)) = next.or_else(|| buffered.first_key_value()) else {
-        cx.memory.buffer_writer.is_awake = false;
+        cx.memory.buffer_writer.is_active = false;
         return;
     };
     cx.memory.buffer_writer.last = Some(key);
@@ -101,12 +101,12 @@ mod tests {
 
     /// Writes a value that supersedes all versions of `key` on the only node.
     fn put(world: &mut TestCluster, key: KeyId, value: u64) {
-        let context = world.held(0, key);
+        let context = world.versions(0, key);
         world.put(0, key, value, context);
     }
 
     fn value(world: &TestCluster, key: KeyId) -> Option<u64> {
-        world.held(0, key).first().map(|version| match version.value() {
+        world.versions(0, key).first().map(|version| match version.value() {
             Value::Blob(value) => *value,
             other => panic!("a blob was written, not {other:?}"),
         })
@@ -157,9 +157,9 @@ mod tests {
         config.storage.read = Dist::Constant(5_000_000);
         let (mut world, keys) = world(config, 2);
         put(&mut world, keys[0], 1);
-        world.ask(0, Message::Get { key: keys[0], profile: QuorumSettingsId(0) });
+        world.send_request(0, Message::Get { key: keys[0], profile: QuorumSettingsId(0) });
         assert_eq!((world.replies.len(), world.nodes[0].stats.cache_hits), (2, 1));
-        world.ask(0, Message::Get { key: keys[1], profile: QuorumSettingsId(0) });
+        world.send_request(0, Message::Get { key: keys[1], profile: QuorumSettingsId(0) });
         assert_eq!(world.replies.len(), 2);
     }
 
@@ -190,7 +190,7 @@ mod tests {
     #[test]
     fn an_object_that_left_the_buffer_for_an_unflushed_disk_goes_with_the_disks_tail() {
         let flushes = |world: &TestCluster| {
-            world.notes.iter().filter(|(.., node_event)| matches!(node_event, NodeEvent::Flushed { .. })).count()
+            world.node_events.iter().filter(|(.., node_event)| matches!(node_event, NodeEvent::Flushed { .. })).count()
         };
         for (fate, expected) in [(DiskFate::Kept, Some(2)), (DiskFate::TailLost, Some(1))] {
             let (mut world, keys) = world(buffered(10, 0, Flush::Every(Span::from_ms(100))), 1);
@@ -218,10 +218,10 @@ mod tests {
         let (mut world, keys) = world(Config { deletes, ..buffered(10, 0, Flush::BeforeAck) }, 1);
         put(&mut world, keys[0], 1);
         world.run_for(Span::from_ms(5));
-        let expired = world.version(0, &world.held(0, keys[0]), Value::Tombstone);
+        let expired = world.version(0, &world.versions(0, keys[0]), Value::Tombstone);
         let outputs = world.outputs(0, |cx| {
             cx.out.interest.changes = true;
-            cx.apply_by(keys[0], &expired, AppliedBy::ReadRepair);
+            cx.apply_from(keys[0], &expired, AppliedBy::ReadRepair);
         });
         let is_reaped_first = matches!(
             outputs[..],
@@ -254,7 +254,7 @@ mod tests {
         world.put(0, key, 1, Siblings::new());
         world.run_for(Span::from_ms(3));
         world.crash(0, DiskFate::Kept);
-        assert!(world.held(0, key).is_empty() && world.held(1, key).len() == 1);
+        assert!(world.versions(0, key).is_empty() && world.versions(1, key).len() == 1);
         world.restart(0);
         world.put(0, key, 2, Siblings::new());
         world.run_for(Span::from_ms(50));

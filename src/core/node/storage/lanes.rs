@@ -69,7 +69,7 @@ impl<T> Lanes<T> {
 impl Context<'_> {
     /// Returns the partition in whose queue `job` must wait. Returns `None` for background work, or if partitions have
     /// no separate queues.
-    pub(super) fn lane_of(&mut self, job: &Job) -> Option<SegmentId> {
+    pub(super) fn lane_for(&mut self, job: &Job) -> Option<SegmentId> {
         let storage = &self.shared.config.storage;
         match job.work {
             _ if !storage.workers_per_partition || storage.workers.is_none() => None,

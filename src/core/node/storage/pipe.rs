@@ -10,7 +10,7 @@ impl Context<'_> {
     /// Puts the bytes of the access in `slot` into the pipe, and returns the time until they have passed. `slowdown` is
     /// the factor by which this disk is slower than configured.
     #[inline(never)]
-    pub(super) fn pass_pipe(&mut self, slot: u32, slowdown: f64) -> Span {
+    pub(super) fn reserve_bandwidth(&mut self, slot: u32, slowdown: f64) -> Span {
         let bytes = self.bytes_of(slot);
         if bytes == 0 {
             return Span::ZERO;
@@ -18,9 +18,9 @@ impl Context<'_> {
         let transfer_ns = (self.shared.config.storage.transfer_ns(bytes as f64) * slowdown).round() as u64;
         self.stats.pipe_busy = self.stats.pipe_busy.saturating_add(transfer_ns);
         if self.out.interest.steps {
-            self.memory.storage.note_pipe_entry(slot);
+            self.memory.storage.record_transfer_start(slot);
         }
-        let free_at = &mut self.memory.storage.pipe_free_at;
+        let free_at = &mut self.memory.storage.bandwidth_free_at;
         let wait = free_at.0.saturating_sub(self.now.0);
         let time = Span(wait.saturating_add(transfer_ns)).min(Span::MAX);
         *free_at = self.now + time;
@@ -32,7 +32,7 @@ impl Context<'_> {
         let (job, access) = self.memory.storage.in_service(slot);
         match &job.work {
             // A digest is computed from the whole value, so it weighs as much.
-            JobWork::Request(Message::Read { key, .. }) => sum(&self.disk.held(*key)),
+            JobWork::Request(Message::Read { key, .. }) => sum(&self.disk.local_versions(*key)),
             JobWork::Request(Message::Write { version, .. }) => version.size().into(),
             JobWork::Request(repair @ Message::Repair { .. }) => sum(repair.repaired()),
             JobWork::Request(Message::Hints { hints, .. }) => {

@@ -8,7 +8,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::node::Context;
-use crate::node::machines::Machines;
+use crate::node::machines::StateMachines;
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
 
@@ -16,15 +16,15 @@ use crate::node::outputs::BackgroundTimer;
 /// hinted handoff.
 const REPORT_EVERY: Span = Span::from_ms(250);
 
-impl Machines {
+impl StateMachines {
     /// Sends a progress report to every node that waits for a batch in this node's storage queue.
-    pub(crate) fn on_report_time(&mut self, cx: &mut Context) {
-        let mut awaited: Vec<(NodeId, OpId)> = cx.memory.storage.awaited().collect();
+    pub(crate) fn on_progress_timer(&mut self, cx: &mut Context) {
+        let mut awaited: Vec<(NodeId, OpId)> = cx.memory.storage.awaited_batches().collect();
         sort::ascending(&mut awaited);
         awaited.dedup();
-        cx.memory.is_reporting = false;
+        cx.memory.progress_timer_set = false;
         if !awaited.is_empty() {
-            cx.begin_reporting();
+            cx.start_progress_timer();
         }
         for (peer, batch) in awaited {
             if peer == cx.id {
@@ -55,13 +55,13 @@ impl Context<'_> {
     pub(crate) fn report_progress(&mut self, peer: NodeId, batch: OpId) {
         // Message loss is drawn by operation id. Each report gets a new id, or the loss of one would repeat for all.
         let op = self.next_background_op();
-        self.out.send_node(peer, op, Message::InProgress { batch });
+        self.out.send_to_node(peer, op, Message::InProgress { batch });
     }
 
     /// Sets the timer for progress reports, unless it is already set. Called when storage has a batch that a node waits
     /// for.
-    pub(crate) fn begin_reporting(&mut self) {
-        if !std::mem::replace(&mut self.memory.is_reporting, true) {
+    pub(crate) fn start_progress_timer(&mut self) {
+        if !std::mem::replace(&mut self.memory.progress_timer_set, true) {
             self.out.set_background_timer(REPORT_EVERY, BackgroundTimer::Progress);
         }
     }

@@ -65,7 +65,7 @@ impl JobWork {
     }
 
     /// Whether a node waits for this batch, and needs progress reports so as not to mistake a delay for a lost message.
-    pub fn is_awaited(&self) -> bool {
+    pub fn needs_progress_reports(&self) -> bool {
         self.is_background() && !matches!(self, JobWork::Background { task: BackgroundTask::BufferWriter, .. })
     }
 
@@ -78,7 +78,7 @@ impl JobWork {
         }
     }
 
-    pub fn writes(&self) -> bool {
+    pub fn is_write(&self) -> bool {
         !matches!(self, JobWork::Request(Message::Read { .. }) | JobWork::Background { writes: false, .. })
     }
 }
@@ -132,9 +132,9 @@ pub struct Access<'a> {
     pub slot: u32,
     pub job: &'a Job,
     /// The index of this access among those of its job, from 0.
-    pub number: u32,
+    pub index: u32,
     /// When this access began to wait for a worker.
-    pub since: SimTime,
+    pub queued_at: SimTime,
 }
 
 /// The timeline of an access that is in service.
@@ -144,18 +144,18 @@ pub(crate) struct AccessTimes {
     /// When it got a worker.
     pub started_at: SimTime,
     /// When the bytes of earlier accesses had passed the disk's throughput limit.
-    pub pipe_entered_at: SimTime,
+    pub transfer_started_at: SimTime,
     pub ends_at: SimTime,
 }
 
 /// A job whose last access is over.
 #[derive(Debug)]
-pub struct Finished {
+pub struct FinishedJob {
     pub job: Job,
     /// When the job's last access began to wait for a worker.
-    pub since: SimTime,
+    pub queued_at: SimTime,
     /// When a worker started the job's last access.
-    pub served_at: SimTime,
+    pub started_at: SimTime,
 }
 
 /// The jobs that are waiting for storage workers or being served. The queue is volatile, so a crash empties it.
@@ -172,11 +172,11 @@ pub struct StorageQueue {
     lanes: Option<Box<Lanes<Queued>>>,
     /// The maximum number of background jobs that are served at once. With `None`, only the number of workers limits
     /// them, and they share a queue with requests.
-    pub slices: Option<u32>,
+    pub background_limit: Option<u32>,
     /// When the disk will have transferred the bytes of all accesses in service.
-    pub(super) pipe_free_at: SimTime,
+    pub(super) bandwidth_free_at: SimTime,
     /// By slot, when the latest access entered the pipe. Kept only for observers of node steps.
-    pub(super) pipe_entries: Vec<SimTime>,
+    pub(super) transfer_starts: Vec<SimTime>,
 }
 
 impl StorageQueue {
@@ -190,17 +190,17 @@ impl StorageQueue {
             has_stages: false,
             waiting: 0,
             lanes: None,
-            slices,
-            pipe_free_at: SimTime::ZERO,
-            pipe_entries: Vec::new(),
+            background_limit: slices,
+            bandwidth_free_at: SimTime::ZERO,
+            transfer_starts: Vec::new(),
         }
     }
 
     /// Creates the empty queue of a node with this storage.
-    pub(crate) fn of(storage: &Storage, slices: Option<u32>) -> StorageQueue {
+    pub(crate) fn from_config(storage: &Storage, slices: Option<u32>) -> StorageQueue {
         let workers_per_lane = if storage.workers_per_partition { storage.workers } else { None };
         StorageQueue {
-            pools: Stage::ALL.map(|stage| Pool::new(storage.workers_of(stage))),
+            pools: Stage::ALL.map(|stage| Pool::new(storage.stage_workers(stage))),
             has_stages: storage.stages.is_some(),
             lanes: workers_per_lane.map(Lanes::new).map(Box::new),
             ..StorageQueue::new(None, slices)
@@ -259,7 +259,7 @@ impl StorageQueue {
         let is_background = queued.job.work.is_background();
         let pool = &mut self.pools[usize::from(queued.pool)];
         self.waiting += 1;
-        if self.slices.is_some() && is_background {
+        if self.background_limit.is_some() && is_background {
             pool.waiting_background.push_back(queued);
         } else {
             pool.background_in_line += u32::from(is_background);
@@ -277,7 +277,7 @@ impl StorageQueue {
                 pool.background_in_line -= u32::from(next.job.work.is_background());
                 next
             }
-            None if self.background_busy < self.slices.unwrap_or(0) => {
+            None if self.background_busy < self.background_limit.unwrap_or(0) => {
                 // The pools share the slices, so the job that has waited longest gets the next one.
                 let ready = pools.iter_mut().filter(|pool| pool.busy < pool.workers && pool.len() > 0);
                 let pool = ready.min_by_key(|pool| pool.waiting_background[0].since)?;
@@ -309,14 +309,14 @@ impl StorageQueue {
 
     /// Whether a worker is free for `work` and no job waits for it. No request may skip the queue of its partition.
     #[inline(always)]
-    pub fn is_ready(&self, work: &JobWork) -> bool {
+    pub fn can_start_now(&self, work: &JobWork) -> bool {
         let pool = &self.pools[usize::from(self.pool_of(work))];
         pool.busy < pool.workers && pool.len() == 0 && self.lanes.is_none()
     }
 
-    /// Starts a request without queueing it. The caller must have checked [`StorageQueue::is_ready`].
+    /// Starts a request without queueing it. The caller must have checked [`StorageQueue::can_start_now`].
     #[inline(always)]
-    pub fn start_at_once(&mut self, now: SimTime, job: Job) -> Access<'_> {
+    pub fn start_immediately(&mut self, now: SimTime, job: Job) -> Access<'_> {
         self.serve(self.queued(now, job))
     }
 
@@ -327,7 +327,7 @@ impl StorageQueue {
         let place = self.slots.vacant_entry();
         let slot = place.key() as u32;
         let Queued { job, since, done, .. } = place.insert(queued);
-        Access { slot, job, number: *done, since: *since }
+        Access { slot, job, index: *done, queued_at: *since }
     }
 
     /// Returns the job that is being served in `slot`, and the index of its current access.
@@ -340,23 +340,23 @@ impl StorageQueue {
         let Queued { since, served_at, ends_at, .. } = self.slots[slot as usize];
         // An entry that an earlier access has left in this slot is not after `served_at`.
         let pipe_entered_at =
-            self.pipe_entries.get(slot as usize).map_or(served_at, |&at| at.clamp(served_at, ends_at));
-        AccessTimes { queued_at: since, started_at: served_at, pipe_entered_at, ends_at }
+            self.transfer_starts.get(slot as usize).map_or(served_at, |&at| at.clamp(served_at, ends_at));
+        AccessTimes { queued_at: since, started_at: served_at, transfer_started_at: pipe_entered_at, ends_at }
     }
 
     /// Records that the access in `slot` enters the pipe as soon as it is free.
     #[cold]
-    pub(super) fn note_pipe_entry(&mut self, slot: u32) {
+    pub(super) fn record_transfer_start(&mut self, slot: u32) {
         let slot = slot as usize;
-        if self.pipe_entries.len() <= slot {
-            self.pipe_entries.resize(slot + 1, SimTime::ZERO);
+        if self.transfer_starts.len() <= slot {
+            self.transfer_starts.resize(slot + 1, SimTime::ZERO);
         }
-        self.pipe_entries[slot] = self.pipe_free_at;
+        self.transfer_starts[slot] = self.bandwidth_free_at;
     }
 
     /// Records when the access in `slot` will end.
     #[inline(always)]
-    pub(super) fn set_end(&mut self, slot: u32, at: SimTime) {
+    pub(super) fn set_end_time(&mut self, slot: u32, at: SimTime) {
         self.slots[slot as usize].ends_at = at;
     }
 
@@ -375,14 +375,14 @@ impl StorageQueue {
     /// Ends the access in `slot`. Returns the job if this was its last access; otherwise the job returns to the end of
     /// its queue.
     #[inline(always)]
-    pub fn finish(&mut self, now: SimTime, slot: u32) -> Option<Finished> {
+    pub fn finish(&mut self, now: SimTime, slot: u32) -> Option<FinishedJob> {
         let mut queued = self.slots.remove(slot as usize);
         self.background_busy -= u32::from(queued.job.work.is_background());
         self.pools[usize::from(queued.pool)].busy -= 1;
         self.leave_lane(&queued);
         queued.done += 1;
         if queued.done == queued.job.work.accesses() {
-            return Some(Finished { job: queued.job, since: queued.since, served_at: queued.served_at });
+            return Some(FinishedJob { job: queued.job, queued_at: queued.since, started_at: queued.served_at });
         }
         queued.since = now;
         self.enqueue(queued);
@@ -390,11 +390,11 @@ impl StorageQueue {
     }
 
     /// Lists the waiting node and the operation id of each queued or running batch that needs progress reports.
-    pub fn awaited(&self) -> impl Iterator<Item = (NodeId, OpId)> + '_ {
+    pub fn awaited_batches(&self) -> impl Iterator<Item = (NodeId, OpId)> + '_ {
         let served = self.slots.iter().map(|(_, queued)| queued);
         let queued =
             served.chain(self.pools.iter().flat_map(|pool| pool.waiting.iter().chain(&pool.waiting_background)));
-        queued.filter(|queued| queued.job.work.is_awaited()).map(|queued| (queued.job.from, queued.job.op))
+        queued.filter(|queued| queued.job.work.needs_progress_reports()).map(|queued| (queued.job.from, queued.job.op))
     }
 
     /// Lists the running and waiting jobs, except background jobs that wait in their separate, low-priority queue.
@@ -405,7 +405,7 @@ impl StorageQueue {
     }
 
     /// Lists the versions of `key` that are being written, followed by those whose writes are queued, in queue order.
-    pub fn writes_of(&self, key: KeyId) -> impl Iterator<Item = &Version> {
+    pub fn pending_writes(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         self.jobs().filter_map(move |job| match &job.work {
             JobWork::Request(Message::Write { key: other, version, .. }) if *other == key => Some(version),
             _ => None,
@@ -416,17 +416,17 @@ impl StorageQueue {
     /// all jobs.
     #[inline(always)]
     pub fn len(&self, stage: Stage) -> usize {
-        if self.has_stages { self.pools[stage as usize].len() } else { self.waiting() }
+        if self.has_stages { self.pools[stage as usize].len() } else { self.waiting_count() }
     }
 
     /// The length of the longest queue.
-    pub fn longest(&self) -> usize {
+    pub fn longest_queue_len(&self) -> usize {
         [Stage::Reads, Stage::Writes, Stage::Tasks].into_iter().map(|stage| self.len(stage)).fold(0, usize::max)
     }
 
     /// The number of jobs that wait in all queues.
     #[inline(always)]
-    pub fn waiting(&self) -> usize {
+    pub fn waiting_count(&self) -> usize {
         self.waiting + self.lanes.as_ref().map_or(0, |lanes| lanes.waiting)
     }
 
@@ -487,7 +487,7 @@ mod tests {
         }
         assert_eq!(started(&mut queue), [0, 1]);
         assert_eq!(queue.len(Stage::Reads), 2);
-        let Finished { job, since, .. } = queue.finish(SimTime(9), 1).expect("a read is one access");
+        let FinishedJob { job, queued_at: since, .. } = queue.finish(SimTime(9), 1).expect("a read is one access");
         assert_eq!((job.op.0, since), (1, SimTime(1)));
         assert_eq!(started(&mut queue), [2]);
     }
@@ -530,7 +530,7 @@ mod tests {
         }
         queue.push(SimTime::ZERO, read(9));
         assert_eq!(started(&mut queue), [9, 0, 1], "a worker stays free for requests");
-        queue.slices = Some(1);
+        queue.background_limit = Some(1);
         queue.finish(SimTime::ZERO, 1);
         assert!(started(&mut queue).is_empty(), "one slice, and one is busy");
         queue.finish(SimTime::ZERO, 2);
@@ -550,7 +550,8 @@ mod tests {
         while served < 400_000 {
             let now = match done {
                 Some((at, slot)) if at <= next_arrival => {
-                    let Finished { since, .. } = queue.finish(SimTime(at), slot).expect("a read is one access");
+                    let FinishedJob { queued_at: since, .. } =
+                        queue.finish(SimTime(at), slot).expect("a read is one access");
                     total += at - since.0;
                     served += 1;
                     done = None;

@@ -10,13 +10,13 @@ use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::storage::queue::{Job, JobWork};
 use crate::node::storage::replica::respond;
-use crate::node::storage::workers::Done;
+use crate::node::storage::workers::JobResult;
 use crate::protocol::config::Config;
 use crate::protocol::node_event::NodeEvent;
 
 /// Whether `job` must be refused because its queue is full, even after expired requests have been dropped.
 #[inline]
-pub(super) fn is_refused(cx: &mut Context, job: &Job, lane: Option<SegmentId>) -> bool {
+pub(super) fn should_refuse(cx: &mut Context, job: &Job, lane: Option<SegmentId>) -> bool {
     let Some(limit) = cx.shared.config.storage.queue.limit else { return false };
     drop_expired(cx);
     let storage = &cx.memory.storage;
@@ -27,7 +27,7 @@ pub(super) fn is_refused(cx: &mut Context, job: &Job, lane: Option<SegmentId>) -
 }
 
 #[cold]
-pub(super) fn refuse(cx: &mut Context, job: Job) -> Option<Done> {
+pub(super) fn refuse(cx: &mut Context, job: Job) -> Option<JobResult> {
     cx.stats.queue_refused += 1;
     cx.out.report(|| shed_event(&job, None));
     let answer = match job.work {
@@ -53,7 +53,7 @@ fn perishable<'a>(job: &'a Job, config: &Config, me: NodeId) -> Option<&'a Messa
 
 /// Whether `job` arrives after its deadline.
 #[inline(always)]
-pub(super) fn is_late(cx: &Context, job: &Job) -> bool {
+pub(super) fn is_past_deadline(cx: &Context, job: &Job) -> bool {
     cx.shared.config.coordination.propagates_deadline
         && perishable(job, &cx.shared.config, cx.id).is_some_and(|message| cx.now > message.deadline())
 }

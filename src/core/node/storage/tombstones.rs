@@ -10,7 +10,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::outputs::BackgroundTimer;
 use crate::node::shared::Shared;
 use crate::node::{Context, Disk};
-use crate::protocol::config::{Deletes, KeptFrom};
+use crate::protocol::config::{Deletes, TombstoneTtlStart};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::NodeEvent;
 use crate::version::{Siblings, Version};
@@ -19,31 +19,31 @@ use crate::version::{Siblings, Version};
 /// delete.
 fn lifetime(shared: &Shared) -> Option<Span> {
     match shared.config.deletes {
-        Deletes::Tombstone { keep, from: KeptFrom::Delete } => keep,
-        Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. } | Deletes::Remove => None,
+        Deletes::Tombstone { keep, from: TombstoneTtlStart::Delete } => keep,
+        Deletes::Tombstone { from: TombstoneTtlStart::AllHaveIt, .. } | Deletes::Remove => None,
     }
 }
 
 impl Context<'_> {
     /// Whether `version` is a tombstone that has expired by this node's clock.
-    pub fn is_over(&self, version: &Version) -> bool {
+    pub fn is_expired_tombstone(&self, version: &Version) -> bool {
         version.is_tombstone()
             && match self.shared.config.deletes {
                 Deletes::Remove => true,
                 Deletes::Tombstone { .. } => {
-                    lifetime(self.shared).is_some_and(|keep| self.clock_reading() >= (version.deleted_at() + keep).0)
+                    lifetime(self.shared).is_some_and(|keep| self.local_clock_ns() >= (version.deleted_at() + keep).0)
                 }
             }
     }
 
     /// Sets the timer for the next expiry of a tombstone, unless a timer is already set to fire by then.
-    pub fn await_tombstones(&mut self) {
+    pub fn schedule_tombstone_expiry(&mut self) {
         let (Some(keep), Some(&(deleted_at, _))) = (lifetime(self.shared), self.disk.tombstones.first()) else {
             return;
         };
         let expires_at = SimTime((deleted_at + keep).0.saturating_add_signed(-self.hardware.skew)).max(self.now);
-        if self.memory.reaps_at.is_none_or(|at| expires_at < at) {
-            self.memory.reaps_at = Some(expires_at);
+        if self.memory.next_reap_at.is_none_or(|at| expires_at < at) {
+            self.memory.next_reap_at = Some(expires_at);
             self.out.set_background_timer(expires_at.since(self.now), BackgroundTimer::Reap);
         }
     }
@@ -51,12 +51,12 @@ impl Context<'_> {
     /// Removes the expired tombstones of `key`. Returns whether there were any.
     pub fn reap(&mut self, key: KeyId) -> bool {
         let held = self.disk.table.get(key);
-        let left: Vec<Version> = held.iter().filter(|held| !self.is_over(held)).cloned().collect();
+        let left: Vec<Version> = held.iter().filter(|held| !self.is_expired_tombstone(held)).cloned().collect();
         let any = left.len() < held.len();
         if any {
             let left =
                 if mutant::is(Mutant::TOMBSTONE_TAKES_SIBLINGS) { Siblings::new() } else { Siblings::from(&left[..]) };
-            self.disk.keep_only(self.shared, key, left);
+            self.disk.retain_versions(self.shared, key, left);
             self.out.record_change(|| NodeEvent::Reaped { key });
         }
         any
@@ -64,32 +64,32 @@ impl Context<'_> {
 }
 
 /// Schedules the removal of `tombstones`, which a read has found at all owners of `key` (Riak).
-pub fn on_order(cx: &mut Context, key: KeyId, tombstones: Siblings) {
+pub fn on_reap_request(cx: &mut Context, key: KeyId, tombstones: Siblings) {
     let Deletes::Tombstone { keep: Some(keep), .. } = cx.shared.config.deletes else {
         unreachable!("reaping is ordered only if tombstones expire")
     };
-    cx.memory.reaping.push_back((cx.now + keep, key, tombstones));
+    cx.memory.reap_queue.push_back((cx.now + keep, key, tombstones));
     cx.out.set_background_timer(keep, BackgroundTimer::Reap);
 }
 
 /// Removes all expired tombstones. Called when the expiry timer fires, or when the node's clock has been set.
 pub fn on_timer(cx: &mut Context) {
-    while cx.memory.reaping.front().is_some_and(|(at, ..)| *at <= cx.now)
-        && let Some((_, key, tombstones)) = cx.memory.reaping.pop_front()
+    while cx.memory.reap_queue.front().is_some_and(|(at, ..)| *at <= cx.now)
+        && let Some((_, key, tombstones)) = cx.memory.reap_queue.pop_front()
     {
         // With `next: context`, a value may have the very clock of a tombstone.
         let held = cx.disk.table.get(key);
         if tombstones.same(held) && held.iter().all(Version::is_tombstone) {
-            cx.disk.keep_only(cx.shared, key, Siblings::new());
+            cx.disk.retain_versions(cx.shared, key, Siblings::new());
             cx.out.record_change(|| NodeEvent::Reaped { key });
             cx.out.reach(CoveragePoint::TombstoneReaped);
         }
     }
     let Some(keep) = lifetime(cx.shared) else { return };
-    // A superseded timer still fires. `reaps_at` then belongs to another timer that is still pending, and must be kept.
-    cx.memory.reaps_at = cx.memory.reaps_at.filter(|&at| at > cx.now);
+    // A superseded timer still fires. `next_reap_at` then belongs to another timer that is still pending, and must be kept.
+    cx.memory.next_reap_at = cx.memory.next_reap_at.filter(|&at| at > cx.now);
     while let Some(&(deleted_at, key)) = cx.disk.tombstones.first()
-        && cx.clock_reading() >= (deleted_at + keep).0
+        && cx.local_clock_ns() >= (deleted_at + keep).0
     {
         cx.disk.tombstones.pop_first();
         drop_expired_hints(cx, key);
@@ -100,7 +100,7 @@ pub fn on_timer(cx: &mut Context) {
             cx.out.reach(CoveragePoint::TombstoneOutlived);
         }
     }
-    cx.await_tombstones();
+    cx.schedule_tombstone_expiry();
 }
 
 /// Drops the hints for `key` that hold expired tombstones, since their receiver would discard such a tombstone
@@ -109,15 +109,16 @@ fn drop_expired_hints(cx: &mut Context, key: KeyId) {
     if !cx.disk.hints.has_key(key) {
         return;
     }
-    cx.gauge_age_of_hints();
+    cx.record_hint_age();
     let hints = cx.disk.hints.iter_key(key);
-    let expired = hints.filter(|(_, hint)| cx.is_over(&hint.version)).map(|(at, hint)| (*at, hint.version.clone()));
+    let expired =
+        hints.filter(|(_, hint)| cx.is_expired_tombstone(&hint.version)).map(|(at, hint)| (*at, hint.version.clone()));
     for (at, version) in expired.collect::<Vec<_>>() {
         cx.disk.hints.remove(at);
         cx.stats.hints_expired += cx.disk.hints.weight(at.key);
         cx.out.report(|| NodeEvent::HintDropped { owner: at.owner, key, expired: true, version });
     }
-    cx.gauge_hints();
+    cx.update_hint_gauges();
 }
 
 impl Disk {

@@ -80,7 +80,7 @@ impl Source {
     /// Goes through the segments that this node no longer owns: drops the keys that were handed over, and sends the
     /// owners the hashes of the rest.
     pub fn review_leftovers(&mut self, cx: &mut Context) {
-        if cx.shared.config.transfer.leftovers == config::Leftovers::Kept {
+        if cx.shared.config.transfer.leftovers == config::LeftoverPolicy::Kept {
             cx.memory.ranges.leftovers.segments.clear();
         } else if !cx.disk.surplus_segments.is_empty() {
             cx.memory.ranges.leftovers.segments.retain(|segment, _| !cx.disk.surplus_segments.contains(segment));
@@ -149,7 +149,7 @@ impl Source {
             }
             let handed_over = handed_over.and_then(|keys| keys.get(&key));
             if handed_over == Some(&hash) || (mutant::is(Mutant::DROPS_CHANGED_LEFTOVER) && handed_over.is_some()) {
-                cx.disk.keep_only(cx.shared, key, Siblings::new());
+                cx.disk.retain_versions(cx.shared, key, Siblings::new());
                 cx.out.record_change(|| NodeEvent::Removed { key });
             } else {
                 left.push((key, hash));
@@ -160,7 +160,7 @@ impl Source {
 
     /// Records that `owner` holds all leftover keys listed in `round`. Once every owner does, drops those keys from
     /// this node.
-    pub fn on_owner_has(&mut self, cx: &mut Context, owner: NodeId, segment: SegmentId, round: u32) {
+    pub fn on_owner_confirmed(&mut self, cx: &mut Context, owner: NodeId, segment: SegmentId, round: u32) {
         let placement = cx.placement();
         let keeps = placement.ring.holds(cx.id, segment) || may_gain(cx, &placement, segment);
         let leftovers = &mut cx.memory.ranges.leftovers.segments;
@@ -176,7 +176,7 @@ impl Source {
         // A key that has changed since its hash was sent is kept, and goes into the next round.
         for (key, hash) in std::mem::take(&mut leftover.shown) {
             if cx.disk.table.hash(key) == hash {
-                cx.disk.keep_only(cx.shared, key, Siblings::new());
+                cx.disk.retain_versions(cx.shared, key, Siblings::new());
                 cx.out.record_change(|| NodeEvent::Removed { key });
             }
         }
@@ -188,7 +188,7 @@ impl Source {
 /// segment's data.
 fn may_gain(cx: &Context, placement: &Placement, segment: SegmentId) -> bool {
     placement.gaining.get(&segment).is_some_and(|gaining| gaining.contains(&cx.id))
-        || cx.has_promised(placement, segment)
+        || cx.has_announced_ready(placement, segment)
 }
 
 impl Context<'_> {
@@ -202,7 +202,7 @@ impl Context<'_> {
             let is_foreign = !placement.ring.holds(self.id, segment)
                 || mutant::is(Mutant::CLEANUP_KEEPS_PRIMARY_ONLY) && placement.ring.primary(segment) != self.id;
             if is_foreign && !may_gain(self, &placement, segment) {
-                self.disk.keep_only(self.shared, key, Siblings::new());
+                self.disk.retain_versions(self.shared, key, Siblings::new());
                 self.disk.unflushed.remove(&key);
                 self.disk.buffered.remove(&key);
                 self.out.record_change(|| NodeEvent::CleanedUp { key });
@@ -212,7 +212,7 @@ impl Context<'_> {
 }
 
 /// Sends `owner` the leftover keys that it requested, after storage has read them.
-pub(super) fn give(cx: &mut Context, owner: NodeId, (segment, round): (SegmentId, u32), keys: Vec<KeyId>) {
+pub(super) fn send_leftovers(cx: &mut Context, owner: NodeId, (segment, round): (SegmentId, u32), keys: Vec<KeyId>) {
     let held = |key: KeyId| (key, Siblings::from(cx.disk.table.get(key)));
     let keys = keys.into_iter().map(held).filter(|(_, held)| !held.is_empty()).collect();
     cx.out.reach(CoveragePoint::LeftoverHandedOver);

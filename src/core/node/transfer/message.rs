@@ -67,11 +67,11 @@ impl TransferMessage {
 /// Sends a transfer message under a new background operation id.
 pub(super) fn send(cx: &mut Context, to: NodeId, message: TransferMessage) {
     let op = cx.next_background_op();
-    send_as(cx, (op, 0), to, message);
+    send_with_id(cx, (op, 0), to, message);
 }
 
 /// Sends a transfer message under the given operation id and attempt, so that a retransmission can keep its id.
-pub(super) fn send_as(cx: &mut Context, (op, attempt): (OpId, u16), to: NodeId, message: TransferMessage) {
+pub(super) fn send_with_id(cx: &mut Context, (op, attempt): (OpId, u16), to: NodeId, message: TransferMessage) {
     match &message {
         TransferMessage::Batch { keys, .. } => cx.out.record_change(|| {
             let hash = |(key, held): &(KeyId, Siblings)| (*key, entry_hash(*key, versions_hash(held)));
@@ -86,6 +86,6 @@ pub(super) fn send_as(cx: &mut Context, (op, attempt): (OpId, u16), to: NodeId, 
 }
 
 /// Sends a reply under the operation id `op` of the message that it answers.
-pub(super) fn answer(cx: &mut Context, to: NodeId, op: OpId, message: TransferMessage) {
-    cx.out.send_node(to, op, Message::Transfer(Box::new(message)));
+pub(super) fn reply(cx: &mut Context, to: NodeId, op: OpId, message: TransferMessage) {
+    cx.out.send_to_node(to, op, Message::Transfer(Box::new(message)));
 }

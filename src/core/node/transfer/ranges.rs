@@ -9,14 +9,14 @@ use crate::node::Context;
 use crate::node::outputs::BackgroundTimer;
 use crate::node::transfer::leftovers::Leftovers;
 use crate::protocol::config;
-use crate::ring::{Placement, Ring, Step, View};
+use crate::ring::{Placement, Ring, RingTransition, View};
 
 /// How often a node reviews its unfinished transfers and leftovers.
 const REVIEW_EVERY: Span = Span::from_secs(1);
 
 /// A node's record of the ranges that it owns, and of lost ranges that it still has to hand over.
 #[derive(Debug, Default)]
-pub(crate) struct Ranges {
+pub(crate) struct RangeOwnership {
     /// The ring that was in force when the node last checked its membership view.
     ring: Option<Rc<Ring>>,
     pub leftovers: Leftovers,
@@ -24,17 +24,17 @@ pub(crate) struct Ranges {
     pub is_review_due: bool,
 }
 
-impl Ranges {
+impl RangeOwnership {
     /// Whether this node takes responsibility for writes to `segment`: it owns the segment by its current ring, or it
     /// still hands the segment's data over to the owners.
     #[inline]
-    pub fn answers_for(&self, me: NodeId, segment: SegmentId) -> bool {
+    pub fn is_responsible_for(&self, me: NodeId, segment: SegmentId) -> bool {
         // A process that has just started has no ring yet, and will scan all its keys for leftovers when it gets one.
         self.ring.as_ref().is_none_or(|ring| ring.holds(me, segment)) || self.leftovers.segments.contains_key(&segment)
     }
 
     /// Whether this node knows a ring, and is not an owner of `segment` in that ring.
-    pub fn belongs_to_others(&self, me: NodeId, segment: SegmentId) -> bool {
+    pub fn is_owned_elsewhere(&self, me: NodeId, segment: SegmentId) -> bool {
         self.ring.as_ref().is_some_and(|ring| !ring.holds(me, segment))
     }
 }
@@ -42,20 +42,20 @@ impl Ranges {
 /// Adopts a new ring, and records as leftovers the segments that this node has lost, or holds without owning them.
 pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
     let before = match cx.memory.ranges.ring.replace(Rc::clone(ring)) {
-        None if cx.disk.incarnation == 0 && cx.disk.view.contains(0) && cx.shared.changes.initial() > 0 => {
-            let initial = View::below(cx.shared.changes.initial());
+        None if cx.disk.incarnation == 0 && cx.disk.view.contains(0) && cx.shared.changes.initial_count() > 0 => {
+            let initial = View::below(cx.shared.changes.initial_count());
             Some(Rc::clone(&cx.shared.placement(&initial).ring))
         }
         known => known,
     };
     cx.disk.surplus_segments.retain(|&segment| !ring.holds(cx.id, segment));
     // If leftovers are never handed over, finding them is not worth the cost of hashing all keys.
-    let hands_over = cx.shared.config.transfer.leftovers != config::Leftovers::Kept;
+    let hands_over = cx.shared.config.transfer.leftovers != config::LeftoverPolicy::Kept;
     let leftovers = &mut cx.memory.ranges.leftovers;
     match before {
         Some(before) if Rc::ptr_eq(&before, ring) => {}
         Some(before) => {
-            let difference = cx.shared.differences.of(cx.id, &cx.shared.layout, &before, ring);
+            let difference = cx.shared.differences.get_or_compute(cx.id, &cx.shared.layout, &before, ring);
             cx.stats.trees_rebuilt += u64::from(difference.trees_rebuilt);
             for segment in difference.lost {
                 leftovers.add(segment, cx.now);
@@ -91,7 +91,7 @@ impl Context<'_> {
     /// Whether this node has given up the range of `key`. The node may have dropped its copy, so its reply must not
     /// count as an owner's.
     #[inline(always)]
-    pub fn has_given_up(&mut self, key: KeyId) -> bool {
+    pub fn has_released_range(&mut self, key: KeyId) -> bool {
         !self.disk.former_segments.is_empty() && self.is_former_owner(self.shared.keys.segment(key))
     }
 
@@ -102,40 +102,40 @@ impl Context<'_> {
             return false;
         }
         let placement = self.placement();
-        !placement.ring.holds(self.id, segment) && !self.has_promised(&placement, segment)
+        !placement.ring.holds(self.id, segment) && !self.has_announced_ready(&placement, segment)
     }
 
     /// Records on disk that this node has received all ranges that it gains by `step`. Called just before the node
     /// announces that it is ready.
-    pub fn promise(&mut self, step: &Rc<Step>) {
+    pub fn persist_ready(&mut self, step: &Rc<RingTransition>) {
         let placement = self.placement();
         let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&self.id));
         self.disk.former_segments.extend(gained.map(|moved| moved.segment));
-        self.disk.ready_for.retain(|earlier| earlier.to != step.to && placement.pending.contains(&earlier.change));
-        self.disk.ready_for.push(Rc::clone(step));
+        self.disk.ready_steps.retain(|earlier| earlier.to != step.to && placement.pending.contains(&earlier.change));
+        self.disk.ready_steps.push(Rc::clone(step));
     }
 
     /// Whether this node has announced that it has received `segment`, for a membership step that it still sees as
     /// pending. Other nodes may already consider that step in force, even if this node has turned to another step.
-    pub(super) fn has_promised(&self, placement: &Placement, segment: SegmentId) -> bool {
-        self.disk.ready_for.iter().any(|step| {
+    pub(super) fn has_announced_ready(&self, placement: &Placement, segment: SegmentId) -> bool {
+        self.disk.ready_steps.iter().any(|step| {
             step.changes.iter().all(|change| placement.pending.contains(change))
-                && step.move_of(segment).is_some_and(|moved| moved.gainers.contains(&self.id))
+                && step.segment_move(segment).is_some_and(|moved| moved.gainers.contains(&self.id))
         })
     }
 
     /// Schedules a handover to the current owners if this node has stored a write for a range that it no longer owns. A
     /// coordinator with an old ring may send such a write.
     #[inline(always)]
-    pub fn watch_if_lost(&mut self, key: KeyId, stands_in_for: Option<NodeId>) {
-        if stands_in_for.is_none() && !self.memory.ranges.answers_for(self.id, self.shared.keys.segment(key)) {
-            self.watch_stray(key);
+    pub fn schedule_handover_if_lost(&mut self, key: KeyId, stands_in_for: Option<NodeId>) {
+        if stands_in_for.is_none() && !self.memory.ranges.is_responsible_for(self.id, self.shared.keys.segment(key)) {
+            self.schedule_handover_if_unowned(key);
         }
     }
 
     /// Schedules a handover of the segment of `key` if this node holds data there without owning it. A hint can arrive
     /// long after the node has lost the range.
-    pub fn watch_stray(&mut self, key: KeyId) {
+    pub fn schedule_handover_if_unowned(&mut self, key: KeyId) {
         let segment = self.shared.keys.segment(key);
         if !self.placement().ring.holds(self.id, segment) && self.disk.roots(self.shared).root(segment) != 0 {
             self.memory.ranges.leftovers.add(segment, self.now);

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use smallvec::SmallVec;
 
-use super::ticks::Schedule;
+use super::ticks::HandoffSchedule;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
@@ -14,10 +14,10 @@ use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
 use crate::node::message::siblings_bytes;
 use crate::node::transfer::message::{TransferMessage, keys_bytes, send};
-use crate::protocol::config::Sources;
+use crate::protocol::config::StreamSources;
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::{AppliedBy, NodeEvent};
-use crate::ring::Step;
+use crate::ring::RingTransition;
 use crate::version::Siblings;
 
 /// How long a receiver waits for an offer from a node that loses the segment, before it accepts another source.
@@ -37,16 +37,16 @@ const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
 pub(super) struct Batch {
     pub from: NodeId,
     pub op: OpId,
-    pub to: u128,
+    pub target_ring: u128,
     pub stream: u32,
     pub index: u32,
     pub keys: Vec<(KeyId, Siblings)>,
-    pub done: Vec<SegmentId>,
+    pub completed_segments: Vec<SegmentId>,
 }
 
 /// The progress of receiving one segment that this node gains.
 #[derive(Debug, Default)]
-pub(super) struct Incoming {
+pub(super) struct IncomingSegment {
     pub has_arrived: bool,
     /// It is not requested before this time.
     due_at: SimTime,
@@ -64,7 +64,7 @@ pub(super) struct Incoming {
     bytes: u64,
 }
 
-impl Incoming {
+impl IncomingSegment {
     fn add_offer(&mut self, from: NodeId, gives_up: bool) {
         if !self.offers.iter().any(|&(node, _)| node == from) && !self.sent_by.contains(&from) {
             self.offers.push((from, gives_up));
@@ -88,7 +88,7 @@ impl Incoming {
 pub(super) struct Receiver {
     /// When this node started to work on the current membership change.
     since: SimTime,
-    pub incoming: BTreeMap<SegmentId, Incoming>,
+    pub incoming: BTreeMap<SegmentId, IncomingSegment>,
     /// The number of segments that have not yet arrived in full, and one more until `last_tick`.
     pub missing: u32,
     /// When the last handoff of the change begins, until that has passed.
@@ -101,7 +101,7 @@ pub(super) struct Receiver {
 
 impl Receiver {
     /// Discards the progress of all incoming segments, because their membership change is no longer the current one.
-    pub fn forget(&mut self, now: SimTime) {
+    pub fn reset(&mut self, now: SimTime) {
         self.incoming.clear();
         self.missing = 0;
         self.since = now;
@@ -109,22 +109,25 @@ impl Receiver {
     }
 
     /// Starts waiting for the segments that this node gains by `step`.
-    pub fn begin(&mut self, cx: &Context, step: &Step) {
-        let schedule = cx.shared.config.membership.handoff_ticks.map(|ticks| Schedule::new(ticks, step));
-        self.last_tick = schedule.as_ref().map(|schedule| cx.now + schedule.last());
+    pub fn begin(&mut self, cx: &Context, step: &RingTransition) {
+        let schedule = cx.shared.config.membership.handoff_ticks.map(|ticks| HandoffSchedule::new(ticks, step));
+        self.last_tick = schedule.as_ref().map(|schedule| cx.now + schedule.last_offset());
         self.missing += u32::from(self.last_tick.is_some());
         for moved in step.moves.iter().filter(|moved| moved.gainers.contains(&cx.id)) {
             // A segment that contains none of the run's keys has no data to stream, so it counts as arrived.
             let has_arrived = cx.shared.keys.keys_of(moved.segment).is_empty();
             self.missing += u32::from(!has_arrived);
-            let due_at = cx.now + schedule.as_ref().map_or(Span::ZERO, |schedule| schedule.of(moved.segment, cx.id));
-            self.incoming
-                .insert(moved.segment, Incoming { has_arrived, due_at, seen_at: cx.now, ..Incoming::default() });
+            let due_at =
+                cx.now + schedule.as_ref().map_or(Span::ZERO, |schedule| schedule.start_offset(moved.segment, cx.id));
+            self.incoming.insert(
+                moved.segment,
+                IncomingSegment { has_arrived, due_at, seen_at: cx.now, ..IncomingSegment::default() },
+            );
         }
     }
 
     /// Returns whether the last tick has just passed, and nothing else is missing.
-    pub fn passes_last_tick(&mut self, now: SimTime) -> bool {
+    pub fn complete_on_last_tick(&mut self, now: SimTime) -> bool {
         let has_passed = self.last_tick.take_if(|at| *at <= now).is_some();
         self.missing -= u32::from(has_passed);
         has_passed && self.missing == 0
@@ -139,11 +142,11 @@ impl Receiver {
         }
     }
 
-    fn waiting_for(&mut self, segment: SegmentId) -> Option<&mut Incoming> {
+    fn waiting_for(&mut self, segment: SegmentId) -> Option<&mut IncomingSegment> {
         self.incoming.get_mut(&segment).filter(|incoming| !incoming.has_arrived)
     }
 
-    pub fn on_offer(&mut self, cx: &mut Context, step: &Step, from: NodeId, segments: &[(SegmentId, bool)]) {
+    pub fn on_offer(&mut self, cx: &mut Context, step: &RingTransition, from: NodeId, segments: &[(SegmentId, bool)]) {
         self.heard_at.insert(from, cx.now);
         let mut unconfirmed: BTreeMap<u32, Vec<SegmentId>> = BTreeMap::new();
         for &(segment, gives_up) in segments {
@@ -165,7 +168,13 @@ impl Receiver {
         self.confirm(cx, step);
     }
 
-    pub fn on_the_way(&mut self, cx: &mut Context, step: &Step, from: NodeId, segments: &[SegmentId]) {
+    pub fn on_still_streaming(
+        &mut self,
+        cx: &mut Context,
+        step: &RingTransition,
+        from: NodeId,
+        segments: &[SegmentId],
+    ) {
         self.heard_at.insert(from, cx.now);
         for &segment in segments {
             let Some(incoming) = self.waiting_for(segment) else { continue };
@@ -174,14 +183,14 @@ impl Receiver {
                 Some(_) => {}
                 // This node has restarted and forgotten that it asked `from` for the range. That `from` is still
                 // sending counts as a new offer to be the source.
-                None => incoming.add_offer(from, step.gives_up(from, segment)),
+                None => incoming.add_offer(from, step.loses_segment(from, segment)),
             }
         }
         self.confirm(cx, step);
     }
 
     /// Confirms a source for each segment that has none and whose best offer is good enough.
-    fn confirm(&mut self, cx: &mut Context, step: &Step) {
+    fn confirm(&mut self, cx: &mut Context, step: &RingTransition) {
         let best_source_wait = if cx.shared.config.moves_bulk { BEST_SOURCE_WAIT_BULK } else { BEST_SOURCE_WAIT };
         let is_urgent = cx.now.since(self.since) >= best_source_wait;
         let request = cx.disk.background_op_count + 1;
@@ -189,7 +198,7 @@ impl Receiver {
         for (&segment, incoming) in
             self.incoming.iter_mut().filter(|(_, i)| !i.has_arrived && i.source.is_none() && i.due_at <= cx.now)
         {
-            let nobody_gives_up = || step.move_of(segment).is_none_or(|moved| moved.losers.is_empty());
+            let nobody_gives_up = || step.segment_move(segment).is_none_or(|moved| moved.losers.is_empty());
             let Some(source) = incoming.best_offer(|| is_urgent || nobody_gives_up()) else { continue };
             incoming.source = Some(source);
             incoming.request = request;
@@ -202,7 +211,7 @@ impl Receiver {
     }
 
     /// The index of the next batch that this node expects in the given stream of the source `from`.
-    pub fn expected(&self, from: NodeId, stream: u32) -> u32 {
+    pub fn next_batch_index(&self, from: NodeId, stream: u32) -> u32 {
         self.expected.get(&(from, stream)).copied().unwrap_or(0)
     }
 
@@ -213,7 +222,7 @@ impl Receiver {
     }
 
     /// Records that a batch for `step` has been stored. Returns whether the batch completed the last missing segment.
-    pub fn on_stored(&mut self, cx: &mut Context, step: &Step, batch: &Batch) -> bool {
+    pub fn on_stored(&mut self, cx: &mut Context, step: &RingTransition, batch: &Batch) -> bool {
         for (key, held) in &batch.keys {
             // A node that had announced its readiness before a restart tracks no incoming segments.
             if let Some(incoming) = self.incoming.get_mut(&cx.shared.keys.segment(*key)) {
@@ -222,7 +231,7 @@ impl Receiver {
             }
         }
         let before = self.missing;
-        for &segment in &batch.done {
+        for &segment in &batch.completed_segments {
             let wanted = self.wanted_sources(cx, step, segment);
             // Another source may have completed the segment first.
             let Some(incoming) = self.waiting_for(segment) else { continue };
@@ -249,8 +258,8 @@ impl Receiver {
     /// The replicas that must each send `segment`, if the node that loses it cannot and `Sources::All` is configured:
     /// the live owners in this node's region, or all live owners if the region has none. Otherwise the list is empty,
     /// and any one source suffices.
-    fn wanted_sources(&self, cx: &Context, step: &Step, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
-        if cx.shared.config.transfer.sources != Sources::All || !self.is_orphaned(cx, step, segment) {
+    fn wanted_sources(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
+        if cx.shared.config.transfer.sources != StreamSources::All || !self.is_orphaned(cx, step, segment) {
             return SmallVec::new();
         }
         let mut live = self.live_owners(cx, step, segment);
@@ -264,24 +273,26 @@ impl Receiver {
 
     /// The nearest live owner of `segment`, which is its only acceptable source if the node that loses it cannot send
     /// it and `Sources::Nearest` is configured. Returns `None` in all other cases.
-    fn nearest_source(&self, cx: &Context, step: &Step, segment: SegmentId) -> Option<NodeId> {
-        if cx.shared.config.transfer.sources != Sources::Nearest || !self.is_orphaned(cx, step, segment) {
+    fn nearest_source(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> Option<NodeId> {
+        if cx.shared.config.transfer.sources != StreamSources::Nearest || !self.is_orphaned(cx, step, segment) {
             return None;
         }
-        let remoteness = |node: &NodeId| cx.shared.geography.remoteness(cx.id, OpId::background(cx.id, 0), *node).0;
+        let remoteness = |node: &NodeId| cx.shared.geography.proximity_key(cx.id, OpId::background(cx.id, 0), *node).0;
         self.live_owners(cx, step, segment).into_iter().filter(|node| *node != cx.id).min_by_key(remoteness)
     }
 
     /// Whether the node that loses `segment` will not stream it, because that node is being replaced, or is being
     /// removed while it is down.
-    fn is_orphaned(&self, cx: &Context, step: &Step, segment: SegmentId) -> bool {
+    fn is_orphaned(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> bool {
         let sends = |&loser: &NodeId| cx.trusts(loser) && !self.is_silent(cx.now, loser);
         replaces(cx, step)
-            || step.move_of(segment).is_some_and(|moved| !moved.losers.is_empty() && !moved.losers.iter().any(sends))
+            || step
+                .segment_move(segment)
+                .is_some_and(|moved| !moved.losers.is_empty() && !moved.losers.iter().any(sends))
     }
 
     /// The owners of `segment` before `step` that are not suspected, silent or being removed, in ring order.
-    fn live_owners(&self, cx: &Context, step: &Step, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
+    fn live_owners(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
         let is_live = |&node: &NodeId| {
             cx.trusts(node) && !self.is_silent(cx.now, node) && !cx.shared.changes.is_removed(&cx.disk.view, node)
         };
@@ -292,7 +303,7 @@ impl Receiver {
     /// Stops waiting for a segment if one source has sent it and the remaining sources are silent, or if all its owners
     /// are silent and being removed. If such a node comes back, it hands over its keys as leftovers. Returns whether
     /// this ended the wait for the last missing segment.
-    pub fn give_up_on_silent(&mut self, cx: &Context, step: &Step) -> bool {
+    pub fn abandon_silent_sources(&mut self, cx: &Context, step: &RingTransition) -> bool {
         // The first members of a ring have no sources to wait for.
         let Some(before) = &step.before else { return false };
         let is_gone =
@@ -317,12 +328,12 @@ impl Receiver {
 
     /// Replaces sources that have timed out. The sources in `being_stored` are exempt, because this node is still
     /// storing their batches.
-    pub fn replace_sources(&mut self, cx: &mut Context, step: &Step, being_stored: BTreeSet<NodeId>) {
+    pub fn replace_sources(&mut self, cx: &mut Context, step: &RingTransition, being_stored: BTreeSet<NodeId>) {
         for from in being_stored {
             self.on_progress(cx.now, from);
         }
         let config = cx.shared.config.transfer;
-        let is_late = |i: &Incoming| !i.has_arrived && cx.now.since(i.seen_at) >= SOURCE_TIMEOUT;
+        let is_late = |i: &IncomingSegment| !i.has_arrived && cx.now.since(i.seen_at) >= SOURCE_TIMEOUT;
         for (&segment, incoming) in self.incoming.iter_mut().filter(|(_, incoming)| is_late(incoming)) {
             let given_up = incoming.source.take();
             if given_up.is_some() {
@@ -344,8 +355,8 @@ impl Receiver {
     }
 }
 
-fn replaces(cx: &Context, step: &Step) -> bool {
-    step.changes.iter().any(|&change| cx.shared.changes.get(change).kind.replaces())
+fn replaces(cx: &Context, step: &RingTransition) -> bool {
+    step.changes.iter().any(|&change| cx.shared.changes.get(change).kind.is_replacement())
 }
 
 /// Stores the versions of transferred keys, and counts the keys and bytes in the node's statistics.
@@ -353,7 +364,7 @@ pub(super) fn store_keys(cx: &mut Context, keys: &[(KeyId, Siblings)]) {
     for (key, held) in keys {
         let mut is_new = false;
         for version in held.iter() {
-            is_new |= cx.apply_by(*key, version, AppliedBy::Transfer);
+            is_new |= cx.apply_from(*key, version, AppliedBy::Transfer);
         }
         cx.stats.moved_keys += 1;
         cx.stats.duplicate_keys += u64::from(!is_new);
@@ -367,7 +378,7 @@ mod tests {
 
     #[test]
     fn the_node_that_loses_a_segment_is_the_best_source() {
-        let mut incoming = Incoming::default();
+        let mut incoming = IncomingSegment::default();
         assert_eq!(incoming.best_offer(|| true), None);
         incoming.add_offer(NodeId(1), false);
         incoming.add_offer(NodeId(2), false);

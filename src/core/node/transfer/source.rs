@@ -14,9 +14,9 @@ use crate::node::message::KEY_BYTES;
 use crate::node::outputs::BackgroundTimer;
 use crate::node::shared::Shared;
 use crate::node::transfer::Task;
-use crate::node::transfer::message::{TransferMessage, send, send_as};
+use crate::node::transfer::message::{TransferMessage, send, send_with_id};
 use crate::protocol::coverage::CoveragePoint;
-use crate::ring::{RingKind, Step};
+use crate::ring::{RingKind, RingTransition};
 use crate::store::Table;
 use crate::version::{Siblings, Version};
 
@@ -151,14 +151,14 @@ pub(super) struct Source {
     free_at: SimTime,
     /// Leftover keys that owners have requested and that wait for the throttle, by segment and owner, with the round of
     /// each request.
-    pub wanted: BTreeMap<(SegmentId, NodeId), (u32, Vec<KeyId>)>,
-    /// The id of the throttle timer after which the keys in `wanted` are sent, if that timer is set.
-    pub wanted_timer: Option<u32>,
+    pub requested_leftovers: BTreeMap<(SegmentId, NodeId), (u32, Vec<KeyId>)>,
+    /// The id of the throttle timer after which the keys in `requested_leftovers` are sent, if that timer is set.
+    pub leftover_timer: Option<u32>,
 }
 
 /// Lists the segments that this node can stream for `step`, by pending replica. Replicas that are already ready are
 /// left out. Each segment's flag is whether this node loses ownership of it.
-pub(super) fn offers(cx: &Context, step: &Step) -> BTreeMap<NodeId, Vec<(SegmentId, bool)>> {
+pub(super) fn offers(cx: &Context, step: &RingTransition) -> BTreeMap<NodeId, Vec<(SegmentId, bool)>> {
     let mut offers: BTreeMap<NodeId, Vec<(SegmentId, bool)>> = BTreeMap::new();
     let Some(before) = step.before.as_ref().filter(|before| before.is_member(cx.id)) else { return offers };
     let is_ready = |node: NodeId| cx.shared.changes.is_ready(&cx.disk.view, step.to, node);
@@ -197,7 +197,7 @@ impl Source {
     }
 
     /// Abandons all outgoing streams, because their membership change is no longer the current one.
-    pub fn forget_streams(&mut self) {
+    pub fn abort_streams(&mut self) {
         self.streams.clear();
     }
 
@@ -211,7 +211,7 @@ impl Source {
 
     /// Offers each pending replica the segments that are not being streamed to it, and reports the others as still on
     /// their way.
-    pub fn offer(&self, cx: &mut Context, step: &Step) {
+    pub fn offer(&self, cx: &mut Context, step: &RingTransition) {
         let to = step.to;
         for (receiver, mut segments) in offers(cx, step) {
             let streams = self.streams.values().filter(|stream| stream.receiver == receiver);
@@ -229,7 +229,7 @@ impl Source {
 
     /// Sends a progress report to each receiver whose stream waits for the throttle, so that the receiver does not
     /// replace this source. If transfers are confirmed, `offer` does this instead.
-    pub fn report_waits(&self, cx: &mut Context) {
+    pub fn report_throttled_streams(&self, cx: &mut Context) {
         for (&number, stream) in &self.streams {
             if stream.reading.is_none() && stream.flight.is_none() {
                 cx.report_progress(stream.receiver, OpId::background(cx.id, number));
@@ -239,10 +239,10 @@ impl Source {
 
     /// Opens a stream of `segments` to `receiver`, unless one exists for that request. Returns the storage task that
     /// reads the first batch, if the throttle allows it.
-    pub fn begin(
+    pub fn open_stream(
         &mut self,
         cx: &mut Context,
-        step: &Step,
+        step: &RingTransition,
         (receiver, request): (NodeId, u32),
         mut segments: Vec<SegmentId>,
     ) -> Option<Task> {
@@ -299,9 +299,9 @@ impl Source {
 
     /// Returns the storage task that reads the next leftover keys that an owner has requested, if the throttle allows
     /// it.
-    pub fn next_wanted(&mut self, cx: &mut Context) -> Option<Task> {
-        let next = self.wanted.first_entry()?;
-        if self.wanted_timer.is_some() {
+    pub fn next_leftover_task(&mut self, cx: &mut Context) -> Option<Task> {
+        let next = self.requested_leftovers.first_entry()?;
+        if self.leftover_timer.is_some() {
             return None;
         }
         // If keys represent bulk data, the throttle is scaled down. A late write represents only itself, so leftovers
@@ -310,7 +310,7 @@ impl Source {
             && !cx.shared.config.moves_bulk
         {
             if cx.now < self.free_at {
-                let number = *self.wanted_timer.insert(cx.next_background_op().number());
+                let number = *self.leftover_timer.insert(cx.next_background_op().number());
                 cx.out.set_background_timer(self.free_at - cx.now, BackgroundTimer::TransferBatch(number));
                 return None;
             }
@@ -359,7 +359,7 @@ impl Source {
             let from = if flight.sends > 1 { cx.now.max(self.free_at) } else { cx.now };
             self.free_at = self.free_at.max(from + Span((message.bytes() as f64 / throttle * 1e9) as u64));
         }
-        send_as(cx, name, stream.receiver, message);
+        send_with_id(cx, name, stream.receiver, message);
     }
 
     /// Resends batches that were not acknowledged in time. A stream is abandoned after `SENDS_MAX` sends of one batch.
@@ -379,7 +379,13 @@ impl Source {
 
     /// Handles a receiver's acknowledgement of a batch, and records its keys as handed over. Returns the storage task
     /// that reads the next batch, if one may start.
-    pub fn on_ack(&mut self, cx: &mut Context, step: &Step, from: NodeId, (number, index): (u32, u32)) -> Option<Task> {
+    pub fn on_ack(
+        &mut self,
+        cx: &mut Context,
+        step: &RingTransition,
+        from: NodeId,
+        (number, index): (u32, u32),
+    ) -> Option<Task> {
         // A late or duplicate acknowledgement finds its stream gone, or its batch no longer in flight.
         let stream = self.streams.get_mut(&number).filter(|stream| stream.receiver == from)?;
         let flight = stream.on_ack(cx.now, index)?;

@@ -4,38 +4,39 @@
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::time::Span;
 use crate::protocol::config::HandoffTicks;
-use crate::ring::Step;
+use crate::ring::RingTransition;
 
 /// When the handoffs of a membership change begin, counted from its start.
-pub(super) struct Schedule<'a> {
+pub(super) struct HandoffSchedule<'a> {
     ticks: HandoffTicks,
-    step: &'a Step,
+    step: &'a RingTransition,
     /// The partitions that change their owner, in order. On a ring without vnodes, the ranges that move.
     handoffs: Vec<SegmentId>,
 }
 
-impl Schedule<'_> {
-    pub fn new(ticks: HandoffTicks, step: &Step) -> Schedule<'_> {
+impl HandoffSchedule<'_> {
+    pub fn new(ticks: HandoffTicks, step: &RingTransition) -> HandoffSchedule<'_> {
         let handoffs = match step.before.as_ref().zip(step.after.as_ref()).filter(|(ring, _)| ring.has_vnodes()) {
             Some((before, after)) => {
-                let owners = (0..).map(SegmentId).zip(before.vnodes(SegmentId(0)).zip(after.vnodes(SegmentId(0))));
+                let owners =
+                    (0..).map(SegmentId).zip(before.vnode_owners(SegmentId(0)).zip(after.vnode_owners(SegmentId(0))));
                 owners.filter(|(_, (old, new))| old != new).map(|(partition, _)| partition).collect()
             }
             None => step.moves.iter().map(|moved| moved.segment).collect(),
         };
-        Schedule { ticks, step, handoffs }
+        HandoffSchedule { ticks, step, handoffs }
     }
 
     /// The tick of the handoff that brings a node its copy of a segment.
-    pub fn of(&self, segment: SegmentId, receiver: NodeId) -> Span {
+    pub fn start_offset(&self, segment: SegmentId, receiver: NodeId) -> Span {
         let partition = self.step.after.as_ref().filter(|ring| ring.has_vnodes()).and_then(|ring| {
-            let ahead = ring.vnodes(segment).position(|owner| owner == receiver)?;
+            let ahead = ring.vnode_owners(segment).position(|owner| owner == receiver)?;
             Some(SegmentId((segment.0 + ahead as u32) % ring.segments()))
         });
         self.ticks.time_for(self.handoffs.partition_point(|other| *other <= partition.unwrap_or(segment)))
     }
 
-    pub fn last(&self) -> Span {
+    pub fn last_offset(&self) -> Span {
         self.ticks.time_for(self.handoffs.len())
     }
 }

@@ -25,7 +25,7 @@ pub enum Rounds {
 
 /// What members do with the messages of a node that has been replaced.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ReplacedNodes {
+pub enum ReplacedNodePolicy {
     /// Members accept messages from the replaced node, so it can hand over the data that it still holds.
     Admitted,
     /// Members drop all messages from the replaced node.
@@ -34,7 +34,7 @@ pub enum ReplacedNodes {
 
 /// How the cluster treats a membership command that could endanger data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Commands {
+pub enum AdminCommandPolicy {
     /// The command is carried out regardless of the risk.
     Forced,
     /// The command is refused if Cassandra's safety checks would refuse it.
@@ -46,14 +46,14 @@ pub enum Commands {
 
 /// Whether a restarted node considers a member up or down until it first receives a message from that member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum AfterRestart {
+pub enum RestartPeerState {
     Trusts,
     Suspects,
 }
 
 /// How the heartbeats of phi accrual travel.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Heartbeats {
+pub enum HeartbeatMode {
     /// Each member sends heartbeats directly to every other member.
     Direct,
     /// Heartbeats are counters that each node exchanges with a few peers, which pass them on by gossip (Cassandra).
@@ -70,9 +70,9 @@ pub struct Membership {
     pub rounds: Rounds,
     /// The seed nodes, which all other nodes know from the start.
     pub seeds: Vec<NodeId>,
-    pub replaced_nodes: ReplacedNodes,
-    pub commands: Commands,
-    pub after_restart: AfterRestart,
+    pub replaced_nodes: ReplacedNodePolicy,
+    pub commands: AdminCommandPolicy,
+    pub after_restart: RestartPeerState,
     /// How long after a restart a node starts to accept client requests. Until then it serves only its peers.
     pub admits_clients_after: Span,
     /// The longest that a node which stops cleanly waits for its requests in flight.
@@ -88,18 +88,18 @@ pub struct Membership {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct HandoffTicks {
-    pub every: Span,
+    pub interval: Span,
     pub partitions: u32,
 }
 
 impl HandoffTicks {
     pub fn new(every: Span, partitions: u32) -> HandoffTicks {
-        HandoffTicks { every, partitions }
+        HandoffTicks { interval: every, partitions }
     }
 
     /// The time until so many partitions have begun.
     pub fn time_for(self, partitions: usize) -> Span {
-        Span(self.every.0.saturating_mul((partitions as u64).div_ceil(self.partitions.into()))).min(Span::MAX)
+        Span(self.interval.0.saturating_mul((partitions as u64).div_ceil(self.partitions.into()))).min(Span::MAX)
     }
 }
 
@@ -123,7 +123,7 @@ pub enum Detector {
         /// Intervals between heartbeats that exceed this duration are left out of the mean. With `None`, all intervals
         /// count.
         longest_interval: Option<Span>,
-        heartbeats: Heartbeats,
+        heartbeats: HeartbeatMode,
     },
     /// Each node pings all others, and suspects one after unanswered pings.
     Ping {
@@ -161,7 +161,7 @@ impl Detector {
 
 /// When a node that joins becomes an owner.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Joins {
+pub enum JoinMode {
     /// The joining node becomes an owner after it has received the data of its ranges.
     WithData,
     /// The joining node becomes an owner immediately, without data (Cassandra's `auto_bootstrap: false`).
@@ -170,7 +170,7 @@ pub enum Joins {
 
 /// What a node does with keys that it holds and no longer owns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Leftovers {
+pub enum LeftoverPolicy {
     /// The node hands the keys over to their current owners, and deletes them once those owners have them.
     HandedOver,
     /// The node keeps the keys, and sends them nowhere, until a cleanup deletes them.
@@ -179,7 +179,7 @@ pub enum Leftovers {
 
 /// Which of the remaining replicas stream a range whose owner is dead or being replaced.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Sources {
+pub enum StreamSources {
     One,
     /// All live replicas stream the range. If the receiver's region has live replicas, only those do (ScyllaDB).
     All,
@@ -197,9 +197,9 @@ pub struct Transfer {
     pub batch: u64,
     /// Bytes per second one node may send.
     pub throttle: Option<f64>,
-    pub joins: Joins,
-    pub leftovers: Leftovers,
-    pub sources: Sources,
+    pub joins: JoinMode,
+    pub leftovers: LeftoverPolicy,
+    pub sources: StreamSources,
     /// How long a node waits before it streams for a membership change, so that all nodes can first learn of the
     /// change.
     pub wait: Span,

@@ -28,7 +28,7 @@ pub enum Deliver {
 impl Deliver {
     /// Whether scans may skip some hints indefinitely, because their range never becomes idle.
     pub fn may_stall(self) -> bool {
-        matches!(self, Deliver::Idle(rule) if rule.longest().is_none())
+        matches!(self, Deliver::Idle(rule) if rule.max_time_to_idle().is_none())
     }
 }
 
@@ -48,7 +48,7 @@ impl Idle {
 
     /// The longest time from the last request until a range counts as idle. Returns `None` if housekeeping can restart
     /// the inactivity timeout indefinitely.
-    pub fn longest(self) -> Option<Span> {
+    pub fn max_time_to_idle(self) -> Option<Span> {
         let once = self.idle.0.saturating_mul(2);
         let Some(period) = self.restarted_every else { return Some(Span(once)) };
         if once as f64 <= period.0 as f64 * (1.0 - Idle::JITTER) { Some(Span(once.saturating_mul(2))) } else { None }
@@ -57,7 +57,7 @@ impl Idle {
 
 /// Whether the hint store keeps all writes of a key for an owner, or only the newest.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum KeptHints {
+pub enum HintRetention {
     Newest,
     /// Every write is kept as a separate hint, as in a log.
     All,
@@ -86,7 +86,7 @@ pub struct Hints {
     /// Whether `ttl` is the lifetime of tombstones. If so, an expired hint is never sent, even if it expires between
     /// two scans.
     pub ttl_follows_tombstones: bool,
-    pub keeps: KeptHints,
+    pub keeps: HintRetention,
     /// The maximum number of hints that one node may hold.
     pub max_per_node: Option<u64>,
     /// Bytes per second one node may hand off.

@@ -51,20 +51,20 @@ impl QuorumSettings {
     /// converted to a level.
     pub fn level(&self, of_writes: bool) -> Level {
         let (level, count) = if of_writes { (self.write_level, self.w) } else { (self.read_level, self.r) };
-        level.unwrap_or_else(|| Level::of(Count::Number(count), Scope::Any))
+        level.unwrap_or_else(|| Level::single(Count::Number(count), Scope::Any))
     }
 
     /// The number of copies that a write is certain to have when it is acknowledged: W, or 0 if a hint alone can meet
     /// the consistency level.
     pub fn copies_at_ack(&self) -> u8 {
-        if self.write_level.is_some_and(|level| level.has(Scope::HintsToo)) { 0 } else { self.w }
+        if self.write_level.is_some_and(|level| level.has_scope(Scope::HintsToo)) { 0 } else { self.w }
     }
 }
 
 /// Whether a write waits for pending replicas, the nodes that are still receiving the key's range. Pending replicas are
 /// sent the write in either case.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Pending {
+pub enum PendingReplicaPolicy {
     /// Acknowledgements from pending replicas do not count towards W.
     Ignore,
     /// Each pending replica raises W by one, and its acknowledgement counts.
@@ -73,7 +73,7 @@ pub enum Pending {
 
 /// Whether requests go to owners that the coordinator suspects.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Suspects {
+pub enum SuspectPolicy {
     /// A suspected owner is sent the request unless a stand-in replaces it, because the suspicion may be wrong.
     Asked,
     /// Suspected owners are sent the request only if it cannot succeed without them.
@@ -82,7 +82,7 @@ pub enum Suspects {
 
 /// How a write reaches the replicas in other regions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum RemoteWrites {
+pub enum RemoteWriteMode {
     Direct,
     /// The coordinator sends the write to one replica in each remote region, which forwards it to the others there.
     Relayed,
@@ -91,7 +91,7 @@ pub enum RemoteWrites {
 /// What a node observes when it sends a request to a crashed process. A paused or unreachable process never responds,
 /// whatever this setting is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum CrashedPeers {
+pub enum CrashVisibility {
     Silent,
     /// The connection is refused, after one round trip.
     Refuse,
@@ -102,7 +102,7 @@ pub enum CrashedPeers {
 /// Whether a coordinator that is itself a replica stores a write before it sends the write to the other replicas, or
 /// does both in parallel.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum OwnCopy {
+pub enum LocalWriteOrder {
     Together,
     /// The coordinator stores its own copy first, and only then sends the write to the other replicas (Riak).
     First,
@@ -151,7 +151,7 @@ pub enum ReadOrder {
 
 impl ReadOrder {
     /// Whether any order of the replicas can occur, by chance or by how fast they have been.
-    pub const fn is_left_to_chance(self) -> bool {
+    pub const fn is_unpredictable(self) -> bool {
         !matches!(self, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Policy)
     }
 }
@@ -194,7 +194,7 @@ pub enum Hedge {
 
 /// What the answer "not found" means to a read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum NotFound {
+pub enum NotFoundPolicy {
     /// A "not found" reply counts towards R, as a reply with a value does.
     Counts,
     /// A "not found" reply does not count towards R. The read keeps waiting while replies with values can still meet
@@ -207,7 +207,7 @@ pub enum NotFound {
 
 /// What a read does when a replica answers with an error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum OnError {
+pub enum ReadErrorPolicy {
     /// The coordinator sends the read to another replica.
     Another,
     /// The coordinator asks no further replica, so the read fails unless the replicas already asked suffice.
@@ -216,25 +216,25 @@ pub enum OnError {
 
 /// How a coordinator performs reads: which replicas it asks, for values or digests, and how it counts their replies.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Reads {
+pub struct ReadConfig {
     pub ask: Fanout,
     pub order: ReadOrder,
     pub hedge: Hedge,
     /// Whether one replica is asked for the value, and the others for its hash.
     pub digests: bool,
-    pub not_found: NotFound,
-    pub on_error: OnError,
+    pub not_found: NotFoundPolicy,
+    pub on_error: ReadErrorPolicy,
 }
 
-impl Reads {
+impl ReadConfig {
     /// Dynamo's reads: all replicas are asked for their versions.
-    pub const OF_ALL: Reads = Reads {
+    pub const ALL_REPLICAS: ReadConfig = ReadConfig {
         ask: Fanout::All,
         order: ReadOrder::List,
         hedge: Hedge::Never,
         digests: false,
-        not_found: NotFound::Counts,
-        on_error: OnError::Another,
+        not_found: NotFoundPolicy::Counts,
+        on_error: ReadErrorPolicy::Another,
     };
 }
 
@@ -321,10 +321,10 @@ pub struct Coordination {
     pub peer_timeout: Option<Span>,
     pub conflicts: Conflicts,
     pub unavailable: Unavailable,
-    pub suspects: Suspects,
-    pub remote_writes: RemoteWrites,
-    pub crashed_peers: CrashedPeers,
-    pub own_copy: OwnCopy,
+    pub suspects: SuspectPolicy,
+    pub remote_writes: RemoteWriteMode,
+    pub crashed_peers: CrashVisibility,
+    pub own_copy: LocalWriteOrder,
     pub admission: RequestAdmission,
     /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in time.
     pub propagates_deadline: bool,

@@ -5,7 +5,7 @@ use crate::kernel::time::Span;
 
 /// When the lifetime of a tombstone begins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum KeptFrom {
+pub enum TombstoneTtlStart {
     Delete,
     /// The lifetime begins when a read has found the tombstone at all owners of the key (Riak).
     AllHaveIt,
@@ -18,7 +18,7 @@ pub enum Deletes {
     /// `None`.
     Tombstone {
         keep: Option<Span>,
-        from: KeptFrom,
+        from: TombstoneTtlStart,
     },
     Remove,
 }
@@ -26,7 +26,7 @@ pub enum Deletes {
 impl Deletes {
     /// Deletes write tombstones that expire `keep` after the delete, or never if `keep` is `None`.
     pub const fn kept_for(keep: Option<Span>) -> Deletes {
-        Deletes::Tombstone { keep, from: KeptFrom::Delete }
+        Deletes::Tombstone { keep, from: TombstoneTtlStart::Delete }
     }
 
     /// Whether replicas ever lose the record of a delete, because tombstones expire or are not written at all.
@@ -95,11 +95,11 @@ pub struct Queue {
 }
 
 impl Queue {
-    pub fn sheds(self) -> bool {
+    pub fn can_shed(self) -> bool {
         self != Queue::default()
     }
 
-    pub(crate) fn expires(self) -> bool {
+    pub(crate) fn has_expiry(self) -> bool {
         self.expire_after.is_some() || self.expires_at_timeout
     }
 }
@@ -170,7 +170,7 @@ impl Storage {
 
     /// The number of workers that serve the jobs of a stage; without stages, those that all jobs share. Returns `None`
     /// if workers are unlimited or belong to single partitions.
-    pub(crate) fn workers_of(&self, stage: Stage) -> Option<u32> {
+    pub(crate) fn stage_workers(&self, stage: Stage) -> Option<u32> {
         match (self.stages, stage) {
             (None, _) | (_, Stage::Reads) if self.workers_per_partition => None,
             (None, _) | (_, Stage::Reads) => self.workers,
@@ -182,7 +182,7 @@ impl Storage {
     /// The time for which the busiest workers of a node have been busy, in nanoseconds for each of them. Workers of
     /// partitions do not count.
     pub fn busiest_workers_ns(&self, stats: &crate::protocol::stats::Stats) -> f64 {
-        let each = |stage, busy: u64| self.workers_of(stage).map_or(0.0, |workers| busy as f64 / f64::from(workers));
+        let each = |stage, busy: u64| self.stage_workers(stage).map_or(0.0, |workers| busy as f64 / f64::from(workers));
         match self.stages {
             None => each(Stage::Reads, stats.storage_busy),
             Some(_) => each(Stage::Reads, stats.read_stage_busy).max(each(Stage::Writes, stats.write_stage_busy)),

@@ -10,26 +10,26 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use levels::Quorums;
 
-use super::meaning::{Content, Meaning, is_among};
+use super::meaning::{ColumnContent, ColumnRole, is_one_of};
 use super::series::Resolution;
-use super::tools::{self, Tool};
-use super::words::{kind, level, word, ycsb_name_in_heading};
-use crate::files::fractions::{FRACTIONS, fraction};
+use super::tools::{self, LoadGenerator};
+use super::words::{normalize_level, op_kind_name, parse_op_kind, ycsb_name_in_heading};
+use crate::files::fractions::{QUANTILE_HEADINGS, parse_quantile};
 use crate::files::heading::Heading;
-use crate::files::sheet::{Column, Sheet, is_missing, is_numeric, is_summary};
+use crate::files::sheet::{QuantityColumn, Sheet, is_missing, is_numeric, is_summary};
 use crate::files::table::TableLine;
 use crate::files::{FileErrors, Parsed};
 use crate::input_error::InputError;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::{counted, list};
-use crate::quantity::{self, Context, DecimalMark, Dimension, Refusal};
+use crate::measure::wording::{pluralize, truncated_list};
+use crate::quantity::{self, DecimalMark, Dimension, ParseContext, QuantityError};
 use crate::text::excerpt;
 use crate::workload::OpKind;
 
 /// The values that were read for one latency series.
 #[derive(Default)]
-pub struct SeriesCells {
+pub struct RawSeries {
     pub kind: Option<OpKind>,
     pub client: Option<String>,
     pub level: Option<String>,
@@ -40,15 +40,15 @@ pub struct SeriesCells {
     pub resolution: Resolution,
     pub count: Option<u64>,
     /// A limit on the requests behind each quantile, if their `count` is not known.
-    pub count_at_most: Option<u64>,
+    pub max_count: Option<u64>,
     /// The share of the requests that failed, whether or not the quantiles cover them.
-    pub failed: f64,
+    pub failure_rate: f64,
     /// Whether the latencies are known to be only those of the successes.
     pub omits_failures: bool,
     /// The share of the requests that may have failed or waited behind failed ones, where the tool cannot tell.
-    pub doubtful: f64,
+    pub possible_failure_rate: f64,
     /// Warnings that requests may have failed.
-    pub doubts: Vec<String>,
+    pub failure_warnings: Vec<String>,
     /// The latencies of the failed requests beside `samples`; `Span::MAX` where none is given.
     pub failed_samples: Vec<Span>,
     /// Whether the tool has added samples for requests that it never sent.
@@ -57,7 +57,7 @@ pub struct SeriesCells {
 
 /// What the label of a file says about its table.
 #[derive(Clone, Copy)]
-pub struct Selection<'a> {
+pub struct TableSelection<'a> {
     pub kind: Option<OpKind>,
     pub unit: Option<Span>,
     pub column: Option<&'a str>,
@@ -65,7 +65,7 @@ pub struct Selection<'a> {
     pub tag: Option<&'a str>,
 }
 
-impl SeriesCells {
+impl RawSeries {
     pub fn sort_samples(&mut self) {
         self.samples.sort_unstable();
     }
@@ -87,12 +87,12 @@ struct SeriesKey {
     operation: Option<&'static str>,
 }
 
-type AllCells = BTreeMap<SeriesKey, SeriesCells>;
+type AllCells = BTreeMap<SeriesKey, RawSeries>;
 
 /// The role of each column of a latency table.
 #[derive(Default)]
 struct Columns {
-    tool: Option<Tool>,
+    tool: Option<LoadGenerator>,
     width: usize,
     quantile: Option<usize>,
     is_percent: bool,
@@ -123,23 +123,23 @@ struct Columns {
     count: Option<usize>,
     /// The time column of a dashboard export, which has percentiles for each interval.
     time: Option<usize>,
-    values: Vec<(Column, Meaning)>,
+    values: Vec<(QuantityColumn, ColumnRole)>,
     /// The columns of means beside those of percentiles.
-    means: Vec<(Column, Meaning)>,
+    means: Vec<(QuantityColumn, ColumnRole)>,
 }
 
 /// The series of a table; `None` if the text has no column of latencies.
-pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<SeriesCells>>>, FileErrors> {
+pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<Vec<RawSeries>>>, FileErrors> {
     const SKIPPED_MAX: usize = 8;
-    let text = tools::with_whole_rows(text);
-    let Some(mut sheet) = tools::sheet_of_vegeta(&text).or_else(|| sheet(&text)) else { return Ok(None) };
+    let text = tools::join_multiline_rows(text);
+    let Some(mut sheet) = tools::parse_vegeta_csv(&text).or_else(|| sheet(&text)) else { return Ok(None) };
     let Some(columns) = Columns::new(&mut sheet, selection)? else { return Ok(None) };
     let mut all = AllCells::new();
     let mut errors = FileErrors::default();
     let mut skipped = BTreeMap::new();
     let mut failures = BTreeMap::new();
-    for row in sheet.rows().filter(|row| columns.is_selected(row) && !columns.is_row_of_means(row)) {
-        if let Some(label) = columns.reason_to_skip(&row, &sheet.headings) {
+    for row in sheet.rows().filter(|row| columns.is_selected(row) && !columns.is_mean_row(row)) {
+        if let Some(label) = columns.skip_reason(&row, &sheet.headings) {
             columns.add_failure(&row, &sheet.headings, &mut failures);
             let label =
                 if skipped.len() < SKIPPED_MAX || skipped.contains_key(&label) { label } else { "others".into() };
@@ -155,9 +155,9 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
     }
     columns.add_means(&sheet, &mut all);
     columns.warn_of_ignored_errors(&sheet, &mut all);
-    let skipped = skipped
-        .iter()
-        .map(|(label, (line, count))| format!("skipped: {} with {label}, from line {line} on", counted(count, "row")));
+    let skipped = skipped.iter().map(|(label, (line, count))| {
+        format!("skipped: {} with {label}, from line {line} on", pluralize(count, "row"))
+    });
     let mut notices: Vec<String> = skipped.chain(columns.column_notice(&sheet.headings)).collect();
     notices.extend(columns.replication_notice(&sheet));
     notices.extend(sheet.notices);
@@ -167,34 +167,34 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
             "each percentile is the median of its rows; over the whole time it is higher if it has spikes".into(),
         );
     }
-    if let Some(failed) = text.lines().take(sheet.line as usize - 1).find_map(rows::stated_failures) {
+    if let Some(failed) = text.lines().take(sheet.line as usize - 1).find_map(rows::failure_rate_from_title) {
         for cells in all.values_mut() {
-            cells.failed = cells.failed.max(failed);
+            cells.failure_rate = cells.failure_rate.max(failed);
         }
     }
-    errors.or(Some(Parsed { value: all.into_values().collect(), notices }))
+    errors.into_result(Some(Parsed { value: all.into_values().collect(), notices }))
 }
 
 fn sheet(text: &str) -> Option<Sheet<'_>> {
-    let sheet = Sheet::of_numbers(text, 1).ok()?;
+    let sheet = Sheet::parse_numeric(text, 1).ok()?;
     // Headings such as `95%` look like data.
     let are_headings =
         |row: TableLine<'_>| row.cells.iter().filter(|cell| cell.ends_with('%') || cell.ends_with("th")).count() > 1;
-    if sheet.rows().next().is_some_and(are_headings) && !sheet.headings.iter().any(Heading::names_a_quantity) {
+    if sheet.rows().next().is_some_and(are_headings) && !sheet.headings.iter().any(Heading::is_quantity) {
         let score = |headings: &[Heading]| {
             headings.iter().filter(|heading| !heading.text.ends_with(char::is_numeric)).filter(is_percentile).count()
         };
-        return Sheet::with_names(text, score).ok();
+        return Sheet::parse_with_header(text, score).ok();
     }
     Some(sheet)
 }
 
 fn is_percentile(heading: &&Heading) -> bool {
-    matches!(Meaning::from_heading(heading).content, Content::Percentile(_))
+    matches!(ColumnRole::from_heading(heading).content, ColumnContent::Percentile(_))
 }
 
 /// Replaces the values of each percentile over time by their median. An interval without requests has zeros.
-fn medians(cells: &mut SeriesCells) {
+fn medians(cells: &mut RawSeries) {
     cells.quantiles.retain(|row| row.value.0 > 0);
     sort::by(&mut cells.quantiles, |left, right| {
         left.fraction.total_cmp(&right.fraction).then(left.value.cmp(&right.value))
@@ -209,7 +209,7 @@ fn medians(cells: &mut SeriesCells) {
 
 /// The first column with one of these names.
 fn called(headings: &[Heading], names: &str) -> Option<usize> {
-    headings.iter().position(|heading| is_among(&heading.name, names))
+    headings.iter().position(|heading| is_one_of(&heading.name, names))
 }
 
 fn cell<'a>(row: &'a TableLine<'_>, column: Option<usize>) -> Option<&'a str> {
@@ -221,12 +221,12 @@ fn cell<'a>(row: &'a TableLine<'_>, column: Option<usize>) -> Option<&'a str> {
 fn names_operations(sheet: &Sheet<'_>, column: usize) -> bool {
     let rows = || sheet.rows().take(100);
     sheet.headings[column].name != "client"
-        && 2 * rows().filter(|row| kind(row.cell(column)).is_some()).count() > rows().count()
+        && 2 * rows().filter(|row| parse_op_kind(row.cell(column)).is_some()).count() > rows().count()
 }
 
 impl Columns {
-    fn new(sheet: &mut Sheet<'_>, selection: Selection<'_>) -> Result<Option<Columns>, FileErrors> {
-        let Selection { kind: wanted, unit, column: name, tag } = selection;
+    fn new(sheet: &mut Sheet<'_>, selection: TableSelection<'_>) -> Result<Option<Columns>, FileErrors> {
+        let TableSelection { kind: wanted, unit, column: name, tag } = selection;
         let Some(first) = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))) else {
             return Ok(None);
         };
@@ -235,19 +235,20 @@ impl Columns {
             let error = InputError::new("the rows of Locust's history overlap").hint("give its file NAME_stats.csv");
             return Err(error.on_line(sheet.line).into());
         }
-        let of_tool = columns.tool.and_then(Tool::unit);
-        let has_fixed_unit = columns.tool == Some(Tool::Hey) || columns.tool == Some(Tool::K6) && tag.is_none();
+        let of_tool = columns.tool.and_then(LoadGenerator::default_unit);
+        let has_fixed_unit =
+            columns.tool == Some(LoadGenerator::Hey) || columns.tool == Some(LoadGenerator::K6) && tag.is_none();
         if let Some((given, fixed)) = unit.zip(of_tool).filter(|(given, fixed)| has_fixed_unit && given != fixed) {
             let error =
                 InputError::new(format!("this load generator writes units of {fixed}, and the label says {given}"));
             return Err(error.hint("leave `unit` out").on_line(sheet.line).into());
         }
         let unit = unit.or(of_tool);
-        let selected = name.and_then(|name| choice::named_column(&sheet.headings, name).ok());
+        let selected = name.and_then(|name| choice::find_column_by_name(&sheet.headings, name).ok());
         columns.find_quorums(sheet, selected.map(|(column, _)| column));
-        let chosen = match name.or(columns.tool.and_then(Tool::column)) {
-            Some(name) => choice::named_column(&sheet.headings, name).map(|column| vec![column]),
-            None => columns.latencies_without_clock(sheet, &first),
+        let chosen = match name.or(columns.tool.and_then(LoadGenerator::latency_column)) {
+            Some(name) => choice::find_column_by_name(&sheet.headings, name).map(|column| vec![column]),
+            None => columns.detect_latency_columns(sheet, &first),
         };
         let mut chosen = chosen.map_err(|error| error.on_line(sheet.line))?;
         // If one column names the requested operation, columns that name no operation measure something else, such as
@@ -258,10 +259,10 @@ impl Columns {
         if chosen.is_empty() {
             return Ok(None);
         }
-        let is_across = matches!(chosen[0].1.content, Content::Percentile(_));
+        let is_across = matches!(chosen[0].1.content, ColumnContent::Percentile(_));
         columns.has_samples = columns.quantile.is_none() && !is_across;
         if columns.has_samples && columns.count.is_some() {
-            return Err(FileErrors::of_line(
+            return Err(FileErrors::for_line(
                 sheet.line,
                 "with a count, rows are not single samples; give samples or quantiles",
             ));
@@ -272,16 +273,19 @@ impl Columns {
             columns.time = None;
         }
         columns.select_rows(sheet, selection, chosen[0].0).map_err(|error| error.on_line(sheet.line))?;
-        let mark = sheet.mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
+        let mark = sheet
+            .detect_decimal_mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
         for (number, meaning) in chosen {
             let mut column = sheet.column(number, Dimension::Time, mark)?;
-            let of_label = unit.and_then(|unit| quantity::number(&unit.0.to_string(), Context::default()).ok());
-            column.context.unit = column.context.unit.or(of_label);
+            let of_label =
+                unit.and_then(|unit| quantity::parse_number(&unit.0.to_string(), ParseContext::default()).ok());
+            column.context.default_unit = column.context.default_unit.or(of_label);
             sheet.inherit_unit(&mut column);
-            let lacks_unit =
-                |row: TableLine<'_>| Dimension::Time.read(row.cell(number), column.context) == Err(Refusal::NoUnit);
+            let lacks_unit = |row: TableLine<'_>| {
+                Dimension::Time.parse(row.cell(number), column.context) == Err(QuantityError::MissingUnit)
+            };
             if let Some(heading) = sheet.headings.get(number)
-                && sheet.rows().filter(|row| columns.counts(row, &sheet.headings)).take(1).any(lacks_unit)
+                && sheet.rows().filter(|row| columns.is_included(row, &sheet.headings)).take(1).any(lacks_unit)
             {
                 let error = InputError::new(format!("the column {} has no unit", excerpt(&heading.text)));
                 return Err(error
@@ -292,11 +296,11 @@ impl Columns {
             columns.values.push((column, meaning));
         }
         if is_across {
-            columns.find_means(&sheet.headings);
+            columns.find_mean_columns(&sheet.headings);
         }
-        let context = Context { unit: None, ..columns.values[0].0.context };
+        let context = ParseContext { default_unit: None, ..columns.values[0].0.context };
         let is_above_one = |row: TableLine<'_>| {
-            let number = cell(&row, columns.quantile).and_then(|cell| quantity::number(cell, context).ok());
+            let number = cell(&row, columns.quantile).and_then(|cell| quantity::parse_number(cell, context).ok());
             number.is_some_and(|number| number.to_f64() > 1.0) && !is_summary(row.cell(0))
         };
         columns.is_percent = columns.quantile.is_some() && sheet.rows().any(is_above_one);
@@ -305,7 +309,7 @@ impl Columns {
 
     /// Finds the columns that count the requests and the failures behind a row of percentiles.
     fn find_failures(&mut self, headings: &[Heading], first: &TableLine<'_>) {
-        let of_tool = if self.tool == Some(Tool::BashoBench) { called(headings, "n") } else { None };
+        let of_tool = if self.tool == Some(LoadGenerator::BashoBench) { called(headings, "n") } else { None };
         self.count = self.count.or(called(headings, "request_count requests reqs")).or(of_tool);
         self.failures = called(headings, "failure_count failures fails errors error_count error failed").filter(|at| {
             is_numeric(first.cell(*at))
@@ -323,29 +327,30 @@ impl Columns {
         let having = |names: &str, is_right: &dyn Fn(&str) -> bool| {
             called(names).filter(|at| sheet.rows().take(100).any(|row| is_right(row.cell(*at))))
         };
-        let label = having("label", &|cell| tools::operation(None, true, cell).is_some());
+        let label = having("label", &|cell| tools::parse_operation(None, true, cell).is_some());
         let op = called("op operation")
             .or(having("type op_type optype command kind request request_type method name", &|cell| {
-                kind(cell).is_some()
+                parse_op_kind(cell).is_some()
             }))
             .or_else(|| (0..headings.len()).find(|at| names_operations(sheet, *at)))
             .or(label);
-        let tool = Tool::detect(headings);
+        let tool = LoadGenerator::detect(headings);
         let method = match tool {
-            Some(Tool::Locust | Tool::K6) => called("type method"),
-            _ => having("method", &|cell| is_among(cell, "get put post patch delete"))
+            Some(LoadGenerator::Locust | LoadGenerator::K6) => called("type method"),
+            _ => having("method", &|cell| is_one_of(cell, "get put post patch delete"))
                 .filter(|at| op.is_none_or(|op| op == *at)),
         };
-        let jmeter_label = if tool == Some(Tool::JMeter) { called("label") } else { None };
+        let jmeter_label = if tool == Some(LoadGenerator::JMeter) { called("label") } else { None };
         Columns {
             tool,
             width,
             op: method.or(op),
             request: method.and(called("name url").or(method)),
-            sub_results: jmeter_label.map(|at| (at, tools::sub_results(sheet, at))),
+            sub_results: jmeter_label.map(|at| (at, tools::sub_result_labels(sheet, at))),
             // Beside `READ`, a name such as `READ_REPAIR` is something else.
-            op_is_label: op.is_some_and(|at| op == label || sheet.rows().all(|row| kind(row.cell(at)).is_none())),
-            quantile: called(&FRACTIONS.join(" "))
+            op_is_label: op
+                .is_some_and(|at| op == label || sheet.rows().all(|row| parse_op_kind(row.cell(at)).is_none())),
+            quantile: called(&QUANTILE_HEADINGS.join(" "))
                 .or(called("percentage_served"))
                 .or((headings.is_empty() && width == 2).then_some(0)),
             client: called("client"),
@@ -365,8 +370,8 @@ impl Columns {
 
     fn operation(&self, row: &TableLine<'_>) -> Option<OpKind> {
         self.kind.or_else(|| match self.request {
-            Some(name) => tools::of_request(row.cell(self.op?), row.cell(name)),
-            None => tools::operation(self.tool, self.op_is_label, cell(row, self.op)?),
+            Some(name) => tools::http_operation(row.cell(self.op?), row.cell(name)),
+            None => tools::parse_operation(self.tool, self.op_is_label, cell(row, self.op)?),
         })
     }
 
@@ -374,9 +379,9 @@ impl Columns {
     fn series_key(&self, row: &TableLine<'_>, kind: Option<OpKind>) -> SeriesKey {
         SeriesKey {
             client: cell(row, self.client).map(String::from),
-            level: cell(row, self.level).and_then(level),
+            level: cell(row, self.level).and_then(normalize_level),
             quorums: self.quorums(row),
-            operation: kind.or(self.operation(row)).map(word),
+            operation: kind.or(self.operation(row)).map(op_kind_name),
         }
     }
 
@@ -392,16 +397,16 @@ impl Columns {
         let mut taken = Vec::new();
         let mut others = Vec::new();
         for (index, heading) in headings.iter().enumerate().filter(|(_, heading)| !heading.text.is_empty()) {
-            if self.values.iter().chain(&self.means).any(|(column, _)| column.number == index) {
+            if self.values.iter().chain(&self.means).any(|(column, _)| column.index == index) {
                 taken.push(excerpt(&heading.text));
             } else if self.used().chain(self.time).all(|used| used != index) {
                 others.push(excerpt(&heading.text));
             }
         }
-        let [taken, others] = [taken, others].map(|names| list(names.iter().map(String::as_str), 12));
+        let [taken, others] = [taken, others].map(|names| truncated_list(names.iter().map(String::as_str), 12));
 
         // The other columns of k6 are tags.
-        let is_complete = others.is_empty() || self.tool == Some(Tool::K6);
+        let is_complete = others.is_empty() || self.tool == Some(LoadGenerator::K6);
         let left_out = if is_complete { String::new() } else { format!("; left out: {others}") };
         let cells = Vec::from_iter(self.required.iter().map(|(_, cell)| excerpt(cell))).join(" and ");
         let rows = if cells.is_empty() { cells } else { format!(" in the rows with {cells}") };
@@ -412,31 +417,35 @@ impl Columns {
     }
 
     fn add(&self, row: &TableLine<'_>, all: &mut AllCells) -> Result<(), InputError> {
-        if let Some(invalid) = cell(row, self.level).filter(|cell| level(cell).is_none()) {
+        if let Some(invalid) = cell(row, self.level).filter(|cell| normalize_level(cell).is_none()) {
             return Err(InputError::new("not a level").got(excerpt(invalid)));
         }
         for (column, meaning) in &self.values {
-            let Some(value) = column.amount(row).map_err(|error| error.field("latency"))? else { continue };
-            let is_rounded =
-                self.tool == Some(Tool::Locust) && column.context.unit.is_some_and(|ns| ns.floor() == 1_000_000);
-            let cells = all.entry(self.series_key(row, meaning.kind)).or_insert_with_key(|key| SeriesCells {
+            let Some(value) = column.parse_amount(row).map_err(|error| error.field("latency"))? else { continue };
+            let is_rounded = self.tool == Some(LoadGenerator::Locust)
+                && column.context.default_unit.is_some_and(|ns| ns.floor() == 1_000_000);
+            let cells = all.entry(self.series_key(row, meaning.kind)).or_insert_with_key(|key| RawSeries {
                 kind: meaning.kind.or(self.operation(row)),
                 client: key.client.clone(),
                 level: key.level.clone(),
                 quorums: key.quorums.clone(),
                 resolution: if is_rounded { Resolution::TwoDigits } else { Resolution::Exact },
-                ..SeriesCells::default()
+                ..RawSeries::default()
             });
             let earlier = cells.quantiles.first().filter(|first| first.line != row.line);
-            if let (Some(Tool::Locust), Some(QuantileRow { line, .. })) = (self.tool, earlier) {
+            if let (Some(LoadGenerator::Locust), Some(QuantileRow { line, .. })) = (self.tool, earlier) {
                 let reason = format!("line {line} has the same kind of request, and percentiles cannot be added up");
                 return Err(InputError::new(reason)
                     .hint("keep one row of reads and one of writes, or choose one, as in `get,tag:NAME=FILE`"));
             }
             let fraction = match (meaning.content, self.quantile) {
-                (Content::Percentile(fraction), _) => fraction,
+                (ColumnContent::Percentile(fraction), _) => fraction,
                 (_, Some(quantile)) => {
-                    let at = fraction(row.cell(quantile), Context { unit: None, ..column.context }, self.is_percent);
+                    let at = parse_quantile(
+                        row.cell(quantile),
+                        ParseContext { default_unit: None, ..column.context },
+                        self.is_percent,
+                    );
                     at.map_err(|error| error.field("quantile"))?
                 }
                 (_, None) => {
@@ -445,19 +454,20 @@ impl Columns {
                 }
             };
             cells.quantiles.push(QuantileRow { fraction, value: Span(value), line: row.line });
-            let mark = if column.context.mark == DecimalMark::Comma { DecimalMark::Comma } else { DecimalMark::Point };
-            cells.count = cell(row, self.count).and_then(|count| quantity::count(count, mark).ok());
+            let mark =
+                if column.context.decimal_mark == DecimalMark::Comma { DecimalMark::Comma } else { DecimalMark::Point };
+            cells.count = cell(row, self.count).and_then(|count| quantity::parse_count(count, mark).ok());
             let failures = cell(row, self.failures).filter(|cell| !is_missing(cell));
-            let failed = failures.map_or(Ok(0.0), |cell| rows::failed_share(cell, cells.count, mark));
+            let failed = failures.map_or(Ok(0.0), |cell| rows::parse_failure_rate(cell, cells.count, mark));
             // An interval may have more errors than requests that it has timed.
             let failed = if self.time.is_some() { failed.unwrap_or(1.0) } else { failed? };
-            cells.failed += (failed - cells.failed) / cells.quantiles.len() as f64;
-            cells.count_at_most = cells.count_at_most.max(cells.count);
+            cells.failure_rate += (failed - cells.failure_rate) / cells.quantiles.len() as f64;
+            cells.max_count = cells.max_count.max(cells.count);
         }
         Ok(())
     }
 }
 
 fn is_status(cell: &str) -> bool {
-    rows::is_success(cell) || matches!(quantity::unambiguous_count(cell), Some(300..600_u16))
+    rows::is_success(cell) || matches!(quantity::parse_unambiguous_count(cell), Some(300..600_u16))
 }

@@ -1,9 +1,9 @@
 //! What the heading of a column says about the latencies in it.
 
-use super::words::{kind, ycsb_name_in_heading, ycsb_operation};
-use crate::files::fractions::named;
+use super::words::{parse_op_kind, ycsb_name_in_heading, ycsb_operation};
+use crate::files::fractions::parse_named_quantile;
 use crate::files::heading::{Heading, is_unit};
-use crate::quantity::{Dimension, Unit};
+use crate::quantity::{Dimension, ParsedUnit};
 use crate::workload::OpKind;
 
 /// Words that mark a column as something other than a latency. The words of `SUMMARIES` mark statistics that say too
@@ -15,7 +15,7 @@ const SUMMARIES: &str = "mean avg average min max std stddev stdev sd sum mid mi
 const COMMON_PERCENTILES: &str = "50 75 90 95 98 99 99.9 999 0.5 0.75 0.9 0.95 0.98 0.99 0.999";
 
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(super) enum Content {
+pub(super) enum ColumnContent {
     /// Individual latencies, or quantiles whose fractions are in another column.
     Values,
     /// Each row holds the quantile at this fraction.
@@ -26,39 +26,40 @@ pub(super) enum Content {
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(super) struct Meaning {
-    pub content: Content,
+pub(super) struct ColumnRole {
+    pub content: ColumnContent,
     pub kind: Option<OpKind>,
 }
 
-impl Meaning {
-    pub fn from_heading(heading: &Heading) -> Meaning {
-        let words = words(&heading.text);
-        let has = |known: &str| words.iter().any(|word| is_among(word, known));
+impl ColumnRole {
+    pub fn from_heading(heading: &Heading) -> ColumnRole {
+        let words = split_words(&heading.text);
+        let has = |known: &str| words.iter().any(|word| is_one_of(word, known));
         let percentile = (0..words.len()).find_map(|at| percentile(&words, at));
         let has_other_unit =
-            heading.unit.as_deref().is_some_and(is_unit) && heading.unit_of(Dimension::Time) == Unit::Unknown;
+            heading.unit.as_deref().is_some_and(is_unit) && heading.parse_unit(Dimension::Time) == ParsedUnit::Unknown;
         let content = match percentile {
-            _ if has(NON_LATENCY_WORDS) || has_other_unit => Content::Other,
-            Some(fraction) => Content::Percentile(fraction),
-            None if has(SUMMARIES) => Content::Summary,
-            None => Content::Values,
+            _ if has(NON_LATENCY_WORDS) || has_other_unit => ColumnContent::Other,
+            Some(fraction) => ColumnContent::Percentile(fraction),
+            None if has(SUMMARIES) => ColumnContent::Summary,
+            None => ColumnContent::Values,
         };
         if let Some(kind) = ycsb_name_in_heading(&heading.text).map(ycsb_operation) {
-            return Meaning { content: if kind.is_some() { content } else { Content::Other }, kind };
+            return ColumnRole { content: if kind.is_some() { content } else { ColumnContent::Other }, kind };
         }
         // A plural such as `reads` names an operation only next to a percentile. Otherwise the column is a count.
-        let singular = |word: &String| if percentile.is_some() { word.strip_suffix('s').and_then(kind) } else { None };
-        Meaning { content, kind: words.iter().find_map(|word| kind(word).or_else(|| singular(word))) }
+        let singular =
+            |word: &String| if percentile.is_some() { word.strip_suffix('s').and_then(parse_op_kind) } else { None };
+        ColumnRole { content, kind: words.iter().find_map(|word| parse_op_kind(word).or_else(|| singular(word))) }
     }
 }
 
-pub(super) fn is_among(word: &str, known: &str) -> bool {
+pub(super) fn is_one_of(word: &str, known: &str) -> bool {
     known.split(' ').any(|listed| listed.eq_ignore_ascii_case(word))
 }
 
 /// The words and numbers of a heading, in lower case: `readP99_9Ms` has read, p, 99.9 and ms.
-pub(super) fn words(text: &str) -> Vec<String> {
+pub(super) fn split_words(text: &str) -> Vec<String> {
     let signs: Vec<char> = text.chars().take(200).collect();
     let mut words = Vec::<String>::new();
     let mut last = ' ';
@@ -84,14 +85,17 @@ pub(super) fn words(text: &str) -> Vec<String> {
 /// The quantile that the word at index `at` names.
 fn percentile(words: &[String], at: usize) -> Option<f64> {
     let word = words[at].as_str();
-    if is_among(word, "median med") {
+    if is_one_of(word, "median med") {
         return Some(0.5);
     }
-    let is_marked = at > 0 && is_among(&words[at - 1], "p q pct percentile quantile")
-        || words.get(at + 1).is_some_and(|after| is_among(after, "th % p pct percentile"));
-    let fraction =
-        if word.starts_with("0.") { word.parse().ok() } else { named(&format!("p{word}")).map(|at| at.to_f64()) };
-    fraction.filter(|fraction| *fraction <= 1.0 && (is_marked || is_among(word, COMMON_PERCENTILES)))
+    let is_marked = at > 0 && is_one_of(&words[at - 1], "p q pct percentile quantile")
+        || words.get(at + 1).is_some_and(|after| is_one_of(after, "th % p pct percentile"));
+    let fraction = if word.starts_with("0.") {
+        word.parse().ok()
+    } else {
+        parse_named_quantile(&format!("p{word}")).map(|at| at.to_f64())
+    };
+    fraction.filter(|fraction| *fraction <= 1.0 && (is_marked || is_one_of(word, COMMON_PERCENTILES)))
 }
 
 #[cfg(test)]
@@ -103,13 +107,13 @@ mod tests {
         let spellings =
             "read_p99.9_ms|readP99_9Ms|Reads 99.9th percentile|read 99,9%|p999 read (us)|read{quantile=\"0.999\"}";
         for text in spellings.split('|') {
-            let expected = Meaning { content: Content::Percentile(0.999), kind: Some(OpKind::Get) };
-            assert_eq!(Meaning::from_heading(&Heading::new(text)), expected, "{text}");
+            let expected = ColumnRole { content: ColumnContent::Percentile(0.999), kind: Some(OpKind::Get) };
+            assert_eq!(ColumnRole::from_heading(&Heading::new(text)), expected, "{text}");
         }
-        let content = |text: &str| Meaning::from_heading(&Heading::new(text)).content;
+        let content = |text: &str| ColumnRole::from_heading(&Heading::new(text)).content;
         assert_eq!(
             ["app1_read_ms", "read_timeout_ms", "avg_ms"].map(content),
-            [Content::Values, Content::Other, Content::Summary]
+            [ColumnContent::Values, ColumnContent::Other, ColumnContent::Summary]
         );
     }
 }

@@ -6,7 +6,7 @@ use crate::workload::OpKind;
 
 /// The consistency levels and the request rate of a measurement, where they differ from the scenario's.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Setup {
+pub struct MeasurementSetup {
     /// The consistency level, in lower case.
     pub level: Option<String>,
     /// The consistency level of writes, if it differs from `level`.
@@ -15,12 +15,12 @@ pub struct Setup {
     pub rate: Option<String>,
 }
 
-impl Setup {
-    pub fn at(level: &str) -> Setup {
-        Setup { level: Some(level.into()), ..Setup::default() }
+impl MeasurementSetup {
+    pub fn with_level(level: &str) -> MeasurementSetup {
+        MeasurementSetup { level: Some(level.into()), ..MeasurementSetup::default() }
     }
 
-    pub fn level_of(&self, kind: OpKind) -> Option<&str> {
+    pub fn level_for(&self, kind: OpKind) -> Option<&str> {
         match &self.write_level {
             Some(level) if kind != OpKind::Get => Some(level),
             _ => self.level.as_deref(),
@@ -33,7 +33,7 @@ const BUCKET: f64 = 1.2;
 
 /// Where requests are timed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Vantage {
+pub enum MeasurementPoint {
     /// From the intended start to the response.
     Client,
     /// From the arrival at the node to its response.
@@ -55,14 +55,14 @@ pub enum Resolution {
 
 impl Resolution {
     /// The step of the clock that has timed these samples, if it is a millisecond or a tenth of one.
-    pub fn of_samples(samples: &[Span]) -> Resolution {
+    pub fn from_samples(samples: &[Span]) -> Resolution {
         let divides_all = |step: &Span| samples.iter().all(|sample| sample.0.is_multiple_of(step.0));
         [1_000, 100].map(Span::from_us).into_iter().find(divides_all).map_or(Resolution::Exact, Resolution::Step)
     }
 
     /// Returns `Buckets` if all values are edges of Cassandra's histogram buckets, which begin at a nanosecond or a
     /// microsecond. ScyllaDB prints other values.
-    pub fn of_nodetool(points: &[(f64, Span)]) -> Resolution {
+    pub fn from_nodetool(points: &[(f64, Span)]) -> Resolution {
         let edges =
             || std::iter::successors(Some(1.0), |last: &f64| Some((last * BUCKET).round().max(last + 1.0))).take(170);
         // Hundredths of a microsecond are printed.
@@ -74,15 +74,15 @@ impl Resolution {
 
 /// The measured latencies of one kind of request.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Series {
+pub struct LatencySeries {
     /// The name of the file that the series was read from.
     pub source: String,
     /// The kind of request; `None` if neither the file nor its label states it.
     pub kind: Option<OpKind>,
     /// The group of clients; `None` for all.
     pub client: Option<String>,
-    pub setup: Setup,
-    pub vantage: Vantage,
+    pub setup: MeasurementSetup,
+    pub measured_at: MeasurementPoint,
     /// Fractions with their latencies as they are printed, ascending; at least one.
     pub points: Vec<(f64, Span)>,
     pub mean: Option<Span>,
@@ -92,20 +92,20 @@ pub struct Series {
     /// The number of requests, if it is known.
     pub count: Option<u64>,
     /// The share of the requests that failed or were held up by failed ones, if percentiles were left out for that.
-    pub failed: Option<f64>,
+    pub failure_rate: Option<f64>,
     /// Further warnings about failures in the file.
-    pub doubts: Vec<String>,
+    pub failure_warnings: Vec<String>,
     /// Whether the tool has added samples for requests that it never sent.
     pub has_synthetic_samples: bool,
 }
 
-impl Series {
+impl LatencySeries {
     /// The best estimate, in nanoseconds, of the true latency behind a printed one.
-    pub fn middle(&self, printed: Span) -> f64 {
+    pub fn midpoint_ns(&self, printed: Span) -> f64 {
         printed.0 as f64 / if self.resolution == Resolution::Buckets { sqrt(BUCKET) } else { 1.0 }
     }
 
-    pub fn bucket_ms(&self, printed: Span) -> Option<(f64, f64)> {
+    pub fn bucket_bounds_ms(&self, printed: Span) -> Option<(f64, f64)> {
         let ms = printed.as_ms();
         match self.resolution {
             Resolution::Exact | Resolution::Step(_) => None,

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::meaning::{is_among, words};
-use super::words::{kind, ycsb_operation};
+use super::meaning::{is_one_of, split_words};
+use super::words::{parse_op_kind, ycsb_operation};
 use crate::files::heading::Heading;
 use crate::files::sheet::{Sheet, is_numeric};
 use crate::files::table::TableLine;
@@ -12,7 +12,7 @@ use crate::kernel::time::Span;
 use crate::workload::OpKind;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Tool {
+pub(super) enum LoadGenerator {
     /// `elapsed` is the whole request. `Latency` ends at the first byte, and is 0 for many samplers.
     JMeter,
     /// Its raw output, whose operations are YCSB's.
@@ -30,52 +30,52 @@ pub(super) enum Tool {
 /// The metric of k6 that times whole requests.
 pub const K6_METRIC: &str = "http_req_duration";
 
-impl Tool {
-    pub fn detect(headings: &[Heading]) -> Option<Tool> {
-        const SIGNS: [(Tool, [&str; 3]); 7] = [
-            (Tool::JMeter, ["timeStamp", "elapsed", "label"]),
-            (Tool::GoYcsb, ["operation", "timestamp_us", "latency_us"]),
-            (Tool::BashoBench, ["elapsed", "window", "n"]),
-            (Tool::Locust, ["Name", "Request Count", "Median Response Time"]),
-            (Tool::Locust, ["Name", "# requests", "Median response time"]),
-            (Tool::K6, ["metric_name", "timestamp", "metric_value"]),
-            (Tool::Hey, ["response-time", "Response-delay", "Response-read"]),
+impl LoadGenerator {
+    pub fn detect(headings: &[Heading]) -> Option<LoadGenerator> {
+        const SIGNS: [(LoadGenerator, [&str; 3]); 7] = [
+            (LoadGenerator::JMeter, ["timeStamp", "elapsed", "label"]),
+            (LoadGenerator::GoYcsb, ["operation", "timestamp_us", "latency_us"]),
+            (LoadGenerator::BashoBench, ["elapsed", "window", "n"]),
+            (LoadGenerator::Locust, ["Name", "Request Count", "Median Response Time"]),
+            (LoadGenerator::Locust, ["Name", "# requests", "Median response time"]),
+            (LoadGenerator::K6, ["metric_name", "timestamp", "metric_value"]),
+            (LoadGenerator::Hey, ["response-time", "Response-delay", "Response-read"]),
         ];
         let has = |name: &&str| headings.iter().any(|heading| heading.text.eq_ignore_ascii_case(name));
         SIGNS.into_iter().find(|(_, names)| names.iter().all(has)).map(|(tool, _)| tool)
     }
 
     /// The unit of the tool's latencies, for headings that state none.
-    pub fn unit(self) -> Option<Span> {
+    pub fn default_unit(self) -> Option<Span> {
         match self {
-            Tool::Hey => Some(Span::from_secs(1)),
-            Tool::JMeter | Tool::Locust | Tool::K6 => Some(Span::from_us(1_000)),
-            Tool::BashoBench => Some(Span::from_us(1)),
-            Tool::GoYcsb => None,
+            LoadGenerator::Hey => Some(Span::from_secs(1)),
+            LoadGenerator::JMeter | LoadGenerator::Locust | LoadGenerator::K6 => Some(Span::from_us(1_000)),
+            LoadGenerator::BashoBench => Some(Span::from_us(1)),
+            LoadGenerator::GoYcsb => None,
         }
     }
 
     /// The column that times whole requests, where others have parts of them.
-    pub fn column(self) -> Option<&'static str> {
+    pub fn latency_column(self) -> Option<&'static str> {
         match self {
-            Tool::JMeter => Some("elapsed"),
-            Tool::K6 => Some("metric_value"),
-            Tool::Hey => Some("response-time"),
-            Tool::GoYcsb | Tool::BashoBench | Tool::Locust => None,
+            LoadGenerator::JMeter => Some("elapsed"),
+            LoadGenerator::K6 => Some("metric_value"),
+            LoadGenerator::Hey => Some("response-time"),
+            LoadGenerator::GoYcsb | LoadGenerator::BashoBench | LoadGenerator::Locust => None,
         }
     }
 }
 
 /// The output of `vegeta encode --to csv`, which has no header.
-pub(super) fn sheet_of_vegeta(text: &str) -> Option<Sheet<'_>> {
+pub(super) fn parse_vegeta_csv(text: &str) -> Option<Sheet<'_>> {
     const NAMES: &str = "timestamp status latency_ns out_bytes in_bytes error body attack seq method url headers";
     let is_row = |row: &TableLine<'_>| (0..5).all(|at| is_numeric(row.cell(at))) && row.cell(10).contains("://");
-    Sheet::of_format(text, &Vec::from_iter(NAMES.split(' ')), is_row)
+    Sheet::parse_headerless(text, &Vec::from_iter(NAMES.split(' ')), is_row)
 }
 
 /// Joins each multi-line row of a JMeter table into one line; the message of a failed assertion spans several lines.
 /// Blank lines are inserted to preserve the line numbers of later rows. Any other text is returned unchanged.
-pub(super) fn with_whole_rows(text: &str) -> Cow<'_, str> {
+pub(super) fn join_multiline_rows(text: &str) -> Cow<'_, str> {
     if !text.get(..9).is_some_and(|first| first.eq_ignore_ascii_case("timeStamp")) {
         return text.into();
     }
@@ -98,7 +98,7 @@ pub(super) fn is_transaction(row: &TableLine<'_>) -> bool {
 }
 
 /// The labels of JMeter's sub-results, such as the steps of a redirect. It numbers those of `Get` from `Get-0` on.
-pub(super) fn sub_results(sheet: &Sheet<'_>, label: usize) -> BTreeSet<String> {
+pub(super) fn sub_result_labels(sheet: &Sheet<'_>, label: usize) -> BTreeSet<String> {
     let mut labels = BTreeSet::new();
     labels.extend(sheet.rows().filter(|row| !is_transaction(row)).map(|row| row.cell(label).to_string()));
     labels.iter().filter(|label| is_sub_result(&labels, label)).cloned().collect()
@@ -111,31 +111,31 @@ fn is_sub_result(labels: &BTreeSet<String>, label: &str) -> bool {
 }
 
 /// The operation of a request with a method and a name. Some stores take all requests by POST, as in `POST /GetItem`.
-pub(super) fn of_request(method: &str, name: &str) -> Option<OpKind> {
+pub(super) fn http_operation(method: &str, name: &str) -> Option<OpKind> {
     let path = name.split_once("://").map_or(name, |(_, rest)| rest.split_once('/').map_or("", |(_, path)| path));
-    if let Some(kind) = kind(method) {
+    if let Some(kind) = parse_op_kind(method) {
         return Some(kind);
     }
-    if is_among(method, "head options") {
+    if is_one_of(method, "head options") {
         return None;
     }
-    match operation(None, true, path) {
+    match parse_operation(None, true, path) {
         // `POST /update` is one request, and an update is two.
-        None | Some(OpKind::Update) if is_among(method, "post patch") => Some(OpKind::Put),
+        None | Some(OpKind::Update) if is_one_of(method, "post patch") => Some(OpKind::Put),
         by_name => by_name,
     }
 }
 
 /// The operation that a cell names. A label is free text, such as "Read user", and must name only one.
-pub(super) fn operation(tool: Option<Tool>, is_label: bool, cell: &str) -> Option<OpKind> {
-    if tool == Some(Tool::GoYcsb) {
+pub(super) fn parse_operation(tool: Option<LoadGenerator>, is_label: bool, cell: &str) -> Option<OpKind> {
+    if tool == Some(LoadGenerator::GoYcsb) {
         return ycsb_operation(&cell.replace('_', "-"));
     }
     let within = || {
-        let words = Some(words(cell))
-            .filter(|words| tool.is_some() || !words.iter().any(|word| is_among(word, "repair failed error")))?;
-        let mut kinds = words.into_iter().filter_map(|word| kind(&word));
+        let words = Some(split_words(cell))
+            .filter(|words| tool.is_some() || !words.iter().any(|word| is_one_of(word, "repair failed error")))?;
+        let mut kinds = words.into_iter().filter_map(|word| parse_op_kind(&word));
         kinds.next().filter(|first| kinds.all(|other| other == *first))
     };
-    kind(cell).or_else(|| is_label.then(within)?)
+    parse_op_kind(cell).or_else(|| is_label.then(within)?)
 }

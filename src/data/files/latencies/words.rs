@@ -1,11 +1,11 @@
 //! The words of load generators for operations and levels.
 
-use crate::quantity::unambiguous_count;
+use crate::quantity::parse_unambiguous_count;
 use crate::workload::OpKind;
 
 /// Normalizes a possible consistency level to the spelling of scenarios. The scenario later checks that the level
 /// exists.
-pub fn level(word: &str) -> Option<String> {
+pub fn normalize_level(word: &str) -> Option<String> {
     let is_word = word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
     if !is_word || word.is_empty() {
         return None;
@@ -14,7 +14,7 @@ pub fn level(word: &str) -> Option<String> {
 }
 
 /// The name of an operation in results.
-pub const fn word(kind: OpKind) -> &'static str {
+pub const fn op_kind_name(kind: OpKind) -> &'static str {
     match kind {
         OpKind::Get => "get",
         OpKind::Put => "put",
@@ -23,7 +23,7 @@ pub const fn word(kind: OpKind) -> &'static str {
     }
 }
 
-pub fn kind(word: &str) -> Option<OpKind> {
+pub fn parse_op_kind(word: &str) -> Option<OpKind> {
     match word.to_lowercase().as_str() {
         "get" | "read" | "select" => Some(OpKind::Get),
         "put" | "write" | "insert" | "set" => Some(OpKind::Put),
@@ -38,7 +38,7 @@ pub fn ycsb_operation(name: &str) -> Option<OpKind> {
     match name.to_uppercase().trim_start_matches("INTENDED-") {
         "UPDATE" => Some(OpKind::Put),
         "READ-MODIFY-WRITE" => Some(OpKind::Update),
-        name => kind(name),
+        name => parse_op_kind(name),
     }
 }
 
@@ -53,11 +53,11 @@ pub fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
 }
 
 /// The operation whose failures YCSB or go-ycsb time under this name.
-pub fn failed_operation(name: &str) -> Option<&str> {
+pub fn strip_failure_suffix(name: &str) -> Option<&str> {
     name.strip_suffix("-FAILED").or(name.strip_suffix("_ERROR"))
 }
 
 /// Whether an HTTP status is that of an answer. "Not modified" and "not found" are answers of a store.
-pub fn is_answer(status: &str) -> bool {
-    matches!(unambiguous_count(status), Some(200..300_u16 | 304 | 404))
+pub fn is_success_status(status: &str) -> bool {
+    matches!(parse_unambiguous_count(status), Some(200..300_u16 | 304 | 404))
 }

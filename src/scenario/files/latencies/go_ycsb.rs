@@ -5,13 +5,13 @@
 use std::collections::BTreeMap;
 
 use super::Resolution;
-use super::columns::{QuantileRow, SeriesCells};
+use super::columns::{QuantileRow, RawSeries};
 use super::report::{Report, count, latency, lines, share_of_failures};
-use super::words::{failed_operation, ycsb_operation};
+use super::words::{strip_failure_suffix, ycsb_operation};
 use super::ycsb::{BUCKET, add_failures_of_parts, centre_in_buckets};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::named;
+use crate::scenario::files::fractions::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::{contains, excerpt};
 
@@ -33,7 +33,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         let Some((before, fields)) = line.split_once(SIGN) else { continue };
         let name = before.split_whitespace().next_back().unwrap_or("");
         let cells = summary(fields, number).map_err(|error| error.on_line(number))?;
-        if let Some(operation) = failed_operation(name) {
+        if let Some(operation) = strip_failure_suffix(name) {
             failures.insert(operation.to_string(), cells.count.unwrap_or(0));
             report.errors.push(number);
             continue;
@@ -42,11 +42,12 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         if cells.count < known.count {
             return Err(second_run(number).into());
         }
-        *known = SeriesCells { kind: ycsb_operation(&name.replace('_', "-")), ..cells };
+        *known = RawSeries { kind: ycsb_operation(&name.replace('_', "-")), ..cells };
         report.load = Some(number);
     }
     for (name, cells) in &mut report.operations {
-        cells.failed = cells.count.zip(failures.get(name)).map_or(0.0, |(good, bad)| share_of_failures(good, *bad));
+        cells.failure_rate =
+            cells.count.zip(failures.get(name)).map_or(0.0, |(good, bad)| share_of_failures(good, *bad));
         cells.omits_failures = true;
     }
     add_failures_of_parts(&mut report);
@@ -57,8 +58,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
 }
 
 /// The latencies of one line, from the value of `Takes(s)` on.
-fn summary(fields: &str, line: u32) -> Result<SeriesCells, InputError> {
-    let mut cells = SeriesCells { resolution: Resolution::Step(Span::from_us(1)), ..SeriesCells::default() };
+fn summary(fields: &str, line: u32) -> Result<RawSeries, InputError> {
+    let mut cells = RawSeries { resolution: Resolution::Step(Span::from_us(1)), ..RawSeries::default() };
     let mut fastest = None;
     for field in fields.split(',').skip(1).map(str::trim) {
         let unknown = || InputError::new("not a field of go-ycsb").got(excerpt(field));
@@ -70,7 +71,8 @@ fn summary(fields: &str, line: u32) -> Result<SeriesCells, InputError> {
             "Min(us)" => fastest = Some(latency(value, 1e3)?),
             _ => {
                 let percent = if name == "Max(us)" { Some("100") } else { name.strip_suffix("th(us)") };
-                let fraction = percent.and_then(|percent| named(&format!("p{percent}"))).map(|at| at.to_f64());
+                let fraction =
+                    percent.and_then(|percent| parse_named_quantile(&format!("p{percent}"))).map(|at| at.to_f64());
                 let fraction = fraction.filter(|at| *at <= 1.0).ok_or_else(unknown)?;
                 cells.quantiles.push(QuantileRow { fraction, value: latency(value, 1e3)?, line });
             }

@@ -3,7 +3,7 @@
 
 use super::Resolution;
 use super::report::{Report, count, share_of_failures};
-use super::words::is_answer;
+use super::words::is_success_status;
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::text::contains;
@@ -38,7 +38,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                 responded = responded.saturating_add(responses);
                 if status == "[404]" {
                     report.notes.push(format!("the responses 404 in line {line} count as answers"));
-                } else if !is_answer(status.trim_matches(['[', ']'])) {
+                } else if !is_success_status(status.trim_matches(['[', ']'])) {
                     refused = refused.saturating_add(responses);
                     report.errors.push(line);
                 }

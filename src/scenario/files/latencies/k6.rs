@@ -78,7 +78,7 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     let requests = if tag.is_none() { all } else { None };
     let mut report = report.with_requests(requests, failed);
     for (_, cells) in &mut report.operations {
-        cells.count_at_most = all;
+        cells.max_count = all;
     }
     Ok(Some(report))
 }

@@ -1,7 +1,7 @@
 //! The information that the user supplies about a file of latencies when the file lacks it.
 
-use super::Setup;
-use super::words::{kind, level};
+use super::MeasurementSetup;
+use super::words::{normalize_level, parse_op_kind};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::{parse_duration, parse_rate};
@@ -15,7 +15,7 @@ pub struct Label {
     pub(super) tag: Option<String>,
     pub(super) column: Option<String>,
     pub(super) unit: Option<Span>,
-    pub(super) setup: Setup,
+    pub(super) setup: MeasurementSetup,
 }
 
 impl Label {
@@ -33,16 +33,18 @@ impl Label {
                 Some(("unit", name)) => {
                     label.unit = Some(parse_duration(&format!("1{name}")).map_err(|_| invalid_label(part))?)
                 }
-                Some(("level", name)) => label.setup.level = Some(level(name).ok_or_else(|| invalid_label(part))?),
+                Some(("level", name)) => {
+                    label.setup.level = Some(normalize_level(name).ok_or_else(|| invalid_label(part))?)
+                }
                 Some(("write-level", name)) => {
-                    label.setup.write_level = Some(level(name).ok_or_else(|| invalid_label(part))?)
+                    label.setup.write_level = Some(normalize_level(name).ok_or_else(|| invalid_label(part))?)
                 }
                 Some(("rate", rate)) => {
                     let rate = if rate.parse::<f64>().is_ok() { format!("{rate}/s") } else { rate.into() };
                     parse_rate(&rate).map_err(|_| invalid_label(part))?;
                     label.setup.rate = Some(rate);
                 }
-                _ => label.kind = Some(kind(part).ok_or_else(|| invalid_label(part))?),
+                _ => label.kind = Some(parse_op_kind(part).ok_or_else(|| invalid_label(part))?),
             }
         }
         Ok(label)

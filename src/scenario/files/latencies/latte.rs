@@ -1,11 +1,11 @@
 //! The report of latte: sections such as `CYCLE LATENCY for read [ms]`, with a row for each percentile.
 
 use super::columns::QuantileRow;
-use super::kind;
+use super::parse_op_kind;
 use super::report::{Report, count, latency, lines, share_of_failures};
-use super::words::level;
+use super::words::normalize_level;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::named;
+use crate::scenario::files::fractions::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::{contains, excerpt};
 
@@ -47,7 +47,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             section = None;
             report.level_of_command(&words, "--consistency", number);
             match words[..] {
-                ["Consistency", word] => report.level = level(word),
+                ["Consistency", word] => report.level = normalize_level(word),
                 ["Throughput", "[op/s]" | "[req/s]", ..] => report.load = Some(number),
                 ["Cycles" | "Calls", "[op]", all, ..] => cycles = count(all).ok(),
                 ["Errors", _, failed, ..] | ["Failed", "Reqs", _, failed, ..] if count(failed) != Ok(0) => {
@@ -77,11 +77,11 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     }
     let failed = cycles.map_or(0.0, |all| share_of_failures(all.saturating_sub(errors), errors));
     for (name, cells) in &mut report.operations {
-        cells.kind = name.split('_').find_map(kind);
-        cells.count_at_most = cycles;
-        cells.failed = failed;
+        cells.kind = name.split('_').find_map(parse_op_kind);
+        cells.max_count = cycles;
+        cells.failure_rate = failed;
     }
-    wrong.or(Some(report))
+    wrong.into_result(Some(report))
 }
 
 /// Fails unless each cycle makes one request. A cycle is a call of a function, which may make several.
@@ -102,7 +102,10 @@ fn row(report: &mut Report, name: &str, words: &[&str], line: u32) -> Result<(),
         let error = InputError::new("a row needs a percentile and one latency");
         return Err(error.hint("of a comparison of two runs, give the report of one"));
     };
-    let fraction = named(label).or_else(|| named(&format!("p{label}"))).map(|at| at.to_f64()).filter(|at| *at <= 1.0);
+    let fraction = parse_named_quantile(label)
+        .or_else(|| parse_named_quantile(&format!("p{label}")))
+        .map(|at| at.to_f64())
+        .filter(|at| *at <= 1.0);
     let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").allowed("Min, Max, or 0 to 100"))?;
     report.quantile(name, QuantileRow { fraction, value: latency(value, 1e6)?, line }).map(|_| ())
 }

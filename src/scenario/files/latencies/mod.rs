@@ -16,14 +16,14 @@ mod wrk;
 mod ycsb;
 
 pub use label::Label;
-pub use series::{Resolution, Series, Setup, Vantage};
-pub use words::word;
+pub use series::{LatencySeries, MeasurementPoint, MeasurementSetup, Resolution};
+pub use words::op_kind_name;
 
-use columns::{QuantileRow, Quorums, SeriesCells};
+use columns::{QuantileRow, Quorums, RawSeries};
 use dynamo_sim_data::files::latencies::{columns, series, words};
 use report::Report;
 use trust::{LeftOut, Unusable};
-use words::{kind, ycsb_operation};
+use words::{parse_op_kind, ycsb_operation};
 
 use super::quantiles::drop_rounded_repeats;
 use super::{FileErrors, Parsed, histogram_log};
@@ -31,7 +31,7 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::files::nodetool::{Histograms, Subject, read_histograms};
 use crate::scenario::input_error::InputError;
-use crate::scenario::text::{ascii_lowercase, excerpt, plain};
+use crate::scenario::text::{ascii_lowercase, excerpt, normalize_text};
 use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.
@@ -49,8 +49,8 @@ const USABLE: std::ops::RangeInclusive<f64> = 0.01..=0.999;
 ///
 /// # Errors
 /// The file is none of the [`FORMATS`], or is damaged.
-pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>, FileErrors> {
-    let text = &*plain(text);
+pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencySeries>>, FileErrors> {
+    let text = &*normalize_text(text);
     let tables = read_histograms(file, text)?;
     let lower = ascii_lowercase(text);
     let reports = [
@@ -69,13 +69,13 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>
     let is_log = histogram_log::is_log(text);
     let is_printed = !tables.is_empty() || !reports.is_empty();
     if label.tag.is_some() && is_printed && reports.is_empty() {
-        return Err(FileErrors::of_file("the label does not fit: nodetool prints no tags"));
+        return Err(FileErrors::for_file("the label does not fit: nodetool prints no tags"));
     }
     if label.unit.is_some() && is_printed {
         found.notes.push("`unit` in the label has no effect, since the report prints its own".into());
     }
     if label.column.is_some() && (is_log || is_printed) {
-        return Err(FileErrors::of_file("the label does not fit: only tables have columns"));
+        return Err(FileErrors::for_file("the label does not fit: only tables have columns"));
     }
     if is_printed {
         reports.into_iter().try_for_each(|report| found.report(report))?;
@@ -90,9 +90,9 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>
     let Found { series, notes, .. } = found;
     if series.is_empty() {
         let notes: String = notes.iter().take(3).map(|note| format!("; {note}")).collect();
-        return Err(FileErrors::of_file(format!(
+        return Err(FileErrors::for_file(format!(
             "it has no latencies of {}s{notes}",
-            label.kind.map_or("request", word)
+            label.kind.map_or("request", op_kind_name)
         )));
     }
     Ok(Parsed { value: series, notices: notes.iter().map(|note| format!("{file}: {note}")).collect() })
@@ -101,7 +101,7 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>
 struct Found<'a> {
     file: &'a str,
     label: &'a Label,
-    series: Vec<Series>,
+    series: Vec<LatencySeries>,
     /// The series that are left out, each with its name.
     unusable: Vec<(String, Unusable)>,
     notes: Vec<String>,
@@ -109,7 +109,7 @@ struct Found<'a> {
 
 impl Found<'_> {
     /// Whether the label admits this operation. What is wrong with the series of another one is no error.
-    fn wants(&self, cells: &SeriesCells) -> bool {
+    fn wants(&self, cells: &RawSeries) -> bool {
         self.label.kind.zip(cells.kind).is_none_or(|(wanted, found)| wanted == found)
     }
 
@@ -126,7 +126,7 @@ impl Found<'_> {
             let text = format!("the {name} are left out: {}", unusable.reason);
             match self.series.first_mut() {
                 None => return Err(unusable.error.into()),
-                Some(other) if unusable.is_for_failures => other.doubts.push(text),
+                Some(other) if unusable.is_for_failures => other.failure_warnings.push(text),
                 Some(_) => self.note(text),
             }
         }
@@ -134,7 +134,7 @@ impl Found<'_> {
     }
 
     /// Adds a series; `None` if it is left out.
-    fn add(&mut self, mut cells: SeriesCells) -> Result<Option<&mut Series>, FileErrors> {
+    fn add(&mut self, mut cells: RawSeries) -> Result<Option<&mut LatencySeries>, FileErrors> {
         if !self.wants(&cells) {
             return Ok(None);
         }
@@ -142,7 +142,7 @@ impl Found<'_> {
         cells.sort_samples();
         if !cells.samples.is_empty() {
             cells.quantiles = of_sorted_samples(&cells.samples);
-            cells.resolution = Resolution::of_samples(&cells.samples);
+            cells.resolution = Resolution::from_samples(&cells.samples);
             cells.count = Some(cells.samples.len() as u64);
         }
         let LeftOut { for_failures: failed, notes } = match trust::keep_trusted(&mut cells) {
@@ -155,8 +155,7 @@ impl Found<'_> {
         for note in notes {
             self.note(note);
         }
-        let SeriesCells { kind, client, level, samples, quantiles, resolution, count, has_synthetic_samples, .. } =
-            cells;
+        let RawSeries { kind, client, level, samples, quantiles, resolution, count, has_synthetic_samples, .. } = cells;
         let (points, max) = of_quantiles(quantiles)?;
         let max = samples.last().copied().or(max);
         if let Some((_, lowest)) = points.first().filter(|(_, lowest)| *lowest > Span::from_secs(3_600)) {
@@ -167,24 +166,24 @@ impl Found<'_> {
         if let Some((found, given)) =
             level.as_ref().zip(label.setup.level.as_ref()).filter(|(found, given)| found != given)
         {
-            return Err(FileErrors::of_file(format!("it was measured at {found}, and its label says {given}")));
+            return Err(FileErrors::for_file(format!("it was measured at {found}, and its label says {given}")));
         }
         let kind = kind.or(label.kind);
-        let mut setup = Setup { level: level.or(label.setup.level.clone()), ..label.setup.clone() };
+        let mut setup = MeasurementSetup { level: level.or(label.setup.level.clone()), ..label.setup.clone() };
         self.apply_quorums(&mut setup, cells.quorums, kind);
-        self.series.push(Series {
+        self.series.push(LatencySeries {
             source: self.file.into(),
             kind,
             client: client.or(label.client.clone()),
             setup,
-            vantage: Vantage::Client,
+            measured_at: MeasurementPoint::Client,
             points,
             mean: cells.mean,
             resolution,
             max,
             count,
-            failed,
-            doubts: cells.doubts,
+            failure_rate: failed,
+            failure_warnings: cells.failure_warnings,
             has_synthetic_samples,
         });
         Ok(self.series.last_mut())
@@ -192,7 +191,7 @@ impl Found<'_> {
 
     /// Applies a table's R and W to the setup of a series. They take precedence over the label, with which they cannot
     /// be compared: whether `2` is `quorum` depends on the scenario.
-    fn apply_quorums(&mut self, setup: &mut Setup, quorums: Quorums, kind: Option<OpKind>) {
+    fn apply_quorums(&mut self, setup: &mut MeasurementSetup, quorums: Quorums, kind: Option<OpKind>) {
         if quorums == Quorums::default() {
             return;
         }
@@ -224,10 +223,10 @@ impl Found<'_> {
                 let line = table.place.line as u32;
                 let points = column.points.iter().copied().chain(column.max.map(|max| (1.0, max)));
                 let quantiles = points.map(|(fraction, value)| QuantileRow { fraction, value, line }).collect();
-                let resolution = Resolution::of_nodetool(&column.points);
-                let cells = SeriesCells { kind: Some(kind), quantiles, resolution, ..SeriesCells::default() };
+                let resolution = Resolution::from_nodetool(&column.points);
+                let cells = RawSeries { kind: Some(kind), quantiles, resolution, ..RawSeries::default() };
                 if let Some(series) = self.add(cells)? {
-                    series.vantage = Vantage::Coordinator;
+                    series.measured_at = MeasurementPoint::Coordinator;
                 }
             }
             let unused = table.others.iter().map(|name| format!("{name} in line {} is left out", table.place.line));
@@ -243,7 +242,7 @@ impl Found<'_> {
         let label = &self.label.setup;
         let printed = report.write_level.as_ref();
         if let Some((found, given)) = printed.zip(label.write_level.as_ref()).filter(|(found, given)| found != given) {
-            return Err(FileErrors::of_file(format!(
+            return Err(FileErrors::for_file(format!(
                 "its writes were measured at {found}, and its label says {given}"
             )));
         }
@@ -251,10 +250,10 @@ impl Found<'_> {
             if !self.wants(&cells) {
                 continue;
             }
-            if cells.count.or(cells.count_at_most).is_none() && cells.samples.is_empty() {
+            if cells.count.or(cells.max_count).is_none() && cells.samples.is_empty() {
                 self.note("its counts of requests and errors are missing, so no percentile is checked against them; is it cut short?".into());
             }
-            if let Some(Series { setup, .. }) = self.add(cells)? {
+            if let Some(LatencySeries { setup, .. }) = self.add(cells)? {
                 setup.write_level = printed.cloned().or(setup.write_level.take());
             }
         }
@@ -308,22 +307,21 @@ impl Found<'_> {
         let of_ycsb = text.strip_prefix("#[Logging for: ").and_then(|rest| rest.split(']').next());
         let operation = |tag: &str| match of_ycsb {
             Some(name) if tag.is_empty() => label.kind.or(ycsb_operation(name)),
-            _ => kind([".ok", "-rt", "-st"].iter().find_map(|end| tag.strip_suffix(end)).unwrap_or(tag))
+            _ => parse_op_kind([".ok", "-rt", "-st"].iter().find_map(|end| tag.strip_suffix(end)).unwrap_or(tag))
                 .or(scylla_bench::operation(tag)),
         };
-        let names: Vec<_> = log.tagged.keys().map(|tag| (tag.as_str(), operation(tag))).collect();
+        let names: Vec<_> = log.sets.keys().map(|tag| (tag.as_str(), operation(tag))).collect();
         let unit = label.unit.or(of_ycsb.map(|_| Span(1_000)));
-        for ((values, (_, kind)), _) in
-            log.tagged.values().zip(&names).zip(self.chosen(&names)?).filter(|entry| entry.1)
+        for ((values, (_, kind)), _) in log.sets.values().zip(&names).zip(self.chosen(&names)?).filter(|entry| entry.1)
         {
             if unit.is_none() && log.unit_warning(values).is_some() {
-                return Err(FileErrors::of_file(
+                return Err(FileErrors::for_file(
                     "the log may not be in nanoseconds; name its unit: unit:us=FILE or unit:ns=FILE",
                 ));
             }
             let factor = unit.map_or(1, |unit| unit.0);
             let scaled = values.expanded().into_iter().map(|value| Span(value.saturating_mul(factor).min(Span::MAX.0)));
-            self.add(SeriesCells { kind: *kind, samples: scaled.collect(), ..SeriesCells::default() })?;
+            self.add(RawSeries { kind: *kind, samples: scaled.collect(), ..RawSeries::default() })?;
         }
         Ok(())
     }
@@ -344,7 +342,8 @@ impl Found<'_> {
                 .into());
         }
         let Label { kind, unit, column, tag, .. } = self.label;
-        let selection = columns::Selection { kind: *kind, unit: *unit, column: column.as_deref(), tag: tag.as_deref() };
+        let selection =
+            columns::TableSelection { kind: *kind, unit: *unit, column: column.as_deref(), tag: tag.as_deref() };
         let table = columns::read(text, selection)?.ok_or_else(unknown_format)?;
         self.notes.extend(table.notices);
         table.value.into_iter().try_for_each(|cells| self.add(cells).map(|_| ()))
@@ -352,13 +351,13 @@ impl Found<'_> {
 }
 
 fn unknown_format() -> FileErrors {
-    FileErrors::of_file(format!(
+    FileErrors::for_file(format!(
         "no latencies are recognised in it; fit reads {FORMATS}. Reports of these tools need their final summaries"
     ))
 }
 
-fn series_name(cells: &SeriesCells) -> String {
-    let mut name = format!("{}s", cells.kind.map_or("request", word));
+fn series_name(cells: &RawSeries) -> String {
+    let mut name = format!("{}s", cells.kind.map_or("request", op_kind_name));
     if let Some(client) = &cells.client {
         name += &format!(" of {}", excerpt(client));
     }
@@ -425,7 +424,7 @@ fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         points.dedup();
     }
     if points.is_empty() {
-        return Err(FileErrors::of_file(trust::NO_LATENCY));
+        return Err(FileErrors::for_file(trust::NO_LATENCY));
     }
     Ok((points, max))
 }

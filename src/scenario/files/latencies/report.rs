@@ -2,15 +2,15 @@
 
 use std::borrow::Cow;
 
-use super::columns::{QuantileRow, SeriesCells};
-use super::words::level;
+use super::columns::{QuantileRow, RawSeries};
+use super::words::normalize_level;
 use crate::kernel::time::Span;
-use crate::measure::wording::list;
+use crate::measure::wording::truncated_list;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::{fraction, named};
+use crate::scenario::files::fractions::{parse_named_quantile, parse_quantile};
 use crate::scenario::files::paste::undecorated;
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{self, Context, DecimalMark, Dimension};
+use crate::scenario::quantity::{self, DecimalMark, Dimension, ParseContext};
 use crate::scenario::text::excerpt;
 
 const NAMES_MAX: usize = 256;
@@ -18,7 +18,7 @@ const NAMES_MAX: usize = 256;
 #[derive(Default)]
 pub(super) struct Report {
     /// The latencies of each operation, under the generator's name for it.
-    pub operations: Vec<(String, SeriesCells)>,
+    pub operations: Vec<(String, RawSeries)>,
     /// The consistency level that was printed last.
     pub level: Option<String>,
     /// The consistency level of writes, if it is printed separately.
@@ -44,7 +44,7 @@ impl Report {
             read(&mut report, number, &Vec::from_iter(line.split_whitespace()))
                 .unwrap_or_else(|error| errors.add(number, error));
         }
-        errors.or(report)
+        errors.into_result(report)
     }
 
     /// Adds the mean, or a quantile such as `99.9` or `median`, whose value has a unit.
@@ -52,7 +52,10 @@ impl Report {
         if ["mean", "avg"].contains(&rank) {
             return self.mean(name, duration(value), line);
         }
-        let fraction = named(rank).or_else(|| named(&format!("p{rank}"))).map(|at| at.to_f64()).filter(|at| *at <= 1.0);
+        let fraction = parse_named_quantile(rank)
+            .or_else(|| parse_named_quantile(&format!("p{rank}")))
+            .map(|at| at.to_f64())
+            .filter(|at| *at <= 1.0);
         let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").got(excerpt(rank)))?;
         self.quantile(name, QuantileRow { fraction, value: duration(value)?, line }).map(drop)
     }
@@ -70,7 +73,7 @@ impl Report {
     pub fn level_of_command(&mut self, words: &[&str], option: &str, line: u32) {
         let mut parts = words.iter().flat_map(|word| word.split('='));
         if parts.any(|part| part == option || part.strip_prefix('-') == Some(option)) {
-            self.level = parts.next().and_then(|word| level(word.trim_matches(['"', '\''])));
+            self.level = parts.next().and_then(|word| normalize_level(word.trim_matches(['"', '\''])));
             if self.level.is_none() {
                 self.unread.push(line);
             }
@@ -81,7 +84,7 @@ impl Report {
     pub fn doubt(&mut self, share: f64, reason: &str) {
         let percent = (100.0 * share).clamp(0.01, 100.0);
         for (_, cells) in &mut self.operations {
-            cells.doubts.push(format!("up to {percent:.2}% of the requests may have failed; {reason}"));
+            cells.failure_warnings.push(format!("up to {percent:.2}% of the requests may have failed; {reason}"));
         }
     }
 
@@ -89,23 +92,23 @@ impl Report {
     pub fn with_requests(mut self, count: Option<u64>, failed: f64) -> Report {
         for (_, cells) in &mut self.operations {
             cells.count = count;
-            cells.failed = failed;
+            cells.failure_rate = failed;
         }
         self
     }
 
-    pub fn operation(&mut self, name: &str) -> Result<&mut SeriesCells, InputError> {
+    pub fn operation(&mut self, name: &str) -> Result<&mut RawSeries, InputError> {
         let at = self.operations.iter().position(|(known, _)| known == name).unwrap_or(self.operations.len());
         if at == NAMES_MAX {
             return Err(InputError::over_limit(NAMES_MAX, "operations"));
         } else if at == self.operations.len() {
-            self.operations.push((name.into(), SeriesCells { level: self.level.clone(), ..SeriesCells::default() }));
+            self.operations.push((name.into(), RawSeries { level: self.level.clone(), ..RawSeries::default() }));
         }
         Ok(&mut self.operations[at].1)
     }
 
     /// Adds a quantile, which an operation has only once in a run.
-    pub fn quantile(&mut self, name: &str, row: QuantileRow) -> Result<&mut SeriesCells, InputError> {
+    pub fn quantile(&mut self, name: &str, row: QuantileRow) -> Result<&mut RawSeries, InputError> {
         const QUANTILES_MAX: usize = 1_000;
         let cells = self.operation(name)?;
         if let Some(earlier) = cells.quantiles.iter().find(|earlier| earlier.fraction == row.fraction) {
@@ -121,8 +124,10 @@ impl Report {
     /// All notices about the report. The notice about the load is omitted if the label gives a rate.
     pub fn notes(&self, has_rate: bool) -> Vec<String> {
         let lines: Vec<String> = self.unread.iter().map(u32::to_string).collect();
-        let unread =
-            format!("these lines are not understood, and left out: {}", list(lines.iter().map(String::as_str), 8));
+        let unread = format!(
+            "these lines are not understood, and left out: {}",
+            truncated_list(lines.iter().map(String::as_str), 8)
+        );
         let unused_load = if !has_rate { self.load } else { None };
         let load = unused_load.map(|line| {
             format!("the load in line {line} is left out, and the scenario's is simulated; `rate:RATE=FILE` sets it")
@@ -167,14 +172,17 @@ pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
 
 /// A printed number with its unit.
 pub(super) fn duration(text: &str) -> Result<Span, InputError> {
-    let ns = Dimension::Time.read(text, Context::default()).map_err(|refusal| Dimension::Time.error(&refusal, text))?;
+    let ns = Dimension::Time
+        .parse(text, ParseContext::default())
+        .map_err(|refusal| Dimension::Time.to_input_error(&refusal, text))?;
     let ns = u64::try_from(ns.floor()).ok().filter(|ns| *ns <= Span::MAX.0);
     ns.map(Span).ok_or_else(|| InputError::new("too large").got(excerpt(text)))
 }
 
 /// A printed count.
 pub(super) fn count(text: &str) -> Result<u64, InputError> {
-    quantity::count(text, DecimalMark::Point).map_err(|refusal| refusal.error(text, "count", "a whole number"))
+    quantity::parse_count(text, DecimalMark::Point)
+        .map_err(|refusal| refusal.to_input_error(text, "count", "a whole number"))
 }
 
 /// The share of failures among all requests.
@@ -184,5 +192,5 @@ pub(super) fn share_of_failures(succeeded: u64, failed: u64) -> f64 {
 
 /// A printed percentage, as a share.
 pub(super) fn share(text: &str) -> Result<f64, InputError> {
-    fraction(text, Context::default(), true)
+    parse_quantile(text, ParseContext::default(), true)
 }

@@ -1,7 +1,7 @@
 //! The results of scylla-bench: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
 
 use super::report::{Report, count, share_of_failures};
-use super::words::{kind, level};
+use super::words::{normalize_level, parse_op_kind};
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
@@ -18,14 +18,14 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let mut failed = 0;
     let mut report = Report::of_lines(text, |report, line, words| {
         match (words, &section) {
-            (["Mode:", name @ ("read" | "write" | "mixed")], _) => mode = kind(name),
+            (["Mode:", name @ ("read" | "write" | "mixed")], _) => mode = parse_op_kind(name),
             (["Mode:", name], _) => {
                 return Err(InputError::new("these requests are not simulated")
                     .field("Mode")
                     .got(*name)
                     .allowed("read, write, mixed"));
             }
-            (["Consistency", "level:", name], _) => report.level = level(name),
+            (["Consistency", "level:", name], _) => report.level = normalize_level(name),
             (["Total", "ops:", number], _) => succeeded = Some(count(number)?),
             (["Total", "errors:", number], _) => {
                 failed = count(number)?;
@@ -50,13 +50,13 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         cells.kind = operation(name).or(mode);
         // A mixed run counts its reads and writes together.
         cells.count = if operation(name).is_none() { succeeded } else { None };
-        cells.count_at_most = succeeded;
-        cells.failed = succeeded.map_or(0.0, |succeeded| share_of_failures(succeeded, failed));
+        cells.max_count = succeeded;
+        cells.failure_rate = succeeded.map_or(0.0, |succeeded| share_of_failures(succeeded, failed));
     }
     Ok(Some(report))
 }
 
 /// The operation of a section of a mixed run, such as `co-fixed-read`.
 pub(super) fn operation(name: &str) -> Option<OpKind> {
-    kind(name.strip_prefix("raw-").or(name.strip_prefix("co-fixed-"))?)
+    parse_op_kind(name.strip_prefix("raw-").or(name.strip_prefix("co-fixed-"))?)
 }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::columns::{QuantileRow, SeriesCells};
+use super::columns::{QuantileRow, RawSeries};
 use super::report::{Report, latency, lines, share_of_failures};
-use super::words::level;
-use super::{Resolution, kind};
+use super::words::normalize_level;
+use super::{Resolution, parse_op_kind};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::named;
+use crate::scenario::files::fractions::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::workload::OpKind;
 
@@ -37,7 +37,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         let key = key.to_lowercase();
         let done = match key.split_whitespace().collect::<Vec<_>>()[..] {
             ["consistency", "level"] => {
-                report.level = level(value.trim());
+                report.level = normalize_level(value.trim());
                 if report.level.is_none() {
                     report.unread.push(number);
                 }
@@ -87,10 +87,10 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         done.unwrap_or_else(|error| wrong.add(number, error));
     }
     for (name, cells) in &mut report.operations {
-        cells.kind = kind(name);
+        cells.kind = parse_op_kind(name);
         totals.apply_to(name, cells);
     }
-    wrong.or(Some(report))
+    wrong.into_result(Some(report))
 }
 
 /// What the output has besides percentiles.
@@ -118,7 +118,7 @@ impl Totals {
         self.client_timeouts += u64::from(class.ends_with("OperationTimedOutException"));
     }
 
-    fn apply_to(&self, name: &str, cells: &mut SeriesCells) {
+    fn apply_to(&self, name: &str, cells: &mut RawSeries) {
         let of_operation = |counts: &BTreeMap<String, u64>| counts.get(name).or(counts.get("")).copied();
         cells.mean = self.means.iter().find(|(operation, _)| operation == name).map(|(_, mean)| *mean);
 
@@ -126,7 +126,7 @@ impl Totals {
         let errors = of_operation(&self.errors).unwrap_or(0);
         let sent = of_operation(&self.rates).zip(self.seconds).map(|(rate, seconds)| rate.saturating_mul(seconds));
         let successes = of_operation(&self.partitions).max(sent.map(|sent| sent.saturating_sub(errors)));
-        cells.count_at_most = successes.filter(|count| *count > 0);
+        cells.max_count = successes.filter(|count| *count > 0);
 
         let timeouts = self.client_timeouts
             + match cells.kind {
@@ -134,10 +134,10 @@ impl Totals {
                 Some(OpKind::Put | OpKind::Update | OpKind::Delete) => self.write_timeouts,
                 None => self.read_timeouts + self.write_timeouts,
             };
-        cells.failed = successes.map_or(0.0, |successes| share_of_failures(successes, errors.max(timeouts)));
+        cells.failure_rate = successes.map_or(0.0, |successes| share_of_failures(successes, errors.max(timeouts)));
         let has_timeout_length = |row: &QuantileRow| row.fraction < 1.0 && row.value >= WRITE_TIMEOUT;
-        if let Some(row) = cells.quantiles.iter().find(|row| cells.failed == 0.0 && has_timeout_length(row)) {
-            cells.doubts.push(format!(
+        if let Some(row) = cells.quantiles.iter().find(|row| cells.failure_rate == 0.0 && has_timeout_length(row)) {
+            cells.failure_warnings.push(format!(
                 "line {} is as slow as a timeout, which cassandra-stress retries and times as a success; measure with \
                  `-errors retries=0 ignore`",
                 row.line
@@ -162,8 +162,10 @@ fn counts(text: &str) -> BTreeMap<String, u64> {
 
 /// Adds a quantile for each operation listed in brackets, or else for all operations together.
 fn quantile(report: &mut Report, name: &str, text: &str, line: u32) -> Result<(), InputError> {
-    let fraction =
-        named(name).map(|at| at.to_f64()).filter(|at| *at <= 1.0).ok_or_else(|| InputError::new("not a percentile"))?;
+    let fraction = parse_named_quantile(name)
+        .map(|at| at.to_f64())
+        .filter(|at| *at <= 1.0)
+        .ok_or_else(|| InputError::new("not a percentile"))?;
     for (operation, value) in latencies(text)? {
         let is_new = report.operations.iter().all(|(known, _)| *known != operation);
         if is_new && fraction > 0.5 && !report.operations.is_empty() {

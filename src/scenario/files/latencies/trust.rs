@@ -2,9 +2,9 @@
 //! number of requests.
 
 use super::USABLE;
-use super::columns::{QuantileRow, SeriesCells};
+use super::columns::{QuantileRow, RawSeries};
 use crate::kernel::time::Span;
-use crate::measure::wording::{counted, list};
+use crate::measure::wording::{pluralize, truncated_list};
 use crate::scenario::input_error::InputError;
 
 pub(super) const NO_LATENCY: &str = "no quantile from P1 to P99.9 has a latency above 0";
@@ -55,15 +55,15 @@ fn usable(rows: &[QuantileRow]) -> impl Iterator<Item = &QuantileRow> {
 }
 
 /// Removes the quantiles of a series that chance or failures may decide. Its samples must be sorted.
-pub(super) fn keep_trusted(cells: &mut SeriesCells) -> Result<LeftOut, Unusable> {
+pub(super) fn keep_trusted(cells: &mut RawSeries) -> Result<LeftOut, Unusable> {
     let rows = Vec::from_iter(usable(&cells.quantiles).copied());
     let Some(lowest) = rows.iter().map(|row| row.value.0).filter(|ns| *ns > 0).min() else {
         return Err(Unusable::new(NO_LATENCY.into()));
     };
-    let failed = cells.failed.max(share_of_slow_failures(&cells.samples, &cells.failed_samples));
-    let rules = Rules { failed, doubtful: cells.doubtful, lowest, count: cells.count.or(cells.count_at_most) };
-    let noun = cells.kind.map_or("request", super::word);
-    let requests = counted(rules.count.unwrap_or(0), "request");
+    let failed = cells.failure_rate.max(share_of_slow_failures(&cells.samples, &cells.failed_samples));
+    let rules = Rules { failed, doubtful: cells.possible_failure_rate, lowest, count: cells.count.or(cells.max_count) };
+    let noun = cells.kind.map_or("request", super::op_kind_name);
+    let requests = pluralize(rules.count.unwrap_or(0), "request");
 
     if !rows.iter().any(|row| rules.is_clear(row)) {
         let reason = format!("{:.2}% of the {noun}s failed, which may decide each percentile", 100.0 * failed);
@@ -79,11 +79,11 @@ pub(super) fn keep_trusted(cells: &mut SeriesCells) -> Result<LeftOut, Unusable>
     let mut left_out = LeftOut::default();
     if !rare.is_empty() && cells.samples.is_empty() {
         let names = Vec::from_iter(rare.iter().map(|row| format!("P{}", (row.fraction * 1e5).round() / 1e3)));
-        let names = list(names.iter().map(String::as_str), 6);
+        let names = truncated_list(names.iter().map(String::as_str), 6);
         left_out.notes.push(format!("left out, with fewer than ten of {requests} beyond: {names}"));
     }
     if backed.iter().any(|row| !rules.is_clear(row)) {
-        left_out.for_failures = Some(failed.max(cells.doubtful));
+        left_out.for_failures = Some(failed.max(cells.possible_failure_rate));
     }
     if let Some(cause) = rules.distortion_of_mean(cells) {
         cells.mean = None;
@@ -118,7 +118,7 @@ impl Rules {
     }
 
     /// What may make the mean say little about usual requests.
-    fn distortion_of_mean(&self, cells: &SeriesCells) -> Option<&'static str> {
+    fn distortion_of_mean(&self, cells: &RawSeries) -> Option<&'static str> {
         let mean = cells.mean?;
         let slowest = cells.quantiles.iter().find(|row| row.fraction == 1.0).map_or(Span::MAX, |row| row.value);
         let has_stalls = usable(&cells.quantiles).any(|row| self.is_doubtful_stall(row));

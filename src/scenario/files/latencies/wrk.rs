@@ -5,7 +5,7 @@ use super::report::{Report, count};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{Context, Dimension};
+use crate::scenario::quantity::{Dimension, ParseContext};
 use crate::scenario::text::contains;
 
 /// The shortest timeout that wrk2 takes.
@@ -87,7 +87,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         // percentile is nearly the length of their stall.
         let stall = cells.quantiles.iter().filter(|row| USABLE.contains(&row.fraction)).map(|row| row.value.0).max();
         let held_up = time_of_connections.map_or(0.0, |time| suspects as f64 * stall.unwrap_or(0) as f64 / time);
-        cells.doubtful = held_up.max(share(suspects)).min(1.0);
+        cells.possible_failure_rate = held_up.max(share(suspects)).min(1.0);
         if name == "recorded" {
             cells.mean = mean.map(|ns| Span(ns as u64));
         }
@@ -106,5 +106,5 @@ fn with_minutes(time: &str) -> String {
 }
 
 fn nanoseconds(time: &str) -> Option<f64> {
-    Dimension::Time.read(&with_minutes(time), Context::default()).ok().map(|ns| ns.to_f64())
+    Dimension::Time.parse(&with_minutes(time), ParseContext::default()).ok().map(|ns| ns.to_f64())
 }

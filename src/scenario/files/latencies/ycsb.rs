@@ -5,12 +5,12 @@ mod not_found;
 use std::collections::BTreeMap;
 
 use super::Resolution;
-use super::columns::{QuantileRow, SeriesCells};
+use super::columns::{QuantileRow, RawSeries};
 use super::report::{Report, count, latency, lines, share_of_failures};
-use super::words::{failed_operation, level, ycsb_operation};
+use super::words::{normalize_level, strip_failure_suffix, ycsb_operation};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::named;
+use crate::scenario::files::fractions::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
 use crate::workload::OpKind;
@@ -123,13 +123,13 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
                     `measurementtype=hdrhistogram` gives exact ones";
         report.notes.push(note.into());
     }
-    errors.or(Some(report))
+    errors.into_result(Some(report))
 }
 
 /// Gives each operation its failures: by its returns, or else by the operation under which YCSB has timed them.
 fn add_failures(report: &mut Report, returns: &BTreeMap<String, Returns>) {
     let timed = report.operations.iter().filter_map(|(name, cells)| {
-        Some((failed_operation(name)?.to_string(), (cells.count.unwrap_or(0), cells.samples.clone())))
+        Some((strip_failure_suffix(name)?.to_string(), (cells.count.unwrap_or(0), cells.samples.clone())))
     });
     let mut timed = BTreeMap::from_iter(timed);
     for (name, cells) in &mut report.operations {
@@ -137,8 +137,8 @@ fn add_failures(report: &mut Report, returns: &BTreeMap<String, Returns>) {
         let (count, samples) = timed.remove(name).unwrap_or_default();
         match returns.get(name.trim_start_matches("Intended-")).filter(|returns| **returns != Returns::default()) {
             _ if !samples.is_empty() => cells.failed_samples = samples,
-            Some(returns) => cells.failed = returns.failure_rate(),
-            None => cells.failed = cells.count.map_or(0.0, |succeeded| share_of_failures(succeeded, count)),
+            Some(returns) => cells.failure_rate = returns.failure_rate(),
+            None => cells.failure_rate = cells.count.map_or(0.0, |succeeded| share_of_failures(succeeded, count)),
         }
     }
 }
@@ -149,11 +149,11 @@ pub(super) fn add_failures_of_parts(report: &mut Report) {
     for (name, cells) in &report.operations {
         if ["READ", "UPDATE"].contains(&name.as_str()) {
             let of_samples = share_of_failures(cells.samples.len() as u64, cells.failed_samples.len() as u64);
-            failed += cells.failed.max(of_samples);
+            failed += cells.failure_rate.max(of_samples);
         }
     }
     for (_, cells) in report.operations.iter_mut().filter(|(_, cells)| cells.kind == Some(OpKind::Update)) {
-        cells.failed = cells.failed.max(failed).min(1.0);
+        cells.failure_rate = cells.failure_rate.max(failed).min(1.0);
         cells.omits_failures = false;
     }
 }
@@ -163,11 +163,11 @@ pub(super) fn add_failures_of_parts(report: &mut Report) {
 fn property(lower: &str, name: &str) -> Option<String> {
     let is_command = |line: &&str| line.contains("command line:") || line.contains("-p ");
     let (_, value) = lower.lines().rev().filter(is_command).find_map(|line| line.rsplit_once(name))?;
-    level(value.split_whitespace().next()?.trim_matches(['"', '\'']))
+    normalize_level(value.split_whitespace().next()?.trim_matches(['"', '\'']))
 }
 
 /// Moves each percentile to the middle of that part of its bucket which lies between the fastest and the slowest request.
-pub(super) fn centre_in_buckets(cells: &mut SeriesCells, fastest: Option<Span>) {
+pub(super) fn centre_in_buckets(cells: &mut RawSeries, fastest: Option<Span>) {
     let slowest = cells.quantiles.iter().find(|row| row.fraction == 1.0).map(|row| row.value);
     for row in cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
         let (low, high) = (row.value, row.value + BUCKET);
@@ -210,7 +210,7 @@ fn metric(
     } else if word.ends_with("operations") {
         report.operation(name)?.count = Some(count(value()?).map_err(|error| error.field(cells[0]))?);
     } else if let Some(fraction) =
-        named(percent.as_deref().unwrap_or(word)).map(|at| at.to_f64()).filter(|at| *at <= 1.0)
+        parse_named_quantile(percent.as_deref().unwrap_or(word)).map(|at| at.to_f64()).filter(|at| *at <= 1.0)
     {
         let value = latency(value()?, unit_ns).map_err(|error| error.field(cells[0]))?;
         report.quantile(name, QuantileRow { fraction, value, line })?.resolution =

@@ -88,7 +88,7 @@ fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str
 fn idle_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str)> {
     let Some(Picks { asks, forwards_to, read_repair }) = &step.picks else { return Vec::new() };
     let reads = matches!(step.action, Action::Get(_) | Action::Update(_));
-    let has_order = cluster.reads.ask != Fanout::All && cluster.reads.order.is_left_to_chance();
+    let has_order = cluster.reads.ask != Fanout::All && cluster.reads.order.is_unpredictable();
     let has_chance = cluster.read_repair.as_on().is_some_and(|repair| repair.chance > 0.0 && repair.chance < 1.0);
     let rows = [
         (

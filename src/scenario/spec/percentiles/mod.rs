@@ -3,14 +3,14 @@
 mod curve;
 mod straight_pieces;
 
-use dynamo_sim_data::files::fractions::named;
+use dynamo_sim_data::files::fractions::parse_named_quantile;
 use serde_json::{Value as Json, json};
 
 use super::distribution::{DistSpec, QuantilePoint, Quantiles, Quantity};
 use crate::cluster::notice::NoticeKind;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::scenario::decode::{Decode, Definitions, wrong};
 use crate::scenario::errors::Errors;
 use crate::scenario::json::{Entry, Node, Value};
@@ -32,7 +32,7 @@ pub(in crate::scenario) struct Percentiles<T> {
 
 /// The fraction that a field such as `p99.9`, `p999` or `max` stands for.
 fn fraction_of(name: &str) -> Option<f64> {
-    let fraction = named(&name.replace('_', "."))?.to_f64();
+    let fraction = parse_named_quantile(&name.replace('_', "."))?.to_f64();
     if !FRACTIONS.contains(&fraction) && fraction != 0.0 && fraction != 1.0 {
         return None;
     }
@@ -122,7 +122,7 @@ pub(in crate::scenario) fn note_default_max<T: Quantity>(path: &str, node: &Node
     let text = format!("{path}: `max` is {}, twice the highest percentile", percentiles.max.encode());
     let cut_share = percentiles.share_at_max();
     if cut_share > 0.001 {
-        cx.notice(format!("{text}. That cuts the top {} short, so give `max` or `p99.9`", share(cut_share)));
+        cx.notice(format!("{text}. That cuts the top {} short, so give `max` or `p99.9`", precise_percent(cut_share)));
     } else {
         cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
     }

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use super::Subject;
 use super::values::Values;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::quantity;
-use crate::plot::grids::{Cell as GridCell, Grid, Grids, Section, Side};
-use crate::plot::legend::Sign;
+use crate::measure::wording::with_unit;
+use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
+use crate::plot::legend::LegendSymbol;
 use crate::plot::table::{Column, Table, TableRow};
 use crate::results::numbers::Cell;
 use crate::scenario::input_error::InputError;
@@ -21,7 +21,7 @@ const GRIDS_MAX: usize = 36;
 
 /// A number with the digits of the screen. Zeros fill it to three digits, so that those of a column line up.
 fn number(value: f64, unit: Unit) -> String {
-    let text = quantity(value, if matches!(unit, Unit::Fraction | Unit::Risk) { unit } else { Unit::Ratio });
+    let text = with_unit(value, if matches!(unit, Unit::Fraction | Unit::Risk) { unit } else { Unit::Ratio });
     let (digits, percent) = text.strip_suffix('%').map_or((&text[..], ""), |digits| (digits, "%"));
     let shown = digits.trim_start_matches(['0', '.']).chars().filter(char::is_ascii_digit).count();
     if value == 0.0 || shown >= 3 || matches!(unit, Unit::Count | Unit::Risk) {
@@ -41,7 +41,7 @@ pub(super) fn cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
         let low = shown(low);
         format!("{}–{}", if high.is_finite() { low.trim_end_matches('%') } else { &low }, shown(high))
     });
-    GridCell { value, interval, text, detail, is_beyond: false, setting: setting as u64 }
+    GridCell { value, interval, text, detail, is_past_boundary: false, setting: setting as u64 }
 }
 
 /// The dimensions of the subjects, apart from that of `x`.
@@ -64,10 +64,10 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
         let error = InputError::new("a heat map needs two axes that vary").field("--kind");
         return Err(error.hint("add an axis, or let `by` be `region`, `client`, `node` or `window`"));
     };
-    let [rows, columns] = [down, across].map(|dimension| Side {
+    let [rows, columns] = [down, across].map(|dimension| GridAxis {
         key: dimension.name().into(),
         labels: values_on(dimension, subjects),
-        ..Side::default()
+        ..GridAxis::default()
     });
     let (title, unit) = match &values.relative {
         Some((baseline, _)) => (format!("{}{RELATIVE}{baseline}", figure.y[0].label()), Unit::Ratio),
@@ -96,12 +96,12 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     let hatched =
         if has_unbounded { " Hatched cells have no finite value: failures reach it, or it has not ended." } else { "" };
     Ok(Grids {
-        darkest: known.clone().fold(0.0, f64::max),
-        lightest: known.reduce(f64::min).unwrap_or(0.0),
-        has_shares: unit == Unit::Fraction,
-        legend: vec![Sign::None.means(format!("Darker is higher{key}.{hatched}"))],
+        scale_max: known.clone().fold(0.0, f64::max),
+        scale_min: known.reduce(f64::min).unwrap_or(0.0),
+        is_percent: unit == Unit::Fraction,
+        legend: vec![LegendSymbol::None.with_label(format!("Darker is higher{key}.{hatched}"))],
         notes: Vec::from_iter(not_drawn.map(|note| note + " --where chooses them.")),
-        sections: vec![Section { title, aside: String::new(), grids }],
+        sections: vec![Section { title, margin_note: String::new(), grids }],
         ..Grids::default()
     })
 }
@@ -146,5 +146,5 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
             }
         }
     }
-    Table { keys: keys.iter().map(|key| key.name().into()).collect(), columns, rows, ..Table::default() }
+    Table { label_headings: keys.iter().map(|key| key.name().into()).collect(), columns, rows, ..Table::default() }
 }

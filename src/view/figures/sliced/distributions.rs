@@ -2,7 +2,7 @@
 
 use super::{Content, Subject, Trace};
 use crate::measure::metrics::{Distribution, Unit};
-use crate::measure::wording::share;
+use crate::measure::wording::precise_percent;
 use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
 use crate::results::numbers::SLOWER_OPERATIONS_MIN;
 use crate::results::numbers::{Numbers, Samples, Unanswered};
@@ -41,10 +41,10 @@ pub(super) fn content<'a>(
             let points = Vec::from_iter(points);
 
             if let Samples::Histogram(ok, failed @ 1..) = samples {
-                let failed = share(*failed as f64 / (ok.count + failed) as f64);
-                if of.operations().is_none() {
+                let failed = precise_percent(*failed as f64 / (ok.count + failed) as f64);
+                if of.op_class().is_none() {
                     remarks.lower_bounds.push(format!("{name} ({failed})"));
-                } else if of.has_failures() {
+                } else if of.includes_failures() {
                     remarks.failures_last.push(format!("{name} ({failed} fail)"));
                 } else {
                     remarks.failures_left_out.push(format!("{name} ({failed} fail)"));
@@ -120,7 +120,7 @@ fn value_axis(figure: &CustomFigure, traces: &[Trace], is_tail: bool) -> Axis {
 /// Values with the share of the samples at or below each.
 fn line(samples: &Samples, of: Distribution, is_tail: bool) -> Vec<(f64, f64)> {
     let count = samples.count(of) as f64;
-    let succeeded = samples.times(of).map_or(1.0, |times| times.ok.count as f64 / count);
+    let succeeded = samples.latencies(of).map_or(1.0, |times| times.ok.count as f64 / count);
     let last = succeeded.min(if is_tail { 1.0 - SLOWER_OPERATIONS_MIN / count } else { 1.0 });
     if count == 0.0 || last <= 0.0 {
         return Vec::new();

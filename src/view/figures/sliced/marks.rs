@@ -3,7 +3,7 @@
 use super::cells::cell;
 use super::values::{Values, is_total};
 use super::{Content, Subject, Trace};
-use crate::measure::wording::significant;
+use crate::measure::wording::round_significant;
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle};
 use crate::results::numbers::Cell;
 use crate::results::numbers::Gap;
@@ -16,7 +16,7 @@ use crate::view::figures::units::NumericAxis;
 /// A number that is named as a column has the digits of that column.
 fn estimate(number: &Plotted, value: &Cell) -> Option<Estimate> {
     let (value, interval) = value.estimate()?;
-    Some((if is_total(number) { significant(value, 6) } else { value }, interval))
+    Some((if is_total(number) { round_significant(value, 6) } else { value }, interval))
 }
 
 pub(super) fn content<'a>(

@@ -249,13 +249,13 @@ fn of_cells(
         Drawing::Table(Table {
             name,
             title,
-            about,
+            subtitle: about,
             notes,
             ..cells::table(figure, subjects, &values, settings.is_some())
         })
     } else {
         let grids = cells::heatmap(figure, subjects, &values)?;
-        Drawing::Grids(Grids { name, title, about, notes: [notes, grids.notes.clone()].concat(), ..grids })
+        Drawing::Grids(Grids { name, title, subtitle: about, notes: [notes, grids.notes.clone()].concat(), ..grids })
     };
     Ok((drawing, values.warnings))
 }

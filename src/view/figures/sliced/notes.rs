@@ -1,7 +1,7 @@
 //! What a figure says about numbers that it cannot draw, or that could mislead.
 
 use crate::measure::metrics::Distribution;
-use crate::measure::wording::{counted, quantity};
+use crate::measure::wording::{pluralize, with_unit};
 use crate::results::numbers::{Cell, FAILED_MIN, Gap, Statistic};
 use crate::scenario::show::custom::Plotted;
 use crate::view::cell::{seeds_apart, text};
@@ -10,7 +10,8 @@ use crate::view::figures::common::{distinct, listed, open_ended};
 /// The notes on a number, from its value for each named mark.
 pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cell)]) -> Vec<String> {
     let name = number.metric().map_or(number.column.clone(), ToString::to_string);
-    let has_failures = number.metric().and_then(|metric| metric.distribution()).is_some_and(Distribution::has_failures);
+    let has_failures =
+        number.metric().and_then(|metric| metric.distribution()).is_some_and(Distribution::includes_failures);
     let is_quantile = number.metric().is_some_and(|metric| metric.quantile().is_some());
     let has_pooled = marks.iter().any(|(_, cell)| cell.statistic == Statistic::Pooled && cell.interval.is_some());
     let mut all: Vec<(String, String)> = Vec::new();
@@ -18,7 +19,7 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
         let mut add = |note: &str, detail: &str| {
             all.push((note.into(), if detail.is_empty() { mark.clone() } else { format!("{mark} ({detail})") }));
         };
-        let shown = &|value| quantity(value, number.unit());
+        let shown = &|value| with_unit(value, number.unit());
         let fail = text(&Cell::failing(cell.failed), shown);
         match cell.value {
             Err(Gap::Off) => add(&format!("No {name}, because its mechanism is off"), ""),
@@ -42,14 +43,14 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
             add(&format!("Seeds differ widely in {name}"), &range);
         }
         if cell.value.is_ok() && cell.runs_without > 0 {
-            add(&format!("Some runs have no {name}"), &counted(cell.runs_without, "run"));
+            add(&format!("Some runs have no {name}"), &pluralize(cell.runs_without, "run"));
         }
         if cell.value.is_ok() && cell.runs_unfinished > 0 {
             let note = match number.metric().and_then(|metric| metric.cause_of_lower_bound()) {
                 Some(_) => format!("Some runs have only a lower bound of {name}, and rank last"),
                 None => format!("Some runs ended before {name} did, and rank last"),
             };
-            add(&note, &counted(cell.runs_unfinished, "run"));
+            add(&note, &pluralize(cell.runs_unfinished, "run"));
         }
         if cell.value.is_ok() && has_pooled && cell.statistic == Statistic::Median {
             add("Medians of the runs, which stored too little to pool", "");

@@ -1,7 +1,7 @@
 //! Where latency over time would hide an outage: buckets in which operations fail, or in which closed clients stall.
 
 use super::over_time::Bucket;
-use crate::measure::wording::{duration, share};
+use crate::measure::wording::{duration_ms, precise_percent};
 use crate::results::numbers::Gap;
 
 /// With fewer operations in its fullest bucket, half as many in another may be noise.
@@ -19,9 +19,9 @@ fn failure_words(stretch: &[Bucket]) -> String {
     let up_to = if stretch.iter().any(|bucket| bucket.cell.failed < most) { "up to " } else { "" };
     format!(
         "{} to {} ({up_to}{} fail)",
-        duration(stretch[0].at_ms),
-        duration(stretch[stretch.len() - 1].to_ms),
-        share(most)
+        duration_ms(stretch[0].at_ms),
+        duration_ms(stretch[stretch.len() - 1].to_ms),
+        precise_percent(most)
     )
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Content, Subject, Trace, outages};
 use crate::measure::metrics::{Kind, LevelStat, Metric, OpClass};
-use crate::measure::wording::duration;
+use crate::measure::wording::duration_ms;
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle, Shade};
 use crate::results::numbers::FAILED_MIN;
 use crate::results::numbers::series::{AllSeries, SeriesPoint, gaps};
@@ -69,14 +69,15 @@ pub(super) fn content<'a>(
     let lengths = series.values().flatten().filter(|point| point.at_ms == 0.0).map(|point| point.to_ms);
     let least = lengths.clone().fold(f64::INFINITY, f64::min);
     let most = lengths.fold(0.0, f64::max);
-    let length = if least < most { format!("{} to {}", duration(least), duration(most)) } else { duration(most) };
+    let length =
+        if least < most { format!("{} to {}", duration_ms(least), duration_ms(most)) } else { duration_ms(most) };
     let is_cut = series.iter().any(|(query, all)| {
         query.metric.is_additive() && all.iter().any(|point| point.to_ms - point.at_ms < 0.999 * least)
     });
     let at_the_latest = if numbers.parts.durations_differ { " at the latest" } else { "" };
     let mut notes = Vec::new();
     if end_ms > load_ends {
-        notes.push(format!("The load ends at {}{at_the_latest}.", duration(load_ends)));
+        notes.push(format!("The load ends at {}{at_the_latest}.", duration_ms(load_ends)));
     }
     if subjects.iter().any(|subject| faults(numbers, subject).1) {
         notes.push("Faults that differ between the seeds are not shaded.".into());
@@ -123,7 +124,7 @@ fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
             .chunk_by(|bucket, next| is_open(bucket) == is_open(next))
             .filter(|stretch| is_open(&stretch[0]))
         {
-            let [from, to] = [stretch[0].at_ms, stretch[stretch.len() - 1].to_ms].map(duration);
+            let [from, to] = [stretch[0].at_ms, stretch[stretch.len() - 1].to_ms].map(duration_ms);
             let name = format!("{} {}", figure.y[line.y], line.subject.label(|_| true));
             stretches.push((open_ended(figure.y[line.y].metric()), format!("{} from {from} to {to}", name.trim_end())));
         }
@@ -210,8 +211,7 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
     let mut has_stall = false;
     for metric_lines in lines.chunk_by(|line, next| line.y == next.y) {
         let number = content.y[metric_lines[0].y].clone();
-        let Some(class): Option<OpClass> = number.metric().and_then(|metric| metric.distribution()?.operations())
-        else {
+        let Some(class): Option<OpClass> = number.metric().and_then(|metric| metric.distribution()?.op_class()) else {
             continue;
         };
 
@@ -236,7 +236,7 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
         if !stretches.is_empty() || buckets.any(|bucket| bucket.cell.failed >= FAILED_MIN) {
             companions.push(Companion {
                 source: Source::Failures(class),
-                substitute: class.success(),
+                substitute: class.success_metric(),
                 height: |bucket| (bucket.operations > 0.0).then_some(bucket.cell.failed),
             });
         }
@@ -245,8 +245,8 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
             && metric_lines.iter().any(|line| outages::has_stall(&line.buckets, load_ends_ms))
         {
             companions.push(Companion {
-                source: Source::Metric(class.count()),
-                substitute: class.count(),
+                source: Source::Metric(class.count_metric()),
+                substitute: class.count_metric(),
                 height: |bucket| Some(bucket.operations),
             });
             has_stall = true;

@@ -3,9 +3,9 @@
 use super::{Content, Trace};
 use crate::measure::metrics::Unit;
 use crate::plot::Drawing;
-use crate::plot::facets::{Dot, Facet, Facets, Line, Naming, PanelRow, Stroke};
+use crate::plot::facets::{Dot, Facet, Facets, LabelPlacement, Line, LineKind, PanelRow};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
-use crate::plot::legend::{Key, Sign};
+use crate::plot::legend::{LegendEntry, LegendSymbol};
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
 use crate::view::figures::common::{PANELS_MAX, SERIES_MAX, distinct, listed, not_drawn_note, series};
 use crate::view::figures::metric::scale_of;
@@ -281,12 +281,12 @@ fn shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut V
 }
 
 /// A key for each of the named lines that is drawn, and one for the faults.
-fn legend(rows: &[PanelRow], names: &[String]) -> Vec<Key> {
+fn legend(rows: &[PanelRow], names: &[String]) -> Vec<LegendEntry> {
     let panels = || rows.iter().flat_map(|row| &row.panels);
     let faults = distinct(panels().flat_map(|panel| &panel.shades).map(|shade| shade.label.as_str()));
     let drawn = |name: &String| panels().flat_map(|panel| &panel.lines).find(|line| line.name == *name);
-    let keys = names.iter().filter_map(|name| Some(Sign::Series(drawn(name)?.style).means(name)));
-    keys.chain([Sign::Shade.means(listed(&faults))]).collect()
+    let keys = names.iter().filter_map(|name| Some(LegendSymbol::Series(drawn(name)?.style).with_label(name)));
+    keys.chain([LegendSymbol::Shade.with_label(listed(&faults))]).collect()
 }
 
 pub(super) fn drawing(
@@ -308,8 +308,11 @@ pub(super) fn drawing(
     notes.extend(not_drawn_note(&names, SERIES_MAX * arrangement.axes.len()));
     names.truncate(SERIES_MAX * arrangement.axes.len());
 
-    let (stroke, naming) =
-        if layout == Layout::Joined { (Stroke::Joined, Naming::End) } else { (Stroke::Series, Naming::Legend) };
+    let (stroke, naming) = if layout == Layout::Joined {
+        (LineKind::ConnectedMarkers, LabelPlacement::End)
+    } else {
+        (LineKind::Series, LabelPlacement::Legend)
+    };
     let is_grid = layout == Layout::Joined
         || layout == Layout::Any
             && cells.len() > 2
@@ -338,7 +341,7 @@ pub(super) fn drawing(
             let lines = arrangement.lines(cell, &names).into_iter().map(|series| Line {
                 name: series.name,
                 style: series.color,
-                stroke,
+                kind: stroke,
                 dots: series.points.into_iter().map(Dot::from).collect(),
             });
             let shades = shades(cell.traces.iter().copied(), &mut notes);
@@ -346,16 +349,16 @@ pub(super) fn drawing(
         }
         rows.push(PanelRow { title: row[0].row.clone(), panels });
     }
-    let legend = if naming == Naming::Legend { legend(&rows, &names) } else { Vec::new() };
+    let legend = if naming == LabelPlacement::Legend { legend(&rows, &names) } else { Vec::new() };
     Drawing::Facets(Facets {
         name,
         title,
-        about,
+        subtitle: about,
         x: vec![x],
         y: arrangement.y_axis(0),
         rows,
-        shelves: Vec::new(),
-        naming,
+        zero_bands: Vec::new(),
+        label_placement: naming,
         legend,
         notes,
     })

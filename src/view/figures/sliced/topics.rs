@@ -5,7 +5,7 @@ use super::values::Values;
 use crate::check::expectation::Narrow;
 use crate::measure::Metric;
 use crate::measure::metrics::{Kind as MetricKind, Topic};
-use crate::measure::wording::{brief, counted};
+use crate::measure::wording::{compact_number, pluralize};
 use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
 use crate::results::numbers::{Cell, Numbers, Statistic, Unanswered};
 use crate::results::settings_table::{Column as StoredColumn, hide_idle};
@@ -78,7 +78,7 @@ pub(super) fn card(
             details: details(metric, cells, has_seeds),
             bounds: Vec::new(),
             // A single run has nothing to compare a bar with.
-            most: settings.and(full_bar(&bars)),
+            bar_max: settings.and(full_bar(&bars)),
         });
         for (row, bar) in rows.iter_mut().zip(bars) {
             row.cells.push(bar);
@@ -89,8 +89,8 @@ pub(super) fn card(
     Ok(Scorecard {
         name: file_name(&format!("{}{narrow}", topic.name())),
         title: title(topic, narrow, settings),
-        about: settings.map(|settings| settings.files.values.shown_about().into()).unwrap_or_default(),
-        keys: settings.map(Settings::keys).unwrap_or_default(),
+        subtitle: settings.map(|settings| settings.files.values.shown_about().into()).unwrap_or_default(),
+        label_headings: settings.map(Settings::keys).unwrap_or_default(),
         columns,
         rows,
         notes: notes(numbers, settings, stored, has_seeds),
@@ -159,7 +159,7 @@ fn notes(numbers: &Numbers, settings: Option<&Settings>, stored: &[StoredColumn]
         if let (Some(query), Some(later)) = (column.query(), column.in_settle) {
             notes.push(format!(
                 "After the load, and not counted: up to {} more {}.",
-                brief(later),
+                compact_number(later),
                 query.metric.label()
             ));
         }
@@ -169,7 +169,7 @@ fn notes(numbers: &Numbers, settings: Option<&Settings>, stored: &[StoredColumn]
     {
         notes.push(format!(
             "Not drawn: {}; --where chooses them.",
-            counted(settings.list.len() - ROWS_MAX, "more setting")
+            pluralize(settings.list.len() - ROWS_MAX, "more setting")
         ));
     }
     notes

@@ -3,7 +3,7 @@
 use super::Subject;
 use crate::check::expectation::Narrow;
 use crate::plot::Drawing;
-use crate::plot::facets::Naming;
+use crate::plot::facets::LabelPlacement;
 use crate::results::numbers::{Cell, Zero};
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Plotted};
 use crate::scenario::show::options::Kind;
@@ -39,11 +39,12 @@ pub(super) fn shelve(drawing: &mut Drawing, figure: &CustomFigure, settings: &Se
     let (Drawing::Facets(facets), [y]) = (drawing, &figure.y[..]) else { return };
     let is_of_whole_runs = figure.x != Abscissa::Time && figure.splits[0].is_empty() && y.narrow == Narrow::default();
     let Some(kind) = kind_of(&y.column) else { return };
-    if !is_of_whole_runs || facets.naming != Naming::End {
+    if !is_of_whole_runs || facets.label_placement != LabelPlacement::End {
         return;
     }
     for dot in facets.panels_mut().flat_map(|panel| &mut panel.lines).flat_map(|line| &mut line.dots) {
-        dot.shelf = dot.point.setting.and_then(|at| settings.numbered(at as usize)?.harm_cell(kind)?.zero()).map(shelf);
+        dot.zero_band =
+            dot.point.setting.and_then(|at| settings.numbered(at as usize)?.harm_cell(kind)?.zero()).map(shelf);
     }
-    facets.shelves = ZERO_LABELS.map(String::from).into();
+    facets.zero_bands = ZERO_LABELS.map(String::from).into();
 }

@@ -15,7 +15,7 @@ use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::check::expectation::Query;
-use crate::measure::wording::counted;
+use crate::measure::wording::pluralize;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SummaryOfRun, SummaryOfSweep, Value};
 use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
@@ -77,7 +77,7 @@ fn asserted(subject: Option<&ExpectationSubject>) -> Option<&str> {
 fn not_violated(all: &[(&str, usize)]) -> Option<(ExpectationRow, String)> {
     let names = Vec::from_iter(all.iter().map(|(name, _)| *name));
     let runs = all.iter().map(|(_, runs)| *runs).min()?;
-    let subject = format!("{}: not violated in {}", names.join(", "), counted(runs, "run"));
+    let subject = format!("{}: not violated in {}", names.join(", "), pluralize(runs, "run"));
     Some((
         ExpectationRow { verdict: Verdict::Held, subject, measured: String::new(), target: String::new() },
         String::new(),
@@ -177,7 +177,7 @@ fn legend(out: &mut String, listed: &[&ExpectationOfSweep], seeds: usize, left_o
         notes.push("median of the seeds".into());
     }
     if left_out > 0 {
-        notes.push(format!("{} with --details", counted(left_out, "more row")));
+        notes.push(format!("{} with --details", pluralize(left_out, "more row")));
     }
     if !notes.is_empty() {
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
@@ -249,7 +249,7 @@ fn reasons(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep,
         paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
     }
     if let more @ 1.. = reasons.len().saturating_sub(verbosity.item_limit(REASONS_MAX)) {
-        let _ = writeln!(out, "      {DIM}and {}{RESET}", counted(more, "more setting"));
+        let _ = writeln!(out, "      {DIM}and {}{RESET}", pluralize(more, "more setting"));
     }
 }
 

@@ -4,7 +4,7 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{counted, quantity, times};
+use crate::measure::wording::{occurrences, pluralize, with_unit};
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::results::summary::expectation_words::ExpectationWords;
 use crate::results::summary::{
@@ -32,7 +32,7 @@ fn words_of(
     unit: Option<Unit>,
 ) -> ExpectationWords {
     words.cloned().unwrap_or_else(|| {
-        let measured = value.and_then(Value::number).map(|value| quantity(value, unit.unwrap_or(Unit::Ratio)));
+        let measured = value.and_then(Value::number).map(|value| with_unit(value, unit.unwrap_or(Unit::Ratio)));
         ExpectationWords { measure: text.into(), measured: measured.unwrap_or_default(), ..ExpectationWords::default() }
     })
 }
@@ -71,7 +71,7 @@ pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (Exp
                     .filter(|kind| kind.declaration().ruled_out_by.is_some_and(|property| property.name() == name));
                 let is_said =
                     kinds.any(|kind| kind != CheckHarmKind::StaleReads && run.harm(kind) == Some(*violations));
-                let times = if is_said { String::new() } else { format!(" {}", times(*violations)) };
+                let times = if is_said { String::new() } else { format!(" {}", occurrences(*violations)) };
                 return (row(format!("{name}: violated{times}")), example.clone());
             }
             _ => format!("{name}: violated"),
@@ -163,7 +163,7 @@ fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: 
 /// The axis values that identify these settings, such as `quorum=strict` or `w=2|3`. Empty if all settings are meant.
 fn selection(settings: &[usize], except: &[String], sweep: &SummaryOfSweep) -> Vec<String> {
     let selected = Vec::from_iter(settings.iter().filter_map(|index| sweep.settings.get(*index)));
-    let by_count = vec![format!("in {}", counted(settings.len(), "setting"))];
+    let by_count = vec![format!("in {}", pluralize(settings.len(), "setting"))];
 
     let mut conditions = Vec::new();
     let mut matching = Vec::from_iter(&sweep.settings);

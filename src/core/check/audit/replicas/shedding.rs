@@ -1,10 +1,10 @@
 //! A storage queue refuses a request only when it is full, and drops one when, and only when, it has expired.
 
-use super::{Question, Replica, answers};
-use crate::check::audit::step::{AuditedStep, Mail};
+use super::{Question, ReplicaAudit, answers};
+use crate::check::audit::step::{AuditedStep, PeerMessage};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
-use crate::measure::wording::length;
+use crate::measure::wording::span;
 use crate::node::message::Message;
 use crate::protocol::config::Stage;
 use crate::protocol::node_event::NodeEvent;
@@ -29,9 +29,9 @@ impl Question {
 }
 
 /// What a step has shed: of which request, and after how long if it has expired.
-pub(super) type Shed = Vec<((NodeId, RequestId), Option<Span>)>;
+pub(super) type ShedRequests = Vec<((NodeId, RequestId), Option<Span>)>;
 
-pub(super) fn shed_in(at: &AuditedStep<'_>) -> Shed {
+pub(super) fn shed_requests(at: &AuditedStep<'_>) -> ShedRequests {
     let shed = |node_event: &&NodeEvent| match **node_event {
         NodeEvent::Shed { from, request, expired_after, .. } => Some(((from, request), expired_after)),
         _ => None,
@@ -39,13 +39,18 @@ pub(super) fn shed_in(at: &AuditedStep<'_>) -> Shed {
     at.node_events.iter().filter_map(shed).collect()
 }
 
-impl Replica {
+impl ReplicaAudit {
     /// Whether an answer refuses the newest question, which then is done with.
-    pub(super) fn is_refusal(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, shed: &mut Shed) -> bool {
+    pub(super) fn match_rejection(
+        &mut self,
+        at: &AuditedStep<'_>,
+        mail: PeerMessage<'_>,
+        shed: &mut ShedRequests,
+    ) -> bool {
         let Some(question) = self
             .questions
             .iter()
-            .rposition(|question| question.from == mail.node() && answers(mail.message, &question.message))
+            .rposition(|question| question.from == mail.peer_node() && answers(mail.message, &question.message))
         else {
             return false;
         };
@@ -57,7 +62,7 @@ impl Replica {
                 LifetimesAreKept,
                 !question.is_over(at, waited),
                 "served a read that had waited {}",
-                length(waited)
+                span(waited)
             );
         }
         let is_error =
@@ -80,12 +85,12 @@ impl Replica {
         let pool = self.questions.remove(question).expect("the caller found it").pool(at);
         let storage = &at.protocol().storage;
         let is_full = storage.queue.limit.is_some_and(|limit| self.requests(at, pool).count() >= limit as usize)
-            && (storage.workers_of(pool) == Some(self.accesses[pool as usize]) || storage.workers_per_partition);
+            && (storage.stage_workers(pool) == Some(self.accesses[pool as usize]) || storage.workers_per_partition);
         require!(at, FailuresAreExplained, is_full, "refused a request although its queue had room");
     }
 
     /// Takes out what was shed without an answer: expired requests, and refused repairs.
-    pub(super) fn after_shedding(&mut self, at: &AuditedStep<'_>, shed: Shed) {
+    pub(super) fn check_shed_requests(&mut self, at: &AuditedStep<'_>, shed: ShedRequests) {
         let storage = &at.protocol().storage;
         for (request, expired_after) in shed {
             let waited = expired_after.unwrap_or(Span::ZERO);
@@ -96,7 +101,7 @@ impl Replica {
             };
             if expired_after.is_some() {
                 let is_due = self.questions[question].is_over(at, waited);
-                require!(at, LifetimesAreKept, is_due, "dropped a request after only {}", length(waited));
+                require!(at, LifetimesAreKept, is_due, "dropped a request after only {}", span(waited));
                 self.questions.remove(question);
             } else {
                 let is_repair = matches!(self.questions[question].message, Message::Repair { .. });

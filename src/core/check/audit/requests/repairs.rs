@@ -1,15 +1,15 @@
 //! Read repair (Dynamo §5): every replica that answered with less than the others gets what it lacks in one message,
 //! and no other does.
 
-use super::targets::State;
-use super::{Open, SharedRecords};
-use crate::check::audit::step::{AuditedStep, EndpointAt};
+use super::targets::TargetState;
+use super::{Open, SharedRequestState};
+use crate::check::audit::step::{AuditContext, AuditedStep};
 use crate::check::properties::Property;
 use crate::kernel::ids::NodeId;
-use crate::measure::wording::instant;
+use crate::measure::wording::timestamp;
 use crate::protocol::config::{RepairMode, StandIns};
 use crate::protocol::operation::Outcome;
-use crate::version::siblings::not_among;
+use crate::version::siblings::difference_by_ptr;
 use crate::version::{Siblings, Version};
 
 /// So many standard deviations do not happen by chance.
@@ -17,7 +17,7 @@ const DEVIATIONS: f64 = 7.0;
 
 /// The repairs of one read.
 #[derive(Default)]
-pub(super) struct Repairs {
+pub(super) struct ReadRepairAudit {
     /// Those that have not been compared with the answers.
     sent: Vec<(NodeId, Vec<Version>)>,
     /// Those that the reply waits for.
@@ -26,25 +26,25 @@ pub(super) struct Repairs {
     is_drawn: Option<bool>,
 }
 
-impl Repairs {
+impl ReadRepairAudit {
     pub fn on_ack(&mut self, from: NodeId, version: &Version) {
         let place = self.unacknowledged.iter().position(|(node, sent)| *node == from && sent == version);
         place.map(|place| self.unacknowledged.swap_remove(place));
     }
 
-    pub fn is_blocked(&self) -> bool {
+    pub fn is_awaiting_acks(&self) -> bool {
         !self.unacknowledged.is_empty()
     }
 }
 
 impl Open {
     fn owner_behind(&self, node: NodeId) -> Option<NodeId> {
-        self.targets.all().find(|target| target.node == node).and_then(|target| target.owner)
+        self.targets.iter().find(|target| target.node == node).and_then(|target| target.owner)
     }
 
     /// Whether the owner behind every stand-in is known. A read does not name it.
     fn knows_roles(&self) -> bool {
-        self.targets.is_plain || self.targets.all().all(|target| target.owner.is_none())
+        self.targets.is_basic_quorum || self.targets.iter().all(|target| target.owner.is_none())
     }
 
     pub(super) fn on_repair(
@@ -69,7 +69,7 @@ impl Open {
         require!(
             at,
             StaleReplicasAreRepaired,
-            !self.repairs.is_blocked(),
+            !self.repairs.is_awaiting_acks(),
             "replied for {name} before its repairs were done"
         );
         let count = self.gathered.unwrap_or(0);
@@ -85,7 +85,7 @@ impl Open {
     }
 
     /// A read that has replied waits for late answers as long as configured, and then repairs.
-    pub(super) fn after_reply(&mut self, at: &AuditedStep<'_>, is_open: bool, shared: &mut SharedRecords) {
+    pub(super) fn after_reply(&mut self, at: &AuditedStep<'_>, is_open: bool, shared: &mut SharedRequestState) {
         let Some((Outcome::Ok, replied_at)) = self.reply else { return };
         let name = at.names().key(self.key);
         if is_open {
@@ -100,15 +100,15 @@ impl Open {
         shared.repairing_reads += u64::from(self.repairs.is_drawn == Some(true));
         if repair.chance >= 1.0 || self.repairs.is_drawn == Some(true) {
             let due = replied_at + repair.wait;
-            let is_waiting = self.targets.all().any(|target| target.state == State::Waiting);
+            let is_waiting = self.targets.iter().any(|target| target.state == TargetState::Waiting);
             let is_early = is_waiting && at.now < due && self.deadline.is_none_or(|deadline| at.now < deadline);
-            let is_kept = !is_early && !at.is_past(due);
+            let is_kept = !is_early && !at.is_overdue(due);
             require!(
                 at,
                 TimeoutsAreKept,
                 is_kept,
                 "ended its wait for late answers on {name}, due at {}",
-                instant(due)
+                timestamp(due)
             );
         }
     }
@@ -130,7 +130,7 @@ impl Open {
                     && answers.iter().all(|(other, _)| *other != owner)
             });
             let lacks = |version: &&Version| held.iter().all(|held| held.hash() != version.hash());
-            let versions: Vec<Version> = not_among(&merged, held).filter(lacks).cloned().collect();
+            let versions: Vec<Version> = difference_by_ptr(&merged, held).filter(lacks).cloned().collect();
             if is_repaired && !versions.is_empty() {
                 lacking.push((*node, versions));
             }
@@ -164,16 +164,16 @@ impl Open {
     }
 }
 
-impl SharedRecords {
+impl SharedRequestState {
     /// The share of reads that repair is the configured chance.
-    pub fn repairs_follow_their_chance(&self, at: &EndpointAt<'_>) {
+    pub fn check_read_repair_rate(&self, at: &AuditContext<'_>) {
         let Some(chance) = at.protocol().read_repair.map(|repair| repair.chance) else { return };
         let all = self.stale_reads;
         let some = self.repairing_reads;
         let spread = (all as f64 * chance * (1.0 - chance)).sqrt();
         if (some as f64 - all as f64 * chance).abs() > DEVIATIONS * (spread + 1.0) {
             let text = format!("{some} of {all} reads that found stale replicas repaired them; the chance is {chance}");
-            at.violated_by_all(Property::StaleReplicasAreRepaired, text);
+            at.report_cluster_violation(Property::StaleReplicasAreRepaired, text);
         }
     }
 }

@@ -7,17 +7,17 @@ use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
 use crate::protocol::config::{
-    Config, Counting, Deletes, Detector, KeptFrom, OwnCopy, Pending, Quorum, QuorumSettings, Reads, RemoteWrites,
-    Suspects, Unavailable,
+    Config, Counting, Deletes, Detector, LocalWriteOrder, PendingReplicaPolicy, Quorum, QuorumSettings, ReadConfig,
+    RemoteWriteMode, SuspectPolicy, TombstoneTtlStart, Unavailable,
 };
 use crate::protocol::level::{Quota, Scope};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum TargetState {
     Waiting,
     /// Its peer timeout has passed.
-    Silent,
-    Answered,
+    TimedOut,
+    Responded,
     Failed,
     /// It is a former owner.
     Replaced,
@@ -31,15 +31,15 @@ pub(super) struct Target {
     pub vnode: u8,
     /// The owner that it stands in for; itself if that is not known.
     pub owner: Option<NodeId>,
-    pub state: State,
-    pub asked_at: SimTime,
+    pub state: TargetState,
+    pub sent_at: SimTime,
     is_sent: bool,
 }
 
 /// The replicas of one request.
 pub(super) struct Targets {
     /// Whether every question is predicted.
-    pub is_plain: bool,
+    pub is_basic_quorum: bool,
     key: KeyId,
     is_write: bool,
     is_strict: bool,
@@ -61,17 +61,18 @@ pub(super) struct Targets {
 
 /// Whether requests go to the first N and wait for a count, as Dynamo's do.
 fn is_plain(config: &Config, profile: &QuorumSettings, is_write: bool) -> bool {
-    let is_usual = config.coordination.suspects == Suspects::Asked
-        && !matches!(config.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. });
-    let is_direct = config.pending == Pending::Ignore && config.coordination.remote_writes == RemoteWrites::Direct;
+    let is_usual = config.coordination.suspects == SuspectPolicy::Asked
+        && !matches!(config.deletes, Deletes::Tombstone { from: TombstoneTtlStart::AllHaveIt, .. });
+    let is_direct =
+        config.pending == PendingReplicaPolicy::Ignore && config.coordination.remote_writes == RemoteWriteMode::Direct;
     if is_write {
         is_usual
             && profile.write_level.is_none()
             && is_direct
             && !config.coordinators_hint()
-            && config.coordination.own_copy == OwnCopy::Together
+            && config.coordination.own_copy == LocalWriteOrder::Together
     } else {
-        is_usual && profile.read_level.is_none() && config.reads == Reads::OF_ALL
+        is_usual && profile.read_level.is_none() && config.reads == ReadConfig::ALL_REPLICAS
     }
 }
 
@@ -90,22 +91,22 @@ impl Targets {
         let gaining = gaining
             .into_iter()
             .flatten()
-            .filter(|&&node| at.placement.ring.is_member(node) || !at.here.has_forgotten(config, at.now, node));
+            .filter(|&&node| at.placement.ring.is_member(node) || !at.node.has_forgotten(config, at.now, node));
         let mut targets = Targets {
-            is_plain: is_plain(config, profile, is_write) && !at.config.ring.has_vnodes(),
+            is_basic_quorum: is_plain(config, profile, is_write) && !at.config.ring.has_vnodes(),
             key,
             is_write,
             is_strict: profile.quorum == Quorum::Strict,
             owners: owners.into(),
             votes: at.placement.ring.votes_of(segment, profile.n.into()),
             gaining: gaining.map(|&node| (node, false)).collect(),
-            adds_pending: config.pending == Pending::Add,
-            quotas: profile.level(is_write).quotas(config.copies(profile), at.geography.region_of(at.me, op)),
+            adds_pending: config.pending == PendingReplicaPolicy::Add,
+            quotas: profile.level(is_write).quotas(config.copies(profile), at.geography.region_of(at.node_id, op)),
             list: SmallVec::new(),
             next: owners.len(),
             durable: 0,
         };
-        if targets.is_plain {
+        if targets.is_basic_quorum {
             let is_asked = |owner: &&NodeId| at.trusts(**owner) || profile.quorum == Quorum::Strict && may_err(at);
             for &owner in owners.iter().filter(is_asked) {
                 targets.add(at, owner, None);
@@ -135,7 +136,7 @@ impl Targets {
     }
 
     fn add(&mut self, at: &AuditedStep<'_>, node: NodeId, owner: Option<NodeId>) {
-        self.list.push(Target { node, vnode: 0, owner, state: State::Waiting, asked_at: at.now, is_sent: false });
+        self.list.push(Target { node, vnode: 0, owner, state: TargetState::Waiting, sent_at: at.now, is_sent: false });
     }
 
     /// Adds the next trusted node of the preference list in the place of an owner, where the quorum has stand-ins.
@@ -146,31 +147,31 @@ impl Targets {
             return None;
         }
         let mut rest = at.placement.ring.list(at.segment(self.key)).iter().enumerate().skip(self.next);
-        let (place, &node) = rest.find(|(_, node)| at.trusts(**node) && !self.has(**node))?;
+        let (place, &node) = rest.find(|(_, node)| at.trusts(**node) && !self.contains(**node))?;
         self.next = place + 1;
         self.add(at, node, Some(owner));
         self.list.last().copied()
     }
 
     /// Expects a stand-in for each owner whose last target is in this state.
-    pub fn replace(&mut self, at: &AuditedStep<'_>, state: State) {
+    pub fn expect_stand_ins(&mut self, at: &AuditedStep<'_>, state: TargetState) {
         let slot = |target: &Target| target.owner.unwrap_or(target.node);
         let is_last =
             |place: usize| self.list[place + 1..].iter().all(|later| later.owner != Some(slot(&self.list[place])));
-        let places =
-            (0..self.list.len()).filter(|&place| self.is_plain && self.list[place].state == state && is_last(place));
+        let places = (0..self.list.len())
+            .filter(|&place| self.is_basic_quorum && self.list[place].state == state && is_last(place));
         let owners: SmallVec<[NodeId; 4]> = places.map(|place| slot(&self.list[place])).collect();
         for owner in owners {
-            if self.add_stand_in(at, owner).is_none() && !self.is_strict && may_err(at) && !self.has(owner) {
+            if self.add_stand_in(at, owner).is_none() && !self.is_strict && may_err(at) && !self.contains(owner) {
                 self.add(at, owner, None);
             }
         }
     }
 
     /// Expects one of the new owners to be asked in the place of a former one. Returns whether there is one.
-    pub fn redirect(&mut self, at: &AuditedStep<'_>, (from, vnode): (NodeId, u8), owners: &[NodeId]) -> bool {
+    pub fn expect_redirect(&mut self, at: &AuditedStep<'_>, (from, vnode): (NodeId, u8), owners: &[NodeId]) -> bool {
         let Some(&new) = owners.iter().find(|owner| self.may_replace(at, **owner, from)) else { return false };
-        if self.settle((from, vnode), State::Replaced) {
+        if self.record_response((from, vnode), TargetState::Replaced) {
             self.add(at, new, None);
         }
         true
@@ -181,59 +182,68 @@ impl Targets {
         let config = at.protocol();
         let region = at.geography.regions[former.index()];
         let is_regional = self.quotas.iter().any(|quota| quota.region == Some(region));
-        let counts = self.is_write || node != at.me || config.own_ack == Counting::Count;
+        let counts = self.is_write || node != at.node_id || config.own_ack == Counting::Count;
         let is_useful = counts && (!is_regional || at.geography.regions[node.index()] == region);
 
         // A coordinator that stores its own copy first asks the other owners only as it answers itself.
-        let stores_first = self.is_write && former == at.me && config.coordination.own_copy != OwnCopy::Together;
-        let asks_suspects = config.coordination.suspects == Suspects::Asked && self.is_strict;
+        let stores_first =
+            self.is_write && former == at.node_id && config.coordination.own_copy != LocalWriteOrder::Together;
+        let asks_suspects = config.coordination.suspects == SuspectPolicy::Asked && self.is_strict;
         let is_planned = stores_first && self.owners.contains(&node) && (at.trusts(node) || asks_suspects);
-        is_useful && !self.has(node) && !is_planned && (at.trusts(node) || may_err(at))
+        is_useful && !self.contains(node) && !is_planned && (at.trusts(node) || may_err(at))
     }
 
-    pub fn all(&self) -> std::slice::Iter<'_, Target> {
+    pub fn iter(&self) -> std::slice::Iter<'_, Target> {
         self.list.iter()
     }
 
-    pub fn has(&self, node: NodeId) -> bool {
+    pub fn contains(&self, node: NodeId) -> bool {
         self.list.iter().any(|target| target.node == node)
     }
 
     /// The nodes that are waited for because they are receiving the range.
-    pub fn pending(&self) -> impl Iterator<Item = NodeId> {
+    pub fn pending_owners(&self) -> impl Iterator<Item = NodeId> {
         self.gaining.iter().map(|(node, _)| *node).filter(|node| self.adds_pending && !self.owners.contains(node))
     }
 
     /// Whether any of them has been asked, or is in this step: a coordinator that stores its own copy first asks the
     /// others only as it answers itself. One that is asked later, in the place of a former owner, does not count.
-    pub fn has_pending(&self, at: &AuditedStep<'_>, answering: NodeId) -> bool {
-        self.count(State::Replaced) == 0
-            && self.pending().any(|node| self.has(node) || answering == at.me && is_sent_a_write(at, node))
+    pub fn has_contacted_pending_owner(&self, at: &AuditedStep<'_>, answering: NodeId) -> bool {
+        self.count(TargetState::Replaced) == 0
+            && self
+                .pending_owners()
+                .any(|node| self.contains(node) || answering == at.node_id && is_sent_a_write(at, node))
     }
 
     /// Takes the answer of a node. Returns whether it was asked, and had not answered.
-    pub fn settle(&mut self, (node, vnode): (NodeId, u8), state: State) -> bool {
+    pub fn record_response(&mut self, (node, vnode): (NodeId, u8), state: TargetState) -> bool {
         let is_it = |target: &&mut Target| {
-            target.node == node && target.vnode == vnode && matches!(target.state, State::Waiting | State::Silent)
+            target.node == node
+                && target.vnode == vnode
+                && matches!(target.state, TargetState::Waiting | TargetState::TimedOut)
         };
         self.list.iter_mut().find(is_it).map(|target| target.state = state).is_some()
     }
 
     /// Names those whose peer timeout has passed.
-    pub fn time_out(&mut self, now: SimTime, timeout: Span, mut is_silent: impl FnMut(NodeId)) {
-        for target in
-            self.list.iter_mut().filter(|target| target.state == State::Waiting && target.asked_at + timeout <= now)
+    pub fn mark_timed_out(&mut self, now: SimTime, timeout: Span, mut is_silent: impl FnMut(NodeId)) {
+        for target in self
+            .list
+            .iter_mut()
+            .filter(|target| target.state == TargetState::Waiting && target.sent_at + timeout <= now)
         {
-            target.state = State::Silent;
+            target.state = TargetState::TimedOut;
             is_silent(target.node);
         }
     }
 
     /// The second round of a read begins.
-    pub fn ask_again(&mut self, now: SimTime) {
-        for target in self.list.iter_mut().filter(|target| !matches!(target.state, State::Failed | State::Replaced)) {
-            target.state = State::Waiting;
-            target.asked_at = now;
+    pub fn start_second_round(&mut self, now: SimTime) {
+        for target in
+            self.list.iter_mut().filter(|target| !matches!(target.state, TargetState::Failed | TargetState::Replaced))
+        {
+            target.state = TargetState::Waiting;
+            target.sent_at = now;
             target.is_sent = false;
         }
     }
@@ -261,7 +271,11 @@ impl Targets {
         if let Some((_, is_sent)) = self.gaining.iter_mut().find(|(other, _)| *other == node) {
             *is_sent = true;
             // A pending replica gets the write without being waited for.
-            if !self.adds_pending && !is_due && owner.is_none() && (self.is_plain || !self.owners.contains(&node)) {
+            if !self.adds_pending
+                && !is_due
+                && owner.is_none()
+                && (self.is_basic_quorum || !self.owners.contains(&node))
+            {
                 return;
             }
         }
@@ -282,11 +296,11 @@ impl Targets {
         owner: Option<NodeId>,
     ) -> Option<Target> {
         let is_it = |target: &Target| target.node == node && target.vnode == vnode;
-        if !self.is_plain && !self.list.iter().any(is_it) {
-            self.list.push(Target { node, vnode, owner, state: State::Waiting, asked_at: at.now, is_sent: false });
+        if !self.is_basic_quorum && !self.list.iter().any(is_it) {
+            self.list.push(Target { node, vnode, owner, state: TargetState::Waiting, sent_at: at.now, is_sent: false });
         }
         // A write whose relay is refused is sent once more.
-        let target = self.list.iter_mut().find(|target| is_it(target) && (!target.is_sent || !self.is_plain));
+        let target = self.list.iter_mut().find(|target| is_it(target) && (!target.is_sent || !self.is_basic_quorum));
         let names = at.names();
         require!(
             at,
@@ -302,14 +316,15 @@ impl Targets {
     }
 
     /// Every expected question has been sent.
-    pub fn all_were_asked(&mut self, at: &AuditedStep<'_>, is_first_step: bool) {
+    pub fn check_all_contacted(&mut self, at: &AuditedStep<'_>, is_first_step: bool) {
         let names = at.names();
         let missed = |node| format!("did not ask {} for {}", names.node(node), names.key(self.key));
         for target in &self.list {
             require!(at, RequestsReachReplicas, target.is_sent, "{}", missed(target.node));
         }
-        if is_first_step && at.protocol().coordination.suspects == Suspects::Skipped && !self.may_be_refused(at) {
-            let skips = self.list.iter().all(|target| at.trusts(target.node)) || self.count(State::Failed) > 0;
+        if is_first_step && at.protocol().coordination.suspects == SuspectPolicy::Skipped && !self.may_lack_replicas(at)
+        {
+            let skips = self.list.iter().all(|target| at.trusts(target.node)) || self.count(TargetState::Failed) > 0;
             require!(at, RequestsReachReplicas, skips, "asked a suspect for {} without need", names.key(self.key));
         }
         if !is_first_step || !self.is_write {
@@ -319,31 +334,31 @@ impl Targets {
             require!(at, RequestsReachReplicas, is_sent || self.adds_pending && !at.trusts(node), "{}", missed(node));
         }
         for &owner in &self.owners {
-            require!(at, RequestsReachReplicas, self.has(owner) || !at.trusts(owner), "{}", missed(owner));
+            require!(at, RequestsReachReplicas, self.contains(owner) || !at.trusts(owner), "{}", missed(owner));
         }
-        let is_exact = !self.is_plain || self.durable == 0;
+        let is_exact = !self.is_basic_quorum || self.durable == 0;
         require!(at, RequestsReachReplicas, is_exact, "did not send the configured number of durable copies");
     }
 
     fn counts(&self, at: &AuditedStep<'_>, target: &Target) -> bool {
         let config = at.protocol();
         (target.owner.is_none() || config.stand_in_acks == Counting::Count)
-            && (target.node != at.me || config.own_ack == Counting::Count)
+            && (target.node != at.node_id || config.own_ack == Counting::Count)
     }
 
     /// Whether the answer of an owner would count for the level.
-    pub fn is_usable(&self, at: &AuditedStep<'_>, node: NodeId) -> bool {
+    pub fn counts_toward_level(&self, at: &AuditedStep<'_>, node: NodeId) -> bool {
         let is_there = |quota: &Quota| quota.region.is_none_or(|region| at.geography.regions[node.index()] == region);
-        (node != at.me || at.protocol().own_ack == Counting::Count) && self.quotas.iter().any(is_there)
+        (node != at.node_id || at.protocol().own_ack == Counting::Count) && self.quotas.iter().any(is_there)
     }
 
     /// How many targets are in a state.
-    pub fn count(&self, state: State) -> usize {
+    pub fn count(&self, state: TargetState) -> usize {
         self.list.iter().filter(|target| target.state == state).count()
     }
 
     /// Whether the targets in these states meet the level.
-    pub fn meet_level(&self, at: &AuditedStep<'_>, states: &[State]) -> bool {
+    pub fn satisfy_level(&self, at: &AuditedStep<'_>, states: &[TargetState]) -> bool {
         self.are_enough(at, self.list.iter().filter(|target| states.contains(&target.state)))
     }
 
@@ -355,36 +370,36 @@ impl Targets {
             let is_for_it = |target: &&Target| {
                 self.counts(at, target)
                     && is_there(target.node)
-                    && (quota.of != Scope::Owners || target.owner.is_none())
+                    && (quota.scope != Scope::Owners || target.owner.is_none())
             };
-            let pending = self.pending().filter(|node| is_there(*node)).count();
+            let pending = self.pending_owners().filter(|node| is_there(*node)).count();
             targets.clone().filter(is_for_it).count() >= quota.count as usize + pending
         })
     }
 
-    pub fn have_answered(&self, at: &AuditedStep<'_>) -> bool {
-        self.meet_level(at, &[State::Answered])
+    pub fn has_quorum(&self, at: &AuditedStep<'_>) -> bool {
+        self.satisfy_level(at, &[TargetState::Responded])
     }
 
     /// Whether enough answers can still come from those that were asked.
     pub fn may_succeed(&self, at: &AuditedStep<'_>) -> bool {
-        self.meet_level(at, &[State::Answered, State::Waiting, State::Silent])
+        self.satisfy_level(at, &[TargetState::Responded, TargetState::Waiting, TargetState::TimedOut])
     }
 
     /// Whether a plain request has enough replicas to begin; true of any other.
-    pub fn can_begin(&self, at: &AuditedStep<'_>) -> bool {
+    pub fn can_start(&self, at: &AuditedStep<'_>) -> bool {
         let tries = at.protocol().coordination.unavailable == Unavailable::Tried;
-        !self.is_plain || self.are_enough(at, self.list.iter().filter(|target| tries || at.trusts(target.node)))
+        !self.is_basic_quorum || self.are_enough(at, self.list.iter().filter(|target| tries || at.trusts(target.node)))
     }
 
     /// Whether the request lacks replicas. One that is not plain must at least lack trusted ones.
-    pub fn may_be_refused(&self, at: &AuditedStep<'_>) -> bool {
-        if self.is_plain {
-            return !self.can_begin(at);
+    pub fn may_lack_replicas(&self, at: &AuditedStep<'_>) -> bool {
+        if self.is_basic_quorum {
+            return !self.can_start(at);
         }
-        let trusted = self.votes.iter().copied().chain(self.pending()).filter(|node| at.trusts(*node));
+        let trusted = self.votes.iter().copied().chain(self.pending_owners()).filter(|node| at.trusts(*node));
         let target =
-            |node| Target { node, vnode: 0, owner: None, state: State::Waiting, asked_at: at.now, is_sent: false };
+            |node| Target { node, vnode: 0, owner: None, state: TargetState::Waiting, sent_at: at.now, is_sent: false };
         let trusted: SmallVec<[Target; 4]> = trusted.map(target).collect();
         !self.are_enough(at, trusted.iter())
     }
@@ -392,8 +407,8 @@ impl Targets {
 
 fn is_sent_a_write(at: &AuditedStep<'_>, node: NodeId) -> bool {
     at.sent.iter().any(|mail| match mail.message {
-        Message::Write { .. } => mail.node() == node,
-        Message::Relay(relay) => relay.copies.iter().any(|copy| copy.node == node),
+        Message::Write { .. } => mail.peer_node() == node,
+        Message::Relay(relay) => relay.recipients.iter().any(|copy| copy.node == node),
         _ => false,
     })
 }

@@ -4,21 +4,21 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
-use super::tree::{Memo, Tree, TreePosition};
-use super::{BITS, Earlier, Event, Past, each_run};
+use super::tree::{BitTree, SetOpCache, TreePosition};
+use super::{BITS, Earlier, EventIndex, EventSet, each_run};
 use crate::kernel::map::Map;
 
 /// Gives each event the sum of the weights of the sets that have it.
 #[derive(Default)]
-pub struct Weighing {
+pub struct WeightAccumulator {
     /// By place and hash, so the highest come last.
-    waiting: BTreeMap<(TreePosition, u64), (Tree, u64)>,
+    waiting: BTreeMap<(TreePosition, u64), (BitTree, u64)>,
 }
 
-impl Weighing {
-    /// Calls `add` with intervals and their weights. Some are left to [`Weighing::finish`].
+impl WeightAccumulator {
+    /// Calls `add` with intervals and their weights. Some are left to [`WeightAccumulator::finish`].
     #[inline(always)]
-    pub fn weigh(&mut self, set: &Past, weight: u64, mut add: impl FnMut(Range<Event>, u64)) {
+    pub fn add_set(&mut self, set: &EventSet, weight: u64, mut add: impl FnMut(Range<EventIndex>, u64)) {
         each_run(set.latest, set.place_of_latest(), |run| add(run, weight));
         if let Some(earlier) = &set.earlier {
             self.put_off(&earlier.tree, earlier.place(), weight);
@@ -26,16 +26,16 @@ impl Weighing {
     }
 
     #[inline(never)]
-    fn put_off(&mut self, tree: &Tree, place: TreePosition, weight: u64) {
+    fn put_off(&mut self, tree: &BitTree, place: TreePosition, weight: u64) {
         let (_, sum) = self.waiting.entry((place, tree.hash())).or_insert_with(|| (tree.clone(), 0));
         *sum = sum.wrapping_add(weight);
     }
 
-    pub fn finish(mut self, mut add: impl FnMut(Range<Event>, u64)) {
+    pub fn finish(mut self, mut add: impl FnMut(Range<EventIndex>, u64)) {
         while let Some(((place, _), (tree, weight))) = self.waiting.pop_last() {
             match tree {
-                Tree::Word(word) => each_run(word, place, |run| add(run, weight)),
-                Tree::Split(split) => {
+                BitTree::Word(word) => each_run(word, place, |run| add(run, weight)),
+                BitTree::Split(split) => {
                     (0..2).for_each(|side| self.put_off(&split.halves[side], place.half(side), weight))
                 }
             }
@@ -46,20 +46,20 @@ impl Weighing {
 /// Renumbers events after some were dropped.
 pub struct Renumbering<'a> {
     /// The number of events that are kept before each event, and before the end.
-    kept_before: &'a [Event],
-    memo: &'a Memo,
+    kept_before: &'a [EventIndex],
+    memo: &'a SetOpCache,
     /// What has become of each tree, by place and hash.
-    renumbered: Map<(TreePosition, u64), Past>,
+    renumbered: Map<(TreePosition, u64), EventSet>,
     /// The results by length and hash, so that equal ones share their memory.
     shared: Map<(u32, u64), Rc<Earlier>>,
 }
 
 impl<'a> Renumbering<'a> {
-    pub fn new(kept_before: &'a [Event], memo: &'a Memo) -> Renumbering<'a> {
+    pub fn new(kept_before: &'a [EventIndex], memo: &'a SetOpCache) -> Renumbering<'a> {
         Renumbering { kept_before, memo, renumbered: Map::default(), shared: Map::default() }
     }
 
-    pub fn renumber(&mut self, set: &mut Past) {
+    pub fn renumber(&mut self, set: &mut EventSet) {
         let old = std::mem::take(set);
         if let Some(earlier) = &old.earlier {
             *set = self.of_tree(&earlier.tree, earlier.place());
@@ -71,7 +71,7 @@ impl<'a> Renumbering<'a> {
     }
 
     #[inline(always)]
-    fn add_word(&self, set: &mut Past, word: u64, place: TreePosition) {
+    fn add_word(&self, set: &mut EventSet, word: u64, place: TreePosition) {
         each_run(word, place, |run| {
             let first = self.kept_before[run.start as usize];
             let behind = self.kept_before[run.end as usize];
@@ -84,20 +84,23 @@ impl<'a> Renumbering<'a> {
                         set.add_word(first / BITS + 1, u64::MAX >> (BITS - (count - room)));
                     }
                 }
-                _ => set.merge(&Past::below(behind).without(&Past::below(first), self.memo), self.memo),
+                _ => set.union_with(
+                    &EventSet::all_below(behind).difference(&EventSet::all_below(first), self.memo),
+                    self.memo,
+                ),
             }
         });
     }
 
-    fn of_tree(&mut self, tree: &Tree, place: TreePosition) -> Past {
+    fn of_tree(&mut self, tree: &BitTree, place: TreePosition) -> EventSet {
         if let Some(known) = self.renumbered.get(&(place, tree.hash())) {
             return known.clone();
         }
-        let mut set = Past::default();
+        let mut set = EventSet::default();
         match tree {
-            Tree::Word(word) => self.add_word(&mut set, *word, place),
-            Tree::Split(split) => {
-                (0..2).for_each(|side| set.merge(&self.of_tree(&split.halves[side], place.half(side)), self.memo))
+            BitTree::Word(word) => self.add_word(&mut set, *word, place),
+            BitTree::Split(split) => {
+                (0..2).for_each(|side| set.union_with(&self.of_tree(&split.halves[side], place.half(side)), self.memo))
             }
         }
         self.renumbered.insert((place, tree.hash()), set.clone());

@@ -5,35 +5,35 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::kernel::rng::derive;
 
-fn assert_same(set: &Past, plain: &BTreeSet<Event>, end: Event) {
+fn assert_same(set: &EventSet, plain: &BTreeSet<EventIndex>, end: EventIndex) {
     let mut events = set.events();
     events.sort_unstable();
     assert!(events.iter().eq(plain), "{events:?} is not {plain:?}");
-    assert!((0..end + 200).filter(|event| set.has(*event)).eq(events));
+    assert!((0..end + 200).filter(|event| set.contains(*event)).eq(events));
     assert_eq!(set.is_empty(), plain.is_empty());
 }
 
 /// Sets of events before `end` that were made of each other.
-fn drawn(seed: u64, end: Event) -> Vec<(Past, BTreeSet<Event>)> {
-    let (mut sets, memo) = (vec![(Past::default(), BTreeSet::new())], &Memo::default());
+fn drawn(seed: u64, end: EventIndex) -> Vec<(EventSet, BTreeSet<EventIndex>)> {
+    let (mut sets, memo) = (vec![(EventSet::default(), BTreeSet::new())], &SetOpCache::default());
     for step in 0..150 {
         let draw = |which, count: usize| derive(derive(seed, step), which) as usize % count;
         let ((mut set, mut plain), other) = (sets[draw(0, sets.len())].clone(), &sets[draw(1, sets.len())]);
-        let event = draw(2, end as usize) as Event;
+        let event = draw(2, end as usize) as EventIndex;
         match draw(3, 8) {
-            0 => (set, plain) = (Past::below(event), (0..event).collect()),
-            1 => (set, plain) = (set.from(event, memo), plain.split_off(&event)),
-            2 | 3 => (set, plain) = (set.without(&other.0, memo), &plain - &other.1),
+            0 => (set, plain) = (EventSet::all_below(event), (0..event).collect()),
+            1 => (set, plain) = (set.at_or_after(event, memo), plain.split_off(&event)),
+            2 | 3 => (set, plain) = (set.difference(&other.0, memo), &plain - &other.1),
             4 | 5 => {
-                set.merge(&other.0, memo);
+                set.union_with(&other.0, memo);
                 plain.extend(&other.1);
             }
             6 => {
-                set.add_pair(event | 1);
+                set.insert_pair(event | 1);
                 plain.extend([event & !1, event | 1]);
             }
             _ => (0..event).rev().step_by(1 + draw(4, 90)).for_each(|event| {
-                set.add(event);
+                set.insert(event);
                 plain.insert(event);
             }),
         }
@@ -43,7 +43,7 @@ fn drawn(seed: u64, end: Event) -> Vec<(Past, BTreeSet<Event>)> {
 }
 
 /// Within one word, at its end, and in trees whose results are remembered.
-const ENDS: [Event; 6] = [10, 64, 66, 130, 600, 5000];
+const ENDS: [EventIndex; 6] = [10, 64, 66, 130, 600, 5000];
 
 #[test]
 fn unions_and_differences_are_those_of_plain_sets() {
@@ -58,10 +58,10 @@ fn unions_and_differences_are_those_of_plain_sets() {
 fn an_event_weighs_what_the_sets_weigh_that_have_it() {
     for end in ENDS {
         let (mut sums, mut expected) = (vec![0; end as usize], vec![0; end as usize]);
-        let mut add = |run: Range<Event>, weight| run.for_each(|event| sums[event as usize] += weight);
-        let mut weighing = Weighing::default();
+        let mut add = |run: Range<EventIndex>, weight| run.for_each(|event| sums[event as usize] += weight);
+        let mut weighing = WeightAccumulator::default();
         for ((set, plain), weight) in drawn(1, end).iter().zip(1..) {
-            weighing.weigh(set, weight, &mut add);
+            weighing.add_set(set, weight, &mut add);
             for &event in plain.iter() {
                 expected[event as usize] += weight;
             }
@@ -77,13 +77,13 @@ fn numbers_are_given_anew_without_those_that_went() {
         // An event goes, stays, or takes over the number of its neighbour as well.
         let mut kept_before = vec![0];
         for at in 0..end {
-            kept_before.push(kept_before[at as usize] + (derive(seed, at.into()) % 3) as Event);
+            kept_before.push(kept_before[at as usize] + (derive(seed, at.into()) % 3) as EventIndex);
         }
-        let memo = Memo::default();
+        let memo = SetOpCache::default();
         let mut renumbering = Renumbering::new(&kept_before, &memo);
         for (mut set, plain) in drawn(seed, end) {
             renumbering.renumber(&mut set);
-            let new = |event: Event| kept_before[event as usize]..kept_before[event as usize + 1];
+            let new = |event: EventIndex| kept_before[event as usize]..kept_before[event as usize + 1];
             assert_same(&set, &plain.into_iter().flat_map(new).collect(), 2 * end);
         }
     }

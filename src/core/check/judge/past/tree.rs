@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// The words of a set. A tree of height h has 2^h words, and its user knows h.
 #[derive(Clone, Debug)]
-pub(super) enum Tree {
+pub(super) enum BitTree {
     /// One word or, if its bits are all equal, any number of such words.
     Word(u64),
     Split(Rc<Split>),
@@ -18,19 +18,19 @@ pub(super) enum Tree {
 
 #[derive(Debug)]
 pub(super) struct Split {
-    pub halves: [Tree; 2],
+    pub halves: [BitTree; 2],
     hash: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Operation {
-    Add,
-    Remove,
+pub(super) enum SetOp {
+    Union,
+    Difference,
 }
 
-impl Operation {
-    pub fn of_words(self, word: u64, other: u64) -> u64 {
-        if self == Operation::Add { word | other } else { word & !other }
+impl SetOp {
+    pub fn apply(self, word: u64, other: u64) -> u64 {
+        if self == SetOp::Union { word | other } else { word & !other }
     }
 }
 
@@ -55,35 +55,35 @@ const REMEMBERED_FROM: u32 = 3;
 const REMEMBERED: usize = 1024;
 
 /// An operation, the hashes of its operands, and its result.
-type Remembered = Option<((Operation, u64, u64), Tree)>;
+type Remembered = Option<((SetOp, u64, u64), BitTree)>;
 
 /// The results of recent operations on large trees. They depend on the operands alone, so all keys of a run share them.
 #[derive(Default)]
-pub struct Memo(RefCell<Vec<Remembered>>);
+pub struct SetOpCache(RefCell<Vec<Remembered>>);
 
 fn hash_of(left: u64, right: u64) -> u64 {
     xxh3_64([left, right].map(u64::to_le_bytes).as_flattened())
 }
 
-impl Tree {
-    pub const EMPTY: Tree = Tree::Word(0);
-    const FULL: Tree = Tree::Word(u64::MAX);
+impl BitTree {
+    pub const EMPTY: BitTree = BitTree::Word(0);
+    const FULL: BitTree = BitTree::Word(u64::MAX);
 
-    pub fn of_halves(halves: [Tree; 2]) -> Tree {
+    pub fn from_halves(halves: [BitTree; 2]) -> BitTree {
         match halves {
-            [Tree::Word(0), Tree::Word(0)] => Tree::EMPTY,
-            [Tree::Word(u64::MAX), Tree::Word(u64::MAX)] => Tree::FULL,
-            _ => Tree::Split(Rc::new(Split { hash: hash_of(halves[0].hash(), halves[1].hash()), halves })),
+            [BitTree::Word(0), BitTree::Word(0)] => BitTree::EMPTY,
+            [BitTree::Word(u64::MAX), BitTree::Word(u64::MAX)] => BitTree::FULL,
+            _ => BitTree::Split(Rc::new(Split { hash: hash_of(halves[0].hash(), halves[1].hash()), halves })),
         }
     }
 
     /// A tree whose first `words` words are full.
-    pub fn filled(height: u32, words: u32) -> Tree {
+    pub fn filled(height: u32, words: u32) -> BitTree {
         match words {
-            0 => Tree::EMPTY,
-            _ if words >= 1 << height => Tree::FULL,
-            _ => Tree::of_halves(
-                [words, words.saturating_sub(1 << (height - 1))].map(|count| Tree::filled(height - 1, count)),
+            0 => BitTree::EMPTY,
+            _ if words >= 1 << height => BitTree::FULL,
+            _ => BitTree::from_halves(
+                [words, words.saturating_sub(1 << (height - 1))].map(|count| BitTree::filled(height - 1, count)),
             ),
         }
     }
@@ -91,60 +91,60 @@ impl Tree {
     /// Trees with the same hash count as equal.
     pub fn hash(&self) -> u64 {
         match self {
-            Tree::Word(word) => *word,
-            Tree::Split(split) => split.hash,
+            BitTree::Word(word) => *word,
+            BitTree::Split(split) => split.hash,
         }
     }
 
     pub fn is_empty(&self) -> bool {
-        matches!(self, Tree::Word(0))
+        matches!(self, BitTree::Word(0))
     }
 
-    fn half(&self, side: usize) -> &Tree {
-        if let Tree::Split(split) = self { &split.halves[side] } else { self }
+    fn half(&self, side: usize) -> &BitTree {
+        if let BitTree::Split(split) = self { &split.halves[side] } else { self }
     }
 
     pub fn word(&self, height: u32, index: u32) -> u64 {
         match self {
-            Tree::Word(word) => *word,
-            Tree::Split(split) => split.halves[(index >> (height - 1) & 1) as usize].word(height - 1, index),
+            BitTree::Word(word) => *word,
+            BitTree::Split(split) => split.halves[(index >> (height - 1) & 1) as usize].word(height - 1, index),
         }
     }
 
     /// Adds or removes a tree that may be lower. Returns `None` if that changes nothing.
-    pub fn changed(
+    pub fn apply_at(
         &self,
         height: u32,
-        operation: Operation,
-        part: &Tree,
+        operation: SetOp,
+        part: &BitTree,
         place: TreePosition,
-        memo: &Memo,
-    ) -> Option<Tree> {
+        memo: &SetOpCache,
+    ) -> Option<BitTree> {
         if height == place.height {
             return Some(self.combined(height, operation, part, memo)).filter(|tree| tree.hash() != self.hash());
         }
         let side = (place.first_word >> (height - 1) & 1) as usize;
         let mut halves =
-            [self.half(side).changed(height - 1, operation, part, place, memo)?, self.half(1 - side).clone()];
+            [self.half(side).apply_at(height - 1, operation, part, place, memo)?, self.half(1 - side).clone()];
         halves.swap(0, side);
-        Some(Tree::of_halves(halves))
+        Some(BitTree::from_halves(halves))
     }
 
-    fn combined(&self, height: u32, operation: Operation, other: &Tree, memo: &Memo) -> Tree {
-        use Operation::{Add, Remove};
+    fn combined(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
+        use SetOp::{Difference, Union};
         match (operation, self, other) {
-            (_, Tree::Word(word), Tree::Word(other)) => Tree::Word(operation.of_words(*word, *other)),
-            (_, _, Tree::Word(0)) | (Add, Tree::Word(u64::MAX), _) => self.clone(),
-            (Add, Tree::Word(0), _) | (Add, _, Tree::Word(u64::MAX)) => other.clone(),
-            (Remove, Tree::Word(0), _) | (Remove, _, Tree::Word(u64::MAX)) => Tree::EMPTY,
-            (Add, ..) if self.hash() == other.hash() => self.clone(),
-            (Remove, ..) if self.hash() == other.hash() => Tree::EMPTY,
+            (_, BitTree::Word(word), BitTree::Word(other)) => BitTree::Word(operation.apply(*word, *other)),
+            (_, _, BitTree::Word(0)) | (Union, BitTree::Word(u64::MAX), _) => self.clone(),
+            (Union, BitTree::Word(0), _) | (Union, _, BitTree::Word(u64::MAX)) => other.clone(),
+            (Difference, BitTree::Word(0), _) | (Difference, _, BitTree::Word(u64::MAX)) => BitTree::EMPTY,
+            (Union, ..) if self.hash() == other.hash() => self.clone(),
+            (Difference, ..) if self.hash() == other.hash() => BitTree::EMPTY,
             _ if height < REMEMBERED_FROM => self.combined_by_halves(height, operation, other, memo),
             _ => self.remembered(height, operation, other, memo),
         }
     }
 
-    fn remembered(&self, height: u32, operation: Operation, other: &Tree, memo: &Memo) -> Tree {
+    fn remembered(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
         let question = (operation, self.hash(), other.hash());
         let hash = (question.1 ^ question.2.rotate_left(32) ^ operation as u64) as usize;
         let slot = (height - REMEMBERED_FROM) as usize * REMEMBERED + hash % REMEMBERED;
@@ -162,10 +162,10 @@ impl Tree {
         tree
     }
 
-    fn combined_by_halves(&self, height: u32, operation: Operation, other: &Tree, memo: &Memo) -> Tree {
+    fn combined_by_halves(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
         let half = |side| self.half(side).combined(height - 1, operation, other.half(side), memo);
         let halves = [half(0), half(1)];
-        let has_them = |tree: &&Tree| (0..2).all(|side| tree.half(side).hash() == halves[side].hash());
-        [self, other].into_iter().find(has_them).cloned().unwrap_or_else(|| Tree::of_halves(halves))
+        let has_them = |tree: &&BitTree| (0..2).all(|side| tree.half(side).hash() == halves[side].hash());
+        [self, other].into_iter().find(has_them).cloned().unwrap_or_else(|| BitTree::from_halves(halves))
     }
 }

@@ -3,21 +3,21 @@
 //! The parent module tracks when the write is durable. The two times differ only if nodes hold unflushed data, so
 //! writes are checked separately only in that case.
 
-use super::{Chain, Exposed};
+use super::{VulnerableWrite, WriteChain};
 use crate::check::delivery::DeliveryForecast;
 use crate::check::judge::Judge;
 use crate::check::judge::ground_truth::{any_covers, covers};
-use crate::check::judge::holdings::Disks;
+use crate::check::judge::holdings::DiskView;
 use crate::cluster::observation::Ending;
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::measure::judged::SETTLE_MIN;
+use crate::measure::judged::MIN_SETTLE;
 use crate::version::Version;
 
 /// Treats everything that a node holds as present, flushed or not.
-const IN_MEMORY: Disks<'static> = Disks(None);
+const IN_MEMORY: DiskView<'static> = DiskView(None);
 
-impl Chain {
-    fn get(&self, index: u32) -> Option<&Exposed> {
+impl WriteChain {
+    fn get(&self, index: u32) -> Option<&VulnerableWrite> {
         match index {
             0 => Some(&self.first),
             _ => self.later.get(index as usize - 1),
@@ -27,14 +27,14 @@ impl Chain {
 
 impl Judge<'_> {
     /// Checks the write that was tracked last, which may lack only a flush.
-    pub(super) fn sync_new_write(&mut self, key: KeyId) {
+    pub(super) fn update_sync_for_new_write(&mut self, key: KeyId) {
         let number = self.vulnerable.numbered - 1;
         self.sync_chains(key, |next, _| next.number == number);
     }
 
     /// Checks the writes that may have waited for `node` to receive `version`.
     #[inline(never)]
-    pub(in crate::check::judge) fn sync_after_apply(&mut self, key: KeyId, node: NodeId, version: &Version) {
+    pub(in crate::check::judge) fn update_sync_after_apply(&mut self, key: KeyId, node: NodeId, version: &Version) {
         let scheme = self.scheme;
         self.sync_chains(key, |next, waits_for| {
             waits_for.is_none_or(|owner| owner == node) && covers(version, &next.version, scheme)
@@ -42,40 +42,42 @@ impl Judge<'_> {
     }
 
     /// Checks all writes of a key whose owners have changed.
-    pub(in crate::check::judge) fn sync_after_move(&mut self, key: KeyId) {
+    pub(in crate::check::judge) fn update_sync_after_move(&mut self, key: KeyId) {
         self.sync_chains(key, |_, _| true);
     }
 
     /// Advances the chains that `is_affected` selects by their first unsynced write and the owner that it waits for.
-    fn sync_chains(&mut self, key: KeyId, is_affected: impl Fn(&Exposed, Option<NodeId>) -> bool) {
-        let replicated = self.replicas.of(key);
-        let mut chains = std::mem::take(&mut replicated.exposed);
+    fn sync_chains(&mut self, key: KeyId, is_affected: impl Fn(&VulnerableWrite, Option<NodeId>) -> bool) {
+        let replicated = self.replicas.key_mut(key);
+        let mut chains = std::mem::take(&mut replicated.vulnerable_chains);
         for chain in &mut chains {
             let Some(mut write) = chain.get(chain.synced) else { continue };
             if !is_affected(write, chain.sync_waits_for) {
                 continue;
             }
             chain.sync_waits_for = loop {
-                if let Some(owner) = replicated.owner_without(key, &write.version, self.scheme, IN_MEMORY) {
+                if let Some(owner) = replicated.find_owner_missing(key, &write.version, self.scheme, IN_MEMORY) {
                     break Some(owner);
                 }
-                self.vulnerable.unsynced.complete(write, self.now, &mut self.numbers.syncs);
+                self.vulnerable.unsynced.complete(write, self.now, &mut self.numbers.sync_recoveries);
                 chain.synced += 1;
                 let Some(next) = chain.get(chain.synced) else { break None };
                 write = next;
             };
         }
-        replicated.exposed = chains;
+        replicated.vulnerable_chains = chains;
     }
 
     /// Marks writes as unsynced again if an owner has lost them before its flush.
     pub(super) fn recheck_synced(&mut self, key: KeyId) {
-        let replicated = self.replicas.of(key);
-        let mut chains = std::mem::take(&mut replicated.exposed);
+        let replicated = self.replicas.key_mut(key);
+        let mut chains = std::mem::take(&mut replicated.vulnerable_chains);
         for chain in &mut chains {
             while chain.synced > 0 {
                 let write = chain.get(chain.synced - 1).expect("synced writes are part of the chain");
-                let Some(owner) = replicated.owner_without(key, &write.version, self.scheme, IN_MEMORY) else { break };
+                let Some(owner) = replicated.find_owner_missing(key, &write.version, self.scheme, IN_MEMORY) else {
+                    break;
+                };
                 self.vulnerable.unsynced.count += 1;
                 for fault in self.vulnerable.unsynced.faults_waiting_for(write) {
                     fault.left += 1;
@@ -84,13 +86,13 @@ impl Judge<'_> {
                 chain.sync_waits_for = Some(owner);
             }
         }
-        replicated.exposed = chains;
+        replicated.vulnerable_chains = chains;
     }
 
     /// Counts the keys of which an owner lacks an acknowledged write, and decides whether background repair can finish
     /// the sync after the faults.
-    pub(in crate::check::judge) fn count_keys_behind(&mut self, ending: &Ending<'_>) {
-        if self.numbers.syncs.is_empty() || self.vulnerable.unsynced.count == 0 {
+    pub(in crate::check::judge) fn count_lagging_keys(&mut self, ending: &Ending<'_>) {
+        if self.numbers.sync_recoveries.is_empty() || self.vulnerable.unsynced.count == 0 {
             return;
         }
         let awaited_below = self.vulnerable.unsynced.recovering.back().map_or(0, |fault| fault.below);
@@ -100,14 +102,14 @@ impl Judge<'_> {
         let mut lacks_source = false;
         for (key, replicated) in self.replicas.keys.iter() {
             let mut is_behind = false;
-            for chain in &replicated.exposed {
+            for chain in &replicated.vulnerable_chains {
                 let Some(oldest) = chain.get(chain.synced) else { continue };
                 is_behind = is_behind || oldest.number < awaited_below || !self.may_be_in_flight(key, oldest);
 
                 // The newest awaited write covers the earlier ones of its chain.
                 let unsynced = chain.iter().skip(chain.synced as usize);
                 let Some(write) = unsynced.take_while(|write| write.number < awaited_below).last() else { continue };
-                let can_be_copied = has_anti_entropy && replicated.copies(&write.version, self.scheme) > 0;
+                let can_be_copied = has_anti_entropy && replicated.count_copies(&write.version, self.scheme) > 0;
                 lacks_source = lacks_source || !can_be_copied && !self.will_be_handed_off(key, &write.version, ending);
             }
             if is_behind {
@@ -117,22 +119,24 @@ impl Judge<'_> {
         self.numbers.is_sync_stalled = lacks_source && !self.may_writes_still_arrive();
     }
 
-    fn may_be_in_flight(&self, key: KeyId, write: &Exposed) -> bool {
-        !write.again && self.now.since(write.since) < SETTLE_MIN && !self.has_hint_of(key, &write.version)
+    fn may_be_in_flight(&self, key: KeyId, write: &VulnerableWrite) -> bool {
+        !write.again && self.now.since(write.since) < MIN_SETTLE && !self.has_hint_of(key, &write.version)
     }
 
     /// Whether a hint, or the copy of a former owner, will bring a write to an owner.
     fn will_be_handed_off(&self, key: KeyId, version: &Version, ending: &Ending<'_>) -> bool {
         let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return false };
         for (holder, _) in self.replicas.hints(key) {
-            for (hint_key, hint) in ending.nodes.of(holder).hints().iter_key(key) {
-                if covers(&hint.version, version, self.scheme) && forecast.delivers_hint(holder, hint_key.owner, key) {
+            for (hint_key, hint) in ending.nodes.node(holder).hints().iter_key(key) {
+                if covers(&hint.version, version, self.scheme)
+                    && forecast.will_deliver_hint(holder, hint_key.owner, key)
+                {
                     return true;
                 }
             }
         }
         let mut others = self.replicas.holders(key).filter(|(holder, _)| !self.replicas.owners(key).contains(holder));
-        others.any(|(holder, held)| any_covers(held, version, self.scheme) && forecast.delivers_copy(holder, key))
+        others.any(|(holder, held)| any_covers(held, version, self.scheme) && forecast.will_deliver_copy(holder, key))
     }
 
     fn has_hint_of(&self, key: KeyId, version: &Version) -> bool {
@@ -142,7 +146,9 @@ impl Judge<'_> {
     /// Whether a write that a fault has delayed may still be in flight, or become a hint when it times out.
     fn may_writes_still_arrive(&self) -> bool {
         let healed_at = self.conditions.last_heal.max(self.conditions.stalled_until).unwrap_or(self.now);
-        let delay = SETTLE_MIN + self.config.longest_hint_delay();
-        self.conditions.has_faults() || self.numbers.has_backlog || self.now.0.saturating_sub(healed_at.0) < delay.0
+        let delay = MIN_SETTLE + self.config.longest_hint_delay();
+        self.conditions.has_active_faults()
+            || self.numbers.has_backlog
+            || self.now.0.saturating_sub(healed_at.0) < delay.0
     }
 }

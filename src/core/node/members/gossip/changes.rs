@@ -4,9 +4,9 @@
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
 use crate::protocol::admin::Admin;
-use crate::protocol::config::{GossipMode, Joins};
+use crate::protocol::config::{GossipMode, JoinMode};
 use crate::protocol::node_event::NodeEvent;
-use crate::ring::{ChangeKind, MemberStatus, Step};
+use crate::ring::{ChangeKind, MemberStatus, RingTransition};
 
 use super::{Gossip, GossipMessage, send};
 
@@ -15,7 +15,7 @@ impl Gossip {
     /// §4.8.1). A command that does not apply, such as the join of a member, is ignored. Returns whether the view has
     /// changed.
     pub fn on_admin(&mut self, cx: &mut Context, admin: Admin) -> bool {
-        let is_member = |node| matches!(cx.shared.changes.standing(&cx.disk.view, node), MemberStatus::Member);
+        let is_member = |node| matches!(cx.shared.changes.member_status(&cx.disk.view, node), MemberStatus::Member);
         let (kind, newcomer) = match admin {
             Admin::Join(node) if !is_member(node) => (ChangeKind::Join(node), Some(node)),
             Admin::Leave(node) if is_member(node) => (ChangeKind::Leave(node), None),
@@ -34,8 +34,8 @@ impl Gossip {
     }
 
     /// Announces that this node, as a pending replica, has received all the ranges that a membership change gives it.
-    pub fn announce_ready(&mut self, cx: &mut Context, step: &Step) {
-        match cx.shared.changes.ready(step.to, cx.id) {
+    pub fn announce_ready(&mut self, cx: &mut Context, step: &RingTransition) {
+        match cx.shared.changes.ready_entry(step.to, cx.id) {
             // An earlier incarnation has made this announcement, so its entry is reused.
             Some(number) => {
                 if cx.disk.view.insert(number) {
@@ -54,12 +54,12 @@ impl Gossip {
     /// consequences of the changed view.
     fn announce(&mut self, cx: &mut Context, kind: ChangeKind) {
         let is_join = matches!(kind, ChangeKind::Join(_))
-            || mutant::is(Mutant::LEAVES_WITHOUT_HANDOVER) && kind.removes().is_some();
-        let joins_empty = is_join && cx.shared.config.transfer.joins == Joins::Empty;
+            || mutant::is(Mutant::LEAVES_WITHOUT_HANDOVER) && kind.removed_node().is_some();
+        let joins_empty = is_join && cx.shared.config.transfer.joins == JoinMode::Empty;
         let moves_nothing = cx.shared.keys.is_empty() || joins_empty;
         let number = cx.shared.changes.announce(cx.now, kind, moves_nothing);
         cx.disk.view.insert(number);
-        self.count_learnt(cx, 1);
+        self.record_new_changes(cx, 1);
         cx.out.notify(NodeEvent::ViewChanged);
         if moves_nothing {
             cx.out.notify(NodeEvent::ChangeInPlace { change: number });

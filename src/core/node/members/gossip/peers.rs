@@ -19,7 +19,7 @@ const DRAWS_MAX: u32 = 64;
 impl Gossip {
     /// Draws a gossip peer uniformly from the eligible nodes that are not in `excluded`. Returns `None` if there is no
     /// such node.
-    pub(super) fn draw_peer(&mut self, cx: &mut Context, excluded: &[NodeId]) -> Option<NodeId> {
+    pub(super) fn choose_peer(&mut self, cx: &mut Context, excluded: &[NodeId]) -> Option<NodeId> {
         let nodes = cx.shared.layout.config().nodes.len() as u32;
         let new_stream = || Box::new(Stream::new(cx.shared.config.seed, Purpose::Gossip, u64::from(cx.id.0)));
         let stream = self.peers.get_or_insert_with(new_stream);
@@ -52,19 +52,19 @@ fn is_peer(cx: &Context, node: NodeId) -> bool {
 
 /// Whether this node runs gossip rounds. Members do, and a node that has left continues for a grace period and until it
 /// has handed over all its data.
-pub(super) fn takes_part(cx: &Context) -> bool {
-    let is_known = || cx.shared.changes.standing(&cx.disk.view, cx.id) != MemberStatus::Stranger;
+pub(super) fn is_participant(cx: &Context) -> bool {
+    let is_known = || cx.shared.changes.member_status(&cx.disk.view, cx.id) != MemberStatus::Unknown;
     is_member_or_leaver(cx, cx.id) || (!cx.disk.table.is_empty() && is_known())
 }
 
 /// Whether `node` is a member in this node's view, or left less than [`FAREWELL_PERIODS`] gossip periods ago.
 fn is_member_or_leaver(cx: &Context, node: NodeId) -> bool {
-    match cx.shared.changes.standing(&cx.disk.view, node) {
+    match cx.shared.changes.member_status(&cx.disk.view, node) {
         MemberStatus::Member => true,
         MemberStatus::Left(at) | MemberStatus::Replaced(at) => {
             let period = cx.shared.config.membership.gossip_every;
             period.is_some_and(|period| cx.now.since(at).0 / FAREWELL_PERIODS < period.0)
         }
-        MemberStatus::Stranger => false,
+        MemberStatus::Unknown => false,
     }
 }

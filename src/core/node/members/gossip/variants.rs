@@ -17,7 +17,7 @@ impl Gossip {
     #[inline]
     pub(super) fn begin_synchronous_round(&mut self, cx: &Context, period: Span) -> Span {
         self.snapshot = Some(cx.disk.view.clone());
-        until_synchronous_round(cx.now, period)
+        time_to_synchronous_round(cx.now, period)
     }
 
     /// The view with which this node replies, and how it differs from the requester's view `theirs`. This is the
@@ -44,7 +44,7 @@ impl Gossip {
     #[inline]
     pub(super) fn accepts_view(&self, cx: &Context, view: &View, mode: GossipMode) -> bool {
         mode != GossipMode::Pull
-            || (!self.is_running && cx.shared.changes.standing(view, cx.id) == MemberStatus::Member)
+            || (!self.is_running && cx.shared.changes.member_status(view, cx.id) == MemberStatus::Member)
     }
 
     /// Starts the count of the changes learnt in a new round, and drops the count of a round that is too old to be
@@ -58,7 +58,7 @@ impl Gossip {
     }
 
     /// Counts newly learnt changes towards the size of later messages in push mode.
-    pub(super) fn count_learnt(&mut self, cx: &Context, changes: u32) {
+    pub(super) fn record_new_changes(&mut self, cx: &Context, changes: u32) {
         if cx.shared.config.membership.mode == GossipMode::Push {
             match self.learnt.back_mut() {
                 Some(count) => *count += changes,
@@ -70,6 +70,6 @@ impl Gossip {
 
 /// The time until the next synchronous round. Such rounds begin at multiples of the period, so a node that was
 /// paused falls into step again.
-pub(super) fn until_synchronous_round(now: SimTime, period: Span) -> Span {
+pub(super) fn time_to_synchronous_round(now: SimTime, period: Span) -> Span {
     Span(period.0 - now.0 % period.0)
 }

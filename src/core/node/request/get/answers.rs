@@ -1,13 +1,13 @@
 //! How later stores count the answers to a get. A digest may differ from the value, Riak's "not found" may not count
 //! towards R, an error may fail the get, and a blocking read repair holds the reply back.
 
-use super::without_data;
+use super::error_reply;
 use crate::node::Context;
 use crate::node::message::Message;
-use crate::node::request::read::Next;
-use crate::node::request::tally::{ReplyState, Work};
+use crate::node::request::read::ReadAction;
+use crate::node::request::tally::{ReplyState, RequestState};
 use crate::node::request::{Requests, admission, profile, spares};
-use crate::protocol::config::{NotFound, OnError};
+use crate::protocol::config::{NotFoundPolicy, ReadErrorPolicy};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::Siblings;
@@ -15,7 +15,7 @@ use crate::version::Siblings;
 impl Requests {
     /// Acts on the answer of the target at index `place`, which has been counted. `siblings` is `None` if it failed.
     #[inline(always)]
-    pub(super) fn on_extended_answer(
+    pub(super) fn on_extended_response(
         &mut self,
         cx: &mut Context,
         id: RequestId,
@@ -24,21 +24,21 @@ impl Requests {
     ) {
         let request = self.open.get_mut(id).expect("the caller found it");
         let target = &mut request.targets.as_mut_slice()[place];
-        let Work::Get(read) = &mut request.work else { unreachable!("the caller found a get") };
+        let RequestState::Get(read) = &mut request.state else { unreachable!("the caller found a get") };
         // A get that waits for a blocking repair has its quorum already. Answers that arrive meanwhile are compared
         // after the reply.
-        let is_decided = request.replied || read.repairing.is_some();
+        let is_decided = request.replied || read.blocking_repair.is_some();
         if let Some(held) = siblings {
             let is_plain = request.level_state.is_none();
-            let not_found = if is_plain { NotFound::Counts } else { cx.shared.config.reads.not_found };
-            read.take(target, held, not_found, is_decided);
+            let not_found = if is_plain { NotFoundPolicy::Counts } else { cx.shared.config.reads.not_found };
+            read.record_response(target, held, not_found, is_decided);
         }
         if target.reply_state != ReplyState::Answered {
             let reply_state = target.reply_state;
             self.on_uncounted_answer(cx, id, reply_state);
         } else if is_decided {
             self.close(cx, id);
-        } else if read.is_second_round || request.enough() {
+        } else if read.is_second_round || request.has_quorum() {
             self.decide(cx, id);
         }
     }
@@ -48,23 +48,23 @@ impl Requests {
     fn decide(&mut self, cx: &mut Context, id: RequestId) {
         // The coordinator may just have asked its own storage, whose immediate answer can decide the get.
         let Some(request) = self.open.get_mut(id).filter(|request| !request.replied) else { return };
-        let Work::Get(read) = &request.work else { unreachable!("only a get counts the answers to reads") };
-        if read.repairing.is_some() {
+        let RequestState::Get(read) = &request.state else { unreachable!("only a get counts the answers to reads") };
+        if read.blocking_repair.is_some() {
             // The reply follows the acknowledgements of the blocking repair.
             return;
         }
-        let next = if request.enough() {
-            if cx.shared.config.reads.digests { read.next_with_quorum(&request.targets) } else { Next::Reply }
+        let next = if request.has_quorum() {
+            if cx.shared.config.reads.digests { read.next_with_quorum(&request.targets) } else { ReadAction::Reply }
         } else {
             let config = &cx.shared.config;
             let rule = (config.reads.not_found, profile(cx, request.header.profile).n);
             read.next_without_quorum(request, rule, config.versioning.scheme)
         };
         match next {
-            Next::Wait => {}
-            Next::Reply => self.repair_or_reply(cx, id),
-            Next::AskAgain => self.ask_again(cx, id),
-            Next::Missing | Next::GiveUp => self.end_without_quorum(cx, id, next),
+            ReadAction::Wait => {}
+            ReadAction::Reply => self.repair_or_reply(cx, id),
+            ReadAction::StartSecondRound => self.start_second_round(cx, id),
+            ReadAction::ReplyNotFound | ReadAction::Fail => self.end_without_quorum(cx, id, next),
         }
     }
 
@@ -74,7 +74,7 @@ impl Requests {
     fn on_uncounted_answer(&mut self, cx: &mut Context, id: RequestId, reply_state: ReplyState) {
         let request = self.open.get_mut(id).expect("the caller found it");
         if !request.replied {
-            if reply_state != ReplyState::Failed || cx.shared.config.reads.on_error == OnError::Another {
+            if reply_state != ReplyState::Failed || cx.shared.config.reads.on_error == ReadErrorPolicy::Another {
                 self.call_stand_ins(cx, id, reply_state);
             }
             self.decide(cx, id);
@@ -86,27 +86,27 @@ impl Requests {
     /// Replies immediately to a get that can no longer reach its quorum. The get has changed nothing, so the client can
     /// rely on this outcome.
     #[cold]
-    fn end_without_quorum(&mut self, cx: &mut Context, id: RequestId, next: Next) {
+    fn end_without_quorum(&mut self, cx: &mut Context, id: RequestId, next: ReadAction) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        let Work::Get(read) = &request.work else { unreachable!("only a get gives up before its timeout") };
+        let RequestState::Get(read) = &request.state else { unreachable!("only a get gives up before its timeout") };
         if request.targets.iter().any(|target| target.reply_state == ReplyState::NotFound) {
             cx.out.reach(CoveragePoint::TooManyNotFound);
         }
-        let reply = if next == Next::Missing {
+        let reply = if next == ReadAction::ReplyNotFound {
             let siblings = read.merged(cx.shared.config.versioning.scheme);
             Message::GetReply { outcome: Outcome::Ok, fastest: read.replies[0].0, siblings }
-        } else if cx.shared.config.reads.on_error == OnError::Fail
+        } else if cx.shared.config.reads.on_error == ReadErrorPolicy::Fail
             && request.targets.iter().any(|target| target.reply_state == ReplyState::Failed)
         {
-            without_data(cx, Outcome::Refused)
+            error_reply(cx, Outcome::Refused)
         } else {
-            without_data(cx, Outcome::TooFewReplicas)
+            error_reply(cx, Outcome::TooFewReplicas)
         };
         admission::reply(cx, request, reply);
-        if next != Next::Missing {
+        if next != ReadAction::ReplyNotFound {
             spares::discard_round_trips(self, id);
         }
         // Dynamo repairs only after a read that has succeeded.
-        if cx.shared.reads_as_dynamo { self.open.end(id) } else { self.after_reply(cx, id) }
+        if cx.shared.reads_as_dynamo { self.open.discard(id) } else { self.after_reply(cx, id) }
     }
 }

@@ -4,11 +4,11 @@
 use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::outputs::RequestHeader;
-use crate::node::request::get::without_data;
+use crate::node::request::get::error_reply;
 use crate::node::request::quorum::Access;
-use crate::node::request::read::Read;
-use crate::node::request::repair::draws_repair;
-use crate::node::request::tally::{Request, Work};
+use crate::node::request::read::ReadState;
+use crate::node::request::repair::should_repair;
+use crate::node::request::tally::{Request, RequestState};
 use crate::node::request::{Requests, plan, profile, set_later_timer, spares};
 use crate::protocol::config::QuorumSettings;
 use crate::protocol::coverage::CoveragePoint;
@@ -28,15 +28,15 @@ impl Requests {
         arrived_at: SimTime,
     ) {
         let Some(mut plan) = plan::plan(cx, placement, header, Access::Read) else {
-            return cx.out.answer(header, without_data(cx, Outcome::TooFewReplicas));
+            return cx.out.reply_to_client(header, error_reply(cx, Outcome::TooFewReplicas));
         };
         let may_hedge = spares::reserve_spares(self, cx, header, &mut plan);
         // A read that cannot hedge still feeds the measured delay.
-        let delay = spares::delay_of_hedge(self, cx, header.op, &plan.targets, profile.timeout);
+        let delay = spares::hedge_delay(self, cx, header.op, &plan.targets, profile.timeout);
         let hedge_after = if may_hedge { delay } else { None };
         let target_count = plan.targets.len();
-        let work = Work::Get(Read::new(draws_repair(cx, header)));
-        let request = Request::new(header, profile.r, cx.now, (plan.targets, plan.next), work);
+        let work = RequestState::Get(ReadState::new(should_repair(cx, header)));
+        let request = Request::new(header, profile.r, cx.now, (plan.targets, plan.next_stand_in), work);
         let id = self.open.insert(request.with_level(plan.level_state));
         self.admit(cx, id, arrived_at);
         self.start_get(cx, id, profile, target_count);
@@ -47,7 +47,7 @@ impl Requests {
 
     /// Sends the read to the targets at the indices `places` after the get has begun. Each of them has a full peer
     /// timeout for its answer.
-    pub(in crate::node::request) fn ask_later(
+    pub(in crate::node::request) fn send_additional_reads(
         &mut self,
         cx: &mut Context,
         id: RequestId,
@@ -55,7 +55,7 @@ impl Requests {
         sets_timer: bool,
     ) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        request.asked_later.extend(places.iter().map(|&place| (request.targets[place].replica(), cx.now)));
+        request.late_targets.extend(places.iter().map(|&place| (request.targets[place].replica(), cx.now)));
         if sets_timer {
             set_later_timer(cx, id, request);
         }
@@ -67,15 +67,15 @@ impl Requests {
 
     /// Begins the second round of a digest read, in which every target that has not failed is asked for the full value.
     #[cold]
-    pub(super) fn ask_again(&mut self, cx: &mut Context, id: RequestId) {
+    pub(super) fn start_second_round(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
         let RequestHeader { op, key, .. } = request.header;
-        let Work::Get(read) = &mut request.work else { unreachable!("only a get has a second round") };
+        let RequestState::Get(read) = &mut request.state else { unreachable!("only a get has a second round") };
         cx.stats.digest_mismatches += 1;
         cx.out.reach(CoveragePoint::DigestsDiffer);
         cx.out.report(|| NodeEvent::DigestsDiffer { op, key });
         request.counted = 0;
-        let places = read.ask_again(&mut request.targets);
-        self.ask_later(cx, id, &places, true);
+        let places = read.start_second_round(&mut request.targets);
+        self.send_additional_reads(cx, id, &places, true);
     }
 }

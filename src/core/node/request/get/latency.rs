@@ -9,7 +9,7 @@ use crate::node::Context;
 use crate::node::message::ReadPart;
 use crate::node::request::Requests;
 use crate::node::request::selector::ReplicaRead;
-use crate::node::request::tally::{Replica, Request, Work};
+use crate::node::request::tally::{Replica, Request, RequestState};
 use crate::protocol::config::ReadOrder;
 use crate::protocol::operation::RequestId;
 use crate::protocol::policy::Load;
@@ -18,25 +18,31 @@ use crate::version::Siblings;
 impl Requests {
     /// Records that a read was sent to `node`, for each latency tracker that is in use.
     #[inline(never)]
-    pub(in crate::node::request) fn measure_sent(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
+    pub(in crate::node::request) fn record_read_sent(
+        &mut self,
+        cx: &Context,
+        id: RequestId,
+        node: NodeId,
+        part: ReadPart,
+    ) {
         if let Some(scores) = &mut self.scores {
             let from_start = matches!(cx.shared.config.reads.order, ReadOrder::Latency { from_start: true, .. });
             let request = from_start.then(|| self.open.get_mut(id).expect("only an open get sends reads"));
-            scores.sent(cx.now, id, node, request.map_or(Span::ZERO, |request| cx.now.since(request.began_at)));
+            scores.on_sent(cx.now, id, node, request.map_or(Span::ZERO, |request| cx.now.since(request.started_at)));
         }
         if let Some(trips) = &mut self.round_trips {
-            trips.sent(cx.now, id, node);
+            trips.on_sent(cx.now, id, node);
         }
         if let Some(selector) = &mut self.selector {
-            selector.sent(cx.now, ReplicaRead::new(id, node, part));
+            selector.on_sent(cx.now, ReplicaRead::new(id, node, part));
         }
     }
 
     /// Records that `from` has answered that it no longer owns the key. That is no sample of its latency, but it must
     /// not count as a timeout either.
-    pub(in crate::node::request) fn measure_refusal(&mut self, cx: &Context, id: RequestId, from: NodeId) {
+    pub(in crate::node::request) fn record_not_owner(&mut self, cx: &Context, id: RequestId, from: NodeId) {
         // The message does not say which round it answers.
-        for part in [ReadPart::Data, ReadPart::DataAgain] {
+        for part in [ReadPart::Data, ReadPart::DataAfterMismatch] {
             self.measure_answer(cx, (from, 0), (id, part), None);
         }
     }
@@ -44,7 +50,7 @@ impl Requests {
     /// Records the latency of a replica's answer, if latencies are tracked, and then counts the answer. `siblings` is
     /// `None` if the replica failed. `load` is the replica's queue length and service time.
     #[inline(always)]
-    pub(in crate::node) fn on_read_answer(
+    pub(in crate::node) fn on_read_response(
         &mut self,
         cx: &mut Context,
         from: Replica,
@@ -68,7 +74,9 @@ impl Requests {
         load: Option<(u32, Span)>,
     ) -> bool {
         let is_awaited = match self.open.get_mut(id) {
-            Some(Request { work: Work::Get(read), .. }) => read.is_second_round == (part == ReadPart::DataAgain),
+            Some(Request { state: RequestState::Get(read), .. }) => {
+                read.is_second_round == (part == ReadPart::DataAfterMismatch)
+            }
             _ => true,
         };
         // Latency is tracked per node, so only the answer of a node's first vnode is a sample.
@@ -78,15 +86,15 @@ impl Requests {
         if let Some(selector) = &mut self.selector {
             let load = load
                 .map(|(queue_length, service)| Load { queue_length, service_time: Duration::from_nanos(service.0) });
-            selector.answered(cx.now, ReplicaRead::new(id, from, part), load);
+            selector.on_response(cx.now, ReplicaRead::new(id, from, part), load);
         }
         if let Some(trips) = &mut self.round_trips {
-            trips.answered(cx.now, id, from, load.is_none());
+            trips.on_response(cx.now, id, from, load.is_none());
         }
         if let Some(scores) = self.scores.as_mut()
             && is_awaited
         {
-            scores.answered(cx.now, id, from, load.is_none());
+            scores.on_response(cx.now, id, from, load.is_none());
         }
         is_awaited
     }

@@ -5,12 +5,12 @@ use crate::kernel::ids::{Endpoint, SegmentId};
 use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::request::admission;
-use crate::node::request::forward::{Arrival, refuse};
+use crate::node::request::forward::{IncomingPut, refuse};
 use crate::node::request::put::{accept, acknowledge};
 use crate::node::request::quorum::Access;
-use crate::node::request::tally::{Request, Work};
+use crate::node::request::tally::{Request, RequestState};
 use crate::node::request::{Requests, hinting, plan, probes, set_first_timer, set_later_timer};
-use crate::protocol::config::{OwnCopy, QuorumSettings};
+use crate::protocol::config::{LocalWriteOrder, QuorumSettings};
 use crate::protocol::level::Scope;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::Placement;
@@ -25,35 +25,35 @@ impl Requests {
         segment: SegmentId,
         profile: QuorumSettings,
         from: Endpoint,
-        arrival: &Arrival,
+        arrival: &IncomingPut,
     ) {
         let header = arrival.header;
         let Some(plan) = plan::plan(cx, placement, header, Access::Write) else {
             return refuse(cx, from, arrival, Outcome::TooFewReplicas);
         };
         let Some(version) = accept(cx, from, arrival, &plan.targets) else { return };
-        let work = Work::Put { version: version.clone() };
-        let request = Request::new(header, profile.w, cx.now, (plan.targets, plan.next), work);
+        let work = RequestState::Put { version: version.clone() };
+        let request = Request::new(header, profile.w, cx.now, (plan.targets, plan.next_stand_in), work);
         let id = self.open.insert(request.with_level(plan.level_state));
-        self.admit(cx, id, arrival.began_at);
-        if arrival.again {
-            probes::forwarded_again(self, id);
+        self.admit(cx, id, arrival.arrived_at);
+        if arrival.maybe_duplicate {
+            probes::forward_retried(self, id);
         }
-        let pending = self.uncounted_pending(cx, id, placement, segment);
-        hinting::hint_for_skipped(self, cx, id, placement);
+        let pending = self.uncounted_pending_replicas(cx, id, placement, segment);
+        hinting::store_hints_for_skipped(self, cx, id, placement);
         self.hold_other_copies(cx, id);
-        self.send_copies_by_region(cx, id, 0);
-        self.answer_put_if_met(cx, id);
+        self.send_writes_by_region(cx, id, 0);
+        self.ack_put_if_satisfied(cx, id);
         self.close(cx, id);
         self.send_to_pending(cx, id, header, &version, pending);
-        probes::copies_sent(self, cx, id, header, &version);
+        probes::writes_sent(self, cx, id, header, &version);
         set_first_timer(cx, id, profile.put_timeout);
     }
 
     /// If the coordinator must store its own copy first, holds the other targets back as spares.
     fn hold_other_copies(&mut self, cx: &Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("it has just begun");
-        let is_first = cx.shared.config.coordination.own_copy == OwnCopy::First && !cx.stores_at_once();
+        let is_first = cx.shared.config.coordination.own_copy == LocalWriteOrder::First && !cx.has_instant_storage();
         if is_first && request.has_tried(cx.id) {
             let level_state = request.level_state.as_mut().expect("an extended put has a level");
             (request.targets, level_state.spares) =
@@ -63,9 +63,10 @@ impl Requests {
 
     /// Sends the copies that were held back, once the coordinator's own copy is stored, has failed or has timed out.
     #[inline(never)]
-    pub(in crate::node::request) fn send_held_copies(&mut self, cx: &mut Context, id: RequestId) {
+    pub(in crate::node::request) fn send_deferred_writes(&mut self, cx: &mut Context, id: RequestId) {
         // Storage may answer after the request has ended. The spares of a get are not copies to send.
-        let Some(request) = self.open.get_mut(id).filter(|request| matches!(request.work, Work::Put { .. })) else {
+        let Some(request) = self.open.get_mut(id).filter(|request| matches!(request.state, RequestState::Put { .. }))
+        else {
             return;
         };
         let Some(level_state) = request.level_state.as_mut().filter(|level_state| !level_state.spares.is_empty())
@@ -73,17 +74,17 @@ impl Requests {
             return;
         };
         let first = request.targets.len();
-        request.asked_later.extend(level_state.spares.iter().map(|target| (target.replica(), cx.now)));
+        request.late_targets.extend(level_state.spares.iter().map(|target| (target.replica(), cx.now)));
         request.targets.append(&mut level_state.spares);
         set_later_timer(cx, id, request);
-        self.send_copies_by_region(cx, id, first);
+        self.send_writes_by_region(cx, id, first);
     }
 
     /// Acknowledges a put at level ANY if the hints that the coordinator has stored satisfy that level.
-    pub(super) fn answer_put_if_met(&mut self, cx: &mut Context, id: RequestId) {
+    pub(super) fn ack_put_if_satisfied(&mut self, cx: &mut Context, id: RequestId) {
         // The coordinator's own copy may have been stored immediately, which can end the request.
         if let Some(request) = self.open.get_mut(id).filter(|request| !request.replied && is_level_any(request))
-            && request.enough()
+            && request.has_quorum()
         {
             acknowledge(cx, id, request);
         }
@@ -91,7 +92,7 @@ impl Requests {
 
     /// Tells the client early that too many replicas have failed, if the store does. As after a timeout, the write may
     /// take effect. The request stays open for its hints.
-    pub(super) fn fail_put_if_hopeless(&mut self, cx: &mut Context, id: RequestId) {
+    pub(super) fn fail_put_if_unsatisfiable(&mut self, cx: &mut Context, id: RequestId) {
         if cx.shared.config.coordination.writes_fail_fast
             && let Some(request) = self.open.get_mut(id)
             && !(request.replied || is_level_any(request) || request.can_succeed())
@@ -105,14 +106,14 @@ impl Requests {
     /// with silent targets stays open until its overall timeout, which stores the hints for them.
     pub(in crate::node::request) fn finish_put(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        let is_unanswered = request.targets.iter().any(|target| target.reply_state.is_open());
-        let has_deadline = || admission::time_for_put(cx, request.header).is_some();
+        let is_unanswered = request.targets.iter().any(|target| target.reply_state.is_outstanding());
+        let has_deadline = || admission::put_time_budget(cx, request.header).is_some();
         if is_unanswered && cx.shared.config.coordinators_hint() && has_deadline() {
             return;
         }
-        hinting::hint_for_silent(self, cx, id);
+        hinting::store_hints_for_unresponsive(self, cx, id);
         let request = self.open.remove(id).expect("it was there just now");
-        if request.enough() {
+        if request.has_quorum() {
             self.verify_delete(cx, &request);
         }
     }
@@ -120,5 +121,5 @@ impl Requests {
 
 /// Whether the put succeeds even if no replica stores it, as at Cassandra's consistency level ANY.
 pub(super) fn is_level_any(request: &Request) -> bool {
-    request.level_state.as_ref().is_some_and(|level_state| level_state.needs.has(Scope::HintsToo))
+    request.level_state.as_ref().is_some_and(|level_state| level_state.quotas.has_scope(Scope::HintsToo))
 }

@@ -8,7 +8,7 @@ use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::outputs::RequestHeader;
 use crate::node::request::Requests;
-use crate::protocol::config::Pending;
+use crate::protocol::config::PendingReplicaPolicy;
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::RequestId;
 use crate::ring::Placement;
@@ -21,7 +21,7 @@ impl Requests {
     /// The pending replicas that get a copy of the put, although the coordinator does not wait for their answers.
     /// Call this before sending to the targets, because the coordinator's own answer may end the request.
     #[inline(always)]
-    pub(super) fn uncounted_pending(
+    pub(super) fn uncounted_pending_replicas(
         &mut self,
         cx: &Context,
         id: RequestId,
@@ -31,7 +31,7 @@ impl Requests {
         placement.gaining.get(&segment).and_then(|_| self.pending_beyond_targets(cx, id, placement, segment))
     }
 
-    /// Sends the new version to the pending replicas that `uncounted_pending` has chosen.
+    /// Sends the new version to the pending replicas that `uncounted_pending_replicas` has chosen.
     #[inline(always)]
     pub(super) fn send_to_pending(
         &mut self,
@@ -68,7 +68,7 @@ impl Requests {
         placement: &Placement,
         segment: SegmentId,
     ) -> Recipients {
-        if cx.shared.config.pending != Pending::Ignore {
+        if cx.shared.config.pending != PendingReplicaPolicy::Ignore {
             return None;
         }
         let request = self.open.get_mut(id).expect("it has just begun");

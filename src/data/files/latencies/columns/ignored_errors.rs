@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::rows::is_zero;
 use super::{AllCells, Columns};
 use crate::files::heading::Heading;
-use crate::files::latencies::meaning::{Meaning, is_among, words};
+use crate::files::latencies::meaning::{ColumnRole, is_one_of, split_words};
 use crate::files::sheet::{Sheet, is_numeric};
 use crate::quantity::Dimension;
 use crate::text::excerpt;
@@ -17,9 +17,9 @@ impl Columns {
             if !self.is_ignored_error_column(column, heading) {
                 continue;
             }
-            let kind = Meaning::from_heading(heading).kind;
+            let kind = ColumnRole::from_heading(heading).kind;
             let mut warned = BTreeSet::new();
-            for row in sheet.rows().filter(|row| self.counts(row, &sheet.headings)) {
+            for row in sheet.rows().filter(|row| self.is_included(row, &sheet.headings)) {
                 let errors = row.cell(column);
                 if !is_numeric(errors) || is_zero(errors) {
                     continue;
@@ -29,7 +29,7 @@ impl Columns {
                     let Some(cells) = all.get_mut(&key) else { continue };
                     let is_other_operation = kind.is_some() && cells.kind.is_some() && kind != cells.kind;
                     if !is_other_operation && warned.insert(key) {
-                        cells.doubts.push(format!(
+                        cells.failure_warnings.push(format!(
                             "the column {} is ignored, but has {} in line {}, so failures may distort these latencies; \
                              beside percentiles, the columns `requests` and `errors` give the failure rate",
                             excerpt(&heading.text),
@@ -43,13 +43,13 @@ impl Columns {
     }
 
     fn is_ignored_error_column(&self, column: usize, heading: &Heading) -> bool {
-        let has_latencies = self.values.iter().any(|(values, _)| values.number == column);
-        if has_latencies || self.used().any(|used| used == column) || heading.is_named_for(Dimension::Time) {
+        let has_latencies = self.values.iter().any(|(values, _)| values.index == column);
+        if has_latencies || self.used().any(|used| used == column) || heading.suggests_dimension(Dimension::Time) {
             return false;
         }
 
-        let words = words(&heading.text);
-        let has = |known: &str| words.iter().any(|word| is_among(word, known));
+        let words = split_words(&heading.text);
+        let has = |known: &str| words.iter().any(|word| is_one_of(word, known));
         // On their own, `timeout` and `error` may be a setting and a standard error.
         let is_count = has("count rate ratio pct percent % num total return");
         let counts_timeouts = has("timeouts") || has("timeout") && is_count;

@@ -2,11 +2,11 @@
 
 use super::{Columns, cell};
 use crate::files::heading::Heading;
-use crate::files::latencies::meaning::{Content, Meaning, is_among};
-use crate::files::latencies::words::level;
+use crate::files::latencies::meaning::{ColumnContent, ColumnRole, is_one_of};
+use crate::files::latencies::words::normalize_level;
 use crate::files::sheet::{Sheet, is_missing, is_numeric};
 use crate::files::table::TableLine;
-use crate::quantity::unambiguous_count;
+use crate::quantity::parse_unambiguous_count;
 use crate::text::excerpt;
 
 const READ_HEADINGS: &str = "r read_quorum read_level read_cl read_consistency read_consistency_level";
@@ -42,7 +42,7 @@ impl Columns {
 
     /// Returns the cell with a level that cannot be simulated, if the row has one.
     pub(super) fn unsupported_level<'a>(&self, row: &'a TableLine<'_>) -> Option<&'a str> {
-        if let Some(serial) = cell(row, self.level).filter(|cell| is_among(cell, "serial local_serial localserial")) {
+        if let Some(serial) = cell(row, self.level).filter(|cell| is_one_of(cell, "serial local_serial localserial")) {
             return Some(serial);
         }
         let mut cells = [self.read_quorum, self.write_quorum].into_iter().filter_map(|column| cell(row, column));
@@ -53,7 +53,7 @@ impl Columns {
     pub(super) fn replication_notice(&self, sheet: &Sheet<'_>) -> Option<String> {
         self.read_quorum.or(self.write_quorum)?;
         let column = quorum_column(sheet, "n rf replicas replication_factor")?;
-        let mut rows = sheet.rows().filter(|row| self.counts(row, &sheet.headings));
+        let mut rows = sheet.rows().filter(|row| self.is_included(row, &sheet.headings));
         let first = rows.next()?;
         let other = rows.find(|row| row.cell(column) != first.cell(column))?;
         Some(format!(
@@ -66,16 +66,16 @@ impl Columns {
 
 /// Whether a cell names a consistency level that can be simulated.
 pub(super) fn is_level(cell: &str) -> bool {
-    is_among(cell.rsplit('_').next().unwrap_or(cell), "one two three quorum all any")
+    is_one_of(cell.rsplit('_').next().unwrap_or(cell), "one two three quorum all any")
 }
 
 fn may_hold_latencies(heading: &Heading) -> bool {
-    heading.names_a_quantity() || matches!(Meaning::from_heading(heading).content, Content::Percentile(_))
+    heading.is_quantity() || matches!(ColumnRole::from_heading(heading).content, ColumnContent::Percentile(_))
 }
 
 /// Finds a column with one of these names that has levels, and no number that cannot be a count of replicas.
 fn quorum_column(sheet: &Sheet<'_>, names: &str) -> Option<usize> {
-    let column = sheet.headings.iter().position(|heading| heading.unit.is_none() && is_among(&heading.name, names))?;
+    let column = sheet.headings.iter().position(|heading| heading.unit.is_none() && is_one_of(&heading.name, names))?;
     let mut has_levels = false;
     for row in sheet.rows() {
         if quorum(row.cell(column)).is_some() {
@@ -89,9 +89,9 @@ fn quorum_column(sheet: &Sheet<'_>, names: &str) -> Option<usize> {
 
 /// Parses a number of replicas or the name of a level, and returns it in the spelling of scenarios.
 fn quorum(cell: &str) -> Option<String> {
-    match unambiguous_count::<u32>(cell) {
+    match parse_unambiguous_count::<u32>(cell) {
         Some(replicas @ 1..=REPLICAS_MAX) => Some(replicas.to_string()),
         Some(_) => None,
-        None => level(cell).filter(|name| is_level(name)),
+        None => normalize_level(cell).filter(|name| is_level(name)),
     }
 }

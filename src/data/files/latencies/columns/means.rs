@@ -4,37 +4,37 @@ use std::collections::BTreeMap;
 
 use super::{AllCells, Columns, SeriesKey};
 use crate::files::heading::{Heading, is_unit};
-use crate::files::latencies::meaning::{Content, Meaning, is_among, words};
-use crate::files::sheet::{Column, Sheet};
+use crate::files::latencies::meaning::{ColumnContent, ColumnRole, is_one_of, split_words};
+use crate::files::sheet::{QuantityColumn, Sheet};
 use crate::files::table::TableLine;
 use crate::kernel::time::Span;
-use crate::quantity::{Dimension, Unit};
+use crate::quantity::{Dimension, ParsedUnit};
 
 const MEANS: &str = "mean avg average";
 
 impl Columns {
     /// Finds the means of the same thing as the percentiles: `read_avg_ms` beside `read_p99_ms`, but not `avg_gc_ms`.
-    pub(super) fn find_means(&mut self, headings: &[Heading]) {
+    pub(super) fn find_mean_columns(&mut self, headings: &[Heading]) {
         for (number, heading) in headings.iter().enumerate() {
-            let meaning = Meaning::from_heading(heading);
+            let meaning = ColumnRole::from_heading(heading);
             let Some((percentile, _)) = self.values.iter().find(|(_, other)| other.kind == meaning.kind) else {
                 continue;
             };
-            if meaning.content != Content::Summary || !is_mean_beside(heading, &headings[percentile.number]) {
+            if meaning.content != ColumnContent::Summary || !is_mean_beside(heading, &headings[percentile.index]) {
                 continue;
             }
-            let mut column = Column { number, ..*percentile };
-            match heading.unit_of(Dimension::Time) {
-                Unit::Known(unit) => column.context.unit = Some(unit),
-                _ if heading.unit == headings[percentile.number].unit => {}
+            let mut column = QuantityColumn { index: number, ..*percentile };
+            match heading.parse_unit(Dimension::Time) {
+                ParsedUnit::Known(unit) => column.context.default_unit = Some(unit),
+                _ if heading.unit == headings[percentile.index].unit => {}
                 _ => continue,
             }
             self.means.push((column, meaning));
         }
     }
 
-    pub(super) fn is_row_of_means(&self, row: &TableLine<'_>) -> bool {
-        self.quantile.is_some_and(|column| is_among(row.cell(column), MEANS))
+    pub(super) fn is_mean_row(&self, row: &TableLine<'_>) -> bool {
+        self.quantile.is_some_and(|column| is_one_of(row.cell(column), MEANS))
     }
 
     /// Of several rows the median counts, as it does for percentiles.
@@ -44,15 +44,15 @@ impl Columns {
         }
         let mut means: BTreeMap<SeriesKey, Vec<u64>> = BTreeMap::new();
         for row in sheet.rows().filter(|row| self.is_selected(row)) {
-            let columns = if self.is_row_of_means(&row) {
+            let columns = if self.is_mean_row(&row) {
                 &self.values
-            } else if self.counts(&row, &sheet.headings) {
+            } else if self.is_included(&row, &sheet.headings) {
                 &self.means
             } else {
                 continue;
             };
             for (column, meaning) in columns {
-                if let Ok(Some(mean @ 1..)) = column.amount(&row) {
+                if let Ok(Some(mean @ 1..)) = column.parse_amount(&row) {
                     means.entry(self.series_key(&row, meaning.kind)).or_default().push(mean);
                 }
             }
@@ -67,8 +67,8 @@ impl Columns {
 }
 
 fn is_mean_beside(heading: &Heading, percentile: &Heading) -> bool {
-    let shared = words(&percentile.text);
-    let mut rest = words(&heading.text);
-    rest.retain(|word| !shared.contains(word) && !is_unit(word) && !is_among(word, "latency response time"));
-    matches!(&rest[..], [word] if is_among(word, MEANS))
+    let shared = split_words(&percentile.text);
+    let mut rest = split_words(&heading.text);
+    rest.retain(|word| !shared.contains(word) && !is_unit(word) && !is_one_of(word, "latency response time"));
+    matches!(&rest[..], [word] if is_one_of(word, MEANS))
 }

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use super::{Columns, Selection, SeriesKey, called, cell};
-use crate::files::fractions::named;
+use super::{Columns, SeriesKey, TableSelection, called, cell};
+use crate::files::fractions::parse_named_quantile;
 use crate::files::heading::Heading;
-use crate::files::latencies::meaning::is_among;
-use crate::files::latencies::tools::{self, K6_METRIC, Tool};
-use crate::files::latencies::words::{failed_operation, is_answer, kind};
-use crate::files::samples::mixed_metrics;
+use crate::files::latencies::meaning::is_one_of;
+use crate::files::latencies::tools::{self, K6_METRIC, LoadGenerator};
+use crate::files::latencies::words::{is_success_status, parse_op_kind, strip_failure_suffix};
+use crate::files::samples::mixed_metrics_warning;
 use crate::files::sheet::{Sheet, is_missing, is_summary};
 use crate::files::table::TableLine;
 use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::quantity::{self, Context, DecimalMark, unambiguous_count};
+use crate::quantity::{self, DecimalMark, ParseContext, parse_unambiguous_count};
 use crate::text::excerpt;
 
 impl Columns {
@@ -21,7 +21,7 @@ impl Columns {
     pub(super) fn select_rows(
         &mut self,
         sheet: &Sheet<'_>,
-        selection: Selection<'_>,
+        selection: TableSelection<'_>,
         values: usize,
     ) -> Result<(), InputError> {
         if let Some(tag) = selection.tag {
@@ -34,7 +34,7 @@ impl Columns {
             self.required.push((column, tag.into()));
         }
         if let Some(at) = called(&sheet.headings, "metric_name")
-            && self.tool == Some(Tool::K6)
+            && self.tool == Some(LoadGenerator::K6)
             && self.required.iter().all(|(other, _)| *other != at)
             && sheet.rows().any(|row| row.cell(at) == K6_METRIC)
         {
@@ -50,21 +50,21 @@ impl Columns {
                 if !kinds.contains(&operation) {
                     kinds.push(operation);
                 }
-                has_plain_method |= cell(&row, self.op).and_then(kind).is_some();
+                has_plain_method |= cell(&row, self.op).and_then(parse_op_kind).is_some();
             }
             self.kind =
                 if kinds.len() == 1 && (selection.tag.is_some() || !has_plain_method) { selection.kind } else { None };
             self.has_no_operations = kinds == [None];
         }
-        let counts = |row: &TableLine<'_>| self.counts(row, &sheet.headings);
-        match mixed_metrics(sheet, values, &Vec::from_iter(self.used().chain(self.request)), &counts) {
+        let counts = |row: &TableLine<'_>| self.is_included(row, &sheet.headings);
+        match mixed_metrics_warning(sheet, values, &Vec::from_iter(self.used().chain(self.request)), &counts) {
             Some(reason) => Err(InputError::new(reason).hint("choose the rows of one, as in `tag:NAME=FILE`")),
             None => Ok(()),
         }
     }
 
-    pub(super) fn counts(&self, row: &TableLine<'_>, headings: &[Heading]) -> bool {
-        self.is_selected(row) && self.reason_to_skip(row, headings).is_none()
+    pub(super) fn is_included(&self, row: &TableLine<'_>, headings: &[Heading]) -> bool {
+        self.is_selected(row) && self.skip_reason(row, headings).is_none()
     }
 
     pub(super) fn is_selected(&self, row: &TableLine<'_>) -> bool {
@@ -72,8 +72,8 @@ impl Columns {
     }
 
     /// Returns the cell that marks a row as a total, a failure, another operation or an unsupported level.
-    pub(super) fn reason_to_skip(&self, row: &TableLine<'_>, headings: &[Heading]) -> Option<String> {
-        if self.tool == Some(Tool::JMeter) && tools::is_transaction(row) {
+    pub(super) fn skip_reason(&self, row: &TableLine<'_>, headings: &[Heading]) -> Option<String> {
+        if self.tool == Some(LoadGenerator::JMeter) && load_generators::is_transaction(row) {
             return Some("the total of a transaction".into());
         }
         if self.sub_results.as_ref().is_some_and(|(at, labels)| labels.contains(row.cell(*at))) {
@@ -83,7 +83,8 @@ impl Columns {
         if self.op.is_some_and(|at| row.cell(at).is_empty()) {
             return Some(cell(row, self.request).map_or("no operation".into(), excerpt));
         }
-        let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
+        let is_total =
+            |first: &&str| is_summary(first) && !(self.quantile.is_some() && parse_named_quantile(first).is_some());
         let unknown_operation =
             if !self.has_no_operations && self.operation(row).is_none() { cell(row, self.op) } else { None };
         let reason = Some(row.cell(0)).filter(is_total).or(unknown_operation);
@@ -108,12 +109,12 @@ impl Columns {
         if let Some(outcome) = cell(row, self.outcome)
             && !is_success(outcome)
         {
-            let is_flag = self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
-            if !is_flag || unambiguous_count(outcome) != Some(1) {
+            let is_flag = self.outcome.is_some_and(|at| is_one_of(&headings[at].name, "success ok"));
+            if !is_flag || parse_unambiguous_count(outcome) != Some(1) {
                 return Some(outcome);
             }
         }
-        cell(row, self.error).filter(|error| !is_missing(error) && !is_among(error, "false no") && !is_zero(error))
+        cell(row, self.error).filter(|error| !is_missing(error) && !is_one_of(error, "false no") && !is_zero(error))
     }
 
     /// Keeps the latency of a skipped row under its series, if it is that of a failed request.
@@ -124,13 +125,14 @@ impl Columns {
         all: &mut BTreeMap<SeriesKey, Vec<Span>>,
     ) {
         let named_as_failed = cell(row, self.op)
-            .and_then(failed_operation)
-            .and_then(|name| tools::operation(self.tool, self.op_is_label, name));
+            .and_then(strip_failure_suffix)
+            .and_then(|name| tools::parse_operation(self.tool, self.op_is_label, name));
         let sign = self.sign_of_failure(row, headings).map(excerpt);
-        if named_as_failed.is_none() && (sign.is_none() || sign != self.reason_to_skip(row, headings)) {
+        if named_as_failed.is_none() && (sign.is_none() || sign != self.skip_reason(row, headings)) {
             return;
         }
-        let latencies = self.values.iter().map(|(column, meaning)| (meaning.kind, column.amount(row).ok().flatten()));
+        let latencies =
+            self.values.iter().map(|(column, meaning)| (meaning.kind, column.parse_amount(row).ok().flatten()));
         // Among the columns of several operations, only a latency tells whose failure it is.
         for (kind, latency) in latencies.filter(|(_, latency)| latency.is_some() || self.values.len() == 1) {
             let key = self.series_key(row, kind.or(named_as_failed));
@@ -141,23 +143,25 @@ impl Columns {
 
 /// Whether a cell is a word for success, or a successful HTTP status.
 pub(super) fn is_success(cell: &str) -> bool {
-    is_among(cell, "ok success successful succeeded completed true yes") || is_answer(cell)
+    is_one_of(cell, "ok success successful succeeded completed true yes") || is_success_status(cell)
 }
 
 fn is_not_found(cell: &str) -> bool {
-    is_among(cell, "not_found not-found notfound") || cell.eq_ignore_ascii_case("not found")
+    is_one_of(cell, "not_found not-found notfound") || cell.eq_ignore_ascii_case("not found")
 }
 
 pub(super) fn is_zero(cell: &str) -> bool {
-    quantity::number(cell, Context::default()).is_ok_and(|number| number.digits == 0)
+    quantity::parse_number(cell, ParseContext::default()).is_ok_and(|number| number.digits == 0)
 }
 
 /// The share of failed requests, from a percentage or from their number among `all`.
-pub(super) fn failed_share(cell: &str, all: Option<u64>, mark: DecimalMark) -> Result<f64, InputError> {
+pub(super) fn parse_failure_rate(cell: &str, all: Option<u64>, mark: DecimalMark) -> Result<f64, InputError> {
     let share = if cell.ends_with('%') || is_zero(cell) {
-        quantity::number(cell, Context { mark, ..Context::default() }).ok().map(|share| share.to_f64())
+        quantity::parse_number(cell, ParseContext { decimal_mark: mark, ..ParseContext::default() })
+            .ok()
+            .map(|share| share.to_f64())
     } else {
-        quantity::count::<u64>(cell, mark).ok().zip(all).map(|(failed, all)| failed as f64 / all as f64)
+        quantity::parse_count::<u64>(cell, mark).ok().zip(all).map(|(failed, all)| failed as f64 / all as f64)
     };
     share.filter(|share| *share <= 1.0).ok_or_else(|| {
         InputError::new("not a number of failures")
@@ -167,8 +171,8 @@ pub(super) fn failed_share(cell: &str, all: Option<u64>, mark: DecimalMark) -> R
 }
 
 /// The share of failures that a title states, as in `Samples count: 940, 14.89% failures`.
-pub(super) fn stated_failures(title: &str) -> Option<f64> {
+pub(super) fn failure_rate_from_title(title: &str) -> Option<f64> {
     let words = Vec::from_iter(title.split_whitespace().map(|word| word.trim_matches([',', '.', '(', ')'])));
-    let pair = words.windows(2).find(|pair| pair[0].ends_with('%') && is_among(pair[1], "failures failed errors"))?;
-    failed_share(pair[0], None, DecimalMark::Unknown).ok()
+    let pair = words.windows(2).find(|pair| pair[0].ends_with('%') && is_one_of(pair[1], "failures failed errors"))?;
+    parse_failure_rate(pair[0], None, DecimalMark::Unknown).ok()
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::Returns;
 use crate::kernel::time::Span;
-use crate::scenario::files::latencies::columns::SeriesCells;
+use crate::scenario::files::latencies::columns::RawSeries;
 use crate::scenario::files::latencies::report::Report;
 
 /// Moves the timings of requests for absent keys to their operations, except for one that the user's `tag` selects.
@@ -44,7 +44,7 @@ pub(super) fn count_as_answers(
         // Percentiles cannot be pooled, so those of the larger group stand for the operation.
         let has_fewer_found = found.quantiles.is_empty() || found.count < absent.count;
         let note = if has_fewer_found && tag.is_none() {
-            *found = SeriesCells { omits_failures: true, ..absent };
+            *found = RawSeries { omits_failures: true, ..absent };
             match fastest.remove(name) {
                 Some(latency) => fastest.insert(operation.into(), latency),
                 None => fastest.remove(operation),

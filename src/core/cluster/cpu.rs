@@ -12,7 +12,7 @@ use crate::node::message::Message;
 
 use super::environment::{Environment, NodeListener};
 use super::event::{Delivery, Event};
-use super::processes::{DeferredInput, ProcessState};
+use crate::cluster::faults::processes::{DeferredInput, ProcessState};
 
 /// The requests that wait for the CPU of a node, each with its arrival time. A crash drops them.
 pub(super) type CpuQueue = VecDeque<(SimTime, Delivery)>;

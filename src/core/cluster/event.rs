@@ -15,7 +15,7 @@ use crate::version::{DotSet, Version};
 pub(super) enum Event {
     Deliver(Delivery),
     /// A connection that a network cut has stalled retransmits its messages.
-    Retransmit(super::connections::Direction),
+    Retransmit(crate::cluster::transport::connections::Direction),
     /// A connection retransmits a lost packet, or without a `sequence` number its retransmission timer expires.
     ResendPacket {
         connection: u64,

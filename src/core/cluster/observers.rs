@@ -12,7 +12,7 @@ use crate::store::InitialValues;
 use super::environment::{Environment, NodeListener};
 use super::event::Delivery;
 use super::outcome::UnfinishedOperation;
-use super::processes::ProcessState;
+use crate::cluster::faults::processes::ProcessState;
 
 impl Environment<'_> {
     /// Notifies the observers of the initial value of every key. These values are created on demand, so this is skipped
@@ -91,7 +91,7 @@ impl Environment<'_> {
             return;
         }
         // This reads the agenda, so it must precede `drain_scheduled_deliveries`.
-        let backlog = super::settling::remaining_backlog(self);
+        let backlog = crate::cluster::ending::settling::remaining_backlog(self);
         let deliveries = self.drain_scheduled_deliveries();
         let (arrived, under_way) = self.arrived_and_in_flight_counts(&deliveries);
         let writes_in_flight = self.writes_in_flight(&deliveries);

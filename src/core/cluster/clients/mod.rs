@@ -6,6 +6,7 @@
 //! Latency counts from the intended start of an operation, so it includes any wait for the lock of a group that runs
 //! one operation at a time.
 
+pub(super) mod waits;
 mod activity;
 mod before;
 mod group;

@@ -1,0 +1,128 @@
+//! Ends the cool-down of a run early. Once the cluster has no work left, more time would only repeat periodic rounds.
+
+use std::rc::Rc;
+
+use crate::kernel::agenda::Due;
+use crate::kernel::ids::{KeyId, NodeId};
+use crate::kernel::time::{SimTime, Span};
+use crate::network::Leg;
+use crate::protocol::config::GOSSIP_ROUNDS;
+use crate::ring::Ring;
+use crate::store::InitialValues;
+
+use crate::cluster::environment::Environment;
+use crate::cluster::event::{Delivery, Event, MeasurementEvent, RequestTimeout};
+use crate::cluster::observation::BacklogKind;
+
+/// The delay before the first check whether the cluster has settled, and the minimum time between two checks.
+const POLL_AFTER: Span = Span::from_secs(5);
+
+/// Schedules the first check whether the cluster has settled, if the cool-down may end early.
+pub(crate) fn schedule_first_poll(env: &mut Environment<'_>) {
+    if let Some(duration) = env.config.duration
+        && env.config.measure.until_settled
+    {
+        env.event_queue.schedule(duration + POLL_AFTER, Event::Measure(MeasurementEvent::SettlePoll));
+    }
+}
+
+/// Schedules the next check whether the cluster has settled. Each check scans all written keys, so the interval grows
+/// over time.
+pub(crate) fn schedule_next_poll(env: &mut Environment<'_>) {
+    let waited = env.now.since(env.config.duration.unwrap_or(env.now));
+    env.schedule(POLL_AFTER.max(Span(waited.0 / 4)), Event::Measure(MeasurementEvent::SettlePoll));
+}
+
+/// Whether the nodes have nothing left to do before the planned end.
+pub(crate) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>, end: SimTime) -> bool {
+    let Some(placement) = env.newest_placement() else { return false };
+    let nodes = &env.nodes[..env.node_count];
+    let ring = &placement.ring;
+    let is_at_rest = |id: NodeId| env.processes.is_up(id) && env.nodes[id.index()].is_quiescent(ring, end);
+    let is_repaired = env.config.node.anti_entropy.is_some_and(|config| config.every.is_some());
+    let tables = nodes.iter().map(|node| (node.id(), node.table()));
+    placement.pending.is_empty()
+        && env.stalled_connections.is_empty()
+        && env.loss_recovery.held_messages().next().is_none()
+        && env.views.all_agree()
+        && (0..env.node_count as u32).map(NodeId).all(is_at_rest)
+        && env.event_queue.earliest(is_awaited).is_none()
+        && (!is_repaired
+            || initial
+                .possibly_divergent_keys(tables, ring, &env.shared.keys)
+                .into_iter()
+                .all(|key| do_owners_agree(env, ring, key)))
+}
+
+fn do_owners_agree(env: &Environment<'_>, ring: &Ring, key: KeyId) -> bool {
+    let owners = ring.replicas_of(env.shared.keys.segment(key), ring.replicas());
+    owners
+        .windows(2)
+        .all(|pair| env.nodes[pair[0].index()].table().hash(key) == env.nodes[pair[1].index()].table().hash(key))
+}
+
+/// Periodic traffic never ends, so a run does not wait for it.
+fn is_awaited(due: Due<&Event, &RequestTimeout>) -> bool {
+    match due {
+        Due::Event(Event::Deliver(delivery)) => {
+            !matches!(delivery.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy)
+        }
+        Due::Event(Event::ResumeStep { .. }) => true,
+        _ => false,
+    }
+}
+
+/// For so long even an idle cluster may have a write in progress, or a message in flight.
+const IN_PASSING: Span = Span::from_secs(1);
+
+/// The queue that the cool-down has not emptied.
+pub(crate) fn remaining_backlog(env: &Environment<'_>) -> Option<BacklogKind> {
+    if env.config.settle < IN_PASSING {
+        return None;
+    }
+    let running = || (0..env.node_count).filter(|&node| env.processes.is_up(NodeId(node as u32)));
+    let network = &env.config.network;
+    let throttle = env.config.node.anti_entropy.and_then(|repair| repair.throttle);
+    let is_limited = network.bandwidth.or(throttle).is_some()
+        || network.links.iter().any(|link| link.bandwidth.is_some())
+        || running().any(|node| env.nodes[node].has_exchange_in_storage());
+    let changed_at = Some(env.views.last_new_view_at).filter(|at| env.config.duration.is_some_and(|end| *at > end));
+    let gossip = changed_at.zip(env.config.node.membership.gossip_every);
+    if gossip.is_some_and(|(at, every)| env.now.since(at).0 / every.0.max(1) < GOSSIP_ROUNDS) {
+        Some(BacklogKind::MembershipChanges)
+    } else if !env.views.all_agree() && env.event_queue.earliest(|due| is_slow_gossip(env, due)).is_some() {
+        Some(BacklogKind::Gossip)
+    } else if running().any(|node| env.nodes[node].operations_in_storage().next().is_some()) {
+        Some(BacklogKind::Storage)
+    } else if running().any(|node| waits_for_cpu(env, node)) {
+        Some(BacklogKind::Cpu)
+    } else if is_limited && running().any(|node| env.nodes[node].exchanges_open() > 0) {
+        Some(BacklogKind::Repair)
+    } else {
+        env.event_queue.earliest(|due| is_in_flight(env, due)).map(|_| BacklogKind::Network)
+    }
+}
+
+/// Periodic work always has some message in flight, so only one that is held up counts.
+fn is_in_flight(env: &Environment<'_>, due: Due<&Event, &RequestTimeout>) -> bool {
+    match due {
+        Due::Event(Event::Deliver(Delivery { header, sent_at, .. })) => {
+            let is_held_up = env.now > *sent_at + IN_PASSING && !matches!(header.leg, Leg::Gossip | Leg::Probe);
+            is_held_up || !header.op.is_background()
+        }
+        _ => false,
+    }
+}
+
+fn is_slow_gossip(env: &Environment<'_>, due: Due<&Event, &RequestTimeout>) -> bool {
+    match due {
+        Due::Event(Event::Deliver(delivery)) => {
+            delivery.header.leg == Leg::Gossip && env.now > delivery.sent_at + IN_PASSING
+        }
+        _ => false,
+    }
+}
+
+fn waits_for_cpu(env: &Environment<'_>, node: usize) -> bool {
+    env.cpu_queues.get(node).is_some_and(|all| all.iter().any(|(_, delivery)| !delivery.header.op.is_background()))
+}

@@ -1,0 +1,97 @@
+//! Models the load that streaming a real volume of data puts on nodes. The simulated keys only represent that data, so
+//! their own messages and disk accesses would cost almost nothing. Instead, the rate of each stream is subtracted from
+//! the throughput of the disk and the link.
+
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::Span;
+
+use crate::cluster::config::StreamingConfig;
+use crate::cluster::environment::Environment;
+use crate::cluster::event::Event;
+
+/// How often the load of streaming is recomputed during a membership change.
+const POLL_EVERY: Span = Span::from_ms(500);
+
+/// Starts to poll the streams of a membership change, if disk or network throughput is limited and no poll is scheduled
+/// yet.
+pub(crate) fn start_polling(env: &mut Environment<'_>) {
+    let has_limit = env.config.bulk.is_some_and(|bulk| bulk.max_rate(env.config.network.bandwidth).is_some());
+    if has_limit && !std::mem::replace(&mut env.is_polling_streams, true) {
+        env.schedule(Span::ZERO, Event::StreamPoll);
+    }
+}
+
+/// Reduces each node's disk speed and bandwidth by the throughput that its streams use. If `goes_on` is false, restores
+/// both and stops polling.
+pub(crate) fn poll(env: &mut Environment<'_>, goes_on: bool) {
+    let bulk = env.config.bulk.expect("only bulk data is watched");
+    let bandwidth = env.config.network.bandwidth;
+    let receivers = |node: usize| {
+        if goes_on && env.processes.is_up(NodeId(node as u32)) {
+            env.nodes[node].transfers().receivers().collect()
+        } else {
+            Vec::new()
+        }
+    };
+    let receivers: Vec<Vec<NodeId>> = (0..env.node_count).map(receivers).collect();
+    let (rate, limit) = bulk.rate.zip(bulk.max_rate(bandwidth)).expect("a limit gives streams a rate");
+    for (node, flow) in flows(&receivers, rate, limit).into_iter().enumerate() {
+        let hardware = &mut env.nodes[node].hardware;
+        let share = bulk
+            .disk
+            .map_or(0.0, |disk| ((flow.sent + flow.received) / disk).min(StreamingConfig::MAX_THROUGHPUT_FRACTION));
+        hardware.slow_down_storage(hardware.storage_fault, 1.0 / (1.0 - share));
+        hardware.stream_stretch = flow.stretch;
+        if let Some(bandwidth) = bandwidth {
+            env.transport.network.set_bandwidth(NodeId(node as u32), bandwidth - flow.sent);
+        }
+    }
+    env.is_polling_streams = goes_on;
+    if goes_on {
+        env.schedule(POLL_EVERY, Event::StreamPoll);
+    }
+}
+
+/// The rates at which a node sends and receives streamed data, in bytes per second.
+#[derive(Clone, Copy, PartialEq, Debug)]
+struct Flow {
+    sent: f64,
+    received: f64,
+    /// The factor by which the node's sending is slowed down because a receiver is saturated; 1 at full speed.
+    stretch: f64,
+}
+
+/// Computes the streaming rates of each node. `receivers[node]` lists the receiver of each stream that the node sends.
+/// A node's streams share `rate` equally, and no node receives more than `limit`.
+fn flows(receivers: &[Vec<NodeId>], rate: f64, limit: f64) -> Vec<Flow> {
+    let mut offered = vec![0.0; receivers.len()];
+    for targets in receivers {
+        for to in targets {
+            offered[to.index()] += rate / targets.len() as f64;
+        }
+    }
+    let mut flows = vec![Flow { sent: 0.0, received: 0.0, stretch: 1.0 }; receivers.len()];
+    for (node, targets) in receivers.iter().enumerate().filter(|(_, targets)| !targets.is_empty()) {
+        let stretch = targets.iter().map(|to| offered[to.index()] / limit).fold(1.0, f64::max);
+        flows[node].sent = rate / stretch;
+        flows[node].stretch = stretch;
+        for to in targets {
+            flows[to.index()].received += rate / stretch / targets.len() as f64;
+        }
+    }
+    flows
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sources_share_what_their_receiver_can_take() {
+        let to_the_last = [vec![NodeId(2)], vec![NodeId(2)], Vec::new()];
+        let free = flows(&to_the_last, 30.0, 90.0);
+        assert_eq!((free[0].sent, free[0].stretch, free[2].received), (30.0, 1.0, 60.0));
+        let held_back = flows(&to_the_last, 90.0, 90.0);
+        assert_eq!((held_back[0].sent, held_back[0].stretch, held_back[2].received), (45.0, 2.0, 90.0));
+    }
+}

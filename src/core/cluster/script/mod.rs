@@ -1,0 +1,534 @@
+//! Tracks the progress and the results of the script's steps. Only administrator commands are executed here; `clients`
+//! runs the operations and `faults` applies the faults.
+
+pub(super) mod inspect;
+pub(super) mod preludes;
+pub(crate) mod recovery;
+pub(super) mod repairs;
+pub(super) mod replication;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::cluster::script::preludes::PendingStep;
+use crate::cluster::observation::Observation;
+use crate::kernel::dist::Dist;
+use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::map::Map;
+use crate::kernel::rng::{Purpose, Stream};
+use crate::kernel::time::{SimTime, Span};
+use crate::node::outputs::Input;
+use crate::protocol::admin::{Admin, Task};
+use crate::version::Siblings;
+
+use super::config::{Action, RunConfig, Step, When, WindowSpan};
+use super::environment::{Environment, NodeListener};
+use super::event::Event;
+use crate::cluster::script::inspect::check_operation_result;
+use super::outcome::{MoveResult, StepResult};
+use crate::cluster::script::recovery::RecoveryTracker;
+use crate::cluster::script::repairs::Repairs;
+use crate::cluster::membership::seed_discovery::{Discovery, discover};
+use super::transcript::Transcript;
+use crate::cluster::intervals::windows::WindowTracker;
+
+/// The progress of a step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Progress {
+    Pending,
+    /// The step is in the agenda, because the step that it waited for is over.
+    Scheduled,
+    UnderWay,
+    Over,
+}
+
+/// The progress and results of the scripted steps of a run.
+pub(super) struct Script {
+    pub windows: WindowTracker,
+    progress: Vec<Progress>,
+    /// The number of steps that are not over.
+    open_count: usize,
+    /// The dependencies between steps, as (awaited step, waiting step).
+    followers: BTreeSet<(u32, u32)>,
+    rounds_left: Vec<u32>,
+    /// The steps that have begun, and wait before they take effect.
+    pub deferred: Vec<PendingStep>,
+    /// When the run ends, once that is known.
+    pub end_at: Option<SimTime>,
+    /// When the run is cut off as long as `end_at` is unknown.
+    pub cutoff: SimTime,
+    /// When clients stop, if known. A recovery may bring this time forward.
+    pub load_ends_at: Option<SimTime>,
+    pub recoveries: RecoveryTracker,
+    /// The versions in the answer to each step's operation, for later steps that use its context.
+    answers: Map<u32, Siblings>,
+    /// The coordinator of each scripted write.
+    coordinators: Map<OpId, NodeId>,
+    pub results: Vec<StepResult>,
+    pub transcript: Transcript,
+    pub moves: Vec<MoveResult>,
+    /// The steps whose joins have failed.
+    pub failed_joins: Vec<u32>,
+    /// The nodes that have received or given up a range in any completed membership change.
+    affected: BTreeSet<NodeId>,
+    /// Maps the number of each membership change in progress to its index in `moves`.
+    pub pending_changes: BTreeMap<u32, usize>,
+    /// Maps the number of each membership change to its command, and to whether any node has completed the change.
+    pub commands: BTreeMap<u32, (Admin, bool)>,
+    pub repairs: Repairs,
+    /// The replication factor N and the factor of each region, if a step has changed them.
+    pub replication_factors: Option<(u8, Vec<u32>)>,
+    pub notices: Vec<String>,
+}
+
+/// The maximum time that a script without a `duration` continues after the last beginning or end of a step whose time
+/// is known.
+const OVERRUN_MAX: Span = Span::from_secs(3_600);
+
+impl Script {
+    pub fn new(config: &RunConfig) -> Script {
+        let followers = config.steps.iter().zip(0..).filter_map(|(step, number)| match step.when {
+            When::After { step: awaited, .. } | When::Recovered { step: awaited, .. } => Some((awaited, number)),
+            When::At(_) => None,
+        });
+        Script {
+            windows: WindowTracker::new(config),
+            deferred: Vec::new(),
+            open_count: config.steps.len(),
+            followers: followers.collect(),
+            progress: vec![Progress::Pending; config.steps.len()],
+            rounds_left: config.steps.iter().map(|step| step.repeat.map_or(1, |(_, times)| times)).collect(),
+            end_at: match config.duration {
+                Some(duration) => Some(duration + config.settle),
+                None => config.steps.is_empty().then_some(SimTime::ZERO + config.settle),
+            },
+            cutoff: latest_end(config),
+            load_ends_at: config.duration,
+            recoveries: RecoveryTracker::new(config),
+            answers: Map::default(),
+            coordinators: Map::default(),
+            results: Vec::new(),
+            transcript: Transcript::new(config),
+            moves: Vec::new(),
+            failed_joins: Vec::new(),
+            affected: BTreeSet::new(),
+            pending_changes: BTreeMap::new(),
+            commands: BTreeMap::new(),
+            repairs: Repairs::default(),
+            replication_factors: None,
+            notices: Vec::new(),
+        }
+    }
+
+    /// Schedules the steps that happen at a set time.
+    pub fn schedule_timed_steps(&mut self, env: &mut Environment<'_>) {
+        for (number, step) in env.config.steps.iter().enumerate() {
+            if let When::At(at) = step.when {
+                env.event_queue.schedule(at, Event::StartStep { step: number as u32, round: 0 });
+            }
+        }
+        self.check_end_of_load(env);
+    }
+
+    /// Begins a step or its repetition. Returns the duration of its fault, if it has one.
+    pub fn begin_step(&mut self, env: &mut Environment<'_>, number: u32, round: u32) -> Option<Span> {
+        let step = &env.config.steps[number as usize];
+        env.record_in_digest(u64::from(number), u64::from(round), 6 << 56);
+        self.advance(number, Progress::UnderWay);
+        self.transcript.on_step_start(env, number);
+        if step.action.disturbs() {
+            self.recoveries.on_step_start(env.now, number);
+        }
+        if env.interest.faults {
+            env.observe(&Observation::StepBegins { step: number });
+        }
+        if let Some((every, times)) = step.repeat
+            && round + 1 < times
+        {
+            env.schedule(every, Event::StartStep { step: number, round: round + 1 });
+            self.cutoff = self.cutoff.max(cutoff_after(env.now, every));
+        }
+        let lasts = step.lasts.as_ref().map(|lasts| draw(env.config, number, round, lasts))?;
+        self.cutoff = self.cutoff.max(cutoff_after(env.now, lasts));
+        Some(lasts)
+    }
+
+    /// Marks the step of a permanent fault as over once its last repetition has begun, so that the run does not wait
+    /// for it.
+    pub fn finish_permanent_fault(&mut self, env: &mut Environment<'_>, number: u32, round: u32) {
+        let is_last = env.config.steps[number as usize].repeat.is_none_or(|(_, times)| round + 1 >= times);
+        if is_last && self.progress[number as usize] != Progress::Over {
+            self.advance(number, Progress::Over);
+            self.check_end_of_run(env);
+        }
+    }
+
+    /// Ends one repetition of a step. After the last repetition, schedules the steps that waited for it and checks
+    /// whether the run can end.
+    pub fn finish_step(&mut self, env: &mut Environment<'_>, number: u32) {
+        let rounds = &mut self.rounds_left[number as usize];
+        *rounds = rounds.saturating_sub(1);
+        if *rounds > 0 {
+            return self.recoveries.start_polling(env, number, false);
+        }
+        self.advance(number, Progress::Over);
+        let action = &env.config.steps[number as usize].action;
+        if let Action::Admin { .. } = action {
+            self.windows.on_membership_change_end(env);
+        }
+        self.recoveries.start_polling(env, number, true);
+        self.release_followers(env, number, !action.disturbs());
+        self.check_end_of_run(env);
+    }
+
+    /// Schedules the steps that wait for the end of step `number`. If `has_recovered` is set, also schedules the steps
+    /// that wait for the recovery from it.
+    fn release_followers(&mut self, env: &mut Environment<'_>, number: u32, has_recovered: bool) {
+        for &(_, later) in self.followers.range((number, 0)..=(number, u32::MAX)) {
+            let plus = match &env.config.steps[later as usize].when {
+                When::After { plus, .. } => plus,
+                When::Recovered { plus, .. } if has_recovered => plus,
+                When::Recovered { .. } | When::At(_) => continue,
+            };
+            if self.progress[later as usize] == Progress::Pending {
+                self.progress[later as usize] = Progress::Scheduled;
+                let plus = draw(env.config, later, u32::MAX, plus);
+                env.schedule(plus, Event::StartStep { step: later, round: 0 });
+                self.cutoff = self.cutoff.max(cutoff_after(env.now, plus));
+            }
+        }
+    }
+
+    pub fn on_recovery_poll(&mut self, env: &mut Environment<'_>, number: u32) {
+        let Some(step) = self.recoveries.poll(env, number, self.end_at) else { return };
+        self.release_followers(env, step, true);
+        if self.recoveries.all_recovered() {
+            self.windows.on_recovered(env);
+        }
+        self.check_end_of_load(env);
+    }
+
+    /// Schedules the clients to stop `after_recovery` from now, if that is configured, all steps are over and the
+    /// cluster has recovered.
+    fn check_end_of_load(&mut self, env: &mut Environment<'_>) {
+        let Some(after) = env.config.after_recovery else { return };
+        if self.open_count != 0 || !self.recoveries.all_recovered() {
+            return;
+        }
+        let at = SimTime(env.now.max(env.config.warmup).0.saturating_add(after.0));
+        if self.load_ends_at.is_some_and(|latest| at < latest) {
+            self.load_ends_at = Some(at);
+            self.end_at = Some(at + env.config.settle);
+            env.event_queue.schedule(at, Event::LoadEnds);
+        }
+    }
+
+    fn advance(&mut self, number: u32, progress: Progress) {
+        let before = std::mem::replace(&mut self.progress[number as usize], progress);
+        self.open_count += usize::from(before == Progress::Over);
+        self.open_count -= usize::from(progress == Progress::Over);
+    }
+
+    /// Whether all steps are over.
+    pub fn is_finished(&self) -> bool {
+        self.open_count == 0
+    }
+
+    /// Starts the cool-down of a run without a `duration` once all steps are over. Also checks whether clients can stop
+    /// early.
+    fn check_end_of_run(&mut self, env: &mut Environment<'_>) {
+        if self.end_at.is_none() && self.open_count == 0 {
+            self.end_at = Some(env.now + env.config.settle);
+            let ends = |span| matches!(span, WindowSpan::All | WindowSpan::Before | WindowSpan::After);
+            self.windows.close_matching(env, ends);
+            self.windows.open_matching(env, |span| span == WindowSpan::Settle);
+        }
+        self.check_end_of_load(env);
+    }
+
+    /// Adds a notice for the user that explains why a step did not have its full effect.
+    pub fn add_notice(&mut self, config: &RunConfig, number: u32, why: &str) {
+        self.notices.push(format!("{}: {why}", step_name(config, number)));
+    }
+
+    /// Returns whether a node is running and so can receive the command of a step. Adds a notice if it is not.
+    fn reaches(&mut self, env: &Environment<'_>, number: u32, node: NodeId) -> bool {
+        let is_up = env.processes.is_up(node);
+        if !is_up {
+            let name = &env.config.node_names[node.index()];
+            self.add_notice(env.config, number, &format!("{name} is down and did not receive the command"));
+        }
+        is_up
+    }
+
+    /// Makes the `nodes` delete the keys that they do not own.
+    pub fn clean_up(&mut self, env: &mut Environment<'_>, number: u32, nodes: &[NodeId]) {
+        for &node in nodes {
+            if self.reaches(env, number, node) {
+                env.dispatch(self, node, Input::Cleanup);
+            }
+        }
+    }
+
+    /// Makes a node run one round of a background task. Adds a notice if gossip or anti-entropy finds no peer.
+    pub fn run_task(&mut self, env: &mut Environment<'_>, number: u32, node: NodeId, task: Task, with: Option<NodeId>) {
+        if !self.reaches(env, number, node) {
+            return;
+        }
+        let before = rounds_begun(node, env);
+        env.dispatch(self, node, Input::Run { task, with });
+        let why = match (task, with) {
+            _ if rounds_begun(node, env) > before => return,
+            (Task::Hints, _) => return,
+            (Task::Gossip, _) => "knows no peer to gossip with",
+            (Task::AntiEntropy, None) => "finds no peer to compare a range with",
+            (Task::AntiEntropy, Some(_)) => "shares no range with that peer which is not being compared already",
+        };
+        self.add_notice(env.config, number, &format!("{} {why}", env.config.node_names[node.index()]));
+    }
+
+    /// Gives a join, leave or replace command to the node `via`, and tracks the resulting membership change. A command
+    /// that is refused or has no effect ends its step with a notice.
+    pub fn execute_admin_command(
+        &mut self,
+        env: &mut Environment<'_>,
+        (number, from): (u32, SimTime),
+        command: Admin,
+        via: NodeId,
+    ) {
+        let step = step_name(env.config, number);
+        self.windows.on_membership_change_start(env);
+        let Some(via) = self.announcer(env, (number, from), command, via) else {
+            self.finish_command(env, number);
+            return;
+        };
+        let node = &env.config.node_names[via.index()];
+        if !self.reaches(env, number, via) {
+            self.finish_command(env, number);
+            return;
+        }
+        if let Some(why) = self.rejection_reason(env, command, via) {
+            let what = command.described(&env.config.node_names);
+            self.add_notice(env.config, number, &format!("{what} is refused: {why} (`cluster.membership.commands`)"));
+            self.finish_command(env, number);
+            return;
+        }
+        self.windows.open_matching(env, |span| span == WindowSpan::Step(number));
+        self.clean_up_before_leave(env, command);
+        crate::cluster::membership::streams::start_polling(env);
+        let change = env.shared.changes.len();
+        self.pending_changes.insert(change, self.moves.len());
+        self.commands.insert(change, (command, false));
+        let copies = u64::from(env.shared.keys.len()) * u64::from(env.shared.config.n);
+        self.moves.push(MoveResult { step: number, from, copies, ..MoveResult::default() });
+        env.dispatch(self, via, Input::Admin(command));
+        if env.shared.changes.len() == change {
+            // The command has no effect in the view of this node.
+            self.pending_changes.remove(&change);
+            self.commands.remove(&change);
+            self.moves.pop();
+            self.notices.push(format!("{step}: the command changes nothing in the membership view of {node}"));
+            self.finish_command(env, number);
+        } else {
+            env.views.on_change_announced(env.now, change, |node| env.nodes[node.index()].view().contains(change));
+        }
+    }
+
+    /// Returns the node that announces a membership command, which is `via` if that node knows the ring. Returns `None`
+    /// and adds a notice if a join fails for lack of a seed.
+    fn announcer(
+        &mut self,
+        env: &Environment<'_>,
+        (number, from): (u32, SimTime),
+        command: Admin,
+        via: NodeId,
+    ) -> Option<NodeId> {
+        match command {
+            Admin::Join(_) => {}
+            Admin::Leave(_) => return Some(via),
+            Admin::Replace { old, new } => return Some(replacement_announcer(env, old, new, via)),
+        }
+        let (announcer, result) = match discover(env, via, env.now.since(from)) {
+            Discovery::Found(node) => return Some(node),
+            Discovery::SeparateRing => (Some(via), "creates a separate ring"),
+            Discovery::Failed => (None, "fails"),
+            Discovery::RetryAfter(_) => unreachable!("the step is deferred until discovery ends"),
+        };
+        let names = &env.config.node_names;
+        let cause = format!("{} reaches no seed in the ring (`cluster.membership.seeds`)", names[via.index()]);
+        self.add_notice(env.config, number, &format!("{} {result}: {cause}", command.described(names)));
+        announcer
+    }
+
+    fn end_move(&mut self, env: &mut Environment<'_>, place: usize) {
+        self.moves[place].to = Some(env.now);
+        self.finish_command(env, self.moves[place].step);
+    }
+
+    /// Ends the step of a membership command, and its window.
+    pub fn finish_command(&mut self, env: &mut Environment<'_>, step: u32) {
+        self.windows.close_matching(env, |span| span == WindowSpan::Step(step));
+        self.finish_step(env, step);
+    }
+
+    /// Records the result of a scripted operation, compares it with the step's expectation, and ends the step.
+    pub fn on_response(&mut self, env: &mut Environment<'_>, op: OpId, mut result: StepResult, answer: Siblings) {
+        result.coordinator = self.coordinators.remove(&op).or(result.coordinator);
+        check_operation_result(env.config, &mut result, &answer);
+        self.transcript.on_response(env.config, &result, &answer);
+        let step = result.step;
+        self.answers.insert(step, answer);
+        self.results.push(result);
+        self.finish_step(env, step);
+    }
+
+    /// The versions in the answer to an earlier step; empty without an answer.
+    pub fn step_response(&self, step: u32) -> Siblings {
+        self.answers.get(&step).cloned().unwrap_or_default()
+    }
+
+    /// Reports the steps that never began and the operations that were never answered. Such a step fails its
+    /// expectation if it has one, and gets a notice otherwise.
+    pub fn report_unfinished_steps(&mut self, config: &RunConfig) {
+        self.notices.extend(self.repairs.unfinished_notices(config));
+        for (step, number) in config.steps.iter().zip(0..) {
+            let what = match (self.progress[number as usize], &step.action) {
+                (Progress::Pending | Progress::Scheduled, _) if config.first_turn(number) != number => {
+                    if !step.turn.is_some_and(|turn| turn.is_last) {
+                        continue;
+                    }
+                    "had not reached all its nodes when the run ended"
+                }
+                (Progress::Pending | Progress::Scheduled, _) => "did not begin before the run ended",
+                (Progress::UnderWay, Action::Operation(_)) => "got no response before the run ended",
+                _ => continue,
+            };
+            if step.expect.is_some() {
+                let broken = Some(vec![format!("it {what}")]);
+                self.results.push(StepResult { step: number, broken, ..StepResult::default() });
+            } else {
+                self.notices.push(format!("{} {what}", step_name(config, number)));
+            }
+        }
+    }
+
+    /// Adds a notice for each scripted delay or loss that matched no message.
+    pub fn report_unused_fates(&mut self, config: &RunConfig, applied: &BTreeSet<(u32, usize)>) {
+        for (step, number) in config.steps.iter().zip(0..) {
+            let Action::Operation(operation) = &step.action else { continue };
+            let unused = (0..operation.fates.legs.len()).filter(|place| !applied.contains(&(number, *place)));
+            self.notices.extend(unused.map(|place| {
+                let (leg, node, _) = operation.fates.legs[place];
+                let whose = node.map_or(String::new(), |node| format!(" of {}", config.node_names[node.index()]));
+                let step = step_name(config, number);
+                format!("{step} sets a fate for {}{whose}, but no such message was sent", leg.name())
+            }));
+        }
+    }
+}
+
+fn rounds_begun(node: NodeId, env: &Environment<'_>) -> u64 {
+    let stats = &env.nodes[node.index()].stats;
+    stats.exchanges + stats.gossip_rounds
+}
+
+impl NodeListener for Script {
+    fn on_coordinated(&mut self, op: OpId, node: NodeId) {
+        self.coordinators.insert(op, node);
+    }
+
+    fn on_repair_over(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]) {
+        self.repairs.on_node_finished(env, order, missed);
+    }
+
+    /// Ends the step of a membership change when the first node completes the change, and updates the nodes that load
+    /// balancers use.
+    fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32) {
+        self.commands.entry(change).and_modify(|(_, is_in_force)| *is_in_force = true);
+        let Some(place) = self.pending_changes.remove(&change) else { return };
+        let moved = &mut self.moves[place];
+        if let Some(size) = env.shared.rings.transition_size(change) {
+            moved.had_to_move = size.copies;
+            moved.nodes_affected =
+                size.nodes_affected.iter().filter(|node| self.affected.insert(**node)).count() as u64;
+        }
+        let step = moved.step;
+        let Action::Admin { command, .. } = env.config.steps[step as usize].action else {
+            unreachable!("a change comes from a command")
+        };
+        match command {
+            Admin::Join(node) => env.serving[node.index()] = true,
+            Admin::Leave(node) => env.serving[node.index()] = false,
+            Admin::Replace { old, new } => {
+                env.serving[old.index()] = false;
+                env.serving[new.index()] = true;
+            }
+        }
+        env.connectivity_epoch += 1;
+        for node in command.change().nodes() {
+            env.views.set_departed(env.now, node, !env.serving[node.index()]);
+        }
+        if env.interest.faults {
+            env.observe(&Observation::MembersChanged(command));
+        }
+        self.end_move(env, place);
+    }
+
+    /// Ends the steps of membership changes that were cancelled, which the node knows but has neither pending nor in
+    /// force. This happens if a leave withdraws an incomplete join, or if no member would be left.
+    fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId) {
+        self.schedule_source_check(env, node);
+        let view = env.nodes[node.index()].view();
+        let log = &env.shared.changes;
+        let known =
+            self.pending_changes.keys().filter(|&&change| view.contains(change) && !log.get(change).skips_transfer);
+        for change in known.copied().collect::<Vec<u32>>() {
+            let placement = env.node_placement(node);
+            if !placement.pending.contains(&change)
+                && !placement.in_force.contains(&change)
+                && let Some(place) = self.pending_changes.remove(&change)
+            {
+                let step = step_name(env.config, self.moves[place].step);
+                self.notices.push(format!("{step} was cancelled out by another membership change"));
+                self.end_move(env, place);
+            }
+        }
+    }
+}
+
+/// Returns the node that announces the replacement of `old` by `new`, normally `via`. The new node knows no members yet,
+/// so it uses a running member, as a node started with Cassandra's `replace_address` does.
+fn replacement_announcer(env: &Environment<'_>, old: NodeId, new: NodeId, via: NodeId) -> NodeId {
+    if via != new || !env.processes.is_up(new) || env.nodes[new.index()].view().numbers().next().is_some() {
+        return via;
+    }
+    let running = (0..env.node_count as u32).map(NodeId).filter(|&node| env.processes.is_up(node));
+    running.filter(|node| env.serving[node.index()]).min_by_key(|&node| node == old).unwrap_or(via)
+}
+
+pub(super) fn step_name(config: &RunConfig, number: u32) -> String {
+    let step: &Step = &config.steps[number as usize];
+    step.name.as_ref().map_or_else(|| format!("step {}", config.first_turn(number)), |name| format!("step {name}"))
+}
+
+/// Draws a delay or duration of a step.
+fn draw(config: &RunConfig, number: u32, round: u32, dist: &Dist) -> Span {
+    let mut stream = Stream::new(config.seed, Purpose::Script, u64::from(round) << 32 | u64::from(number));
+    Span(dist.compile().sample(stream.bits()))
+}
+
+/// The cutoff that leaves room for something that is due `after` from `now`.
+fn cutoff_after(now: SimTime, after: Span) -> SimTime {
+    SimTime(now.0.saturating_add(after.0).min(Span::MAX.0)) + OVERRUN_MAX
+}
+
+/// The cutoff that the steps with a set time need.
+fn latest_end(config: &RunConfig) -> SimTime {
+    let timed = config.steps.iter().map(|step| match step.when {
+        When::At(at) => {
+            let repeats = step.repeat.map_or(0, |(every, times)| every.0.saturating_mul(u64::from(times) - 1));
+            SimTime(at.0.saturating_add(repeats).min(Span::MAX.0))
+        }
+        When::After { .. } | When::Recovered { .. } => SimTime::ZERO,
+    });
+    timed.max().unwrap_or(SimTime::ZERO) + OVERRUN_MAX
+}

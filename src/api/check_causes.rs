@@ -8,7 +8,7 @@ use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::result::Checks;
 use crate::check::Property;
 use crate::check::expectation::Subject;
-use crate::measure::wording::precise_percent;
+use crate::measure::humanize::precise_percent;
 use crate::trace::explain::{Explanation, WriteTracker};
 
 /// Explains the first run with the most frequent violation.

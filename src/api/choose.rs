@@ -14,7 +14,7 @@ use crate::campaign::advice::ranking::RankBy;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::scenario::decode::Decode;
 use crate::scenario::effects::own_quorums;
 use crate::scenario::errors::nearest;

@@ -10,7 +10,7 @@ use super::{Destination, Error, Host, Job, Plan, Shard, Threads};
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::rounds::Rounds;
-use crate::measure::wording::{self, pluralize};
+use crate::measure::humanize::{self, pluralize};
 use crate::protocol::config::Quorum;
 use crate::results::files::pretty;
 use crate::results::reuse::EarlierRuns;
@@ -141,16 +141,16 @@ impl DryRun<'_> {
         let settings = pluralize(plan.setting_count(), "setting");
         let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{rule}{part}){stored}");
         let operations = match cost.operations {
-            Some(operations) if self.may_end_early => format!("up to {}", wording::compact_number(operations)),
-            Some(operations) => format!("{about} {}", wording::compact_number(operations)),
+            Some(operations) if self.may_end_early => format!("up to {}", humanize::compact_number(operations)),
+            Some(operations) => format!("{about} {}", humanize::compact_number(operations)),
             None => "unknown, since the rate of closed clients depends on latency".into(),
         };
         let _ = writeln!(text, "  operations  {operations}");
-        let [cpu, wall] = [cost.cpu_s * 1e3, self.seconds() * 1e3].map(wording::duration_ms);
+        let [cpu, wall] = [cost.cpu_s * 1e3, self.seconds() * 1e3].map(humanize::duration_ms);
         let seen = pluralize(cost.rehearsed, "setting");
         let took = cost.took_s;
         let _ = writeln!(text, "  CPU time    {about} {cpu}: an estimate, from the beginning of {seen} ({took:.1} s)");
-        let least = wording::duration_ms(self.least_seconds() * 1e3);
+        let least = humanize::duration_ms(self.least_seconds() * 1e3);
         let wall = if self.least < self.runs { format!("{least} to {wall}") } else { wall };
         format!("{text}  wall time   about {wall} with {threads} at a time\n  results     {}\n", out.display())
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Error, Figure, InputFile, references};
-use crate::measure::wording::{pluralize, truncated_list};
+use crate::measure::humanize::{pluralize, truncated_list};
 use crate::plot::data::DataRecord;
 use crate::plot::has_glyph;
 use crate::scenario::errors::nearest;

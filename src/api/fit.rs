@@ -14,7 +14,7 @@ use crate::campaign::fit::{
 };
 use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::exp_m1;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 #[cfg(not(target_family = "wasm"))]
 use crate::results::files::{NewFile, mark_provisional, write_together};
 use crate::scenario::decode::Decode;

@@ -89,7 +89,7 @@ pub use crate::history::Format as HistoryFormat;
 pub use crate::import::{Finding, ImportOptions};
 pub use crate::kernel::ids::NodeId;
 #[cfg(feature = "cli")]
-pub(crate) use crate::measure::wording::{duration_ms, pluralize};
+pub(crate) use crate::measure::humanize::{duration_ms, pluralize};
 pub use crate::protocol::plugin::fail_policy;
 pub use crate::protocol::policy::{
     ConsistencyLevel, Evidence, FailureDetector, Levels, Load, Merge, PolicyContext, Replica, ReplicaSelection,

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::selection::spelled_as_in;
 use super::{Error, Scenario};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::scenario::decode::Decode;
 use crate::scenario::quantity::label_meant;
 use crate::scenario::short_forms::{axis_name, long_path, with_omitted_prefix};

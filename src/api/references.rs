@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::campaign::LEVEL_SEPARATOR;
-use crate::measure::wording::{pluralize, round_significant};
+use crate::measure::humanize::{pluralize, round_significant};
 use crate::plot::figure::{Axis, Form};
 use crate::plot::{Drawing, ReferencePanels};
 use crate::results::summary::SettingOfSweep;

@@ -10,7 +10,7 @@ use super::inputs::is_same_path;
 use super::{Error, Scenario, Status};
 use crate::campaign::shrink::requests::group_of_client;
 use crate::campaign::stories::PROBING_CLIENT;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::scenario::combinations::labels;
 use crate::scenario::decode::Decode;
 use crate::scenario::rewrite::with_files_renamed;

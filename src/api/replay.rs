@@ -10,7 +10,7 @@ use crate::check::Judgement;
 use crate::cluster::notice::{HasNotices, NoticeKind};
 #[cfg(feature = "cli")]
 use crate::kernel::digest::ContextHash;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
 use crate::results::compare::drift::{Drift, main_metrics};

@@ -12,7 +12,7 @@ use crate::campaign::shrink::search::{Verdict, judge_by};
 use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
 use crate::campaign::stories::is_sla;
 use crate::check::Expectation;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::files::{NewFile, mark_provisional, write_together};
 use crate::scenario::decode::Decode;
 use crate::scenario::scalars::duration_text;

@@ -12,13 +12,13 @@
 //! only stale reads and siblings search. So memory does not grow with the number of operations.
 
 mod deletes;
-mod tips;
+mod frontier;
 
 pub(crate) use deletes::SentDeletes;
-use tips::AckFrontiers;
+use frontier::AckFrontiers;
 
 use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::per_key::KeyMap;
+use crate::kernel::key_map::KeyMap;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Versioning;
@@ -69,7 +69,7 @@ impl Summary {
     fn is_seen_by(&self, versions: &[Version]) -> bool {
         match self {
             Summary::GreatestCounters(all) => have_seen_all(versions, all),
-            Summary::Tips(tips) => tips::is_covered_by(tips, versions),
+            Summary::Tips(tips) => frontier::is_covered_by(tips, versions),
         }
     }
 }

@@ -6,7 +6,8 @@
 
 #![allow(missing_docs, reason = "an item whose name says it has no comment")]
 
-pub mod csv_lines;
+pub mod column_encoding;
+pub mod csv_writer;
 pub mod decimal;
 pub mod files;
 pub mod history;
@@ -17,11 +18,10 @@ pub mod narration;
 pub mod packed;
 pub mod packed_run;
 pub mod packed_tail;
-pub mod page_columns;
 pub mod quantity;
-pub mod run_numbers;
+pub mod run_columns;
 pub mod suggestions;
 pub mod text;
-pub mod tidy;
+pub mod tidy_csv;
 
 use dynamo_sim_core::{check, cluster, kernel, measure, network, node, protocol, version, workload};

@@ -1,7 +1,7 @@
 //! Warns about consistency levels that the imported cluster cannot meet even when it is healthy.
 
 use super::Finding;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::scenario::levels::Demands;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;

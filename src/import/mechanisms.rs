@@ -8,7 +8,7 @@ use super::keyspace::TABLETS;
 use super::read::Contents;
 use super::read::settings::{Setting, SettingValue};
 use super::writer::{Writer, encoded, listed, time};
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::scenario::scalars::Throughput;
 use crate::scenario::stores::Store;
 

@@ -15,7 +15,7 @@ use super::read::settings::{Setting, SettingValue};
 use super::shares::ROUNDING;
 use super::writer::{Writer, encoded, listed, shown};
 use crate::kernel::sort;
-use crate::measure::wording::{pluralize, round_significant};
+use crate::measure::humanize::{pluralize, round_significant};
 use crate::scenario::files::paste::SourceLine;
 use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::Size;

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use super::clients::KEYS;
 use super::read::ycsb::Property;
 use super::writer::{Writer, encoded, shown};
-use crate::measure::wording::{self, pluralize, precise_percent};
+use crate::measure::humanize::{self, pluralize, precise_percent};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::parse_unambiguous_count;
 use crate::scenario::rules::SESSIONS;
@@ -283,7 +283,8 @@ impl<'a> Workload<'a> {
             unused.retain(|property| !self.used.contains(property.name.as_str()));
             for (subject, list) in [("set again later", replaced), ("unused properties", unused)] {
                 if let Some(first) = list.first() {
-                    let names = wording::truncated_list(list.iter().map(|property| property.name.as_str()), LISTED_MAX);
+                    let names =
+                        humanize::truncated_list(list.iter().map(|property| property.name.as_str()), LISTED_MAX);
                     self.writer.leave_out(subject, names, &first.place);
                 }
             }

@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Finding, Findings};
 use crate::kernel::time::Span;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::scenario::decode::Decode;
 use crate::scenario::errors::Errors;
 use crate::scenario::json::{Node, Origin};

@@ -12,10 +12,10 @@ use super::escaped;
 use super::font::{BODY_SIZE, SMALL, TITLE, width};
 use super::labels::{LabelRequest, LabelSide, Rect, Segment, place_labels};
 use super::layout::{Frame, LINE_HEIGHT, Layout, PanelLayout, TIGHT_LINE_HEIGHT, legend_entry, truncate_setting_name};
-use super::line_names::{is_line, truncate_line_name};
+use super::line_labels::{is_line, truncate_line_name};
+use crate::downsample::downsample_panel;
 use crate::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, stairs};
 use crate::style::Style;
-use crate::thinning::downsample_panel;
 
 /// The background colour.
 pub const PAPER: Color = Color::solid("paper", (255, 255, 255));

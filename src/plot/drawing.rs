@@ -12,7 +12,7 @@ use crate::stacks::{self, StackedBarChart};
 use crate::strips::{self, StripChart};
 use crate::svg::Svg;
 use crate::table::{self, Table};
-use crate::{draw, element, line_names, svg_of};
+use crate::{draw, element, line_labels, svg_of};
 
 /// A figure that can be drawn.
 #[derive(Clone, PartialEq, Debug)]
@@ -140,7 +140,7 @@ impl Drawing {
     /// Whether names at the ends of its lines would not tell these apart.
     pub fn needs_legend(&self, sheet: &Sheet) -> bool {
         match self {
-            Drawing::Chart(figure) => line_names::needs_legend(figure, sheet.width / sheet.scale()),
+            Drawing::Chart(figure) => line_labels::needs_legend(figure, sheet.width / sheet.scale()),
             Drawing::Facets(figure) => figure.needs_legend(),
             _ => false,
         }

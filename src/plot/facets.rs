@@ -13,7 +13,7 @@ use std::borrow::Cow;
 
 use crate::figure::{Axis, Point};
 use crate::legend::{LegendEntry, LegendSymbol};
-use crate::line_names::has_overlapping_ends;
+use crate::line_labels::has_overlapping_ends;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Facets {

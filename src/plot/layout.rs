@@ -3,7 +3,7 @@
 use super::axis::{AxisMapping, AxisPadding};
 use super::font::{BODY_SIZE, SMALL, TITLE, fitting, width, wrapped};
 use super::labels::Rect;
-use super::line_names::{can_use_legend, is_line, needs_legend, truncate_line_name};
+use super::line_labels::{can_use_legend, is_line, needs_legend, truncate_line_name};
 use crate::figure::{Axis, Figure, Panel, Point, Scale, Series, SeriesStyle};
 
 /// The width of a figure for a screen. Panels grow with the figure up to this width.

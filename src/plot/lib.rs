@@ -12,6 +12,7 @@ mod bitmap;
 mod canvas;
 mod clip;
 pub mod data;
+mod downsample;
 mod draw;
 mod drawing;
 mod edit;
@@ -22,11 +23,11 @@ pub mod grids;
 mod labels;
 mod layout;
 pub mod legend;
-mod line_names;
+mod line_labels;
 #[cfg(not(target_family = "wasm"))]
 mod pdf;
 #[cfg(not(target_family = "wasm"))]
-mod pixels;
+mod raster;
 mod reference;
 mod released;
 pub mod scorecard;
@@ -35,7 +36,6 @@ pub mod strips;
 mod style;
 mod svg;
 pub mod table;
-mod thinning;
 
 use figure::Figure;
 use layout::Layout;
@@ -99,7 +99,7 @@ pub fn png_of(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
 pub fn png_on_sheet(size: At, sheet: &Sheet, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     const METRES_PER_SHEET_PIXEL: f64 = 0.0254 / 96.0;
 
-    let bitmap = pixels::rasterize(size, draw);
+    let bitmap = raster::rasterize(size, draw);
     let mut file = Vec::new();
     let mut encoder = png::Encoder::new(&mut file, bitmap.width as u32, bitmap.height as u32);
     encoder.set_color(png::ColorType::Rgb);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::config::{Action as Built, Step};
-use crate::measure::wording::with_commas;
+use crate::measure::humanize::with_commas;
 use crate::protocol::admin::Admin;
 use crate::scenario::build::{run_config, suppresses_faults};
 use crate::scenario::files::Files;

@@ -12,7 +12,7 @@ use crate::campaign::runs::notices::kind::{
 };
 use crate::campaign::runs::notices::load::in_windows;
 use crate::kernel::sort;
-use crate::measure::wording::{pluralize, truncated_list, with_commas};
+use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::axis_paths;
 

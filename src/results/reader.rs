@@ -18,8 +18,8 @@ use super::run_dir::{MANIFEST, Manifest, StoredResults};
 use super::summary::{SUMMARY, Summary, SummaryOfRun, SummaryOfSweep};
 use super::upgrade;
 use crate::encoding::Encoded;
-use crate::scenario::files::cells::unescape_formula;
-use crate::scenario::files::columns::ColumnIndex;
+use crate::scenario::files::cell_escape::unescape_formula;
+use crate::scenario::files::column_index::ColumnIndex;
 
 /// A CSV file whose cells can be read by column name.
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -4,7 +4,7 @@ use super::drawn_faults::{drawn, is_random};
 use super::overrides;
 use crate::campaign::ClientLevels;
 use crate::encoding::record;
-use crate::measure::wording::{compact_number, pluralize, span};
+use crate::measure::humanize::{compact_number, pluralize, span};
 use crate::protocol::config::Quorum;
 use crate::scenario::decode::defaults;
 use crate::scenario::effects::Timeline;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::errors::{Bases, Errors};
 use super::json::{Node, Origin, Value};
 use super::paths;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 
 /// The most paths that a notice names.
 const NAMED_MAX: usize = 8;

@@ -16,8 +16,8 @@ use crate::check::Property;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Comparison, Over, Within};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
+use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Metric, Narrowing, Unit};
-use crate::measure::wording::pluralize;
 
 /// Bounds with their values: one, or one for each point along the axis (`None` skips).
 #[derive(Clone, Debug, PartialEq)]

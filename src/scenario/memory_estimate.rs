@@ -16,7 +16,7 @@ use super::files::Files;
 use super::name_table::NameTable;
 use super::spec::{Action, Arrival, Chaos, ClientGroup, KeyChoice, Ring, Selector, Spec, Step};
 use crate::kernel::time::Span;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::protocol::config::Detector;
 use crate::protocol::disk::DiskFate;
 use crate::workload::config::ContextRule;

@@ -11,8 +11,8 @@ use super::synonyms::{nearest_by_words, synonyms};
 use crate::check::expectation::Query;
 use crate::check::query::QueryError;
 use crate::kernel::time::Span;
+use crate::measure::humanize::truncated_list;
 use crate::measure::metrics::{Metric, RiskKind, Topic, Unit};
-use crate::measure::wording::truncated_list;
 use crate::protocol::coverage::CoveragePoint;
 
 /// The metrics of result files, and those of `nines`.

@@ -2,7 +2,7 @@
 
 use super::spec::{Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::{compact_number, pluralize, precise_percent, span, timestamp, truncated_list};
+use crate::measure::humanize::{compact_number, pluralize, precise_percent, span, timestamp, truncated_list};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 
 /// The most parts of a selector that a sentence names.
@@ -187,7 +187,7 @@ fn time_words(step: &Step, lasts: bool) -> String {
         (None, Some(other)) if step.awaits_recovery => format!("{delay}after the recovery from `{other}`"),
         (None, other) => format!("{delay}after `{}`", other.as_deref().unwrap_or_default()),
     };
-    let each = step.for_.map_or(String::new(), |span| format!("for {} ", span(span)));
+    let each = step.for_.map_or(String::new(), |length| format!("for {} ", span(length)));
     match (&step.in_turn, &step.repeat, step.at, step.for_) {
         (Some(turns), ..) => {
             format!("{each}one {} at a time, {start}", if turns.by == TurnBy::Rack { "rack" } else { "node" })

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::filter::Kind;
 use crate::kernel::time::SimTime;
-use dynamo_sim_data::narration::words::format_trace_line;
+use dynamo_sim_data::narration::formatting::format_trace_line;
 
 /// A queue of lines to print. The trace appends lines during the run, and the caller that drives the run takes them.
 #[derive(Clone, Debug, Default)]

@@ -13,7 +13,7 @@ use crate::network::{Leg, MessageFate, TrafficClass};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::message::Message;
 use crate::node::transfer::{LeftoverMessage, TransferMessage};
-use dynamo_sim_data::narration::words::{drop_reason_keyword, drop_reason_label, format_instant};
+use dynamo_sim_data::narration::formatting::{drop_reason_keyword, drop_reason_label, format_instant};
 
 /// The key that identifies a message in flight.
 pub(super) type Waiting = (u32, u32, OpId, u16, Leg, SimTime);

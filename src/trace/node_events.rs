@@ -8,11 +8,11 @@ use super::{At, SuspicionBatch, Trace};
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::Span;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::protocol::node_event::{AdmissionEvent, AppliedBy, NodeEvent};
 use crate::protocol::operation::operation_of;
 use crate::version::Version;
-use dynamo_sim_data::narration::words::{format_duration, format_outcome, join_truncated};
+use dynamo_sim_data::narration::formatting::{format_duration, format_outcome, join_truncated};
 
 /// The operation that made a version; `None` for an initial value.
 pub(super) fn op_of(version: &Version) -> Option<OpId> {

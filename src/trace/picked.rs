@@ -10,12 +10,12 @@ use super::recent::Recent;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::SimTime;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Find, FindKind, Message, Operation, Recording, record_finds};
+use dynamo_sim_data::narration::formatting::join_truncated;
 use dynamo_sim_data::narration::names::TraceFormatter;
 use dynamo_sim_data::narration::notable_keys::{NotableCriteria, find_notable_keys};
-use dynamo_sim_data::narration::words::join_truncated;
 
 impl TraceFilter {
     /// The indices of the messages that the filter selects. Hints and repairs belong to the operation that wrote their

@@ -7,7 +7,7 @@ use super::{At, Trace};
 use crate::cluster::config::{Action, Fault};
 use crate::cluster::inspector::Inspector;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 
 impl Trace<'_> {
     pub(super) fn on_step(&mut self, now: SimTime, step: u32) {

@@ -5,7 +5,7 @@ mod worst;
 
 pub(super) use worst::headline;
 
-use crate::measure::wording::{pluralize, round_significant, with_commas};
+use crate::measure::humanize::{pluralize, round_significant, with_commas};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SummaryOfSweep;
 use crate::scenario::text::escape_control_chars;

@@ -1,7 +1,7 @@
 //! The words for a cell, which are the same in every view. A view only says how it writes a number.
 
 use crate::campaign::harms::total::unseen;
-use crate::measure::wording::{UNFINISHED, pluralize, precise_percent};
+use crate::measure::humanize::{UNFINISHED, pluralize, precise_percent};
 use crate::results::numbers::{Cell, Gap, Zero};
 
 pub(super) const NO_DATA: &str = "–";

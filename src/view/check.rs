@@ -17,7 +17,7 @@ use crate::campaign::harms::refutation::wrong_rule;
 use crate::campaign::verdicts::ruling::{Decision, Ruling};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
-use crate::measure::wording::{capitalize, pluralize, precise_percent, with_commas};
+use crate::measure::humanize::{capitalize, pluralize, precise_percent, with_commas};
 use crate::results::command::assignments;
 use crate::scenario::swarm::{FaultKind, Remedy};
 use crate::trace::explain::Explanation;

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::campaign::check::{Failure, Outcome, Row, Seeds, Violation};
 use crate::campaign::verdicts::ruling::Ruling;
 use crate::check::Property;
-use crate::measure::wording::{occurrences, pluralize};
+use crate::measure::humanize::{occurrences, pluralize};
 use crate::results::summary::of_run::held;
 use crate::scenario::json::Node;
 

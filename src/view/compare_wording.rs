@@ -3,7 +3,7 @@
 use super::cell::{NO_DATA, ZERO_LABELS, in_brackets, shelf, text};
 use crate::check::Property;
 use crate::measure::Metric;
-use crate::measure::wording::{compact_number, duration_ms, pluralize, precise_percent, truncated_list, with_commas};
+use crate::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, truncated_list, with_commas};
 use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::results::numbers::{Statistic, Zero};
 use crate::results::settings_table::StoredCell;

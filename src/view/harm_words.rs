@@ -3,8 +3,8 @@
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::measure::Metric;
+use crate::measure::humanize::{compact_number, pluralize, precise_percent, round_significant, with_commas};
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::{compact_number, pluralize, precise_percent, round_significant, with_commas};
 use crate::results::summary::SettingOfSweep;
 
 /// The phrase that follows "lost", such as ` with an expired hint`, with the most frequent cause first. `of`

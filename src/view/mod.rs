@@ -38,7 +38,7 @@ pub use crate::released::view::*;
 
 /// The sentence that says which assumed delays the latencies depend on, naming at most `named`; `None` without any.
 fn assumed_delays(paths: &[String], named: usize) -> Option<String> {
-    let some = crate::measure::wording::truncated_list(paths.iter().map(String::as_str), named);
+    let some = crate::measure::humanize::truncated_list(paths.iter().map(String::as_str), named);
     if paths.is_empty() {
         return None;
     }

@@ -1,6 +1,6 @@
 //! How numbers are written for people.
 
-use crate::measure::wording::{compact_number, round_significant};
+use crate::measure::humanize::{compact_number, round_significant};
 
 /// The digits of a quantile as a percentage: 50 is 50, 999 is 99.9, 9999 is 99.99.
 pub(super) fn percentile_from_digits(digits: &str) -> String {

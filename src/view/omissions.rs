@@ -1,7 +1,7 @@
 //! The words for what was asked and has no verdict, which all reports share.
 
 use crate::campaign::verdicts::checklist::{Excuse, Omission};
-use crate::measure::wording::{pluralize, truncated_list, with_commas};
+use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 
 /// The most settings that a sentence names.
 const SETTINGS_MAX: usize = 6;

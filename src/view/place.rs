@@ -1,7 +1,7 @@
 //! Phrases that say in which window and for which clients a number was measured.
 
 use crate::check::expectation::Narrow;
-use crate::measure::wording::with_unit;
+use crate::measure::humanize::with_unit;
 use crate::results::settings_table::{Column, WindowAndClients};
 
 /// The phrase for a window, for use within a sentence.

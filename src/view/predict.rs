@@ -10,11 +10,11 @@ use super::terminal::{self, DIM, RESET, Title, align, paragraph, table};
 use crate::campaign::predict::{Numbers, PredictionOptions, Row};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
+use crate::measure::humanize;
 use crate::measure::metrics::{After, MetricOp, Stat, Unit, VisibilityQuantile};
 use crate::measure::models::scene::Question;
 use crate::measure::models::wars::Estimate;
 use crate::measure::number::{decimal, plain};
-use crate::measure::wording;
 use crate::results::summary::of_run::number;
 use crate::results::tables::{self, texts};
 use crate::scenario::sweep::renamed;
@@ -109,7 +109,7 @@ pub fn text(title: &Title<'_>, rows: &[Row], options: &PredictionOptions) -> Str
     terminal::head(&mut out, title);
     let about = format!(
         "WARS model, {}, seed {}; ± is one standard error",
-        wording::pluralize(options.trials, "trial"),
+        humanize::pluralize(options.trials, "trial"),
         options.seed
     );
     paragraph(&mut out, "", 0, &about, title.width, DIM);

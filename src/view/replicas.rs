@@ -1,6 +1,6 @@
 //! Describes the state of the replicas after the faults of a run, for the terminal and the reports.
 
-use crate::measure::wording::{duration_ms, pluralize};
+use crate::measure::humanize::{duration_ms, pluralize};
 use crate::results::summary::replicas::{ReplicaStatus, SyncState};
 use crate::results::summary::{FaultOutcome, SummaryOfRun};
 #[cfg(feature = "cli")]

@@ -14,7 +14,7 @@ use crate::campaign::stories::{Answer, Goal, Kinds, Limits, Scope, Searched};
 use crate::campaign::verdicts::checklist::{Checklist, Command, Excuse, Handling, Omission};
 use crate::check::Expectation;
 use crate::encoding::Encoded;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::scenario::combinations::labels;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Routing, Spec};

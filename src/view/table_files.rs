@@ -5,7 +5,7 @@ mod latex;
 pub(crate) use latex::latex;
 
 use super::ci::markdown::literal;
-use crate::measure::wording::round_significant;
+use crate::measure::humanize::round_significant;
 use crate::plot::grids::Cell;
 use crate::plot::table::Table;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::place::window_words;
 use crate::kernel::sort;
+use crate::measure::humanize::{percent, pluralize};
 use crate::measure::metrics::OpClass;
-use crate::measure::wording::{percent, pluralize};
 use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 
 /// Returns the breakdowns of the chosen settings in a window, in one non-empty list for each type of operation.

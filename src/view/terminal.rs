@@ -31,7 +31,7 @@ use comfy_table::{CellAlignment, Table, presets};
 use unicode_width::UnicodeWidthStr;
 
 use crate::check::Verdict;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::summary::script::ScriptLine;
 pub use changes::changes;
 pub use nines::nines;

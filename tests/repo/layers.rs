@@ -328,7 +328,7 @@ const STORED: &[&str] = &[
     "measure::metrics::",
     "measure::number::",
     "measure::share::percent",
-    "measure::wording::",
+    "measure::humanize::",
     "plot::",
     "results::cases::",
     "results::compare::",

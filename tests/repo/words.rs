@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use dynamo_sim::measure::wording::{compact_number, duration_ms, percent};
+use dynamo_sim::measure::humanize::{compact_number, duration_ms, percent};
 use serde_json::Value as Json;
 
 use crate::common::{entries, folder, json_files, json_files_below, one_line, printed, read, read_json, root};

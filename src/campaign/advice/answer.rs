@@ -19,7 +19,7 @@ use crate::campaign::runs::status::Status;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::encoding::record;
 use crate::kernel::sort;
-use crate::measure::wording::{pluralize, truncated_list, with_commas};
+use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 
 record! {
     /// The settings of a sweep, judged by its bounds.

@@ -16,8 +16,8 @@ use crate::campaign::statistics::estimate::Events;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
 use crate::measure::Metric;
+use crate::measure::humanize::{pluralize, with_commas};
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
-use crate::measure::wording::{pluralize, with_commas};
 
 /// The name of the window that covers the whole run.
 pub const ALL: &str = "all";

@@ -17,8 +17,8 @@ use crate::encoding::{keyed, record};
 use crate::kernel::math::exp;
 use crate::kernel::sort;
 use crate::measure::Metric;
+use crate::measure::humanize::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
 use crate::measure::metrics::OpClass;
-use crate::measure::wording::{pluralize, precise_percent, round_significant, truncated_list, with_commas};
 use crate::scenario::Loaded;
 
 /// The maximum number of dominating settings listed per setting. Listing all would be quadratic in a large sweep.

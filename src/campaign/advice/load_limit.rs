@@ -7,7 +7,7 @@ use super::axes::Contender;
 use super::load_axis::LoadPoint;
 use crate::encoding::record;
 use crate::kernel::sort;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 
 record! {
     /// The load at which one bound starts to fail, with all other axes fixed.

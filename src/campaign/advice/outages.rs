@@ -9,8 +9,8 @@ use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::names::is_unnamed;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
+use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::precise_percent;
 
 /// The lowest failure rate that counts as an outage. A crash alone fails only the few requests in flight.
 const FAILURE_RATE_MIN: f64 = 0.05;

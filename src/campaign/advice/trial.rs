@@ -6,8 +6,8 @@ use super::latency::Latency;
 use super::saturation::{strained, unsettled};
 use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL};
 use crate::campaign::verdicts::bound_rule;
+use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas};
 use crate::measure::metrics::Narrowing;
-use crate::measure::wording::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, with_commas};
 
 /// A value of at least this share of its limit is described as close to the limit.
 const CLOSE: f64 = 0.9;

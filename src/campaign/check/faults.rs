@@ -10,7 +10,7 @@ use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::Measured;
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 use crate::scenario::swarm::{FaultKind, Remedy, Swarm};

@@ -10,8 +10,8 @@ use super::candidates::Overrides;
 use super::causes::{Cause, Causes};
 use super::faults::{TriedFaults, is_fault};
 use crate::campaign::harms::CheckHarmKind;
+use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::precise_percent;
 use crate::scenario::swarm::FaultKind;
 
 /// One kind of harm that the runs of one setting had.

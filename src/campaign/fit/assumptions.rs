@@ -7,7 +7,7 @@ use super::delay::Delay;
 use super::problem::Problem;
 use super::search::SearchResult;
 use super::warnings::{Warning, WarningKind, warning};
-use crate::measure::wording::compact_number;
+use crate::measure::humanize::compact_number;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Spec, ValueOrigin};
 use crate::workload::OpKind;

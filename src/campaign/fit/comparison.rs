@@ -11,7 +11,7 @@ use super::{Solution, forecast, warnings};
 use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::scenario::build::typical;
 use crate::scenario::files::latencies::{LatencySeries, MeasurementPoint, Resolution, op_kind_name};
 use crate::scenario::input_error::InputError;

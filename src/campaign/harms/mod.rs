@@ -13,9 +13,9 @@ use crate::check::Property;
 use crate::encoding::keyed;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
+use crate::measure::humanize::{pluralize, with_commas};
 use crate::measure::judged::MIN_SETTLE;
 use crate::measure::metrics::{FailureReason, MetricOp, SessionGuarantee::ReadYourWrites};
-use crate::measure::wording::{pluralize, with_commas};
 pub use headline::HarmKind;
 
 /// The caveat for a count of zero stale reads. A lost write counts only once, as lost.

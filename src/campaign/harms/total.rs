@@ -6,8 +6,8 @@ use super::HarmKind;
 use crate::campaign::statistics::cell::{Cell, Statistic, Zero};
 use crate::campaign::statistics::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
 use crate::encoding::record;
+use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::measure::share::exact;
-use crate::measure::wording::{pluralize, precise_percent, with_commas};
 
 record! {
     /// One kind of harm in all runs of a setting.

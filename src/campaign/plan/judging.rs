@@ -20,7 +20,7 @@ use crate::campaign::verdicts::untested::Tested;
 use crate::campaign::verdicts::{bound_rule, doubts, untested};
 use crate::check::{Judgement, Verdict};
 use crate::cluster::outcome::RunEnd;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::scenario::spec::{DistSpec, Spec};
 
 impl Campaign {

@@ -6,7 +6,7 @@ use crate::check::expectation::Narrow;
 use crate::cluster::config::{Action, Fault, RunConfig, When};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::Scope;
-use crate::measure::wording::timestamp;
+use crate::measure::humanize::timestamp;
 use dynamo_sim_data::narration::names::TraceFormatter;
 
 pub(crate) use crate::check::query::REGION_PREFIX;

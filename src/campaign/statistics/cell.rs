@@ -2,8 +2,8 @@
 //! rankings judge them.
 
 use crate::measure::Metric;
+use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::Distribution;
-use crate::measure::wording::duration_ms;
 
 /// A smaller share of failures is not mentioned beside a latency.
 pub(crate) const FAILED_MIN: f64 = 0.01;

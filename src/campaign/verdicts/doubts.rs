@@ -7,7 +7,7 @@ use crate::campaign::runs::facts::{Fact, JudgedRun, RunsWithFacts};
 use crate::campaign::runs::result::RunResult;
 use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
 use crate::check::{Finding, Judgement, Verdict};
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::scenario::drills::BASELINE;
 use crate::scenario::{Loaded, Setting};
 

@@ -9,10 +9,10 @@ use super::properties::{Finding, Property};
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::MetricValue;
+use crate::measure::humanize::{occurrences, with_commas};
 use crate::measure::metrics::HISTORY_TRUNCATED_REASON;
 use crate::measure::metrics::Unit;
 use crate::measure::share;
-use crate::measure::wording::{occurrences, with_commas};
 use crate::staleness::MISSED_SHOWN;
 
 /// The verdict on an expectation.

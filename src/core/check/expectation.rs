@@ -2,9 +2,9 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use crate::measure::humanize::{exact_with_unit, round_significant};
 use crate::measure::metrics::{Metric, Unit};
 use crate::measure::number::plain;
-use crate::measure::wording::{exact_with_unit, round_significant};
 
 use super::properties::Property;
 

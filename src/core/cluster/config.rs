@@ -2,7 +2,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use crate::protocol::picks::ScriptedChoices;
+use crate::protocol::scripted_choices::ScriptedChoices;
 use std::sync::Arc;
 
 use crate::cluster::precomputed::Precomputed;

@@ -12,7 +12,7 @@ use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{self, Leg, MessageFate};
-use crate::node::ended_wait::CompletedWait;
+use crate::node::completed_wait::CompletedWait;
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, LocalMessage, Output};

@@ -4,8 +4,10 @@ use std::slice::from_ref;
 
 use super::config::{Action, Inspect, RunConfig, ScriptedKind};
 use super::environment::Environment;
-use crate::cluster::script::inspect::{describe_state, format_clock, format_node_names, format_value, merged_clock, preference_list};
 use super::outcome::StepResult;
+use crate::cluster::script::step_expectations::{
+    describe_state, format_clock, format_node_names, format_value, merged_clock, preference_list,
+};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::StampClock;
 use crate::protocol::operation::Outcome;
@@ -80,7 +82,11 @@ fn identity(config: &RunConfig, version: &Version) -> String {
     match versioning.scheme {
         Scheme::LastWriteWins if versioning.stamp == StampClock::Lamport => format!("(timestamp {})", version.stamp()),
         Scheme::LastWriteWins => format!("(timestamp {})", Span(version.stamp())),
-        Scheme::Dotted => format!("(dot {}:{})", crate::cluster::script::inspect::actor_name(config, dot.actor.node()), dot.counter),
+        Scheme::Dotted => format!(
+            "(dot {}:{})",
+            crate::cluster::script::step_expectations::actor_name(config, dot.actor.node()),
+            dot.counter
+        ),
         scheme => match merged_clock(from_ref(version), scheme) {
             clock if clock.len() > ENTRIES_MAX => format!("{{{} entries}}", clock.len()),
             clock => format_clock(config, &clock),

@@ -4,18 +4,18 @@
 //! function of the seed and a key, and transcendental functions from one portable library.
 
 pub mod agenda;
-pub(crate) mod by_session;
 pub mod digest;
 pub mod dist;
 pub mod ids;
+pub(crate) mod key_map;
 pub mod map;
 pub mod math;
 pub mod mutant;
-pub(crate) mod per_key;
 pub(crate) mod prefetch;
 pub mod queue;
 pub mod rng;
 pub(crate) mod sampler;
+pub(crate) mod session_map;
 pub mod shared_samples;
 pub mod sort;
 pub mod time;

@@ -3,13 +3,13 @@
 use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
 
+use super::gauges::ReplicaGauges;
 use super::judged::{Converged, Judged, JudgedTally, Recovery};
-use super::levels::ReplicaGauges;
 use super::load::NodeLoads;
 use super::measured::{Measured, MetricValue, Scope};
+use super::metric_config::MetricConfig;
 use super::metrics::{AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp};
 use super::samples::WeightedValue;
-use super::setup::MetricConfig;
 use super::suspicions::SuspectCondition;
 use super::tally::{DurationStats, KINDS, MULTI_GET, Tally};
 use super::window::{WindowTotals, imbalanced_fraction};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::cohorts::Cohort;
 use super::cohorts::Cohorts;
-use super::levels::ReplicaGaugeRecorder;
+use super::gauges::ReplicaGaugeRecorder;
 use super::metrics::{LossCause, SessionGuarantee};
 use super::tally::{DurationStats, Small};
 use crate::cluster::config::{ClientLocation, RunConfig};

@@ -3,45 +3,45 @@
 //!
 //! A [`Recorder`] observes the run and becomes [`Measured`] at its end.
 
-mod before;
 pub mod buckets;
 mod cohorts;
+mod deferred_entries;
 pub(crate) mod detection;
-mod draining;
 mod durations;
-mod entry;
+mod fault_failures;
 mod formulas;
 pub mod freshness;
+pub(crate) mod freshness_trials;
+pub(crate) mod gauges;
+mod hint_drain;
+mod hint_refusals;
 pub mod histogram;
+pub mod humanize;
 mod intervals;
 pub mod judged;
-pub(crate) mod levels;
 pub(crate) mod load;
 pub(crate) mod measured;
+mod metric_config;
 pub mod metrics;
 pub mod models;
 pub mod number;
-mod obstacle;
-mod outages;
+mod reachability_fault;
 pub(crate) mod recorder;
-mod refusals;
 pub mod regions;
 pub mod samples;
 pub mod series;
-mod setup;
 pub mod share;
-mod slots;
 mod suspicions;
 pub mod sync;
 pub mod tail;
 pub mod tally;
+mod tally_event;
+mod tally_slots;
 pub(crate) mod timeline;
-pub(crate) mod trials;
 mod unfinished;
 mod visibility;
 mod whole_run;
 pub(crate) mod window;
-pub mod wording;
 
 pub use measured::MetricValue;
 pub use measured::{Measured, Scope};

@@ -3,24 +3,24 @@
 //! It observes operations, totals, faults and rare node events: suspicions, hints, tasks that had to wait. It does not
 //! need the node events of every write, and its memory does not grow with the number of operations.
 
-use super::before::{DeferredEntries, DeferredEntry};
+use super::deferred_entries::{DeferredEntries, DeferredEntry};
 use super::detection::DetectionTracker;
-use super::draining::HintDrainTracker;
-use super::entry::TallyEvent;
+use super::fault_failures::FaultFailureTracker;
+use super::freshness_trials::{FreshnessTrials, TrialOutcome};
+use super::gauges::GaugeRecorder;
+use super::hint_drain::HintDrainTracker;
+use super::hint_refusals::{HintRefusal, HintRefusals};
 use super::judged::Judged;
-use super::levels::GaugeRecorder;
 use super::load::{RingOwnership, node_loads};
 use super::measured::{Measured, Scope};
 use super::metrics::{LoadKind, Metric};
-use super::outages::FaultFailureTracker;
-use super::refusals::{HintRefusal, HintRefusals};
 use super::regions::RegionTimelines;
 use super::series::SeriesRecorder;
-use super::slots::{TallySlot, TallySlots};
 use super::suspicions::SuspicionCounter;
 use super::tally::{DurationStats, EndedOperation, KINDS, SuccessfulRead, Tally};
+use super::tally_event::TallyEvent;
+use super::tally_slots::{TallySlot, TallySlots};
 use super::timeline::Timeline;
-use super::trials::{FreshnessTrials, TrialOutcome};
 use super::window::{Traffic, WindowTotals, imbalanced_fraction, traffic_by_class};
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;

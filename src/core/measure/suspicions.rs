@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::obstacle::ReachabilityFault;
+use super::reachability_fault::ReachabilityFault;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};

@@ -5,7 +5,7 @@ use smallvec::SmallVec;
 use super::Network;
 use super::leg::Leg;
 use super::links::PathProperties;
-use super::map::sample_sum;
+use super::path_table::sample_sum;
 use crate::kernel::dist::{Dist, Sampler};
 use crate::kernel::ids::{Endpoint, GroupId};
 

@@ -13,7 +13,7 @@ use crate::kernel::sampler::Sampler;
 use crate::kernel::time::{SimTime, Span};
 
 use super::config::EndpointSet;
-use super::map::{LocationSet, PathTable};
+use super::path_table::{LocationSet, PathTable};
 
 /// A fault, numbered from 0 by the caller that injects it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -6,7 +6,7 @@
 use std::slice;
 
 use super::config::Config;
-use super::map::{LocationSet, PathTable};
+use super::path_table::{LocationSet, PathTable};
 use super::topology::is_region_link;
 use crate::kernel::sampler::SamplerCache;
 

@@ -17,17 +17,17 @@
 //! | `tasks` | the cost in storage work |
 //! | `timers` | timeouts, and the pauses of the throttle |
 //! | `repairs` | Cassandra's full repair |
-//! | `one_range` | Riak's schedule of one range per round |
+//! | `single_range` | Riak's schedule of one range per round |
 //! | `ownership` | a cache of each node's ranges, for speed |
 
 mod exchange;
 mod keys;
 mod message;
-mod one_range;
 mod ownership;
 mod ranges;
 mod repairs;
 mod rounds;
+mod single_range;
 mod tasks;
 #[cfg(test)]
 mod tests;

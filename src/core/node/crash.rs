@@ -6,7 +6,7 @@ use crate::kernel::ids::KeyId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::SimTime;
 use crate::kernel::weights::KeyWeights;
-use crate::node::machines::StateMachines;
+use crate::node::dispatch::StateMachines;
 use crate::node::members::detector::Detector;
 use crate::node::shared::Shared;
 use crate::node::{Memory, Node};

@@ -15,17 +15,17 @@
 //! | `expiry` | the time to live of hints, and the hint window |
 //! | `throttle` | the limit on the rate of delivery |
 //! | `buffer` | Cassandra's buffer of new hints |
-//! | `second_scan` | Cassandra's dispatcher, which sends only closed hint files |
+//! | `hint_files` | Cassandra's dispatcher, which sends only closed hint files |
 //! | `idleness` | Riak's handoff after a range has been idle |
 
 mod bookkeeping;
 pub(super) mod buffer;
 mod eager;
 mod expiry;
+mod hint_files;
 pub(super) mod idleness;
 pub(super) mod recovery;
 mod redirect;
-mod second_scan;
 mod throttle;
 
 use std::collections::BTreeMap;

@@ -9,15 +9,15 @@
 //! | `counters` | heartbeats that travel with gossip, as in Cassandra |
 //! | `ping` | pings, as in ScyllaDB and Garage |
 //! | `rumours` | gossiped suspicion, as in SWIM |
-//! | `verdicts` | failure detection by a pluggable policy |
+//! | `detector_policy` | failure detection by a pluggable policy |
 //! | `quiescence` | pings that the simulator skips, for speed |
 
 pub(super) mod counters;
 pub(crate) mod detector;
+pub(super) mod detector_policy;
 pub mod gossip;
 pub(crate) mod heartbeat;
 mod phi;
 pub(super) mod ping;
 pub(crate) mod quiescence;
 pub(super) mod rumours;
-pub(super) mod verdicts;

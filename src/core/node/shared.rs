@@ -3,7 +3,7 @@
 //!
 //! Each real node would hold or compute its own copy. The copies would be equal, so the simulator keeps only one.
 
-use crate::protocol::picks::ScriptedChoices;
+use crate::protocol::scripted_choices::ScriptedChoices;
 use std::rc::Rc;
 
 use crate::kernel::dist::Dist;
@@ -14,7 +14,7 @@ use crate::kernel::sampler::Sampler;
 use crate::node::anti_entropy::OwnedRanges;
 use crate::node::geography::Geography;
 use crate::node::members::quiescence::QuiescentLinks;
-use crate::node::request::slow_reads::TailLatencyEstimates;
+use crate::node::request::tail_latency::TailLatencyEstimates;
 use crate::protocol::config::{
     Config, Deletes, Detector, LocalWriteOrder, PendingReplicaPolicy, ReadConfig, RemoteWriteMode, RepairMode,
     ReplacedNodePolicy, RequestAdmission, SuspectPolicy, TombstoneTtlStart,

@@ -2,14 +2,14 @@
 //! can lose.
 
 pub(crate) mod admission;
+mod bandwidth;
 pub(super) mod buffer;
 pub(super) mod cache;
 mod lanes;
-mod pipe;
 mod progress;
 pub(super) mod queue;
 pub(super) mod replica;
 mod shedding;
-mod speed;
+mod slowdown;
 pub(super) mod tombstones;
 pub(super) mod workers;

@@ -16,9 +16,9 @@ pub mod disk;
 pub mod level;
 pub mod node_event;
 pub mod operation;
-pub mod picks;
 pub mod plugin;
 pub mod policy;
+pub mod scripted_choices;
 pub mod stats;
 
 #[doc(hidden)]

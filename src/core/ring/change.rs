@@ -15,8 +15,8 @@ use crate::kernel::rng::{Purpose, Stream};
 use super::Ring;
 use super::claim;
 use super::layout::{Assignment, Layout, RingKind};
-use super::levelling::{Change, Rebalancer};
-use super::trial::ReassignmentPlanner;
+use super::reassignment::ReassignmentPlanner;
+use super::rebalancer::{Change, Rebalancer};
 
 /// The ids of the random streams for the initial assignment and for reassignments. They lie above all node ids, which
 /// name the streams for tokens.

@@ -3,7 +3,7 @@
 
 use super::Ack;
 use crate::kernel::ids::{KeyId, OpId};
-use crate::kernel::per_key::KeyMap;
+use crate::kernel::key_map::KeyMap;
 use crate::kernel::time::{SimTime, Span};
 use crate::version::{CausalContext, Scheme, Version};
 

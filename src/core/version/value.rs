@@ -7,7 +7,7 @@ use std::rc::Rc;
 use smallvec::SmallVec;
 
 use super::Version;
-use super::shared_set::{PersistentSet, min_element, unpack_item};
+use super::persistent_set::{PersistentSet, min_element, unpack_item};
 
 /// The value stored under a key. The order of values breaks ties between equal timestamps: the larger value wins, and a
 /// tombstone is the largest.

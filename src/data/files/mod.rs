@@ -4,21 +4,21 @@
 //! and the column.
 
 pub mod cache;
-pub mod cells;
-pub mod columns;
+pub mod cell_escape;
+pub mod column_index;
 mod dates;
 mod delay_kind;
-pub mod fractions;
 pub mod heading;
 pub mod histogram_log;
 pub mod latencies;
+pub mod quantile_labels;
 pub mod round_trips;
 pub mod samples;
-mod seconds;
 pub mod sheet;
 pub mod table;
 pub mod trace;
-pub mod trace_variants;
+pub mod trace_timing;
+mod whole_seconds;
 pub mod ycsb_workload;
 
 use crate::input_error::InputError;

@@ -6,7 +6,7 @@ use super::heading::{Heading, is_unit};
 use super::table::{Separator, Table, TableLine};
 use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::quantity::{DecimalMark, Dimension, Numeral, ParseContext, ParsedUnit, QuantityError, normalize_ascii};
 use crate::text::excerpt;
 

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::cells::decode_key_cell;
+use super::cell_escape::decode_key_cell;
 use super::dates::{self, DateOrder};
 use super::heading::Heading;
 use super::sheet::{QuantityColumn, Sheet, is_missing, no_rows_error};
 use super::table::{MAX_LINES, TableLine};
-use super::trace_variants::TraceTiming;
-use super::{FileErrors, Parsed, seconds};
+use super::trace_timing::TraceTiming;
+use super::{FileErrors, Parsed, whole_seconds};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
 use crate::kernel::map::Map;
@@ -156,7 +156,7 @@ impl Trace {
         let keys = reader.keys.names;
         let clients = reader.client.map(|_| reader.clients.names.len() as u32);
         let has_times = reader.at.is_some();
-        let is_in_whole_seconds = has_times && seconds::has_truncated_times(&rows);
+        let is_in_whole_seconds = has_times && whole_seconds::has_truncated_times(&rows);
         let trace = Trace {
             rows: Arc::new(rows),
             keys,

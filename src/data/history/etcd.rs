@@ -5,7 +5,7 @@
 //! something else, which is an observation. Any other `:fail` did not happen; `:info` may still happen at any later
 //! time.
 
-use super::pairs::{Completion, EventInfo, HistoryBuilder};
+use super::builder::{Completion, EventInfo, HistoryBuilder};
 use super::{Call, FieldError, History, Object, Problems, is_remark, jepsen_log};
 use crate::check::linear::models::RegisterCall;
 

@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
+use super::builder::{Completion, EventInfo, HistoryBuilder};
 use super::edn::{Edn, Node, Reader, quote_string, read, read_json};
-use super::pairs::{Completion, EventInfo, HistoryBuilder};
 use super::{Call, FieldError, History, Object, Problems, is_remark};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 

@@ -3,6 +3,7 @@
 //!
 //! `docs/reference/histories.md` describes the formats and what each says of operations that failed.
 
+pub(crate) mod builder;
 pub(crate) mod edn;
 mod edn_export;
 pub(crate) mod etcd;
@@ -11,7 +12,6 @@ pub(crate) mod jepsen;
 mod jepsen_log;
 pub(crate) mod jsonl;
 pub mod judge;
-pub(crate) mod pairs;
 pub mod show;
 
 use crate::check::linear::Operation;

@@ -8,7 +8,7 @@ use super::judge::{KeyReport, last_failed_write, observed_value, written_value};
 use super::{Call, History, OperationRecord};
 use crate::check::linear::HistoryVerdict;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::text::escape_control_chars;
 
 /// Up to this number of keys, each key is listed even if it is linearizable.

@@ -8,7 +8,7 @@ use super::greatest;
 use crate::campaign::aggregate::Aggregate;
 use crate::encoding::record;
 use crate::measure::Metric;
-use crate::measure::wording::{pluralize, with_commas};
+use crate::measure::humanize::{pluralize, with_commas};
 use crate::protocol::disk::DiskFate;
 use crate::scenario::Setting;
 use crate::scenario::spec::{Action, Arrival, ClientGroup, KeyChoice};

@@ -1,7 +1,7 @@
 //! How far the numbers of a replay are from the stored ones, where its runs are not the same.
 
 use crate::measure::Metric;
-use crate::measure::wording::{percent, with_unit};
+use crate::measure::humanize::{percent, with_unit};
 
 /// What clients see. Among all metrics, some rare counter would always change the most.
 const MAIN_METRICS: [&str; 9] = [

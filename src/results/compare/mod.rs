@@ -34,7 +34,7 @@ use crate::campaign::harms::total::few_seeds;
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::encoding::{keyed, record};
-use crate::measure::wording::{pluralize, truncated_list};
+use crate::measure::humanize::{pluralize, truncated_list};
 use matching::{Matching, unify_axis_spellings};
 use setting::Comparison;
 pub(crate) use side::Side;

@@ -18,9 +18,9 @@ use crate::campaign::statistics::latencies::{Pool, RankedLatencies};
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::buckets::SparseHistogram;
+use crate::measure::humanize::{compact_number, duration_ms, precise_percent};
 use crate::measure::metrics::{MetricOp, Stat};
 use crate::measure::share::student_t_critical;
-use crate::measure::wording::{compact_number, duration_ms, precise_percent};
 
 /// A new run is an outlier if it is this many times worse than the worst old run.
 const OUTLIER_FACTOR: f64 = 3.0;

@@ -9,9 +9,9 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use crate::campaign::statistics::latencies::{Pool, RankedLatencies};
+use crate::measure::humanize::{pluralize, precise_percent, with_unit};
 use crate::measure::metrics::Unit;
 use crate::measure::share::student_t_critical;
-use crate::measure::wording::{pluralize, precise_percent, with_unit};
 
 /// What a row measures.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -91,7 +91,7 @@ pub(super) fn by_share(old: f64, new: f64) -> String {
     if new >= 10.0 * old {
         return format!(
             "by a factor of {}",
-            crate::measure::wording::compact_number(crate::measure::wording::round_significant(new / old, 2))
+            crate::measure::humanize::compact_number(crate::measure::humanize::round_significant(new / old, 2))
         );
     }
     let percent = 100.0 * (new / old - 1.0).abs();

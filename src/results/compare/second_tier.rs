@@ -19,9 +19,9 @@ use crate::campaign::runs::names::REGION_PREFIX;
 use crate::campaign::statistics::latencies::RankedLatencies;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
+use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};
 use crate::measure::share::student_t_critical;
-use crate::measure::wording::pluralize;
 
 /// The chance of a false "worse" in a whole table.
 const TAIL: f64 = 0.01;

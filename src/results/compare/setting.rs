@@ -22,7 +22,7 @@ use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees_of};
 use crate::campaign::harms::{Among, CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::{NoticeKind, topic};
 use crate::check::Property;
-use crate::measure::wording::{duration_ms, truncated_list};
+use crate::measure::humanize::{duration_ms, truncated_list};
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
 use crate::scenario::spec::{Arrival, ClientGroup, Spec};

@@ -6,7 +6,7 @@ use super::run::StoredRun;
 use super::shifts;
 use crate::campaign::harms::CheckHarmKind;
 use crate::check::Property;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::measure::{Metric, MetricValue};
 
 /// If only one side has counted stranded writes, removes them from its lost writes. Returns a note if there were any.

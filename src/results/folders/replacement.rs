@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::earlier_builds;
 use crate::encoding::Encoded;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::command::assignments;
 use crate::results::files::{OutputError, failed, is_negligible, sorted_entries};
 use crate::results::journal;

@@ -176,6 +176,6 @@ pub(crate) fn gaps(all: &AllSeries) -> Option<String> {
     Some(format!(
         "{} needs {} samples in a bucket: {advice}",
         query.metric,
-        crate::measure::wording::with_commas(*needed)
+        crate::measure::humanize::with_commas(*needed)
     ))
 }

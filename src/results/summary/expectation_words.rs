@@ -7,8 +7,8 @@ use crate::campaign::verdicts::bound_rule;
 use crate::check::Judgement;
 use crate::check::expectation::{BoundKind, Comparison, Over, Query, Subject, Within};
 use crate::encoding::record;
+use crate::measure::humanize::{compact_number, distinct_from_limit, exact_with_unit};
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{compact_number, distinct_from_limit, exact_with_unit};
 use crate::scenario::Setting;
 use crate::scenario::sweep::written_name;
 

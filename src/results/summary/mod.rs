@@ -41,9 +41,9 @@ use crate::check::{Property, Verdict};
 use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
 use crate::measure::Metric;
+use crate::measure::humanize::truncated_list;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
-use crate::measure::wording::truncated_list;
 use crate::protocol::config::Quorum;
 use crate::scenario::show::options::FigureOptions;
 

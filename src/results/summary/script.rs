@@ -9,11 +9,11 @@ use crate::cluster::outcome::{RunEnd, StepResult};
 use crate::cluster::transcript::{self, TranscriptEntry};
 use crate::encoding::record;
 use crate::measure::Metric;
-use crate::measure::wording::{span, timestamp};
+use crate::measure::humanize::{span, timestamp};
 use crate::protocol::operation::Outcome;
 use crate::scenario::text::escape_control_chars;
+use dynamo_sim_data::narration::formatting::format_outcome;
 use dynamo_sim_data::narration::names::{TraceFormatter, quote_if_needed};
-use dynamo_sim_data::narration::words::format_outcome;
 
 /// A sweep stores its scripts if it has at most this many settings, each with one run of at most `EVENTS_MAX` events.
 const SETTINGS_MAX: usize = 4;

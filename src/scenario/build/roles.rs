@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Builder;
 use crate::kernel::ids::NodeId;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::network::EndpointSet;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{Map, Position, Roles, Spec};

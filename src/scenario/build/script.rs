@@ -9,7 +9,7 @@ use crate::network::CutSpec;
 use crate::network::Degrade;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{AntiEntropy, Pairs};
-use crate::protocol::picks::ScriptedChoices;
+use crate::protocol::scripted_choices::ScriptedChoices;
 use crate::scenario::decode::defaults;
 use crate::scenario::names::Name;
 use crate::scenario::spec as from;

@@ -7,7 +7,7 @@ use super::spare::with_spare;
 use super::{DrillCase, START, Subject, span, until_recovered};
 use crate::cluster::config::StreamingConfig;
 use crate::kernel::time::Span;
-use crate::measure::wording::round_significant;
+use crate::measure::humanize::round_significant;
 use crate::scenario::build::sample::{value_size, write_share};
 use crate::scenario::rules::unsampled_keys;
 use crate::scenario::spec::{Arrival, ClientGroup, Ring};

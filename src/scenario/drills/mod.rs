@@ -16,7 +16,7 @@ use super::errors::suggestion;
 use super::input_error::InputError;
 use super::scalars::{duration_text, parse_duration};
 use crate::kernel::time::Span;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 
 /// The name of the axis.
 const AXIS: &str = "drill";

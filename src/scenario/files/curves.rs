@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::FileErrors;
-use super::cells::unescape_formula;
+use super::cell_escape::unescape_formula;
 use super::heading::Heading;
 use super::sheet::{Sheet, is_missing, is_numeric, is_summary};
 use super::table::{Table, TableLine};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::scenario::decimal::Decimal;
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{self, AxisUnit, Dimension, ParseContext, QuantityError};

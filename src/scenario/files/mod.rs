@@ -12,8 +12,8 @@ mod replay;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cells, columns, histogram_log, samples};
-use dynamo_sim_data::files::{fractions, heading, round_trips, sheet, table, trace, trace_variants};
+pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cell_escape, column_index, histogram_log, samples};
+use dynamo_sim_data::files::{heading, quantile_labels, round_trips, sheet, table, trace, trace_timing};
 pub(super) use replay::TimedTrace;
 use round_trips::RoundTripTable;
 use trace::Trace;

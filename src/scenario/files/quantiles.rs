@@ -1,6 +1,6 @@
 //! Tables of quantiles: a fraction and a value in each row.
 
-use super::fractions::{QUANTILE_HEADINGS, parse_named_quantile, parse_quantile};
+use super::quantile_labels::{QUANTILE_HEADINGS, parse_named_quantile, parse_quantile};
 use super::samples::likely_value_columns;
 use super::sheet::{Sheet, is_summary, no_rows_error};
 use super::table::TableLine;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::trace::Trace;
-use super::trace_variants::TraceTiming;
+use super::trace_timing::TraceTiming;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
 use crate::scenario::rules::{MAX_OPERATIONS, SESSIONS};

@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::FIELD;
 use super::requests::PossibleRequests;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::scenario::decode::{Decode, decoded};
 use crate::scenario::input_error::InputError;
 use crate::scenario::json::{Node, Origin, Value};

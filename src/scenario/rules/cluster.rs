@@ -3,7 +3,7 @@
 use super::Rules;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::{self, pluralize};
+use crate::measure::humanize::{self, pluralize};
 use crate::network::Leg;
 use crate::protocol::config::{Counting, Deliver, Flush, HintHolder};
 use crate::ring::Spread;
@@ -49,7 +49,7 @@ fn nodes(rules: &mut Rules<'_>) {
                 "{} and {} (allowed at most {})",
                 pluralize(count, "node"),
                 pluralize(spec.cluster.spares, "spare"),
-                wording::with_commas(MAX_NODES)
+                humanize::with_commas(MAX_NODES)
             ),
         );
     } else if !any_member {

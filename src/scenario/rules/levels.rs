@@ -2,7 +2,7 @@
 
 use super::{Rules, WRITE_COORDINATOR};
 use crate::cluster::notice::NoticeKind;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::protocol::config::{HintHolder, Quorum, TombstoneTtlStart, WriteCoordinator};
 use crate::protocol::level::{Count, Scope};
 use crate::scenario::effects::own_quorums;

@@ -28,7 +28,7 @@ use super::spares::ANY_SPARE;
 use super::spec::Spec;
 use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::kernel::time::Span;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 
 pub(super) const WRITE_COORDINATOR: &str = "cluster.coordination.write_coordinator";
 

@@ -3,7 +3,7 @@
 use super::Rules;
 use super::cluster::{finite, quorum};
 use crate::kernel::time::Span;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::protocol::config::{Fanout, ReadOrder};
 use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::spec::*;

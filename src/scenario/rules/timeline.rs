@@ -5,7 +5,7 @@ mod voided;
 use super::Rules;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::protocol::config::AdminCommandPolicy;
 use crate::scenario::spec::*;
 

@@ -17,7 +17,7 @@ use super::sweep::{axis_called, axis_paths, points_of, written_name};
 use super::text;
 use super::{Loaded, Setting};
 use crate::check::expectation::Query;
-use crate::measure::wording::with_commas;
+use crate::measure::humanize::with_commas;
 use custom::{Abscissa, CustomFigure, OptionError, check_series};
 use name::{ShownName, successes};
 use options::{

@@ -5,7 +5,7 @@ use super::{Arrow, BracketKind, Diagram, DiagramRow, Fate};
 use crate::kernel::time::SimTime;
 use crate::plot::{self, Align, At, BLACK, Canvas, GRAY, GRID, PAPER, SMALL, Sheet, TITLE, WHOLE};
 use crate::scenario::input_error::InputError;
-use dynamo_sim_data::narration::words::format_duration;
+use dynamo_sim_data::narration::formatting::format_duration;
 
 const MARGIN: f64 = 6.0;
 /// The height of a line of text.

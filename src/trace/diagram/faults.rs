@@ -9,12 +9,12 @@ use crate::cluster::outcome::MoveResult;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::protocol::disk::DiskFate;
 use crate::trace::recording::{HintEnd, Recording, SpanKind, StateSpan};
 use crate::version::Version;
+use dynamo_sim_data::narration::formatting::{format_duration, join_truncated};
 use dynamo_sim_data::narration::names::TraceFormatter;
-use dynamo_sim_data::narration::words::{format_duration, join_truncated};
 
 /// A fault may repeat thousands of times. Beyond this number only the first and the last incidents are drawn.
 const INCIDENTS_MAX: usize = 60;

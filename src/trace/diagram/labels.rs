@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::KeyId;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::network::Leg;
 use crate::plot::{SMALL, fitting};
 use crate::protocol::operation::Outcome;
@@ -13,8 +13,8 @@ use crate::trace::recording::{Message, MessageEnd, Operation, Purpose, Recording
 use crate::trace::verb;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::formatting::{drop_reason_label, format_outcome, join_truncated};
 use dynamo_sim_data::narration::names::TraceFormatter;
-use dynamo_sim_data::narration::words::{drop_reason_label, format_outcome, join_truncated};
 
 /// The reason why a message was lost, if it was.
 fn loss(message: &Message) -> Option<&'static str> {

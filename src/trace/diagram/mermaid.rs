@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::{Diagram, DiagramRow, Fate};
 use crate::kernel::time::SimTime;
-use dynamo_sim_data::narration::words::format_duration;
+use dynamo_sim_data::narration::formatting::format_duration;
 
 /// Escapes a text for Mermaid: characters that would end the text or begin other syntax become entities.
 fn escaped(text: &str) -> String {

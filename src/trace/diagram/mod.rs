@@ -19,7 +19,7 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::network::Leg;
 use crate::scenario::input_error::InputError;
 use crate::trace::TraceFilter;

@@ -31,7 +31,7 @@ type Event = (SimTime, String);
 impl Explanation {
     fn new(mut events: Vec<Event>, cause: String) -> Explanation {
         sort::by_key(&mut events, |(at, _)| *at);
-        let sentence = |(at, clause): Event| format!("At {} {clause}.", crate::measure::wording::timestamp(at));
+        let sentence = |(at, clause): Event| format!("At {} {clause}.", crate::measure::humanize::timestamp(at));
         Explanation { events: events.into_iter().map(sentence).collect(), cause }
     }
 }

@@ -4,7 +4,7 @@ use super::tracker::{Fate, Operation, WriteTracker};
 use super::{Cause, Event};
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
-use crate::measure::wording::timestamp;
+use crate::measure::humanize::timestamp;
 use crate::network::DropReason;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::operation::Outcome;

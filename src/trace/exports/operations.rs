@@ -7,13 +7,13 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::sort;
 use crate::measure::number::plain;
 use crate::results::tables::{csv, texts};
-use crate::scenario::files::cells::encode_key_cell;
+use crate::scenario::files::cell_escape::encode_key_cell;
 use crate::trace::recording::Recording;
 use crate::trace::verb;
 use crate::version::Version;
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::formatting::join_truncated;
 use dynamo_sim_data::narration::names::TraceFormatter;
-use dynamo_sim_data::narration::words::join_truncated;
 
 /// The CSV of the operations with the `chosen` indices. An update is one row.
 pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Vec<u8> {

@@ -16,8 +16,8 @@ use crate::kernel::time::{SimTime, Span};
 use crate::trace::recording::{MessageEnd, Recording, SpanKind};
 use crate::trace::verb;
 use crate::workload::config::Routing;
+use dynamo_sim_data::narration::formatting::drop_reason_keyword;
 use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
-use dynamo_sim_data::narration::words::drop_reason_keyword;
 
 /// The duration of the slices at a message's ends. Sending and receiving take no time, but a flow must be bound to a
 /// slice.

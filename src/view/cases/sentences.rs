@@ -1,7 +1,7 @@
 //! The sentences below the table of cases: the repairs still needed, the legend, and the assumptions.
 
 use super::{NamedRow, rough_percent, time, two_digits};
-use crate::measure::wording::{precise_percent, truncated_list, with_commas};
+use crate::measure::humanize::{precise_percent, truncated_list, with_commas};
 use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable};
 use crate::scenario::text::escape_control_chars;
 

@@ -2,7 +2,7 @@
 
 use super::{EVENTS_FEW, rough_percent, sentences, time, two_digits};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
-use crate::measure::wording::{capitalize, pluralize, precise_percent};
+use crate::measure::humanize::{capitalize, pluralize, precise_percent};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SummaryOfSweep;
 use crate::scenario::text::escape_control_chars;

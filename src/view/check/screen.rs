@@ -10,7 +10,7 @@ use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
 use crate::campaign::harms::uncounted_losses;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
-use crate::measure::wording::{pluralize, precise_percent, truncated_list, with_commas};
+use crate::measure::humanize::{pluralize, precise_percent, truncated_list, with_commas};
 use crate::scenario::swarm::FaultKind;
 use crate::view::check_wording::{coverage, inconclusive, last_line, ruling_line, short};
 

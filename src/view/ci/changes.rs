@@ -2,7 +2,7 @@
 
 use super::markdown::sign;
 use super::{Markdown, Suite, TestCase};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::view::compare_wording::{answer, cells, changed_and_unchanged_rows, heading, in_setting, replays};
 use crate::view::omissions::sentences;

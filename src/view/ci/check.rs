@@ -10,7 +10,7 @@ use crate::campaign::check::{ADDED_FAULTS, CheckHarm, Outcome, Seeds, is_over_se
 use crate::campaign::verdicts::ruling::Ruling;
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
-use crate::measure::wording::{capitalize, pluralize};
+use crate::measure::humanize::{capitalize, pluralize};
 use crate::protocol::coverage::CoveragePoint;
 use crate::view::check::{Report, harm_lines};
 

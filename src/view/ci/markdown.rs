@@ -2,7 +2,7 @@
 
 use super::junit::TestCase;
 use crate::campaign::Status;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::provenance::program;
 use crate::scenario::text::escape_control_chars;
 

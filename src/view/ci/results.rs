@@ -3,7 +3,7 @@
 use super::{Markdown, Suite, TestCase};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
-use crate::measure::wording::{pluralize, with_commas};
+use crate::measure::humanize::{pluralize, with_commas};
 use crate::plot::table::Table;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};

@@ -13,7 +13,7 @@ use super::{Markdown, Suite, TestCase, changes, check, junit, markdown_of_error,
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::encoding::{Encoded, record};
-use crate::measure::wording::{pluralize, truncated_list};
+use crate::measure::humanize::{pluralize, truncated_list};
 use crate::results::compare::{ChangeVerdict, Changes};
 use crate::results::files::pretty;
 use crate::scenario::text::escape_control_chars;

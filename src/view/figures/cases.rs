@@ -1,6 +1,6 @@
 //! The figure of a sweep's cases over time, with a strip for each drill.
 
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::plot::strips::{Strip, StripChart, StripGroup, TimeSlice};
 use crate::results::reader::SweepFiles;
 use crate::results::region_timelines::{Phase, WorstBucket, worst_buckets};

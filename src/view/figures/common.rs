@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::settings::{Setting, Settings};
 use crate::measure::Metric;
+use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
-use crate::measure::wording::precise_percent;
 use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
 pub(crate) use crate::results::numbers::Estimate;
 use crate::results::numbers::{Cell, Gap};

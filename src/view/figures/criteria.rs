@@ -11,8 +11,8 @@ use crate::results::numbers::{Cell, Zero};
 use crate::view::cell::{NO_DATA, ZERO_LABELS, remarks, shelf};
 
 use crate::measure::Metric;
+use crate::measure::humanize::{distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit};
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{distinct_from_limit, duration_ms, exact_with_unit, pluralize, with_commas, with_unit};
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
 use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, Window};
 use crate::results::settings_table::{Average, Column as StoredColumn};

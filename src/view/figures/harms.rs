@@ -5,7 +5,7 @@ use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
-use crate::measure::wording::{pluralize, precise_percent, round_significant, with_commas};
+use crate::measure::humanize::{pluralize, precise_percent, round_significant, with_commas};
 use crate::plot::scorecard::{Cell as Bar, Column, Scorecard, ScorecardRow};
 use crate::results::numbers::{Cell, Zero};
 use crate::view::cell::{limit_of_zeros, text};

@@ -5,7 +5,7 @@ use super::common::{listed, not_drawn_note, series, value_label};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
-use crate::measure::wording::precise_percent;
+use crate::measure::humanize::precise_percent;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 use crate::results::numbers::FAILED_MIN;
 use crate::results::reader::RunFiles;

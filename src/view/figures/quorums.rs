@@ -8,7 +8,7 @@ use super::phases::{self, Stage, Stages};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::check::evaluate::median;
-use crate::measure::wording::round_significant;
+use crate::measure::humanize::round_significant;
 use crate::plot::apart;
 use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
 use crate::plot::legend::{LegendEntry, LegendSymbol};

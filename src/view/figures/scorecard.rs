@@ -7,7 +7,7 @@ use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::harms::HarmKind;
 use crate::kernel::sort;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::plot::scorecard::{Scorecard, ScorecardRow, Verdict};
 
 /// The largest number of rows that can be read at a glance.

@@ -2,7 +2,7 @@
 
 use super::settings::{guarantee, overlaps};
 use crate::campaign::harms::HarmKind;
-use crate::measure::wording::round_significant;
+use crate::measure::humanize::round_significant;
 use crate::plot::Drawing;
 use crate::plot::data::{Coordinate, DataRecord};
 use crate::results::summary::SettingOfSweep;

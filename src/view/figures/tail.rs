@@ -4,7 +4,7 @@ use super::common::{NAMES_MAX, capital, file_name, plural, run_subtitle};
 use super::request::Request;
 use super::settings::Settings;
 use crate::kernel::sort;
-use crate::measure::wording::{compact_number, precise_percent, with_commas};
+use crate::measure::humanize::{compact_number, precise_percent, with_commas};
 use crate::plot::stacks::{Layer, StackPanel, StackRow, StackedBar, StackedBarChart};
 use crate::plot::{Drawing, Style};
 use crate::results::reader::Results;

@@ -1,7 +1,7 @@
 //! The result of a fit on a terminal.
 
 use crate::campaign::fit::{FORECAST, Fitted, percentile};
-use crate::measure::wording::compact_number;
+use crate::measure::humanize::compact_number;
 use crate::view::terminal::{BOLD, RESET, align, notices, paragraph, table};
 
 /// The comparison, the fitted delays, the forecasts, the warnings and the notes.

@@ -3,7 +3,7 @@
 use super::clients::ClientRows;
 use super::measure::{Measure, RowSource, milliseconds};
 use super::{Contents, Sheet, SheetColumn, SheetRow};
-use crate::measure::wording::{pluralize, precise_percent};
+use crate::measure::humanize::{pluralize, precise_percent};
 use crate::results::outcomes::{ALL_CLIENTS, Window, find, windows};
 use crate::results::summary::SummaryOfSweep;
 use crate::view::cell::remarks;

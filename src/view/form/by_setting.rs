@@ -5,8 +5,8 @@ use super::labels::{RowKey, labelled_sheet, window_label};
 use super::measure::{self, Measure, RowSource};
 use super::selection::shown_settings;
 use super::{Contents, Sheet, SheetColumn, findings, legend, run_harms, whole_run};
+use crate::measure::humanize::pluralize;
 use crate::measure::metrics::OpClass;
-use crate::measure::wording::pluralize;
 use crate::results::outcomes::{ALL_CLIENTS, OPERATIONS_MIN, Outcome, Window, evidence, find, windows};
 use crate::results::summary::SummaryOfSweep;
 

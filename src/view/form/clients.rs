@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::Contents;
 use crate::check::query::REGION_PREFIX;
+use crate::measure::humanize::pluralize;
 use crate::measure::metrics::Stat;
-use crate::measure::wording::pluralize;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, of_setting};
 use crate::results::overview::exceeds;
 

@@ -3,8 +3,8 @@
 use super::measure::{Measure, class_word};
 use super::{Contents, SheetColumn, peer_timeouts};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
+use crate::measure::humanize::{pluralize, with_commas};
 use crate::measure::metrics::{OpClass, Stat};
-use crate::measure::wording::{pluralize, with_commas};
 use crate::results::numbers::Gap;
 use crate::results::outcomes::evidence::Counted;
 use crate::results::outcomes::{CLASSES, GETS, OperationOutcome, Outcome, PUTS, Window, evidence};

@@ -1,7 +1,7 @@
 //! The note on percentiles that show the peer timeout rather than the speed of the replicas.
 
+use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
-use crate::measure::wording::precise_percent;
 use crate::results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
 use crate::view::place::window_words;
 

@@ -5,7 +5,7 @@ use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind};
 use crate::check::expectation::{Narrow, Query};
-use crate::measure::wording::{capitalize, precise_percent, truncated_list};
+use crate::measure::humanize::{capitalize, precise_percent, truncated_list};
 use crate::results::numbers::{Cell, Statistic};
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 use crate::view::cell::{NO_DATA, text};

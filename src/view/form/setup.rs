@@ -1,7 +1,7 @@
 //! The lines that say what ran.
 
 use crate::encoding::Named;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::setup::Setup;
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::scenario::sweep::written_name;

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::labels::{RowKey, labelled_sheet};
 use super::{Sheet, SheetColumn, SheetRow};
 use crate::kernel::sort;
-use crate::measure::wording::{pluralize, precise_percent, with_commas};
+use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::plot::apart;
 use crate::results::outcomes::ALL_CLIENTS;
 use crate::results::summary::tail::{ComponentTime, LatencyBand, LatencyBreakdown, TailSummary};

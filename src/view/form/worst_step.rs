@@ -2,8 +2,8 @@
 
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
+use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::precise_percent;
 use crate::results::outcomes::{ALL_CLIENTS, Outcome, Window, find};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 

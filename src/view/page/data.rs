@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use crate::encoding::Encoded;
-use crate::measure::wording::capitalize;
+use crate::measure::humanize::capitalize;
 use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summary::SummaryOfSweep;

@@ -6,8 +6,8 @@ use serde_json::{Map, Value as Json, json};
 
 use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
+use crate::measure::humanize::with_unit;
 use crate::measure::metrics::{Metric, OpClass, Stat, Unit};
-use crate::measure::wording::with_unit;
 use crate::results::numbers::{Cell, Files, Gap, Numbers, Statistic, Zero};
 use crate::results::reader::{Results, RunFiles, SweepFiles};
 use crate::results::settings_table::Column;

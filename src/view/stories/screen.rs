@@ -2,7 +2,7 @@
 
 use super::{Report, StoryFinding};
 use crate::campaign::Status;
-use crate::measure::wording::{pluralize, truncated_list, with_commas};
+use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::scenario::swarm::FaultKind;
 use crate::scenario::text::escape_control_chars;
 use crate::trace::explain::with_and;

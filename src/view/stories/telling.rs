@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
 use crate::campaign::stories::{Choice, Goal, KEY, Next, Onset, Outage, Phase, Scope, Story};
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::input_error::InputError;

@@ -8,8 +8,8 @@ use crate::campaign::advice::evidence::BEFORE;
 use crate::campaign::advice::precision::{FIRST_ANALYSIS, Precision};
 use crate::campaign::harms::total::missed_problem_note;
 use crate::measure::Metric;
+use crate::measure::humanize::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, precise_percent};
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{confidence_interval, distinct_from_limit, exact_with_unit, pluralize, precise_percent};
 use crate::results::summary::SummaryOfSweep;
 use crate::view::form::labels::shown_fit;
 

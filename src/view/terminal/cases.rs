@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::{DIM, RED, RESET, Verbosity, columns, padding, paragraph};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::summary::SummaryOfSweep;
 use crate::view::cases::{CaseSheet, Selection};
 

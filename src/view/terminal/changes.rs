@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, columns, notices, paragraph};
 use crate::campaign::Status;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::compare::{ChangeVerdict, Changes};
 use crate::scenario::text::escape_control_chars;
 use crate::view::compare_wording::{answer, cells, changed_and_unchanged_rows, heading, replays};

@@ -5,8 +5,8 @@ use super::{DIM, align, paragraph, table};
 use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::measure::Metric;
+use crate::measure::humanize::{confidence_interval, pluralize, precise_percent, truncated_list, with_commas};
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::{confidence_interval, pluralize, precise_percent, truncated_list, with_commas};
 use crate::results::summary::SummaryOfSweep;
 
 /// Writes a table for each kind of harm, then their causes.
@@ -138,7 +138,7 @@ fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<Strin
     // Tables have the mean per run.
     let mean = Some(total as f64 / worst.runs as f64).filter(|mean| *mean >= 1.0);
     let mean = mean.map_or(String::new(), |mean| {
-        format!(" ({} a run)", crate::measure::wording::with_unit(mean, crate::measure::metrics::Unit::Count))
+        format!(" ({} a run)", crate::measure::humanize::with_unit(mean, crate::measure::metrics::Unit::Count))
     });
     let runs = if worst.runs > 1 { format!(" over {}{mean}", pluralize(worst.runs, "run")) } else { String::new() };
     Some(format!("{},{runs} with {each}{}{others}.", kind.sentence(total), truncated_list(tied, 2)))

@@ -3,8 +3,8 @@
 use super::{NO_BREAK_SPACE, wrapped};
 use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
+use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Kind, Unit};
-use crate::measure::wording::pluralize;
 use crate::results::outcomes::windows;
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SummaryOfSweep;

@@ -4,10 +4,10 @@ use std::fmt::Write;
 
 use super::{BOLD, DIM, RESET, Title, YELLOW, align, head, notices, paragraph, table};
 use crate::campaign::nines::{Bias, Check, Finding, Goal, SettingRisks, distinct_messages, independence};
+use crate::measure::humanize::{compact_number, duration_ms, with_commas};
 use crate::measure::metrics::RiskKind::{
     self, AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
 };
-use crate::measure::wording::{compact_number, duration_ms, with_commas};
 use crate::view::numbers::bytes;
 
 const NONE: &str = "–";

@@ -5,7 +5,7 @@ use crate::campaign::Status;
 use crate::campaign::verdicts::checklist::Omission;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
-use crate::measure::wording::{pluralize, with_commas};
+use crate::measure::humanize::{pluralize, with_commas};
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::view::form::setup;

@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use super::{DIM, align, paragraph, table};
 use crate::measure::Metric;
+use crate::measure::humanize::{compact_number, percent, with_commas};
 use crate::measure::metrics::{MetricOp, OpClass};
-use crate::measure::wording::{compact_number, percent, with_commas};
 use crate::results::overview::{OperationRow, RunOverview, STATS};
 use crate::results::summary::{SummaryOfRun, Value};
 use crate::view::percentile::WITH_FAILURES;

@@ -6,7 +6,7 @@ use std::fmt::Write;
 
 use super::{BOLD, RESET, YELLOW, paragraph, sign};
 use crate::check::Verdict;
-use crate::measure::wording::{pluralize, truncated_list, with_commas};
+use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::results::compare::files::{Difference, Differences};
 use crate::scenario::text::escape_control_chars;
 

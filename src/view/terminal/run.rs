@@ -8,7 +8,7 @@ use super::{
     script, settings, sheet, sign, step_label,
 };
 use crate::check::Verdict;
-use crate::measure::wording::{duration_ms, pluralize, truncated_list};
+use crate::measure::humanize::{duration_ms, pluralize, truncated_list};
 use crate::results::summary::SummaryOfRun;
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::view::caveats::Caveats;

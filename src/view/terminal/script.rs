@@ -5,7 +5,7 @@ use std::fmt::Write;
 use super::{BOLD, RESET, columns, paragraph, sign};
 use crate::check::Verdict;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::timestamp;
+use crate::measure::humanize::timestamp;
 use crate::results::summary::SummaryOfSweep;
 use crate::results::summary::script::ScriptLine;
 

@@ -4,10 +4,10 @@ use super::headings::Headings;
 use super::{align, columns, paragraph, sheet, table as plain_table};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
-use crate::measure::metrics::{Topic, Unit};
-use crate::measure::wording::{
+use crate::measure::humanize::{
     compact_number, distinct_from_limit, duration_ms, pluralize, precise_percent, round_significant, with_unit,
 };
+use crate::measure::metrics::{Topic, Unit};
 use crate::results::numbers::{Cell, Gap, Zero};
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::{AxisOfSweep, SummaryOfSweep};
@@ -299,7 +299,7 @@ pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[
     );
     let line = |column: &&Column| {
         let runs = sweep.settings[0].runs;
-        let value = with_unit(column, &sweep.cell(column, 0), has_units(sweep, column));
+        let value = cell_with_unit(column, &sweep.cell(column, 0), has_units(sweep, column));
         let reach = column.cells.first().and_then(|cell| cell.reach);
         let remark = match (column.average, reach) {
             (_, Some(reach)) => format!(" ±{}%", round_significant(100.0 * reach, 2)),
@@ -325,7 +325,7 @@ pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[
 pub(super) fn lines_of_run(all: &[Column], shown: &[Query]) -> Vec<(String, String)> {
     all.iter()
         .filter(|column| !column.is_hidden && is_new(column, shown))
-        .map(|column| (name(column), with_unit(column, &column.cell(0), false)))
+        .map(|column| (name(column), cell_with_unit(column, &column.cell(0), false)))
         .collect()
 }
 
@@ -338,7 +338,7 @@ fn name(column: &Column) -> String {
     format!("{} {}", column.of, column.narrowed).trim_end().into()
 }
 
-fn with_unit(column: &Column, cell: &Cell, is_a_duration: bool) -> String {
+fn cell_with_unit(column: &Column, cell: &Cell, is_a_duration: bool) -> String {
     let number = &|value: f64| if is_a_duration { duration_ms(value) } else { with_unit(value, unit(column)) };
     let value = text(cell, number) + &in_brackets(cell, number);
     if value == NO_DATA { "no data".into() } else { value }

@@ -10,7 +10,7 @@ use super::{
 use crate::campaign::Status;
 use crate::campaign::advice::frontier::Frontier;
 use crate::check::expectation::Query;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::summary::{SummaryOfSweep, ViolatedStep};
 use crate::view::form::{self, Contents};
 

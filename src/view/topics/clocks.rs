@@ -2,8 +2,8 @@
 
 use super::{RunNumbers, counted_as};
 use crate::measure::Metric;
+use crate::measure::humanize::{compact_number, pluralize, with_commas};
 use crate::measure::metrics::{LossCause, Stat};
-use crate::measure::wording::{compact_number, pluralize, with_commas};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::from_iter(siblings(run));

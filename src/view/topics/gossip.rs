@@ -2,8 +2,8 @@
 
 use super::{RunNumbers, Time};
 use crate::measure::Metric;
+use crate::measure::humanize::{duration_ms, pluralize, precise_percent, with_commas};
 use crate::measure::metrics::Stat;
-use crate::measure::wording::{duration_ms, pluralize, precise_percent, with_commas};
 
 const RUNNING: [Metric; 3] = [Metric::SuspicionsCutOff, Metric::SuspicionsDegraded, Metric::SuspicionsHealthy];
 

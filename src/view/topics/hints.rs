@@ -2,8 +2,8 @@
 
 use super::{RunNumbers, Time, listed_counts};
 use crate::measure::Metric;
+use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::HintTotal;
-use crate::measure::wording::duration_ms;
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let total = |what| run.count(Metric::HintsTotal(what));

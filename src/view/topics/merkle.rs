@@ -2,9 +2,9 @@
 
 use super::{RunNumbers, counted_as};
 use crate::measure::Metric;
+use crate::measure::humanize::{pluralize, with_commas, with_unit};
 use crate::measure::metrics::AntiEntropyTotal::{Hashes, Keys, Rounds, Skipped, Unneeded};
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{pluralize, with_commas, with_unit};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::from_iter(exchanges(run));

@@ -10,8 +10,8 @@ mod quorum;
 mod ring;
 
 use crate::measure::Metric;
+use crate::measure::humanize::with_commas;
 use crate::measure::metrics::{MetricOp, Topic};
-use crate::measure::wording::with_commas;
 use crate::results::outcomes::OPERATIONS_MIN;
 use crate::results::summary::{SummaryOfRun, Value};
 use crate::scenario::spec::Store;

@@ -2,7 +2,7 @@
 
 use super::RunNumbers;
 use crate::measure::Metric;
-use crate::measure::wording::{pluralize, precise_percent, with_commas};
+use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::new();

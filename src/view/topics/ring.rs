@@ -4,8 +4,8 @@ use std::cmp::Ordering;
 
 use super::{RunNumbers, counted_as, has_load};
 use crate::measure::Metric;
+use crate::measure::humanize::{compact_number, duration_ms, pluralize, precise_percent, with_commas};
 use crate::measure::metrics::LoadKind;
-use crate::measure::wording::{compact_number, duration_ms, pluralize, precise_percent, with_commas};
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::new();

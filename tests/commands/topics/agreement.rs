@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use dynamo_sim::measure::Metric;
+use dynamo_sim::measure::humanize::{compact_number, duration_ms, precise_percent};
 use dynamo_sim::measure::metrics::{Topic, Unit};
-use dynamo_sim::measure::wording::{compact_number, duration_ms, precise_percent};
 use serde_json::Value as Json;
 
 use super::{TOPICS, line, page_data};

@@ -1,6 +1,6 @@
 //! The numbers of repair, and of the other mechanisms, count what their labels say.
 
-use dynamo_sim::measure::wording::{compact_number, precise_percent, with_commas};
+use dynamo_sim::measure::humanize::{compact_number, precise_percent, with_commas};
 use serde_json::Value as Json;
 
 use super::{column_values, line, number_before, page_data};

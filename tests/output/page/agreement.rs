@@ -110,7 +110,7 @@ fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately(
     let summary = folder.json("out/summary.json");
     let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
     assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);
-    let took = dynamo_sim::measure::wording::duration_ms(recovered.as_f64().expect("it has recovered"));
+    let took = dynamo_sim::measure::humanize::duration_ms(recovered.as_f64().expect("it has recovered"));
     assert!(said.contains(&format!("Recovered after {took}")), "{said}");
     // Where nothing waits for the recovery, the other time does not take its name.
     folder.write("x.json", SMALL);

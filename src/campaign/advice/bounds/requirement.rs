@@ -11,7 +11,7 @@ use crate::campaign::verdicts::sampled::{Doubt, SampledQuery, doubts_affect_verd
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Query, Subject};
 use crate::measure::metrics::Unit;
-use crate::measure::{Metric, wording};
+use crate::measure::{Metric, humanize};
 use crate::scenario::Loaded;
 
 /// A bound, together with the data needed to judge it.
@@ -127,7 +127,7 @@ impl Requirement {
             BoundKind::Equals | BoundKind::CloseTo => return None,
         };
         let bound = Bound {
-            text: format!("{} {sign} {}", subject(query), wording::exact_with_unit(limit, unit)),
+            text: format!("{} {sign} {}", subject(query), humanize::exact_with_unit(limit, unit)),
             expectation,
             metric: Some(query.metric.column()),
             window: query.narrow.window.clone(),

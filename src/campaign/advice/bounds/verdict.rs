@@ -22,7 +22,7 @@ use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
 use crate::campaign::verdicts::sampled::Doubt;
 use crate::check::expectation::{BoundKind, Over, Query};
 use crate::measure::metrics::{Kind, LevelStat, Unit};
-use crate::measure::{Metric, MetricValue, wording};
+use crate::measure::{Metric, MetricValue, humanize};
 
 /// The number that a bound judges.
 #[derive(Clone, Copy, Default)]
@@ -341,7 +341,7 @@ impl Requirement {
         let gap = readings.iter().find_map(|reading| match *reading {
             Reading::Impossible => Some("cannot hold with this configuration".into()),
             Reading::TooFewSamples if !judged.pools_samples => {
-                Some(format!("too few samples: a run needs {}", wording::with_commas(needed)))
+                Some(format!("too few samples: a run needs {}", humanize::with_commas(needed)))
             }
             Reading::AtLeast(least) if self.judges_each_run() && is_undecided(least) => Some(self.unfinished_note()),
             Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
@@ -376,8 +376,8 @@ impl Requirement {
         };
         Some(format!(
             "too few samples: {} of {}; {remedy}",
-            wording::with_commas(operations),
-            wording::with_commas(needed)
+            humanize::with_commas(operations),
+            humanize::with_commas(needed)
         ))
     }
 

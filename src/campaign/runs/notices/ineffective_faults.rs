@@ -8,7 +8,7 @@ use crate::campaign::runs::names::{step_name, step_words};
 use crate::cluster::config::{Action, Fault, RunConfig, When, WindowSpan};
 use crate::cluster::notice::Notice;
 use crate::cluster::outcome::{FaultResult, RunEnd};
-use crate::measure::wording::{pluralize, truncated_list, with_commas};
+use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::protocol::config::StampClock;
 use crate::scenario::Setting;
 use crate::version::Scheme;

@@ -7,8 +7,8 @@ use super::phases::{Phase, phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::humanize::{self, pluralize, with_commas};
 use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::wording::{self, pluralize, with_commas};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Fanout, Quorum, Storage};
 use crate::scenario::spec::Store;
@@ -249,7 +249,7 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
         Some(fraction) if fraction > 0.0 => {
             format!(
                 "busy replicas were late, and stand-ins added to the load in {} of the requests",
-                wording::precise_percent(fraction)
+                humanize::precise_percent(fraction)
             )
         }
         _ => {

@@ -1,7 +1,7 @@
 //! Throttles that hardly act. A sender waits after a batch and not before it, so its work ends one batch too early.
 
 use crate::cluster::config::RunConfig;
-use crate::measure::wording::duration_ms;
+use crate::measure::humanize::duration_ms;
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::stats::Stats;
 

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use super::fault_log::FaultLog;
-use super::restarts::is_conflict;
 use super::step::{AuditContext, AuditedStep};
+use super::update_restarts::is_conflict;
 use crate::check::judge::Violations;
 use crate::check::properties::Property;
 use crate::cluster::config::RunConfig;
@@ -13,7 +13,7 @@ use crate::cluster::observation::{Finished, Header, Reception};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 use crate::network::Leg;
 use crate::node::message::Message;
 use crate::protocol::operation::Outcome;

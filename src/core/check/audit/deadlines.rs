@@ -5,7 +5,7 @@ use super::step::AuditedStep;
 use crate::kernel::ids::OpId;
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 use crate::node::message::Message;
 
 /// When each request of a process must end, by operation and attempt.

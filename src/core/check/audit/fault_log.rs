@@ -7,7 +7,7 @@ use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::{Ending, Header, Reception};
 use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::timestamp;
+use crate::measure::humanize::timestamp;
 use crate::network::{DropReason, MessageFate};
 use crate::node::message::Message;
 use crate::ring::Placement;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use smallvec::SmallVec;
 
-use super::copies::ShadowTable;
 use super::detector::DetectorAudit;
 use super::step::{AuditContext, AuditedStep, PeerMessage};
+use super::stored_versions::ShadowTable;
 use super::throttle::ThrottleAudit;
 use crate::cluster::inspector::Inspected;
 use crate::kernel::ids::{KeyId, NodeId};

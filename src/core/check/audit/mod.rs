@@ -16,7 +16,7 @@
 //! | `periods`, `throttle`, `background_admission` | configured times and rates |
 //! | `clients`, `stale`, `fault_log` | a cause for every failure, stale read and lost message |
 //! | `pacing` | clients: hedges, backoff and retry budgets |
-//! | `account` | a second account of the metrics |
+//! | `metrics` | a second account of the metrics |
 
 /// Adds a violation unless a condition holds. The text continues a sentence whose subject is the node or client.
 macro_rules! require {
@@ -28,29 +28,29 @@ macro_rules! require {
     }};
 }
 
-mod account;
+mod anti_entropy;
 mod background_admission;
 mod clients;
-mod copies;
 mod deadlines;
 mod detector;
-mod exchanges;
 mod fault_log;
-mod forwards;
+mod forwarding;
 mod gossip;
 mod handoff;
+mod metrics;
 mod pacing;
-mod periods;
+mod periodic_tasks;
 mod reaping;
 mod recovery;
 mod replicas;
 mod request_admission;
 mod requests;
-mod restarts;
-mod stale;
+mod stale_reads;
 mod step;
+mod stored_versions;
 mod throttle;
 mod transfers;
+mod update_restarts;
 mod versions;
 
 use std::cell::RefCell;
@@ -67,25 +67,25 @@ use crate::node::outputs::Input;
 use crate::protocol::config::RestartPeerState;
 use crate::protocol::disk::DiskFate;
 
-use account::MetricsAudit;
+use anti_entropy::{ExchangeAudit, ExchangeOutcomeAudit};
 use clients::ClientAudit;
-use copies::ShadowTable;
 use deadlines::DeadlineAudit;
 use detector::DetectorAudit;
-use exchanges::{ExchangeAudit, ExchangeOutcomeAudit};
 use fault_log::FaultLog;
-use forwards::ForwardingAudit;
+use forwarding::ForwardingAudit;
 use gossip::GossipPushAudit;
 use handoff::{HandoffAudit, ShadowHints};
+use metrics::MetricsAudit;
 use pacing::PacingAudit;
-use periods::PeriodicTaskAudit;
+use periodic_tasks::PeriodicTaskAudit;
 use reaping::ReapingAudit;
 use recovery::RecoveryAudit;
 use replicas::ReplicaAudit;
 use request_admission::RequestAdmissionAudit;
 use requests::{RequestAudit, SharedRequestState};
-use stale::StaleReadAudit;
+use stale_reads::StaleReadAudit;
 use step::{AuditContext, AuditedStep, Pause};
+use stored_versions::ShadowTable;
 use transfers::{RingHistory, TransferAudit};
 use versions::VersionAudit;
 

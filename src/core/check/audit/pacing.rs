@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 
 use smallvec::{SmallVec, smallvec};
 
-use super::restarts::{UpdateRestartAudit, is_conflict};
 use super::step::AuditContext;
+use super::update_restarts::{UpdateRestartAudit, is_conflict};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Observation, Reception, ResendKind};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 use crate::network::Leg;
 use crate::node::message::Message;
 use crate::node::outputs::Input;

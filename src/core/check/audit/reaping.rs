@@ -4,8 +4,8 @@ use std::collections::{BTreeSet, VecDeque};
 
 use smallvec::SmallVec;
 
-use super::copies::ShadowTable;
 use super::step::AuditedStep;
+use super::stored_versions::ShadowTable;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};

@@ -14,7 +14,7 @@ use crate::kernel::dist::Dist;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 use crate::node::message::{Message, RelayedCopy};
 use crate::node::outputs::{BackgroundTimer, Output};
 use crate::protocol::config::Stage;

@@ -4,8 +4,8 @@
 //! questions of other requests are taken as they come, and checked by the rules of `partial` for reads and of `writes`
 //! for writes. `repairs` has the contract of read repair.
 
-mod partial;
-mod repairs;
+mod partial_reads;
+mod read_repair;
 mod targets;
 mod writes;
 
@@ -13,14 +13,14 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::copies::ShadowTable;
 use super::detector::DetectorAudit;
-use super::stale::{ObservedQuorum, StaleReadAudit};
+use super::stale_reads::{ObservedQuorum, StaleReadAudit};
 use super::step::{AuditContext, AuditedStep, PeerMessage};
+use super::stored_versions::ShadowTable;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::{span, timestamp};
+use crate::measure::humanize::{span, timestamp};
 use crate::node::message::{Message, Put, ReadPart};
 use crate::node::outputs::{BackgroundTimer, Input, Timer};
 use crate::protocol::config::Coordination;
@@ -33,8 +33,8 @@ use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::{Placement, View};
 use crate::version::{NextCounter, Scheme, Siblings, Version};
 
-use partial::PartialRead;
-use repairs::ReadRepairAudit;
+use partial_reads::PartialRead;
+use read_repair::ReadRepairAudit;
 use targets::{TargetState, Targets};
 
 /// What the requests of all nodes share.
@@ -162,7 +162,7 @@ impl RequestAudit {
         let PeerMessage { op, message, .. } = at.received?;
         let (key, profile_id, put) = match message {
             Message::Get { key, profile } => (*key, *profile, None),
-            Message::Put { key, profile, put, .. } if super::forwards::should_coordinate(at) => {
+            Message::Put { key, profile, put, .. } if super::forwarding::should_coordinate(at) => {
                 (*key, *profile, Some(put))
             }
             _ => return None,

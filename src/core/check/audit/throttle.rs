@@ -2,7 +2,7 @@
 
 use super::step::AuditContext;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 
 /// Rates are real numbers, and times are rounded.
 const ROUNDING: Span = Span::from_us(1);

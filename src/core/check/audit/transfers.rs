@@ -6,9 +6,9 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::copies::ShadowTable;
 use super::fault_log::FaultLog;
 use super::step::{AuditContext, AuditedStep, PeerMessage};
+use super::stored_versions::ShadowTable;
 use super::throttle::ThrottleAudit;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};

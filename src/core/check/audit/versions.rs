@@ -1,8 +1,8 @@
 //! The version that a coordinator makes: the client's value, a clock that follows its context, the configured stamp.
 
-use super::copies::ShadowTable;
 use super::replicas::ReplicaAudit;
 use super::step::AuditedStep;
+use super::stored_versions::ShadowTable;
 use crate::kernel::ids::{ActorId, KeyId};
 use crate::node::message::{Message, Put};
 use crate::protocol::config::StampClock;

@@ -2,11 +2,11 @@
 
 use super::Judge;
 use super::ground_truth::covers;
-use super::holdings::DiskView;
+use super::replica_state::DiskView;
 use crate::check::properties::Property;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::measure::humanize::pluralize;
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::pluralize;
 use crate::protocol::config::{Counting, Quorum, QuorumSettingsId};
 use crate::version::Version;
 use smallvec::SmallVec;

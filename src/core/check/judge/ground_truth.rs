@@ -8,8 +8,8 @@
 //! all writes of a key are answered from sets and sums, in which writes become one record once nobody can tell them
 //! apart: their versions are gone, and whoever had seen one of them had seen all.
 
+mod compaction;
 mod early_losses;
-mod forgetting;
 mod log;
 mod loss_causes;
 mod overwrites;
@@ -24,14 +24,14 @@ use super::past::{EventIndex, EventSet, SetOpCache};
 use smallvec::SmallVec;
 
 use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
-use crate::kernel::per_key::KeyMap;
+use crate::kernel::key_map::KeyMap;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
 use crate::store::InitialValues;
 use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, equals_or_supersedes, order};
-pub(super) use forgetting::DeferredFrees;
+pub(super) use compaction::DeferredFrees;
 use log::{WriteLog, record_index};
 use loss_causes::LossCauses;
 use overwrites::{CoveredPuts, OPEN_BOUND};

@@ -12,7 +12,7 @@ use super::ground_truth::is_covered;
 use crate::check::properties::Property;
 use crate::cluster::inspector::Inspector;
 use crate::kernel::ids::{KeyId, NodeId};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::ring::Placement;
 use crate::version::Version;
 

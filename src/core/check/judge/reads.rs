@@ -4,7 +4,7 @@
 use super::Judge;
 use super::backlog::CompletedOp;
 use super::ground_truth::WriteStatus;
-use super::known::Turn;
+use super::session_history::Turn;
 use crate::check::opportunities::Opportunity;
 use crate::check::properties::Property;
 use crate::measure::metrics::SessionGuarantee;

@@ -5,16 +5,16 @@ use std::rc::Rc;
 
 use super::Judge;
 use super::ground_truth::{WriteRecord, WriteStatus, any_covers, covers, is_covered};
-use super::holdings::{DiskView, Holder, KeyReplicas};
 use super::past::EventIndex;
+use super::replica_state::{DiskView, Holder, KeyReplicas};
 use super::vulnerable::DurabilityChange;
 use crate::check::properties::Property;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::cluster::observation::Observation;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{LossCause, SessionGuarantee};
-use crate::measure::wording::pluralize;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::AppliedBy;
 use crate::ring::Placement;

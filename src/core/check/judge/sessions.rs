@@ -3,11 +3,11 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use super::ground_truth::WriteRecord;
-use super::items::RemovedItems;
-use super::known::{HistoryCache, Turn};
-use crate::kernel::by_session::SessionMap;
+use super::removed_items::RemovedItems;
+use super::session_history::{HistoryCache, Turn};
 use crate::kernel::ids::{GroupId, KeyId, OpId};
 use crate::kernel::map::Map;
+use crate::kernel::session_map::SessionMap;
 use crate::kernel::time::SimTime;
 
 /// Writes of clients that gave up which are remembered: at least so many, and at most twice as many.

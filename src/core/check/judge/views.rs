@@ -8,7 +8,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::NodeId;
 use crate::kernel::map::Map;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::ring::View;
 
 /// The last state that each node was in.

@@ -8,7 +8,7 @@ use crate::check::properties::Property;
 use crate::cluster::observation::BacklogKind;
 use crate::cluster::outcome::ViolationSite;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::timestamp;
+use crate::measure::humanize::timestamp;
 
 /// How often each property was violated, with the first violation as an example.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]

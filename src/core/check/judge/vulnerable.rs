@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use super::Judge;
 use super::ground_truth::covers;
-use super::holdings::DiskView;
+use super::replica_state::DiskView;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};

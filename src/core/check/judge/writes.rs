@@ -4,8 +4,8 @@
 use super::Judge;
 use super::backlog::CompletedOp;
 use super::ground_truth::{CoordinatedWrite, WriteStatus};
-use super::holdings::DiskView;
 use super::operations::is_definite_failure;
+use super::replica_state::DiskView;
 use crate::check::opportunities::Opportunity;
 use crate::check::properties::Property;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId};

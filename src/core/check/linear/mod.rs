@@ -8,7 +8,7 @@ pub mod models;
 pub mod online;
 pub mod regular;
 pub mod search;
-mod seen;
+mod visited;
 pub mod widening;
 
 use std::collections::BTreeMap;

@@ -12,7 +12,7 @@
 
 use smallvec::{SmallVec, smallvec};
 
-use super::seen::VisitedSet;
+use super::visited::VisitedSet;
 use super::{HistoryVerdict, Model, Operation};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::sort;

@@ -11,7 +11,7 @@ use crate::workload::arrivals::{Arrivals, ScheduledArrival};
 use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, OperationKind};
 use crate::workload::session::GroupState;
 
-use super::levels::LevelChooser;
+use super::consistency_levels::LevelChooser;
 use super::pacing::Pacing;
 
 /// An operation that is due but has not begun, because it may have to wait for a lock.

@@ -6,26 +6,26 @@
 //! Latency counts from the intended start of an operation, so it includes any wait for the lock of a group that runs
 //! one operation at a time.
 
-pub(super) mod waits;
 mod activity;
-mod before;
+mod before_window;
+mod consistency_levels;
+mod down_nodes;
 mod group;
-mod levels;
 mod load;
-mod lookahead;
-mod memory;
 mod merging;
 mod multi_get;
 mod operation;
+pub(super) mod outstanding_requests;
 mod pacing;
-mod pool;
+mod prefetcher;
 mod remote_writes;
-mod resending;
-mod restart;
+mod retries;
 mod routing;
+mod session_cache;
 mod stagger;
 mod unfinished;
 mod unresponsive;
+mod update_restart;
 
 use std::rc::Rc;
 
@@ -55,11 +55,11 @@ use super::keys::{create_key, literal_size, literal_value};
 use super::outcome::StepResult;
 use super::script::Script;
 use group::{DueOperation, GroupRuntime};
-use lookahead::KeyPrefetcher;
-use memory::SessionCache;
 use multi_get::PendingMultiGet;
 use operation::{ClientResponse, PendingOperation, Stage};
+use prefetcher::KeyPrefetcher;
 use routing::Router;
+use session_cache::SessionCache;
 
 /// The time until a client learns that its connection was refused.
 const REFUSAL_DELAY: Span = Span::from_ms(1);

@@ -20,8 +20,8 @@ use crate::version::Scheme;
 use crate::workload::config::{Failover, Pick, ReplicaOrder, Routing};
 use crate::workload::session::scale_to_range;
 
+use super::down_nodes::{DownNodes, PoolId};
 use super::operation::PendingOperation;
-use super::pool::{DownNodes, PoolId};
 use super::unresponsive::UnresponsiveNodes;
 
 /// The ring as a group of clients knows it.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::pool::PoolId;
+use super::down_nodes::PoolId;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::workload::config::UnresponsiveLimits;

@@ -13,7 +13,7 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant;
 use crate::kernel::time::SimTime;
 use crate::network::{Leg, MessageFate};
-use crate::node::ended_wait::{CompletedWait, WaitKind};
+use crate::node::completed_wait::{CompletedWait, WaitKind};
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, Output, Timer};
 use crate::protocol::operation::Outcome;

@@ -20,6 +20,7 @@ use super::config::{Action, Fault, Load, RunConfig, WipeWhat};
 use super::environment::Environment;
 use super::event::Event;
 use super::outcome::FaultResult;
+use super::script::Script;
 use crate::cluster::faults::processes::{DeferredInput, ProcessState};
 
 /// The record of a fault that has begun, and may have ended.

@@ -1,5 +1,5 @@
 //! The time intervals over which a run is measured, and the gauges that are read at their boundaries.
 
-pub(super) mod levels;
+pub(super) mod gauges;
 pub(super) mod series;
 pub(super) mod windows;

@@ -1,5 +1,5 @@
 //! Windows: named intervals for measurements. Some are known from the start, others open and close with faults and
-//! steps. An operation belongs to the windows that are open when it begins; `clients::before` has the one exception.
+//! steps. An operation belongs to the windows that are open when it begins; `clients::before_window` has the one exception.
 
 use crate::cluster::observation::Observation;
 use crate::kernel::time::SimTime;

@@ -6,5 +6,5 @@ pub(super) mod commands;
 pub(super) mod failed_joins;
 pub(super) mod incomplete_changes;
 pub(super) mod seed_discovery;
-pub(super) mod streams;
-pub(super) mod views;
+pub(super) mod streaming_load;
+pub(super) mod view_agreement;

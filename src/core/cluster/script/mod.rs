@@ -1,16 +1,16 @@
 //! Tracks the progress and the results of the script's steps. Only administrator commands are executed here; `clients`
 //! runs the operations and `faults` applies the faults.
 
-pub(super) mod inspect;
-pub(super) mod preludes;
+pub(super) mod deferred_steps;
 pub(crate) mod recovery;
 pub(super) mod repairs;
 pub(super) mod replication;
+pub(super) mod step_expectations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::script::preludes::PendingStep;
 use crate::cluster::observation::Observation;
+use crate::cluster::script::deferred_steps::PendingStep;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::map::Map;
@@ -23,13 +23,13 @@ use crate::version::Siblings;
 use super::config::{Action, RunConfig, Step, When, WindowSpan};
 use super::environment::{Environment, NodeListener};
 use super::event::Event;
-use crate::cluster::script::inspect::check_operation_result;
 use super::outcome::{MoveResult, StepResult};
-use crate::cluster::script::recovery::RecoveryTracker;
-use crate::cluster::script::repairs::Repairs;
-use crate::cluster::membership::seed_discovery::{Discovery, discover};
 use super::transcript::Transcript;
 use crate::cluster::intervals::windows::WindowTracker;
+use crate::cluster::membership::seed_discovery::{Discovery, discover};
+use crate::cluster::script::recovery::RecoveryTracker;
+use crate::cluster::script::repairs::Repairs;
+use crate::cluster::script::step_expectations::check_operation_result;
 
 /// The progress of a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -314,7 +314,7 @@ impl Script {
         }
         self.windows.open_matching(env, |span| span == WindowSpan::Step(number));
         self.clean_up_before_leave(env, command);
-        crate::cluster::membership::streams::start_polling(env);
+        crate::cluster::membership::streaming_load::start_polling(env);
         let change = env.shared.changes.len();
         self.pending_changes.insert(change, self.moves.len());
         self.commands.insert(change, (command, false));

@@ -1,7 +1,7 @@
 //! Connects protocol messages with the simulated network. Finds the leg (message type) and client group of each
 //! message, and lets the script or the network decide its delay or loss.
 
-pub(super) mod closing;
+pub(super) mod connection_close;
 pub(super) mod connections;
 pub(super) mod delivery;
 pub(super) mod packet_loss;

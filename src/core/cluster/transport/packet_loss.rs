@@ -14,10 +14,10 @@ use crate::kernel::time::{SimTime, Span};
 use crate::network::Connections;
 
 use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::cluster::transport::connections::Direction;
 use crate::cluster::environment::Environment;
 use crate::cluster::event::{Delivery, Event};
 use crate::cluster::observation::Header;
+use crate::cluster::transport::connections::Direction;
 
 /// One end of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::transport::connections::Direction;
 use crate::cluster::environment::{Environment, NodeListener};
 use crate::cluster::event::{Delivery, Event};
+use crate::cluster::transport::connections::Direction;
 use crate::kernel::time::SimTime;
 
 struct Queue {

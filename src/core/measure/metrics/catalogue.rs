@@ -1,6 +1,6 @@
 //! All metrics by subject, for users who look for a name.
 
-use super::parts::PathPart;
+use super::path_parts::PathPart;
 use super::{
     AntiEntropyCount, AntiEntropyTotal, FailureReason, HintCount, HintTotal, LevelName, LevelSide, LoadKind, LossCause,
     MessageClass, Metric, MetricOp, RiskKind, SessionGuarantee, Stat, Topic, VisibilityQuantile,

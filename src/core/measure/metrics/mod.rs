@@ -2,13 +2,13 @@
 //!
 //! Expectations, `summary.json`, CSV columns and plots use these paths. How a metric is measured is not known here.
 
+mod attributes;
 mod catalogue;
-mod class;
-mod columns;
 mod direction;
 mod distribution;
 mod family;
-mod parts;
+mod op_class;
+mod path_parts;
 mod sampling;
 mod slicing;
 mod topic;
@@ -17,18 +17,18 @@ mod unit;
 
 use std::fmt;
 
+use attributes::{Breakdown, Preference, TimeScope};
+pub(super) use attributes::{Feature, OutputCondition, Scaling};
+pub use attributes::{Kind, LevelStat, NeutralEdit};
 use catalogue::Subject;
 pub use catalogue::{Section, catalogue};
-pub use class::OpClass;
-use columns::{Breakdown, Preference, TimeScope};
-pub(super) use columns::{Feature, OutputCondition, Scaling};
-pub use columns::{Kind, LevelStat, NeutralEdit};
 pub use direction::Direction;
 pub use distribution::{Distribution, Quantile};
 use family::FamilyRank;
 pub use family::MetricFamily;
-pub use parts::LossCause;
-pub use parts::{
+pub use op_class::OpClass;
+pub use path_parts::LossCause;
+pub use path_parts::{
     After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
     RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
 };
@@ -38,7 +38,7 @@ pub use totals::{AntiEntropyTotal, HintTotal};
 pub use unit::Unit;
 
 use crate::protocol::coverage::CoveragePoint;
-use parts::{PathPart, match_pattern, part_label};
+use path_parts::{PathPart, match_pattern, part_label};
 
 /// What a metric can be narrowed to, besides a window and the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

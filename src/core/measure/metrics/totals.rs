@@ -1,7 +1,7 @@
 //! Totals of repair work. A plain count ends with the load, but much repair happens during `settle`, so each total adds
 //! that window to its count.
 
-use super::parts::{PathPart, part};
+use super::path_parts::{PathPart, part};
 use super::{AntiEntropyCount, HintCount, Metric};
 
 part! {

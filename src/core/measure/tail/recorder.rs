@@ -23,7 +23,7 @@ pub struct TailRecorder {
     during: u64,
     /// When the operation that is reported next was due.
     due_at: SimTime,
-    /// Finished operations that may still drop out of `before`; see `measure::before`.
+    /// Finished operations that may still drop out of `before`; see `measure::deferred_entries`.
     held: Vec<HeldOperation>,
     /// The number of open parts of each operation in `before`.
     open_parts: Map<(SimTime, SessionId), u32>,

@@ -8,7 +8,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::context::PeriodicTask;
-use crate::node::members::{counters, ping, verdicts};
+use crate::node::members::{counters, detector_policy, ping};
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::{Config, CrashVisibility, Detector, RestartPeerState};
@@ -30,7 +30,7 @@ pub fn on_suspected(cx: &mut Context, peer: NodeId) {
 /// Handles proof that a peer is down: the peer has refused a connection, or announced its shutdown.
 pub fn on_peer_down(cx: &mut Context, peer: NodeId) {
     if cx.shared.config.detection.is_some() {
-        verdicts::on_failure(cx, peer, Evidence::Down);
+        detector_policy::on_failure(cx, peer, Evidence::Down);
     } else if !cx.shared.certain && cx.memory.detector.suspect(peer) {
         on_suspected(cx, peer);
         start_probing(cx);
@@ -90,7 +90,7 @@ pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
         return;
     }
     if peer != cx.id && cx.shared.config.detection.is_some() {
-        verdicts::on_failure(cx, peer, Evidence::Timeout);
+        detector_policy::on_failure(cx, peer, Evidence::Timeout);
     } else if peer != cx.id && cx.memory.detector.on_timeout(&cx.shared.config.detector, cx.now, peer) {
         on_suspected(cx, peer);
         start_probing(cx);

@@ -288,7 +288,7 @@ impl Requests {
         };
         cx.out.reach(CoveragePoint::ForwardSilent);
         if tried.len() == 1 && cx.shared.config.coordination.peer_timeout.is_some() {
-            super::probes::waited_for_peer(cx, false);
+            super::instrumentation::waited_for_peer(cx, false);
         }
         heartbeat::on_peer_timeout(cx, *tried.last().expect("it went to somebody"));
         self.retry_forward(cx, id);

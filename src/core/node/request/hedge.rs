@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::kernel::math::pow;
 use crate::kernel::time::{SimTime, Span};
-use crate::node::request::scores::next_multiple;
+use crate::node::request::snitch::next_multiple;
 use crate::protocol::config::{HedgePercentile, HedgeSamples};
 
 /// The number of coarse buckets, which is enough for latencies of some hours.

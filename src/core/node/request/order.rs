@@ -6,8 +6,8 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::RequestHeader;
-use crate::node::request::scores::{self, LatencyScores};
 use crate::node::request::selector::{LeastOutstanding, Selector, TwoChoices};
+use crate::node::request::snitch::{self, LatencyScores};
 use crate::node::request::tally::Target;
 use crate::node::request::{Requests, profile};
 use crate::protocol::config::ReadOrder;
@@ -40,7 +40,7 @@ impl Requests {
             replicas.sort_by_key(|replica| !cx.trusts(replica.node) && !mutant::is(Mutant::SUSPECTS_NOT_ASKED_LAST));
         }
         if let ReadOrder::Latency { badness, every, reset, tick, .. } = order {
-            let rules = scores::SnitchConfig {
+            let rules = snitch::SnitchConfig {
                 update_interval: every,
                 reset_interval: reset,
                 resolution: tick,
@@ -49,7 +49,7 @@ impl Requests {
             let scores = self.scores.get_or_insert_with(|| Box::new(LatencyScores::new(rules, cx.now)));
             scores.advance(cx.now);
             let trusted = replicas.partition_point(|replica| cx.trusts(replica.node));
-            if scores::sort_if_badness_exceeded(&mut replicas[..trusted], badness, |replica| scores.score(replica.node))
+            if snitch::sort_if_badness_exceeded(&mut replicas[..trusted], badness, |replica| scores.score(replica.node))
             {
                 cx.out.reach(CoveragePoint::OrderedByLatency);
             }

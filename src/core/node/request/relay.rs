@@ -12,7 +12,7 @@ use crate::node::message::{Message, RelayedCopy, RelayedWrite};
 use crate::node::outputs::RequestHeader;
 use crate::node::request::put::is_durable;
 use crate::node::request::tally::{RequestState, Target};
-use crate::node::request::{Requests, probes};
+use crate::node::request::{Requests, instrumentation};
 use crate::node::storage::queue::{Job, JobWork};
 use crate::protocol::config::RemoteWriteMode;
 use crate::protocol::coverage::CoveragePoint;
@@ -60,7 +60,7 @@ impl Requests {
             cx.out.send(Endpoint::node(to), op, attempt, Message::Relay(Box::new(relay)));
         }
         for place in remote {
-            probes::target_contacted(cx, request, place);
+            instrumentation::target_contacted(cx, request, place);
         }
         self.send_writes(cx, id, direct.into_iter());
     }

@@ -8,7 +8,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::node::Context;
-use crate::node::machines::StateMachines;
+use crate::node::dispatch::StateMachines;
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
 

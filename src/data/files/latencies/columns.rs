@@ -1,6 +1,6 @@
 //! Latencies in a table: samples, quantiles if a column has fractions, or percentiles that have a column each.
 
-mod choice;
+mod detection;
 mod ignored_errors;
 mod levels;
 mod means;
@@ -10,19 +10,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use levels::Quorums;
 
-use super::meaning::{ColumnContent, ColumnRole, is_one_of};
+use super::column_role::{ColumnContent, ColumnRole, is_one_of};
+use super::keywords::{normalize_level, op_kind_name, parse_op_kind, ycsb_name_in_heading};
+use super::load_generators::{self, LoadGenerator};
 use super::series::Resolution;
-use super::tools::{self, LoadGenerator};
-use super::words::{normalize_level, op_kind_name, parse_op_kind, ycsb_name_in_heading};
-use crate::files::fractions::{QUANTILE_HEADINGS, parse_quantile};
 use crate::files::heading::Heading;
+use crate::files::quantile_labels::{QUANTILE_HEADINGS, parse_quantile};
 use crate::files::sheet::{QuantityColumn, Sheet, is_missing, is_numeric, is_summary};
 use crate::files::table::TableLine;
 use crate::files::{FileErrors, Parsed};
 use crate::input_error::InputError;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::{pluralize, truncated_list};
+use crate::measure::humanize::{pluralize, truncated_list};
 use crate::quantity::{self, DecimalMark, Dimension, ParseContext, QuantityError};
 use crate::text::excerpt;
 use crate::workload::OpKind;
@@ -131,8 +131,8 @@ struct Columns {
 /// The series of a table; `None` if the text has no column of latencies.
 pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<Vec<RawSeries>>>, FileErrors> {
     const SKIPPED_MAX: usize = 8;
-    let text = tools::join_multiline_rows(text);
-    let Some(mut sheet) = tools::parse_vegeta_csv(&text).or_else(|| sheet(&text)) else { return Ok(None) };
+    let text = load_generators::join_multiline_rows(text);
+    let Some(mut sheet) = load_generators::parse_vegeta_csv(&text).or_else(|| sheet(&text)) else { return Ok(None) };
     let Some(columns) = Columns::new(&mut sheet, selection)? else { return Ok(None) };
     let mut all = AllCells::new();
     let mut errors = FileErrors::default();
@@ -244,10 +244,10 @@ impl Columns {
             return Err(error.hint("leave `unit` out").on_line(sheet.line).into());
         }
         let unit = unit.or(of_tool);
-        let selected = name.and_then(|name| choice::find_column_by_name(&sheet.headings, name).ok());
+        let selected = name.and_then(|name| detection::find_column_by_name(&sheet.headings, name).ok());
         columns.find_quorums(sheet, selected.map(|(column, _)| column));
         let chosen = match name.or(columns.tool.and_then(LoadGenerator::latency_column)) {
-            Some(name) => choice::find_column_by_name(&sheet.headings, name).map(|column| vec![column]),
+            Some(name) => detection::find_column_by_name(&sheet.headings, name).map(|column| vec![column]),
             None => columns.detect_latency_columns(sheet, &first),
         };
         let mut chosen = chosen.map_err(|error| error.on_line(sheet.line))?;
@@ -327,7 +327,7 @@ impl Columns {
         let having = |names: &str, is_right: &dyn Fn(&str) -> bool| {
             called(names).filter(|at| sheet.rows().take(100).any(|row| is_right(row.cell(*at))))
         };
-        let label = having("label", &|cell| tools::parse_operation(None, true, cell).is_some());
+        let label = having("label", &|cell| load_generators::parse_operation(None, true, cell).is_some());
         let op = called("op operation")
             .or(having("type op_type optype command kind request request_type method name", &|cell| {
                 parse_op_kind(cell).is_some()
@@ -346,7 +346,7 @@ impl Columns {
             width,
             op: method.or(op),
             request: method.and(called("name url").or(method)),
-            sub_results: jmeter_label.map(|at| (at, tools::sub_result_labels(sheet, at))),
+            sub_results: jmeter_label.map(|at| (at, load_generators::sub_result_labels(sheet, at))),
             // Beside `READ`, a name such as `READ_REPAIR` is something else.
             op_is_label: op
                 .is_some_and(|at| op == label || sheet.rows().all(|row| parse_op_kind(row.cell(at)).is_none())),
@@ -370,8 +370,8 @@ impl Columns {
 
     fn operation(&self, row: &TableLine<'_>) -> Option<OpKind> {
         self.kind.or_else(|| match self.request {
-            Some(name) => tools::http_operation(row.cell(self.op?), row.cell(name)),
-            None => tools::parse_operation(self.tool, self.op_is_label, cell(row, self.op)?),
+            Some(name) => load_generators::http_operation(row.cell(self.op?), row.cell(name)),
+            None => load_generators::parse_operation(self.tool, self.op_is_label, cell(row, self.op)?),
         })
     }
 

@@ -1,7 +1,7 @@
 //! Measured latencies of whole requests, and the tables that hold them.
 
+mod column_role;
 pub mod columns;
-mod meaning;
+pub mod keywords;
+pub mod load_generators;
 pub mod series;
-pub mod tools;
-pub mod words;

@@ -2,8 +2,8 @@
 //! without one.
 
 use super::Resolution;
+use super::keywords::is_success_status;
 use super::report::{Report, count, share_of_failures};
-use super::words::is_success_status;
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::text::contains;

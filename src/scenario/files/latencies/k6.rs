@@ -1,6 +1,6 @@
 //! The summary of k6: `http_req_duration...: avg=4.1ms med=3.71ms p(95)=6.53ms`, with lines for some tags below it.
 
-use dynamo_sim_data::files::latencies::tools::K6_METRIC;
+use dynamo_sim_data::files::latencies::load_generators::K6_METRIC;
 
 use super::report::{Report, count, duration, share};
 use crate::scenario::files::FileErrors;

@@ -1,7 +1,7 @@
 //! The information that the user supplies about a file of latencies when the file lacks it.
 
 use super::MeasurementSetup;
-use super::words::{normalize_level, parse_op_kind};
+use super::keywords::{normalize_level, parse_op_kind};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::{parse_duration, parse_rate};

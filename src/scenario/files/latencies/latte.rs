@@ -1,11 +1,11 @@
 //! The report of latte: sections such as `CYCLE LATENCY for read [ms]`, with a row for each percentile.
 
 use super::columns::QuantileRow;
+use super::keywords::normalize_level;
 use super::parse_op_kind;
 use super::report::{Report, count, latency, lines, share_of_failures};
-use super::words::normalize_level;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::parse_named_quantile;
+use crate::scenario::files::quantile_labels::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::{contains, excerpt};
 

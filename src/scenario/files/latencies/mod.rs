@@ -15,15 +15,15 @@ mod vegeta;
 mod wrk;
 mod ycsb;
 
+pub use keywords::op_kind_name;
 pub use label::Label;
 pub use series::{LatencySeries, MeasurementPoint, MeasurementSetup, Resolution};
-pub use words::op_kind_name;
 
 use columns::{QuantileRow, Quorums, RawSeries};
-use dynamo_sim_data::files::latencies::{columns, series, words};
+use dynamo_sim_data::files::latencies::{columns, keywords, series};
+use keywords::{parse_op_kind, ycsb_operation};
 use report::Report;
 use trust::{LeftOut, Unusable};
-use words::{parse_op_kind, ycsb_operation};
 
 use super::quantiles::drop_rounded_repeats;
 use super::{FileErrors, Parsed, histogram_log};

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 use super::columns::{QuantileRow, RawSeries};
-use super::words::normalize_level;
+use super::keywords::normalize_level;
 use crate::kernel::time::Span;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::{parse_named_quantile, parse_quantile};
 use crate::scenario::files::paste::undecorated;
+use crate::scenario::files::quantile_labels::{parse_named_quantile, parse_quantile};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{self, DecimalMark, Dimension, ParseContext};
 use crate::scenario::text::excerpt;

@@ -1,7 +1,7 @@
 //! The results of scylla-bench: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
 
+use super::keywords::{normalize_level, parse_op_kind};
 use super::report::{Report, count, share_of_failures};
-use super::words::{normalize_level, parse_op_kind};
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::columns::{QuantileRow, RawSeries};
+use super::keywords::normalize_level;
 use super::report::{Report, latency, lines, share_of_failures};
-use super::words::normalize_level;
 use super::{Resolution, parse_op_kind};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::parse_named_quantile;
+use crate::scenario::files::quantile_labels::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::workload::OpKind;
 

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 
 use super::Resolution;
 use super::columns::{QuantileRow, RawSeries};
+use super::keywords::{normalize_level, strip_failure_suffix, ycsb_operation};
 use super::report::{Report, count, latency, lines, share_of_failures};
-use super::words::{normalize_level, strip_failure_suffix, ycsb_operation};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::fractions::parse_named_quantile;
+use crate::scenario::files::quantile_labels::parse_named_quantile;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
 use crate::workload::OpKind;

@@ -3,14 +3,14 @@
 mod curve;
 mod straight_pieces;
 
-use dynamo_sim_data::files::fractions::parse_named_quantile;
+use dynamo_sim_data::files::quantile_labels::parse_named_quantile;
 use serde_json::{Value as Json, json};
 
 use super::distribution::{DistSpec, QuantilePoint, Quantiles, Quantity};
 use crate::cluster::notice::NoticeKind;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
-use crate::measure::wording::precise_percent;
+use crate::measure::humanize::precise_percent;
 use crate::scenario::decode::{Decode, Definitions, wrong};
 use crate::scenario::errors::Errors;
 use crate::scenario::json::{Entry, Node, Value};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::Subject;
 use super::values::Values;
+use crate::measure::humanize::with_unit;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::with_unit;
 use crate::plot::grids::{Cell as GridCell, Grid, GridAxis, Grids, Section};
 use crate::plot::legend::LegendSymbol;
 use crate::plot::table::{Column, Table, TableRow};

@@ -1,8 +1,8 @@
 //! A distribution of all runs together: its CDF, or its tail on a logarithmic axis.
 
 use super::{Content, Subject, Trace};
+use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{Distribution, Unit};
-use crate::measure::wording::precise_percent;
 use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
 use crate::results::numbers::SLOWER_OPERATIONS_MIN;
 use crate::results::numbers::{Numbers, Samples, Unanswered};

@@ -3,7 +3,7 @@
 use super::cells::cell;
 use super::values::{Values, is_total};
 use super::{Content, Subject, Trace};
-use crate::measure::wording::round_significant;
+use crate::measure::humanize::round_significant;
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle};
 use crate::results::numbers::Cell;
 use crate::results::numbers::Gap;

@@ -1,7 +1,7 @@
 //! What a figure says about numbers that it cannot draw, or that could mislead.
 
+use crate::measure::humanize::{pluralize, with_unit};
 use crate::measure::metrics::Distribution;
-use crate::measure::wording::{pluralize, with_unit};
 use crate::results::numbers::{Cell, FAILED_MIN, Gap, Statistic};
 use crate::scenario::show::custom::Plotted;
 use crate::view::cell::{seeds_apart, text};

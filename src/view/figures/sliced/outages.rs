@@ -1,7 +1,7 @@
 //! Where latency over time would hide an outage: buckets in which operations fail, or in which closed clients stall.
 
 use super::over_time::Bucket;
-use crate::measure::wording::{duration_ms, precise_percent};
+use crate::measure::humanize::{duration_ms, precise_percent};
 use crate::results::numbers::Gap;
 
 /// With fewer operations in its fullest bucket, half as many in another may be noise.

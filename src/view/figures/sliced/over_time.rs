@@ -1,8 +1,8 @@
 //! Series over time: a line for each setting, with a band over its seeds, and the faults shaded.
 
 use super::{Content, Subject, Trace, outages};
+use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::{Kind, LevelStat, Metric, OpClass};
-use crate::measure::wording::duration_ms;
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle, Shade};
 use crate::results::numbers::FAILED_MIN;
 use crate::results::numbers::series::{AllSeries, SeriesPoint, gaps};

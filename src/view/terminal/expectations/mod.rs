@@ -15,7 +15,7 @@ use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::check::expectation::Query;
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SummaryOfRun, SummaryOfSweep, Value};
 use crate::view::form::selection::SETTINGS_ON_A_SCREEN;

@@ -3,8 +3,8 @@
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
+use crate::measure::humanize::{occurrences, pluralize, with_unit};
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{occurrences, pluralize, with_unit};
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::results::summary::expectation_words::ExpectationWords;
 use crate::results::summary::{

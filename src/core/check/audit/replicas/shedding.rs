@@ -4,7 +4,7 @@ use super::{Question, ReplicaAudit, answers};
 use crate::check::audit::step::{AuditedStep, PeerMessage};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 use crate::node::message::Message;
 use crate::protocol::config::Stage;
 use crate::protocol::node_event::NodeEvent;

@@ -7,7 +7,7 @@ use super::{VulnerableWrite, WriteChain};
 use crate::check::delivery::DeliveryForecast;
 use crate::check::judge::Judge;
 use crate::check::judge::ground_truth::{any_covers, covers};
-use crate::check::judge::holdings::DiskView;
+use crate::check::judge::replica_state::DiskView;
 use crate::cluster::observation::Ending;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::measure::judged::MIN_SETTLE;

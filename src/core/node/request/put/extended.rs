@@ -9,7 +9,7 @@ use crate::node::request::forward::{IncomingPut, refuse};
 use crate::node::request::put::{accept, acknowledge};
 use crate::node::request::quorum::Access;
 use crate::node::request::tally::{Request, RequestState};
-use crate::node::request::{Requests, hinting, plan, probes, set_first_timer, set_later_timer};
+use crate::node::request::{Requests, hinting, instrumentation, plan, set_first_timer, set_later_timer};
 use crate::protocol::config::{LocalWriteOrder, QuorumSettings};
 use crate::protocol::level::Scope;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -37,7 +37,7 @@ impl Requests {
         let id = self.open.insert(request.with_level(plan.level_state));
         self.admit(cx, id, arrival.arrived_at);
         if arrival.maybe_duplicate {
-            probes::forward_retried(self, id);
+            instrumentation::forward_retried(self, id);
         }
         let pending = self.uncounted_pending_replicas(cx, id, placement, segment);
         hinting::store_hints_for_skipped(self, cx, id, placement);
@@ -46,7 +46,7 @@ impl Requests {
         self.ack_put_if_satisfied(cx, id);
         self.close(cx, id);
         self.send_to_pending(cx, id, header, &version, pending);
-        probes::writes_sent(self, cx, id, header, &version);
+        instrumentation::writes_sent(self, cx, id, header, &version);
         set_first_timer(cx, id, profile.put_timeout);
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::rows::is_zero;
 use super::{AllCells, Columns};
 use crate::files::heading::Heading;
-use crate::files::latencies::meaning::{ColumnRole, is_one_of, split_words};
+use crate::files::latencies::column_role::{ColumnRole, is_one_of, split_words};
 use crate::files::sheet::{Sheet, is_numeric};
 use crate::quantity::Dimension;
 use crate::text::excerpt;

@@ -2,8 +2,8 @@
 
 use super::{Columns, cell};
 use crate::files::heading::Heading;
-use crate::files::latencies::meaning::{ColumnContent, ColumnRole, is_one_of};
-use crate::files::latencies::words::normalize_level;
+use crate::files::latencies::column_role::{ColumnContent, ColumnRole, is_one_of};
+use crate::files::latencies::keywords::normalize_level;
 use crate::files::sheet::{Sheet, is_missing, is_numeric};
 use crate::files::table::TableLine;
 use crate::quantity::parse_unambiguous_count;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{AllCells, Columns, SeriesKey};
 use crate::files::heading::{Heading, is_unit};
-use crate::files::latencies::meaning::{ColumnContent, ColumnRole, is_one_of, split_words};
+use crate::files::latencies::column_role::{ColumnContent, ColumnRole, is_one_of, split_words};
 use crate::files::sheet::{QuantityColumn, Sheet};
 use crate::files::table::TableLine;
 use crate::kernel::time::Span;

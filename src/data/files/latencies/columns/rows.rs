@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::{Columns, SeriesKey, TableSelection, called, cell};
-use crate::files::fractions::parse_named_quantile;
 use crate::files::heading::Heading;
-use crate::files::latencies::meaning::is_one_of;
-use crate::files::latencies::tools::{self, K6_METRIC, LoadGenerator};
-use crate::files::latencies::words::{is_success_status, parse_op_kind, strip_failure_suffix};
+use crate::files::latencies::column_role::is_one_of;
+use crate::files::latencies::keywords::{is_success_status, parse_op_kind, strip_failure_suffix};
+use crate::files::latencies::load_generators::{self, K6_METRIC, LoadGenerator};
+use crate::files::quantile_labels::parse_named_quantile;
 use crate::files::samples::mixed_metrics_warning;
 use crate::files::sheet::{Sheet, is_missing, is_summary};
 use crate::files::table::TableLine;
@@ -126,7 +126,7 @@ impl Columns {
     ) {
         let named_as_failed = cell(row, self.op)
             .and_then(strip_failure_suffix)
-            .and_then(|name| tools::parse_operation(self.tool, self.op_is_label, name));
+            .and_then(|name| load_generators::parse_operation(self.tool, self.op_is_label, name));
         let sign = self.sign_of_failure(row, headings).map(excerpt);
         if named_as_failed.is_none() && (sign.is_none() || sign != self.skip_reason(row, headings)) {
             return;

@@ -11,7 +11,7 @@ use crate::node::context::PeriodicTask;
 use crate::node::handoff::recovery::Recovery;
 use crate::node::handoff::{self, Handoff};
 use crate::node::members::gossip::{Gossip, GossipMessage};
-use crate::node::members::{counters, heartbeat, ping, rumours, verdicts};
+use crate::node::members::{counters, detector_policy, heartbeat, ping, rumours};
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, RequestHeader, Timer};
 use crate::node::request::admission::IncomingRequest;
@@ -156,7 +156,7 @@ impl StateMachines {
             return false;
         }
         let is_alive = if cx.shared.config.detection.is_some() {
-            verdicts::on_message(cx, peer, message)
+            detector_policy::on_message(cx, peer, message)
         } else {
             // `on_heartbeat` has to record a heartbeat before the heartbeat may clear a suspicion.
             !cx.shared.certain
@@ -291,7 +291,7 @@ impl StateMachines {
             BackgroundTimer::Heartbeat => {
                 heartbeat::on_timer(cx);
                 if cx.shared.config.detection.is_some() {
-                    for peer in verdicts::evaluate_peers(cx) {
+                    for peer in detector_policy::evaluate_peers(cx) {
                         self.on_sign_of_life(cx, peer);
                     }
                 }

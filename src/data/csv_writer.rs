@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use crate::files::cells::escape_formula;
+use crate::files::cell_escape::escape_formula;
 use crate::measure::Metric;
 use crate::measure::number::{push_decimal, push_plain};
 

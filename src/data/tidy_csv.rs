@@ -8,8 +8,8 @@ use dynamo_sim_core::measure::number::decimal;
 use dynamo_sim_core::measure::series::BucketValue;
 use dynamo_sim_core::measure::{Metric, MetricValue};
 
-use crate::csv_lines::CsvWriter;
-use crate::files::cells::unescape_formula;
+use crate::csv_writer::CsvWriter;
+use crate::files::cell_escape::unescape_formula;
 
 /// The columns after those of the setting.
 pub const SLICE_COLUMNS: [&str; 10] =

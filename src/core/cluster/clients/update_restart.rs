@@ -12,7 +12,7 @@ use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 
 use super::operation::{ClientResponse, PendingOperation, RestartState, Stage};
-use super::{Clients, notify_finished, resending};
+use super::{Clients, notify_finished, retries};
 
 impl Clients {
     /// Ends the refused put of an update and schedules its next get. Returns false, and does neither, if the retry rule
@@ -29,7 +29,7 @@ impl Clients {
             retries::notify_resend(env, op, ResendKind::Denied);
             return false;
         }
-        let after = resending::sample_backoff(env, op, count, backed_off);
+        let after = retries::sample_backoff(env, op, count, backed_off);
         let get = OpId::of_session(op.session(), 2 * self.sessions[op.session().index()].next_operation_number());
         op.restarts = Some(Box::new(RestartState { first_put, count: count + 1, last_backoff: after }));
         op.is_between_parts = true;

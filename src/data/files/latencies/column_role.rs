@@ -1,8 +1,8 @@
 //! What the heading of a column says about the latencies in it.
 
-use super::words::{parse_op_kind, ycsb_name_in_heading, ycsb_operation};
-use crate::files::fractions::parse_named_quantile;
+use super::keywords::{parse_op_kind, ycsb_name_in_heading, ycsb_operation};
 use crate::files::heading::{Heading, is_unit};
+use crate::files::quantile_labels::parse_named_quantile;
 use crate::quantity::{Dimension, ParsedUnit};
 use crate::workload::OpKind;
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::measured::MetricValue;
-use super::obstacle::ReachabilityFault;
+use super::reachability_fault::ReachabilityFault;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspected;
 use crate::kernel::ids::NodeId;

@@ -4,8 +4,8 @@
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
-use crate::cluster::script::Script;
 use crate::cluster::membership::seed_discovery::{Discovery, discover};
+use crate::cluster::script::Script;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::admin::Admin;

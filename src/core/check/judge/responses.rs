@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::{Judge, entry_of};
 use crate::check::properties::Property;
 use crate::kernel::ids::{NodeId, OpId};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::protocol::operation::RequestId;
 
 /// A request: the operation, the attempt of the client, and the coordinator's number.

@@ -8,7 +8,7 @@ use super::targets::TargetState;
 use crate::check::audit::step::AuditedStep;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
-use crate::measure::wording::span;
+use crate::measure::humanize::span;
 use crate::node::message::ReadPart;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::{Fanout, Hedge, NotFoundPolicy, ReadErrorPolicy, ReadOrder};

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::Judge;
-use super::forks::RingForkDetector;
+use super::ring_forks::RingForkDetector;
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fates, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::key_map::KeyMap;
 use crate::kernel::map::Map;
-use crate::kernel::per_key::KeyMap;
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::network::config::{EndpointSet, Site};
 use crate::network::{CutSpec, MessageFate};
 use crate::protocol::config::QuorumSettingsId;

@@ -8,7 +8,7 @@ use super::detector::DetectorAudit;
 use super::step::{AuditContext, AuditedStep};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::timestamp;
+use crate::measure::humanize::timestamp;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Input, Timer};
 use crate::protocol::config::{

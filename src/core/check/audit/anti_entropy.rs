@@ -1,8 +1,8 @@
 //! Anti-entropy (Dynamo §4.7): a round begins an exchange, and one that nothing disturbs leaves both replicas equal.
 
-use super::copies::ShadowTable;
 use super::detector::DetectorAudit;
 use super::step::{AuditedStep, PeerMessage};
+use super::stored_versions::ShadowTable;
 use super::throttle::ThrottleAudit;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};

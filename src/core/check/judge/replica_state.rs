@@ -8,7 +8,7 @@ use super::vulnerable::WriteChain;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, SegmentId};
-use crate::kernel::per_key::KeyMap;
+use crate::kernel::key_map::KeyMap;
 use crate::ring::{Directory, Placement, Ring};
 use crate::store::{InitialValues, NodeInitialValues};
 use crate::version::siblings::reconcile;

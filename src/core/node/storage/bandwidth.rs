@@ -42,7 +42,7 @@ impl Context<'_> {
                 let (_, versions) = self.memory.buffer_writer.writing.as_ref().expect("the writer has chosen a key");
                 sum(versions)
             }
-            // Transfers and anti-entropy have throttles, and `cluster::membership::streams` charges streams of real size.
+            // Transfers and anti-entropy have throttles, and `cluster::membership::streaming_load` charges streams of real size.
             JobWork::Request(_) | JobWork::Background { .. } => 0,
         }
     }

@@ -12,9 +12,9 @@ use crate::cluster::observation::{BacklogKind, Ending};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
+use crate::measure::humanize::{pluralize, span};
 use crate::measure::judged::{MIN_SETTLE, REPAIR_SETTLE_TIME};
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::{pluralize, span};
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
 use crate::version::siblings::same_versions;
@@ -429,7 +429,7 @@ impl Judge<'_> {
             };
             let involved = [key, self.write_name(op)];
             self.found.add_at(Property::NoLostAcknowledgedWrites, None, &involved, example);
-            if !super::causes::is_allowed(cause, self.config) {
+            if !super::allowed_losses::is_allowed(cause, self.config) {
                 self.found.add_at(Property::LossesAreExplained, None, &involved, example);
             }
             if cause == LossCause::Truncation {

@@ -7,8 +7,8 @@ use std::rc::Rc;
 
 use smallvec::SmallVec;
 
-use super::copies::ShadowTable;
 use super::step::AuditContext;
+use super::stored_versions::ShadowTable;
 use crate::cluster::observation::Finished;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::map::Map;

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::kernel::by_session::SessionMap;
 use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::session_map::SessionMap;
 use crate::kernel::time::SimTime;
 
 #[derive(Clone, Copy, Debug)]

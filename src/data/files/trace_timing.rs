@@ -3,8 +3,8 @@
 use std::mem::discriminant;
 use std::sync::Arc;
 
-use super::seconds;
 use super::trace::Trace;
+use super::whole_seconds;
 use crate::kernel::time::Span;
 use crate::workload::config::TraceRow;
 

@@ -6,7 +6,7 @@ use super::{Open, SharedRequestState};
 use crate::check::audit::step::{AuditContext, AuditedStep};
 use crate::check::properties::Property;
 use crate::kernel::ids::NodeId;
-use crate::measure::wording::timestamp;
+use crate::measure::humanize::timestamp;
 use crate::protocol::config::{RepairMode, StandIns};
 use crate::protocol::operation::Outcome;
 use crate::version::siblings::difference_by_ptr;

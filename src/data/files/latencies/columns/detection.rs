@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use super::Columns;
 use crate::files::heading::{Heading, is_unit};
-use crate::files::latencies::meaning::{ColumnContent, ColumnRole, is_one_of, split_words};
-use crate::files::latencies::tools::LoadGenerator;
-use crate::files::latencies::words::parse_op_kind;
+use crate::files::latencies::column_role::{ColumnContent, ColumnRole, is_one_of, split_words};
+use crate::files::latencies::keywords::parse_op_kind;
+use crate::files::latencies::load_generators::LoadGenerator;
 use crate::files::samples::likely_value_columns;
 use crate::files::sheet::{Sheet, is_numeric};
 use crate::files::table::TableLine;
 use crate::input_error::InputError;
-use crate::measure::wording::truncated_list;
+use crate::measure::humanize::truncated_list;
 use crate::quantity::{Dimension, ParseContext, ParsedUnit};
 use crate::text::excerpt;
 

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::meaning::{is_one_of, split_words};
-use super::words::{parse_op_kind, ycsb_operation};
+use super::column_role::{is_one_of, split_words};
+use super::keywords::{parse_op_kind, ycsb_operation};
 use crate::files::heading::Heading;
 use crate::files::sheet::{Sheet, is_numeric};
 use crate::files::table::TableLine;

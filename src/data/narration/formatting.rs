@@ -6,7 +6,7 @@ use super::names::{TraceFormatter, quote_if_needed};
 use crate::cluster::config::{Action, Fault, WipeWhat};
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::pluralize;
+use crate::measure::humanize::pluralize;
 use crate::network::{CutSpec, DropReason, EndpointSet};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::members::gossip::GossipMessage;
@@ -433,7 +433,7 @@ impl TraceFormatter<'_> {
                 format!(
                     "disk of {} fails {}% of {on}",
                     all(nodes),
-                    crate::measure::wording::round_significant(chance * 100.0, 10)
+                    crate::measure::humanize::round_significant(chance * 100.0, 10)
                 )
             }
             Fault::Skew { nodes, clients, by } => {

@@ -2,7 +2,7 @@
 
 use super::step::{AuditContext, AuditedStep};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::wording::{span, timestamp};
+use crate::measure::humanize::{span, timestamp};
 use crate::node::outputs::{BackgroundTimer, Input};
 use crate::node::storage::admission::POLL_INTERVAL;
 use crate::protocol::config::{Background, Config, Detector, Flush, Rounds};

@@ -6,8 +6,8 @@
 use crate::kernel::ids::SessionId;
 use std::collections::BTreeMap;
 
-use super::entry::TallyEvent;
-use super::slots::TallySlot;
+use super::tally_event::TallyEvent;
+use super::tally_slots::TallySlot;
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::time::SimTime;
 

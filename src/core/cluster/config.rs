@@ -1,6 +1,6 @@
-//! The configuration of a run as plain data: a function of scenario, setting and seed.
+//! The configuration of a run, as plain data. `scenario::build` derives it from a scenario, a setting and a seed.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
 use crate::protocol::scripted_choices::ScriptedChoices;
 use std::sync::Arc;
@@ -27,6 +27,7 @@ use super::known_keys::{KnownKeys, Literal};
 
 /// The time at which a step of the script begins.
 #[derive(Clone, PartialEq, Debug)]
+#[doc(alias = "StepTrigger")]
 pub enum When {
     At(SimTime),
     /// The step begins after the operation or fault of an earlier step has ended.
@@ -43,16 +44,18 @@ pub enum When {
     },
 }
 
-/// The delay or loss that a script prescribes for a message, in place of the network's random draw.
+/// A scripted delay or loss for a message, which overrides the network's random sample.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(alias = "MessageOverride")]
 pub enum LegFate {
     /// The message arrives after exactly this delay.
     Takes(Span),
     Lost,
 }
 
-/// The delays and losses that a script prescribes for the messages of one operation.
+/// The scripted delays and losses for the messages of one operation.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[doc(alias = "MessageOverrides")]
 pub struct Fates {
     /// If set, the coordinator's requests reach only the listed replicas. Requests to other replicas are lost.
     pub reaches: Option<Vec<NodeId>>,
@@ -61,7 +64,7 @@ pub struct Fates {
     pub legs: Vec<(Leg, Option<NodeId>, LegFate)>,
 }
 
-/// Where a scripted write gets its context, the versions that it supersedes.
+/// The source of a scripted write's causal context, the versions that the write supersedes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ContextSource {
     Rule(ContextRule),
@@ -81,8 +84,8 @@ pub struct ScriptedOp {
     /// The client's own timeout.
     pub timeout: Option<Span>,
     pub fates: Fates,
-    /// Another operation whose random draws, such as message delays, this operation reuses. With `None` it has its own
-    /// draws.
+    /// Another operation whose random samples, such as message delays, this operation reuses. With `None`, the samples
+    /// are independent.
     pub draws: Option<OpId>,
 }
 
@@ -109,6 +112,7 @@ pub enum ScriptedKind {
 
 /// The data that a running node loses.
 #[derive(Clone, PartialEq, Debug)]
+#[doc(alias = "WipeScope")]
 pub enum WipeWhat {
     Keys(Vec<KeyId>),
     /// The node loses each of its keys with this probability.
@@ -121,10 +125,11 @@ pub enum WipeWhat {
 pub struct Load {
     /// The factor by which the arrival rates of open-loop client groups are multiplied.
     pub factor: f64,
-    /// The share of operations that are redirected to a single hot key.
+    /// The fraction of operations that are redirected to a single hot key.
     pub hot_key_fraction: f64,
 }
 
+/// A fault that a step of the script injects.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Fault {
     /// The nodes' processes crash, and restart when the fault ends.
@@ -173,7 +178,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// Returns the nodes that the fault targets. The list is empty for cuts, link faults and load changes.
+    /// Returns the nodes that the fault targets. The list is empty for partitions, link faults and load changes.
     pub fn nodes(&self) -> &[NodeId] {
         match self {
             Fault::Crash { nodes, .. }
@@ -186,8 +191,8 @@ impl Fault {
         }
     }
 
-    /// Returns a copy of the fault that targets the nodes `others`. A fault without target nodes is copied unchanged.
-    pub fn of_nodes(&self, others: Vec<NodeId>) -> Fault {
+    /// Returns a copy of the fault that affects `targets` instead. A fault without target nodes is copied unchanged.
+    pub fn of_nodes(&self, targets: Vec<NodeId>) -> Fault {
         let mut fault = self.clone();
         match &mut fault {
             Fault::Crash { nodes, .. }
@@ -195,13 +200,13 @@ impl Fault {
             | Fault::Pause { nodes }
             | Fault::Slow { nodes, .. }
             | Fault::DiskError { nodes, .. }
-            | Fault::Skew { nodes, .. } => *nodes = others,
+            | Fault::Skew { nodes, .. } => *nodes = targets,
             Fault::Cut(_) | Fault::Link { .. } | Fault::Load(_) => {}
         }
         fault
     }
 
-    /// Whether the processes of its nodes stop.
+    /// Returns whether the fault stops the processes of its target nodes.
     pub fn stops_nodes(&self) -> bool {
         match self {
             Fault::Crash { .. } | Fault::Pause { .. } => true,
@@ -215,7 +220,7 @@ impl Fault {
         }
     }
 
-    /// Whether some nodes get no answer at all from others while it lasts.
+    /// Returns whether the fault makes some nodes completely unreachable from others.
     pub fn is_outage(&self) -> bool {
         match self {
             Fault::Crash { .. } | Fault::Pause { .. } | Fault::Cut(_) => true,
@@ -228,7 +233,7 @@ impl Fault {
         }
     }
 
-    /// Whether it destroys data that had been flushed.
+    /// Returns whether the fault destroys data that has been flushed to disk.
     pub fn destroys_durable_data(&self) -> bool {
         match self {
             Fault::Wipe { .. } => true,
@@ -262,40 +267,40 @@ impl Fault {
 /// The state that an `inspect` step of the script examines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Inspect {
-    /// All copies of a key.
+    /// All replicas of a key.
     Key(KeyId),
     /// The membership view of a node, and the peers that the node suspects.
     Node(NodeId),
 }
 
-/// What a step of the script does.
+/// The action that a step of the script performs.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Action {
     Operation(ScriptedOp),
     Inspect(Inspect),
     Fault(Fault),
-    /// Crashed nodes start again.
+    /// Restarts crashed nodes.
     Restart(Vec<NodeId>),
-    /// Nodes delete the keys that they hold and do not own.
+    /// Makes nodes delete the keys that they store but do not own.
     Cleanup(Vec<NodeId>),
-    /// An administrator gives a join, leave or replace command at the node `via`.
+    /// Issues a join, leave or replace command at the node `via`.
     Admin {
         command: Admin,
         via: NodeId,
     },
-    /// `node` runs one round of a background task, with the peer `with` if one is given.
+    /// Runs one round of a background task on `node`, with the peer `with` if one is given.
     Run {
         task: Task,
         node: NodeId,
         with: Option<NodeId>,
     },
-    /// The `nodes` repair their ranges, one node after another. Each compares its data with the peers in `with`, or
-    /// with all other replicas if `with` is `None`.
+    /// Repairs the ranges of `nodes`, one node at a time. Each node compares its data with the peers in `with`, or with
+    /// all other replicas if `with` is `None`.
     Repair {
         nodes: Vec<NodeId>,
         with: Option<Vec<NodeId>>,
     },
-    /// The replication factor changes, overall or per region.
+    /// Changes the replication factor, overall or per region.
     Replicate {
         n: u8,
         per_region: Vec<u32>,
@@ -303,7 +308,7 @@ pub enum Action {
 }
 
 impl Action {
-    /// Whether the action is a fault or a membership change, after which the cluster has to recover.
+    /// Returns whether the action is a fault or a membership change, after which the cluster has to recover.
     pub fn disturbs(&self) -> bool {
         matches!(self, Action::Fault(_) | Action::Admin { .. })
     }
@@ -354,16 +359,15 @@ pub struct StepExpect {
 pub struct Step {
     pub name: Option<String>,
     pub when: When,
-    /// How long a fault lasts; `None`: to the end of the run.
+    /// The duration of the fault; `None` if it lasts until the end of the run.
     pub lasts: Option<Dist>,
     /// The period of a repeated fault and the number of its occurrences.
     pub repeat: Option<(Span, u32)>,
-    /// Set if the step belongs to a rolling fault, which affects its nodes one after another with one step for each
-    /// turn.
+    /// Set if the step is part of a rolling fault, which is expanded into one step per turn.
     pub turn: Option<RollingTurn>,
     pub action: Action,
     pub expect: Option<StepExpect>,
-    /// For an operation: the outcomes of its coordinator's random choices.
+    /// Scripted outcomes for the random choices that the operation's coordinator makes.
     pub picks: Option<Box<ScriptedChoices>>,
 }
 
@@ -381,10 +385,10 @@ pub struct RollingTurn {
 pub(crate) struct ClientLocation(Location);
 
 impl ClientLocation {
-    pub fn is_in_region(self, wanted: u32) -> bool {
+    pub fn is_in_region(self, target: u32) -> bool {
         match self.0 {
-            Location::Fixed { region, .. } => region == wanted,
-            Location::Spread { regions } => wanted < regions,
+            Location::Fixed { region, .. } => region == target,
+            Location::Spread { regions } => target < regions,
             Location::Unplaced => false,
         }
     }
@@ -394,7 +398,7 @@ impl ClientLocation {
     }
 }
 
-/// A named interval for measurements.
+/// A named time interval over which metrics are measured.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Window {
     pub name: String,
@@ -406,7 +410,7 @@ pub struct Window {
 pub enum WindowSpan {
     /// The window has a fixed start and end.
     Fixed(SimTime, SimTime),
-    /// From `warmup` until clients stop, or the last step is over.
+    /// From `warmup` until clients stop or the last step finishes.
     All,
     /// From the end of `duration` to the end of the run.
     Settle,
@@ -418,24 +422,25 @@ pub enum WindowSpan {
     After,
     /// From the end of the last fault or membership change until the cluster has recovered.
     Recovery,
-    /// The duration of a step: a fault with an end, or a membership change until all copies are moved.
+    /// The duration of a step: a fault until it ends, or a membership change until all data has moved.
     Step(u32),
 }
 
-/// The settings of measurements.
+/// The measurement options of a run.
 #[derive(Clone, PartialEq, Debug)]
+#[doc(alias = "MeasurementConfig")]
 pub struct Measure {
-    /// The length of one bucket of the timeline of metrics.
+    /// The width of one bucket of the metrics timeline.
     pub bucket: Span,
     /// The length of the intervals over which the nodes' loads are compared for the metric `imbalanced`.
     pub load_window: Span,
     /// The relative deviation from the mean load beyond which a node counts as imbalanced.
     pub load_tolerance: f64,
-    /// The share of keys whose replicas must agree for the cluster to count as converged.
+    /// The fraction of keys whose replicas must agree for the cluster to count as converged.
     pub converged_share: f64,
     /// The number of search states that the linearizability checker may visit for each key.
     pub check_budget: u64,
-    /// Whether the judge, which checks correctness properties, observes the run.
+    /// Whether the correctness checker observes the run.
     pub judge: bool,
     /// Whether the history of client operations is recorded.
     pub history: bool,
@@ -455,29 +460,30 @@ pub struct StreamingConfig {
 }
 
 impl StreamingConfig {
-    /// The largest share of the throughput of a disk or link that streaming may use.
+    /// The maximum fraction of disk or link throughput that streaming may use.
     pub const MAX_THROUGHPUT_FRACTION: f64 = 0.9;
 
-    /// Returns the most bytes per second that a node can stream in or out, given its disk and its network `bandwidth`;
-    /// `None` if neither is limited.
+    /// Returns the maximum rate, in bytes per second, at which a node can send or receive streams, given its disk and
+    /// its network `bandwidth`; `None` if neither is limited.
     pub fn max_rate(self, bandwidth: Option<f64>) -> Option<f64> {
         self.disk
             .into_iter()
             .chain(bandwidth)
             .reduce(f64::min)
-            .map(|least| least * StreamingConfig::MAX_THROUGHPUT_FRACTION)
+            .map(|bottleneck| bottleneck * StreamingConfig::MAX_THROUGHPUT_FRACTION)
     }
 }
 
+/// The complete input of one simulation run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunConfig {
-    /// The seed from which all random draws of the run are derived.
+    /// The seed from which all randomness in the run is derived.
     pub seed: u64,
     /// The end of the warm-up, at which the default measurement window starts.
     pub warmup: SimTime,
-    /// The time at which clients stop. With `None` they stop when the last step of the script is over.
+    /// The time at which clients stop. With `None`, they stop when the last step of the script finishes.
     pub duration: Option<SimTime>,
-    /// If set, clients stop this long after all steps are over and the cluster has recovered, provided that is before
+    /// If set, clients stop this long after all steps have finished and the cluster has recovered, but no later than
     /// `duration`.
     pub after_recovery: Option<Span>,
     /// The cool-down: how long the cluster keeps running after the clients have stopped.
@@ -493,22 +499,22 @@ pub struct RunConfig {
     pub texts: Vec<String>,
     /// The keys that are known at the start, in the order of their ids.
     pub keys: KnownKeys,
-    /// Client groups; scripted clients follow them in [`network::Config::groups`], one group each.
+    /// The client groups. In [`network::Config::groups`], each scripted client follows them as a group of its own.
     pub groups: Vec<GroupConfig>,
-    /// Names of scripted clients; their sessions follow those of the groups.
+    /// The names of the scripted clients, whose session ids follow those of the groups.
     pub scripted: Vec<String>,
-    /// The steps of the script, followed by the randomly drawn faults.
+    /// The steps of the script, followed by the randomly generated faults.
     pub steps: Vec<Step>,
     /// The measurement windows. The first is `all`, and the second is `settle`.
     pub windows: Vec<Window>,
     pub measure: Measure,
     /// Whether client metrics are also reported for each region separately.
     pub by_region: bool,
-    /// Whether regions are measured in each window. Without their timelines, this costs far less.
+    /// Whether per-region totals are recorded for each window. This is far cheaper than per-region timelines.
     pub region_totals: bool,
-    /// The names of the numbers that observers record for each bucket.
+    /// The names of the metrics that are recorded as time series, with one value per bucket.
     pub series: Vec<String>,
-    /// The names of the numbers that results store besides the usual ones.
+    /// The names of the metrics that are stored in the results in addition to the default set.
     pub numbers: Vec<String>,
     /// Whether results store the latency breakdown along the critical path.
     pub records_tail: bool,
@@ -521,22 +527,23 @@ pub struct RunConfig {
     pub context_hash: ContextHash,
     /// Key hashes and delay tables that similar runs share to save time. They have no effect on results.
     pub precomputed: Arc<Precomputed>,
-    /// Keeps alive the samples that its distributions refer to.
+    /// Keeps alive the empirical samples that this configuration's distributions refer to.
     pub shared_samples: Vec<Arc<crate::kernel::shared_samples::SharedSamples>>,
 }
 
-/// The share of values above a percentile, kept away from 0 and 1, where a quantile may be infinite.
+/// Returns the probability of exceeding a percentile, clamped away from 0 and 1, where a quantile may be infinite.
 pub(super) fn tail_probability(percentile: f64) -> f64 {
     (1.0 - percentile).clamp(1e-9, 1.0 - 1e-9)
 }
 
 impl RunConfig {
-    /// The bit of a built-in window in the mask of an operation; 0 if the run has no such window.
+    /// Returns the bit of a built-in window in an operation's window mask, or 0 if the run has no such window.
     pub(crate) fn window_mask(&self, span: WindowSpan) -> u64 {
-        self.windows.iter().position(|window| window.span == span).map_or(0, |number| 1 << number)
+        self.windows.iter().position(|window| window.span == span).map_or(0, |index| 1 << index)
     }
 
-    /// The shortest time after which a replica may have forgotten a delete; `None` if it never does.
+    /// Returns the shortest time after which a replica may have purged a tombstone, allowing for clock skew; `None` if
+    /// tombstones are kept forever.
     pub(crate) fn min_tombstone_lifetime(&self) -> Option<Span> {
         let crate::protocol::config::Deletes::Tombstone { keep, .. } = self.node.deletes else {
             return Some(Span::ZERO);
@@ -548,20 +555,20 @@ impl RunConfig {
         Some(Span(skews.fold(keep?.0, u64::saturating_sub)))
     }
 
-    /// Returns an upper estimate of a percentile of the latency of some groups' reads, without faults or queueing, if a
-    /// read takes `messages` sequential network hops. The estimate is capped at half of the shortest timeout, so that a
-    /// hedge after this delay still comes in time.
+    /// Returns an upper estimate of a read latency percentile for `groups`, without faults or queueing, if a read takes
+    /// `messages` sequential network hops. The estimate is capped at half of the shortest timeout, so that a request
+    /// hedged after this delay can still succeed.
     pub fn slow_read_of(&self, groups: &[GroupConfig], percentile: f64, messages: u32) -> Span {
         let timeouts =
             groups.iter().map(|group| group.timeout).chain(self.node.profiles.iter().map(|profile| profile.timeout));
-        let latest = timeouts.flatten().min().map_or(Span::MAX, |timeout| Span(timeout.0 / 2));
+        let max_delay = timeouts.flatten().min().map_or(Span::MAX, |timeout| Span(timeout.0 / 2));
         let tail = tail_probability(percentile);
         let storage = &self.node.storage;
         let read = f64::from(messages) * self.network.delay_exceeded(tail) + storage.read.upper_quantile(tail);
         let transfer = storage.throughput.map_or(0.0, |_| {
             storage.transfer_ns(groups.iter().map(|group| group.value_size.upper_quantile(tail)).fold(0.0, f64::max))
         });
-        Span((read + transfer) as u64).min(latest)
+        Span((read + transfer) as u64).min(max_delay)
     }
 
     /// Builds the layout of the ring, the part that does not depend on the current membership.
@@ -579,12 +586,12 @@ impl RunConfig {
             .map(|workers| workers.saturating_mul(if storage.workers_per_partition { partitions() } else { 1 }))
     }
 
-    /// Whether a script step, or the stopping of the clients, waits for the cluster to recover.
+    /// Returns whether a script step, or the end of the client load, waits for the cluster to recover.
     pub fn awaits_recovery(&self) -> bool {
         self.after_recovery.is_some() || self.steps.iter().any(|step| matches!(step.when, When::Recovered { .. }))
     }
 
-    /// Whether the run has any fault, scripted or randomly drawn.
+    /// Returns whether the run has any fault, scripted or random.
     pub fn has_faults(&self) -> bool {
         self.steps.iter().any(|step| matches!(step.action, Action::Fault(_)))
     }
@@ -599,15 +606,18 @@ impl RunConfig {
         ClientLocation(super::environment::group_location(self, group))
     }
 
-    /// The group of a session. Each scripted client counts as a group after the others.
+    /// Returns the group of a session. Each scripted client counts as its own group, numbered after the regular groups.
     pub(crate) fn session_group(&self, session: SessionId) -> GroupId {
         let sessions = |group: &GroupConfig| group.first_session.0..group.first_session.0 + group.sessions;
-        let of_group = self.groups.iter().position(|group| sessions(group).contains(&session.0));
-        let first = self.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
-        GroupId(of_group.unwrap_or_else(|| self.groups.len() + session.0.saturating_sub(first) as usize) as u16)
+        let group_index = self.groups.iter().position(|group| sessions(group).contains(&session.0));
+        let first_scripted_session = self.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
+        GroupId(
+            group_index.unwrap_or_else(|| self.groups.len() + session.0.saturating_sub(first_scripted_session) as usize)
+                as u16,
+        )
     }
 
-    /// The end of the last bucket of the series; `None` without series.
+    /// Returns the end of the last time series bucket; `None` if the run has no series or no `duration`.
     pub fn series_until(&self) -> Option<SimTime> {
         if self.series.is_empty() {
             return None;
@@ -615,24 +625,27 @@ impl RunConfig {
         self.duration.map(|duration| duration + self.settle)
     }
 
-    /// Whether nodes are in several racks or regions.
+    /// Returns whether the nodes span several racks or regions.
     pub(crate) fn spans_racks(&self) -> bool {
         self.network.regions > 1 || self.network.nodes.windows(2).any(|pair| pair[0].rack != pair[1].rack)
     }
 
-    /// Whether every key keeps its replicas for the whole run, because no step changes the membership or the
+    /// Returns whether every key keeps its replicas for the whole run, because no step changes the membership or the
     /// replication factor.
     pub(crate) fn has_static_placement(&self) -> bool {
         !self.steps.iter().any(|step| matches!(step.action, Action::Admin { .. } | Action::Replicate { .. }))
     }
 
-    /// Whether anti-entropy runs at all, periodically or because a script step starts it.
+    /// Returns whether anti-entropy ever runs, either periodically or from a script step.
     pub fn has_anti_entropy(&self) -> bool {
-        let starts =
+        let starts_exchange =
             |step: &Step| matches!(step.action, Action::Repair { .. } | Action::Run { task: Task::AntiEntropy, .. });
         // Without a period, `pairs: "all"` starts no exchange. It only configures the exchanges that a step starts.
         let is_dormant = |config: &AntiEntropy| config.every.is_none() && config.pairs == Pairs::All;
-        self.node.anti_entropy.as_ref().is_some_and(|config| !is_dormant(config) || self.steps.iter().any(starts))
+        self.node
+            .anti_entropy
+            .as_ref()
+            .is_some_and(|config| !is_dormant(config) || self.steps.iter().any(starts_exchange))
     }
 
     /// Returns the expected number of operations that clients begin before `until`, without retries. Returns `None` if
@@ -641,23 +654,24 @@ impl RunConfig {
         self.groups.iter().map(|group| Some(expected_operations(group, until)? * group.operations_per_arrival())).sum()
     }
 
-    /// Whether any client merges siblings in a way that depends on their timestamps, and writes the result back.
+    /// Returns whether any client merges siblings in a way that depends on their timestamps, and writes the result
+    /// back.
     pub(super) fn merges_by_timestamp(&self) -> bool {
-        let of_groups = self.groups.iter().filter(|group| may_update(group)).filter_map(|group| match group.data {
+        let group_rules = self.groups.iter().filter(|group| may_update(group)).filter_map(|group| match group.data {
             // A policy receives the siblings sorted by timestamp, so its result may depend on timestamps.
             _ if group.merge.is_some() => Some(MergeRule::SetNewest),
             Data::Set(rule) | Data::Counter(rule) => Some(rule),
             // A new blob does not depend on the old one.
             Data::Blob(_) => None,
         });
-        let of_steps = self.steps.iter().filter_map(|step| match &step.action {
+        let step_rules = self.steps.iter().filter_map(|step| match &step.action {
             Action::Operation(ScriptedOp { kind: ScriptedKind::Update { merge, policy, .. }, .. }) => {
                 Some(if policy.is_some() { MergeRule::SetNewest } else { *merge })
             }
             _ => None,
         });
-        of_groups
-            .chain(of_steps)
+        group_rules
+            .chain(step_rules)
             .any(|rule| !matches!(rule, MergeRule::SetUnion | MergeRule::SetOrSet | MergeRule::CounterSum))
     }
 

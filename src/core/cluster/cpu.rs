@@ -14,7 +14,7 @@ use super::environment::{Environment, NodeListener};
 use super::event::{Delivery, Event};
 use crate::cluster::faults::processes::{DeferredInput, ProcessState};
 
-/// The requests that wait for the CPU of a node, each with its arrival time. A crash drops them.
+/// The requests waiting for a node's CPU, each with its arrival time. A crash drops them.
 pub(super) type CpuQueue = VecDeque<(SimTime, Delivery)>;
 
 fn is_request(message: &Message) -> bool {
@@ -30,26 +30,26 @@ impl Environment<'_> {
         if self.config.node.cpu == Span::ZERO || !is_request(&delivery.message) {
             return false;
         }
-        let is_first = self.cpu_queues[node.index()].is_empty();
-        if is_first && self.nodes[node.index()].hardware.cpu_free_at <= self.now {
+        let was_empty = self.cpu_queues[node.index()].is_empty();
+        if was_empty && self.nodes[node.index()].hardware.cpu_free_at <= self.now {
             self.nodes[node.index()].charge_cpu(&self.shared, self.now);
             return false;
         }
-        self.join_backlog(node, delivery, is_first);
+        self.enqueue_for_cpu(node, delivery, was_empty);
         true
     }
 
     #[inline(never)]
-    fn join_backlog(&mut self, node: NodeId, delivery: &mut Delivery, is_first: bool) {
+    fn enqueue_for_cpu(&mut self, node: NodeId, delivery: &mut Delivery, was_empty: bool) {
         self.cpu_queues[node.index()].push_back((self.now, Delivery { message: delivery.message.take(), ..*delivery }));
-        if is_first {
-            self.await_cpu(node);
+        if was_empty {
+            self.schedule_cpu_free(node);
         }
     }
 
-    fn await_cpu(&mut self, node: NodeId) {
-        let at = self.nodes[node.index()].hardware.cpu_free_at.max(self.now);
-        self.event_queue.schedule(at, Event::CpuFree { node, incarnation: self.processes.incarnation(node) });
+    fn schedule_cpu_free(&mut self, node: NodeId) {
+        let free_at = self.nodes[node.index()].hardware.cpu_free_at.max(self.now);
+        self.event_queue.schedule(free_at, Event::CpuFree { node, incarnation: self.processes.incarnation(node) });
     }
 
     /// Serves a node's queued requests while its CPU is free, and drops the requests that have expired in the queue.
@@ -60,9 +60,9 @@ impl Environment<'_> {
             ProcessState::Up | ProcessState::Down => {}
         }
         while self.nodes[node.index()].hardware.cpu_free_at <= self.now
-            && let Some((since, mut delivery)) = self.cpu_queues[node.index()].pop_front()
+            && let Some((enqueued_at, mut delivery)) = self.cpu_queues[node.index()].pop_front()
         {
-            if delivery.message.has_expired(&self.config.node, since, self.now) {
+            if delivery.message.has_expired(&self.config.node, enqueued_at, self.now) {
                 self.nodes[node.index()].stats.queue_expired += 1;
                 continue;
             }
@@ -70,7 +70,7 @@ impl Environment<'_> {
             self.handle_message(listener, node, &mut delivery);
         }
         if !self.cpu_queues[node.index()].is_empty() {
-            self.await_cpu(node);
+            self.schedule_cpu_free(node);
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The events of the agenda, and their representation in the digest. They are small, since a million of them may be
-//! pending.
+//! The events in the event queue, and their encoding in the run's digest. Events are kept small because a million of
+//! them may be pending.
 
 use crate::cluster::observation::Header;
 use crate::kernel::digest::ContextHash;
@@ -10,13 +10,13 @@ use crate::node::outputs::{BackgroundTimer, Timer};
 use crate::protocol::operation::Outcome;
 use crate::version::{DotSet, Version};
 
-/// An entry of the agenda, the simulator's event queue.
+/// An entry in the simulator's event queue.
 #[derive(Debug)]
 pub(super) enum Event {
     Deliver(Delivery),
-    /// A connection that a network cut has stalled retransmits its messages.
+    /// A connection stalled by a network partition retransmits its messages.
     Retransmit(crate::cluster::transport::connections::Direction),
-    /// A connection retransmits a lost packet, or without a `sequence` number its retransmission timer expires.
+    /// A connection retransmits the lost packet `sequence`. With `None`, its retransmission timer expires.
     ResendPacket {
         connection: u64,
         sequence: Option<u64>,
@@ -49,17 +49,17 @@ pub(super) enum Event {
         step: u32,
         round: u32,
     },
-    /// A step that waits before it takes effect looks again.
+    /// A deferred step checks again whether it can take effect.
     ResumeStep {
         step: u32,
         round: u32,
     },
-    /// The repair round with this number moves on to its next node.
+    /// The repair round with this id moves on to its next node.
     ContinueRepair(u32),
     FaultEnds {
         fault: u32,
     },
-    /// A node shuts down, since an access to its disk has failed.
+    /// A node shuts down because a disk access has failed.
     DiskFailed(NodeId),
     /// Checks whether the recovery with this index is complete. The check changes no node, so it is not counted as an
     /// event.
@@ -68,24 +68,24 @@ pub(super) enum Event {
     StreamPoll,
     /// A joining node begins to stream, which fails if one of its sources is down.
     CheckJoinSources,
-    /// Clients stop before `duration`, since the cluster has recovered.
+    /// Clients stop before `duration` because the cluster has recovered.
     LoadEnds,
     Measure(MeasurementEvent),
 }
 
-/// An event that only serves measurement. It is not counted, so that a run has the same number of events with and
-/// without observers.
+/// An event used only for measurement. It is not counted, so that a run has the same number of events with and without
+/// observers.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum MeasurementEvent {
     WindowOpens(u32),
     WindowCloses(u32),
-    /// The first fault or change of members has begun.
+    /// The first fault or membership change has begun.
     BeforeWindowEnds,
-    /// A bucket of the timeline is over.
+    /// A timeline bucket has ended.
     BucketEnds,
     /// An interval over which the nodes' loads are compared has ended.
     LoadWindowEnds,
-    /// A bucket of the series ends, and the next begins.
+    /// A time series bucket ends, and the next begins.
     SeriesBoundary,
     /// Checks whether the cluster has no work left, so that the cool-down can end early.
     SettlePoll,
@@ -99,7 +99,7 @@ pub(super) struct Delivery {
     pub message: Message,
 }
 
-const _: () = assert!(size_of::<Event>() <= 72, "an event fits 72 bytes");
+const _: () = assert!(size_of::<Event>() <= 72, "Event must fit in 72 bytes");
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum RequestTimeout {
@@ -109,7 +109,7 @@ pub(super) enum RequestTimeout {
     Client(OpId, u16),
 }
 
-/// Returns the number that represents a node's request timer in the digest of the run.
+/// Encodes a node's request timer for the run's digest.
 pub(super) fn timer_code(timer: Timer) -> u64 {
     match timer {
         Timer::Peer(_) => 0,
@@ -118,7 +118,7 @@ pub(super) fn timer_code(timer: Timer) -> u64 {
     }
 }
 
-/// Returns the number that represents a node's background timer in the digest of the run.
+/// Encodes a node's background timer for the run's digest.
 pub(super) fn background_timer_code(timer: BackgroundTimer) -> u64 {
     match timer {
         BackgroundTimer::Storage(slot) => u64::from(slot),
@@ -151,27 +151,31 @@ pub(super) fn background_timer_code(timer: BackgroundTimer) -> u64 {
 /// Hashes the contents of a message for the digest of the run. For a response to a client, the hash covers everything
 /// that the client receives.
 #[inline(always)]
-pub(super) fn content_hash(message: &Message, contexts: ContextHash) -> u64 {
+pub(super) fn content_hash(message: &Message, context_hash: ContextHash) -> u64 {
     match message {
         Message::Repair { several: Some(versions), .. } => versions.hash(),
         Message::Write { version, .. } | Message::Repair { version, .. } => version.hash(),
         Message::Relay(relay) => relay.version.hash(),
         Message::ReadReply { siblings: Some(siblings), .. } => siblings.hash(),
-        Message::GetReply { outcome, fastest, siblings } => reply_hash(*outcome, fastest.0, siblings, contexts),
-        Message::PutReply { outcome, version } => reply_hash(*outcome, 0, version.as_slice(), contexts),
+        Message::GetReply { outcome, fastest, siblings } => reply_hash(*outcome, fastest.0, siblings, context_hash),
+        Message::PutReply { outcome, version } => reply_hash(*outcome, 0, version.as_slice(), context_hash),
         _ => 0,
     }
 }
 
 /// Hashes a response to a client. [`Version::hash`] alone is not enough: two values with the same clock share that
 /// hash, and it omits the causal past of a dotted version. So the write id, the timestamp and the clock are hashed too.
-fn reply_hash(outcome: Outcome, fastest: u32, versions: &[Version], contexts: ContextHash) -> u64 {
+fn reply_hash(outcome: Outcome, fastest: u32, versions: &[Version], context_hash: ContextHash) -> u64 {
     let mut hash = mix(1 + outcome as u64, u64::from(fastest) << 8);
     for version in versions {
         hash = [version.hash(), version.write().0, version.stamp(), version.wire_bytes()].into_iter().fold(hash, mix);
-        hash = version.clock().entries().iter().fold(hash, |hash, entry| mix(hash, of_dot(entry.actor, entry.counter)));
+        hash = version
+            .clock()
+            .entries()
+            .iter()
+            .fold(hash, |hash, entry| mix(hash, encode_dot(entry.actor, entry.counter)));
         if let Some(dots) = version.extra_dot_set() {
-            hash = mix_dots(hash, dots, contexts);
+            hash = mix_dots(hash, dots, context_hash);
         }
     }
     hash
@@ -179,11 +183,11 @@ fn reply_hash(outcome: Outcome, fastest: u32, versions: &[Version], contexts: Co
 
 #[cold]
 #[inline(never)]
-fn mix_dots(mut hash: u64, dots: &DotSet, contexts: ContextHash) -> u64 {
-    if dots.len() > ContextHash::LARGE && contexts == ContextHash::Summed {
+fn mix_dots(mut hash: u64, dots: &DotSet, context_hash: ContextHash) -> u64 {
+    if dots.len() > ContextHash::LARGE && context_hash == ContextHash::Summed {
         return mix(hash, dots.hash());
     }
-    dots.for_each(|dot| hash = mix(hash, of_dot(dot.actor, dot.counter)));
+    dots.for_each(|dot| hash = mix(hash, encode_dot(dot.actor, dot.counter)));
     hash
 }
 
@@ -193,7 +197,7 @@ fn mix(hash: u64, word: u64) -> u64 {
 }
 
 #[inline(always)]
-fn of_dot(actor: ActorId, counter: u32) -> u64 {
+fn encode_dot(actor: ActorId, counter: u32) -> u64 {
     u64::from(actor.0) << 32 | u64::from(counter)
 }
 
@@ -205,15 +209,15 @@ mod tests {
     use crate::version::{Dot, NextCounter, Parts, Scheme, Siblings, Value, Write, WriteId, coordinate};
 
     #[test]
-    fn replies_that_tell_a_client_different_things_have_different_hashes() {
+    fn distinct_client_replies_have_distinct_hashes() {
         let version = |scheme, write, context: &[Version]| {
             let (actor, value) = (ActorId::new(NodeId(write as u32 / 10), 0), Value::Blob(write));
             let write = Write { actor, now_ms: 0, stamp: 1, value, size: 1, write: WriteId(write), issued: 0 };
             coordinate(scheme, &[], context, write)
         };
         let colliding = Scheme::VectorClock { next: NextCounter::Context, max_entries: None };
-        let after = |seen| version(Scheme::Dotted, 1, &[version(Scheme::Dotted, seen, &[])]);
-        let versions = [version(colliding, 1, &[]), version(colliding, 2, &[]), after(10), after(20)];
+        let dotted_after = |predecessor| version(Scheme::Dotted, 1, &[version(Scheme::Dotted, predecessor, &[])]);
+        let versions = [version(colliding, 1, &[]), version(colliding, 2, &[]), dotted_after(10), dotted_after(20)];
         assert!(versions[0].hash() == versions[1].hash() && versions[2].hash() == versions[3].hash());
         let get = |outcome, siblings| Message::GetReply { outcome, fastest: NodeId(0), siblings };
         let outcomes = [Outcome::Ok, Outcome::Timeout, Outcome::TooFewReplicas, Outcome::NoCoordinator];
@@ -221,23 +225,26 @@ mod tests {
         let gets = gets.chain(outcomes.map(|outcome| get(outcome, Siblings::new())));
         let puts = outcomes.map(|outcome| Message::PutReply { outcome, version: None });
         // The digest keeps the upper 48 bits.
-        let count = |replies: &[Message]| {
+        let distinct_hashes = |replies: &[Message]| {
             replies.iter().map(|reply| content_hash(reply, ContextHash::Summed) >> 16).collect::<BTreeSet<_>>().len()
         };
-        assert_eq!((count(&gets.collect::<Vec<_>>()), count(&puts)), (8, 4));
+        assert_eq!((distinct_hashes(&gets.collect::<Vec<_>>()), distinct_hashes(&puts)), (8, 4));
     }
 
     #[test]
-    fn only_contexts_of_more_than_a_thousand_dots_have_another_hash_and_each_dot_counts() {
-        let hashes = |count: u32, moved: u32| {
+    fn summed_hash_applies_above_1000_dots_and_covers_every_dot() {
+        let hashes = |count: u32, shifted_index: u32| {
             let dot = |counter| Dot { actor: ActorId(1), counter };
-            let scattered = (1..=count).map(|at| dot(2 * at + u32::from(at == moved))).collect();
+            let scattered = (1..=count).map(|index| dot(2 * index + u32::from(index == shifted_index))).collect();
             let ((clock, evicted, kept), value, write) = (Default::default(), Value::Blob(0), WriteId(1));
             let parts = Parts { clock, dot: dot(9_999), evicted, scattered, kept, stamp: 0, value, size: 1, write };
             let reply = Message::PutReply { outcome: Outcome::Ok, version: Some(Version::new(Scheme::Dotted, parts)) };
-            [ContextHash::Summed, ContextHash::DotByDot].map(|contexts| content_hash(&reply, contexts) >> 16)
+            [ContextHash::Summed, ContextHash::DotByDot].map(|mode| content_hash(&reply, mode) >> 16)
         };
-        assert_eq!([1_000, 1_001].map(|count| hashes(count, 0)).map(|[new, old]| new == old), [true, false]);
-        assert_eq!(BTreeSet::from_iter((0..=1_001).map(|moved| hashes(1_001, moved)[0])).len(), 1_002);
+        assert_eq!(
+            [1_000, 1_001].map(|count| hashes(count, 0)).map(|[summed, dot_by_dot]| summed == dot_by_dot),
+            [true, false]
+        );
+        assert_eq!(BTreeSet::from_iter((0..=1_001).map(|shifted_index| hashes(1_001, shifted_index)[0])).len(), 1_002);
     }
 }

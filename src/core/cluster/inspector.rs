@@ -33,7 +33,7 @@ impl<'a> Inspector<'a> {
         self.nodes.get(node.index()).map(Inspected)
     }
 
-    /// Returns the initial values of the keys. Call this at the beginning of the run.
+    /// Returns the initial values of the keys. Must be called at the start of the run.
     pub(crate) fn initial_values(self) -> Option<&'a Rc<InitialValues>> {
         Some(&self.nodes.first()?.table().initial()?.values)
     }
@@ -43,7 +43,7 @@ impl<'a> Inspector<'a> {
         self.nodes.iter().map(Inspected)
     }
 
-    /// The number of nodes, including nodes that are not members of the ring.
+    /// Returns the number of nodes, including nodes that are not members of the ring.
     pub fn count(self) -> usize {
         self.nodes.len()
     }
@@ -51,39 +51,41 @@ impl<'a> Inspector<'a> {
 
 /// A read-only view of the current state of one node.
 #[derive(Clone, Copy, Debug)]
+#[doc(alias = "NodeInspector")]
 pub struct Inspected<'a>(&'a Node);
 
 impl<'a> Inspected<'a> {
-    /// The node's own id.
+    /// Returns the node's id.
     #[inline]
     pub fn id(self) -> NodeId {
         self.0.id()
     }
 
-    /// The versions of a key that the node stores, not counting hints.
+    /// Returns the stored versions of a key, excluding hints.
     #[inline]
     pub fn versions(self, key: KeyId) -> &'a [Version] {
         self.0.versions(key)
     }
 
-    /// The versions to which a key would revert if the node crashed now and kept its disk; `None` if the current
-    /// versions are durable.
+    /// Returns the versions to which a key would revert if the node crashed now and kept its disk; `None` if the
+    /// current versions are durable.
     pub fn undone_by_crash(self, key: KeyId) -> Option<&'a [Version]> {
         self.0.undone_by_crash(key)
     }
 
-    /// The versions that the node stores.
+    /// Returns the node's table of stored versions.
     pub fn table(self) -> &'a Table {
         self.0.table()
     }
 
-    /// The hints that the node holds for other nodes.
+    /// Returns the hints that the node holds for other nodes.
     #[inline]
     pub fn hints(self) -> &'a Hints {
         self.0.hints()
     }
 
-    /// The incrementally updated roots of the node's Merkle trees; `None` if the node has not needed them lately.
+    /// Returns the incrementally updated roots of the node's Merkle trees; `None` if the node has not needed them
+    /// recently.
     pub fn roots(self) -> Option<&'a MerkleRoots> {
         self.0.roots()
     }
@@ -92,18 +94,18 @@ impl<'a> Inspected<'a> {
         self.0.is_stopping()
     }
 
-    /// The node's view of the membership.
+    /// Returns the node's membership view.
     pub fn view(self) -> &'a View {
         self.0.view()
     }
 
-    /// The node's statistics since the start of the run.
+    /// Returns the node's cumulative statistics.
     pub fn stats(self) -> &'a Stats {
         &self.0.stats
     }
 
-    /// Whether a write to a range is safe at this node: the node owns the range in its own view of the ring, or still
-    /// hands over the writes that it receives for the range.
+    /// Returns whether a write to a range is safe at this node: the node owns the range in its own view of the ring, or
+    /// still hands off the writes that it receives for the range.
     pub fn answers_for(self, segment: SegmentId) -> bool {
         self.0.answers_for(segment)
     }
@@ -124,58 +126,59 @@ impl<'a> Inspected<'a> {
         self.0.can_become_idle(config, rule, segment)
     }
 
-    /// Whether the node has restarted, and serves no reads until its peers have delivered their hints to it.
+    /// Returns whether the node has restarted and serves no reads until its peers have delivered their hints.
     pub fn waits_for_hints(self) -> bool {
         self.0.waits_for_hints()
     }
 
-    /// The sequence number of the latest rumour that the node knows about a peer, if suspicions are gossiped.
+    /// Returns the sequence number of the latest rumour that the node knows about a peer, if suspicions are gossiped.
     pub fn number_of(self, peer: NodeId) -> Option<u32> {
         self.0.number_of(peer)
     }
 
-    /// The peers that the node's failure detector suspects, in the order of their ids.
+    /// Returns the peers that the node's failure detector suspects, in id order.
     pub fn suspects(self) -> impl Iterator<Item = NodeId> + 'a {
         self.0.suspects()
     }
 
-    /// Whether the node's failure detector considers a peer to be up.
+    /// Returns whether the node's failure detector considers a peer to be up.
     pub(crate) fn trusts(self, peer: NodeId) -> bool {
         self.0.trusts(peer)
     }
 
-    /// Whether the node has stopped sending writes to a joining node, because `joiner` has been unresponsive for too
-    /// long.
+    /// Returns whether the node has stopped sending writes to the joining node `joiner`, which has been unresponsive
+    /// for too long.
     pub(crate) fn has_forgotten(self, config: &Config, now: SimTime, joiner: NodeId) -> bool {
         self.0.has_given_up_on_joiner(config, now, joiner)
     }
 
-    /// Whether the node is still coordinating a request.
+    /// Returns whether the node is still coordinating a request.
     pub(crate) fn is_request_pending(self, request: RequestId) -> bool {
         self.0.timer_is_live(Timer::Deadline(request))
     }
 
-    /// The stage of the storage access that is in progress in a slot.
+    /// Returns the stage of the storage access in progress in a slot.
     pub(crate) fn storage_stage(self, slot: u32) -> Stage {
         self.0.slot_stage(slot)
     }
 
-    /// The state of the node's machine, such as slowdowns, disk errors and clock skew.
+    /// Returns the node's hardware state, such as slowdowns, disk errors and clock skew.
     pub(crate) fn hardware(self) -> &'a Hardware {
         &self.0.hardware
     }
 
-    /// The number of anti-entropy exchanges in progress.
+    /// Returns the number of anti-entropy exchanges in progress.
     pub fn exchanges_open(self) -> usize {
         self.0.exchanges_open()
     }
 
-    /// Whether the node sends the final data of an anti-entropy exchange, after which the peer sends nothing back.
+    /// Returns whether the node is sending the final data of an anti-entropy exchange, to which the peer does not
+    /// reply.
     pub(crate) fn sends_final_exchange_data(self, peer: NodeId, op: OpId) -> bool {
         self.0.is_in_final_send(peer, op)
     }
 
-    /// The number of requests that the node is coordinating now.
+    /// Returns the number of requests that the node is currently coordinating.
     pub fn requests_open(self) -> usize {
         self.0.requests_open()
     }

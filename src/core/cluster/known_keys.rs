@@ -1,7 +1,7 @@
 //! The keys that a scenario defines: their names, ring positions and initial values. There may be millions, so
 //! consecutive keys are stored as ranges.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -12,6 +12,7 @@ use crate::kernel::weights::{KeyWeights, Stratum};
 
 /// How the position of a key on the ring is determined.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(alias = "KeyPosition")]
 pub enum Place {
     /// The key lies at the hash of its name.
     Hash,
@@ -23,14 +24,15 @@ pub enum Place {
 /// A value in a script.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Literal {
-    /// A text, interned in [`RunConfig::texts`](super::config::RunConfig::texts).
+    /// A string, interned in [`RunConfig::texts`](super::config::RunConfig::texts).
     Text(u32),
-    /// A set of texts.
+    /// A set of interned strings.
     Set(Vec<u32>),
 }
 
 /// The initial value of a key.
 #[derive(Clone, PartialEq, Debug)]
+#[doc(alias = "InitialValue")]
 pub enum FirstValue {
     Literal(Literal),
     /// A generated value of the type and size that this group of clients writes.
@@ -42,27 +44,27 @@ pub enum FirstValue {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct KnownKeys {
     /// The ranges of numbered keys, as (name prefix, id of the first key, number of keys).
-    stretches: Vec<(String, u32, u32)>,
+    numbered_ranges: Vec<(String, u32, u32)>,
     named: Vec<String>,
-    numbers: BTreeMap<String, KeyId>,
+    ids_by_name: BTreeMap<String, KeyId>,
     /// The ring positions that the scenario sets explicitly. All other keys lie at the hash of their name.
-    places: BTreeMap<KeyId, Place>,
+    positions: BTreeMap<KeyId, Place>,
     values: Vec<FirstValue>,
     /// The ranges of keys that share an initial value. Maps the first key id of a range to its exclusive end and an
     /// index into `values`.
-    firsts: BTreeMap<u32, (u32, usize)>,
+    value_ranges: BTreeMap<u32, (u32, usize)>,
     pub(crate) weights: KeyWeights,
 }
 
 impl KnownKeys {
-    /// The total number of keys, numbered and named.
+    /// Returns the total number of keys, numbered and named.
     pub fn count(&self) -> u32 {
-        self.counted() + self.named.len() as u32
+        self.numbered_count() + self.named.len() as u32
     }
 
-    /// The number of numbered keys (`k1`, `k2` …) over all prefixes.
-    fn counted(&self) -> u32 {
-        self.stretches.last().map_or(0, |(_, first, count)| first + count)
+    /// Returns the count of numbered keys (`k1`, `k2` …) across all prefixes.
+    fn numbered_count(&self) -> u32 {
+        self.numbered_ranges.last().map_or(0, |(_, first, count)| first + count)
     }
 
     /// Iterates over the names of all keys in the order of their ids.
@@ -78,72 +80,73 @@ impl KnownKeys {
         name
     }
 
-    /// Appends the name of a key to `to`.
-    pub fn add_name(&self, key: KeyId, to: &mut String) {
-        let is_written = if key.0 < self.counted() {
-            let behind = self.stretches.partition_point(|(_, first, _)| *first <= key.0);
-            let (prefix, first, _) = &self.stretches[behind - 1];
-            to.push_str(prefix);
-            write!(to, "{}", key.0 - first + 1)
-        } else if let Some(named) = self.named.get((key.0 - self.counted()) as usize) {
-            to.write_str(named)
+    /// Appends the name of a key to `out`.
+    pub fn add_name(&self, key: KeyId, out: &mut String) {
+        let result = if key.0 < self.numbered_count() {
+            let next_range = self.numbered_ranges.partition_point(|(_, first, _)| *first <= key.0);
+            let (prefix, first, _) = &self.numbered_ranges[next_range - 1];
+            out.push_str(prefix);
+            write!(out, "{}", key.0 - first + 1)
+        } else if let Some(named) = self.named.get((key.0 - self.numbered_count()) as usize) {
+            out.write_str(named)
         } else {
-            write!(to, "new-{:08x}", key.0)
+            write!(out, "new-{:08x}", key.0)
         };
-        is_written.expect("a text takes all");
+        result.expect("writing to a String cannot fail");
     }
 
     /// Looks up the id of the key with this name.
     pub fn id(&self, name: &str) -> Option<KeyId> {
-        let counted = self.stretches.iter().find_map(|(prefix, first, count)| {
-            let number = counted(prefix, *count, name)?;
+        let numbered = self.numbered_ranges.iter().find_map(|(prefix, first, count)| {
+            let number = parse_key_number(prefix, *count, name)?;
             Some(KeyId(first + number - 1))
         });
-        counted.or_else(|| self.numbers.get(name).copied())
+        numbered.or_else(|| self.ids_by_name.get(name).copied())
     }
 
     /// Returns how the ring position of a key is determined.
     pub fn place(&self, key: KeyId) -> Place {
-        self.places.get(&key).copied().unwrap_or(Place::Hash)
+        self.positions.get(&key).copied().unwrap_or(Place::Hash)
     }
 
     /// Iterates over the keys whose ring position the scenario sets explicitly.
     pub(super) fn explicit_positions(&self) -> impl Iterator<Item = (KeyId, Place)> {
-        self.places.iter().map(|(key, place)| (*key, *place))
+        self.positions.iter().map(|(key, place)| (*key, *place))
     }
 
-    /// Returns the value with which all replicas of a key start, as if the first replica had coordinated its write.
+    /// Returns the initial value of a key. All replicas start with it, as if the first replica had coordinated its
+    /// write.
     pub fn first_value(&self, key: KeyId) -> Option<&FirstValue> {
-        let (_, &(end, value)) = self.firsts.range(..=key.0).next_back()?;
+        let (_, &(end, value)) = self.value_ranges.range(..=key.0).next_back()?;
         (key.0 < end).then(|| &self.values[value])
     }
 
     /// Iterates over the ranges of key ids that share an initial value, in ascending order.
     pub(super) fn initial_value_ranges(&self) -> impl Iterator<Item = (Range<u32>, &FirstValue)> {
-        self.firsts.iter().map(|(&first, &(end, value))| (first..end, &self.values[value]))
+        self.value_ranges.iter().map(|(&first, &(end, value))| (first..end, &self.values[value]))
     }
 
     /// Returns one more than the highest id of a key with an initial value, or 0 if no key has one.
     pub fn preloaded(&self) -> usize {
-        self.firsts.values().next_back().map_or(0, |&(end, _)| end as usize)
+        self.value_ranges.values().next_back().map_or(0, |&(end, _)| end as usize)
     }
 
     /// Returns the id of the first numbered key with this name prefix.
     pub fn first_of(&self, prefix: &str) -> Option<KeyId> {
-        self.stretches.iter().find(|(known, ..)| known == prefix).map(|(_, first, _)| KeyId(*first))
+        self.numbered_ranges.iter().find(|(range_prefix, ..)| range_prefix == prefix).map(|(_, first, _)| KeyId(*first))
     }
 
     /// Adds `count` numbered keys with a name prefix. This must happen before any named key is added. Returns an
     /// earlier prefix whose key names collide with the new names, if there is one.
     pub fn add_counted(&mut self, prefix: &str, count: u32) -> Option<&str> {
-        self.stretches.push((prefix.to_string(), self.counted(), count));
-        let (_, others) = self.stretches.split_last()?;
+        self.numbered_ranges.push((prefix.to_string(), self.numbered_count(), count));
+        let (_, others) = self.numbered_ranges.split_last()?;
         // For example, the first key of the prefix `k1` is `k11`, which is also the eleventh key of the prefix `k`.
-        let clash = others.iter().find(|(other, _, most)| {
-            counted(other, *most, &format!("{prefix}1")).is_some()
-                || counted(prefix, count, &format!("{other}1")).is_some()
+        let collision = others.iter().find(|(other, _, other_count)| {
+            parse_key_number(other, *other_count, &format!("{prefix}1")).is_some()
+                || parse_key_number(prefix, count, &format!("{other}1")).is_some()
         });
-        clash.map(|(other, ..)| other.as_str())
+        collision.map(|(other, ..)| other.as_str())
     }
 
     /// Returns the id of the key with this name, and adds the key if it is new.
@@ -153,21 +156,22 @@ impl KnownKeys {
         }
         let key = KeyId(self.count());
         self.named.push(name.to_string());
-        self.numbers.insert(name.to_string(), key);
+        self.ids_by_name.insert(name.to_string(), key);
         key
     }
 
-    /// Makes these keys a sample. `strata` cover the numbered keys, and any other key stands for `sample` real ones.
+    /// Marks the keys as a sample of a larger key space. `strata` cover the numbered keys, and every other key
+    /// represents `sample` real keys.
     pub fn set_sample(&mut self, strata: Vec<Stratum>, sample: u32) {
         self.weights = KeyWeights { strata, default_weight: sample.into() };
     }
 
-    /// The numbered keys of a sample; empty in a full run.
+    /// Returns the strata of the numbered keys in a sampled run; empty in a full run.
     pub fn strata(&self) -> &[Stratum] {
         &self.weights.strata
     }
 
-    /// The number of real keys that a key stands for.
+    /// Returns the number of real keys that a key represents.
     #[inline]
     pub fn weight(&self, key: KeyId) -> u64 {
         self.weights.weight(key)
@@ -175,47 +179,48 @@ impl KnownKeys {
 
     /// Sets the position of a key on the ring.
     pub fn put(&mut self, key: KeyId, place: Place) {
-        self.places.insert(key, place);
+        self.positions.insert(key, place);
     }
 
-    /// Gives an initial value to each of the `keys` that has none yet.
+    /// Sets the initial value of each of the `keys` that has none yet.
     pub fn preload(&mut self, keys: impl IntoIterator<Item = KeyId>, value: FirstValue) {
         self.values.push(value);
         for key in keys {
-            self.give_last_value(key.0..key.0 + 1);
+            self.assign_last_value(key.0..key.0 + 1);
         }
     }
 
-    /// Gives an initial value to `count` consecutive keys, starting at `first`. A key that has an initial value already
-    /// keeps it.
+    /// Sets the initial value of `count` consecutive keys, starting at `first`. Existing initial values are kept.
     pub fn preload_counted(&mut self, first: KeyId, count: u32, value: FirstValue) {
         self.values.push(value);
-        self.give_last_value(first.0..first.0 + count);
+        self.assign_last_value(first.0..first.0 + count);
     }
 
-    fn give_last_value(&mut self, mut keys: Range<u32>) {
+    /// Assigns the last entry of `values` to those `keys` that have no initial value yet.
+    fn assign_last_value(&mut self, mut keys: Range<u32>) {
         let value = self.values.len() - 1;
         while !keys.is_empty() {
-            let next = self.firsts.range(keys.start + 1..).next().map_or(keys.end, |(&first, _)| first.min(keys.end));
-            match self.firsts.range_mut(..=keys.start).next_back() {
+            let gap_end =
+                self.value_ranges.range(keys.start + 1..).next().map_or(keys.end, |(&first, _)| first.min(keys.end));
+            match self.value_ranges.range_mut(..=keys.start).next_back() {
                 Some((_, (end, _))) if *end > keys.start => {
                     keys.start = *end;
                     continue;
                 }
-                Some((_, (end, same))) if (*end, *same) == (keys.start, value) => *end = next,
-                _ => _ = self.firsts.insert(keys.start, (next, value)),
+                Some((_, (end, range_value))) if (*end, *range_value) == (keys.start, value) => *end = gap_end,
+                _ => _ = self.value_ranges.insert(keys.start, (gap_end, value)),
             }
-            keys.start = next;
+            keys.start = gap_end;
         }
     }
 }
 
 /// Parses a key name of the form `<prefix><number>`. Returns the number if it is between 1 and `count`.
-fn counted(prefix: &str, count: u32, name: &str) -> Option<u32> {
+fn parse_key_number(prefix: &str, count: u32, name: &str) -> Option<u32> {
     let digits = name.strip_prefix(prefix)?;
     let number = digits.parse::<u32>().ok()?;
-    let plain = !digits.starts_with(['0', '+']);
-    if plain && number >= 1 && number <= count { Some(number) } else { None }
+    let is_canonical = !digits.starts_with(['0', '+']);
+    if is_canonical && number >= 1 && number <= count { Some(number) } else { None }
 }
 
 #[cfg(test)]
@@ -223,15 +228,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_keeps_the_first_value_that_it_is_given() {
+    fn preload_does_not_overwrite_initial_values() {
         let mut keys = KnownKeys::default();
-        let of = |group| FirstValue::OfGroup(GroupId(group));
+        let group_value = |group| FirstValue::OfGroup(GroupId(group));
         keys.add_counted("k", 10);
-        keys.preload([KeyId(4), KeyId(2), KeyId(3)], of(1));
-        keys.preload_counted(KeyId(0), 3, of(2));
-        keys.preload_counted(KeyId(1), 7, of(3));
+        keys.preload([KeyId(4), KeyId(2), KeyId(3)], group_value(1));
+        keys.preload_counted(KeyId(0), 3, group_value(2));
+        keys.preload_counted(KeyId(1), 7, group_value(3));
         let values: Vec<_> = (0..10).map(|key| keys.first_value(KeyId(key)).cloned()).collect();
-        assert_eq!(values, [2, 2, 1, 1, 1, 3, 3, 3, 0, 0].map(|group| (group > 0).then(|| of(group))));
+        assert_eq!(values, [2, 2, 1, 1, 1, 3, 3, 3, 0, 0].map(|group| (group > 0).then(|| group_value(group))));
         assert_eq!(keys.preloaded(), 8);
     }
 }

@@ -1,6 +1,17 @@
 //! The event loop, clients, faults and scripts: the only module that connects the protocol with the simulated network.
 //!
-//! Clients, script and faults own their state. They share the environment: time, agenda, nodes, network and observers.
+//! Clients, script and faults each own their state. They share an `Environment`: the time, event queue, nodes, network
+//! and observers.
+//!
+//! | subject | submodules |
+//! |---|---|
+//! | input | [`config`], [`known_keys`], [`precomputed`] |
+//! | event loop | `simulation`, `environment`, `event`, `quiescence`, `ending` |
+//! | messages and CPU queues | `transport`, `cpu` |
+//! | workload | `clients`, `keys` |
+//! | scripted and random events | `script`, `faults`, [`chaos`], `membership` |
+//! | observation | [`observation`], [`inspector`], `observers`, `intervals`, [`critical_path`] |
+//! | results | [`outcome`], [`transcript`], [`notice`] |
 pub mod chaos;
 mod clients;
 pub mod config;

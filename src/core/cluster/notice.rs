@@ -1,21 +1,22 @@
-//! The kinds of notices, by which sweeps group them and screens choose among them.
+//! Notices: warnings and remarks about a scenario or its runs. Sweeps group notices by kind, and the output uses the
+//! kind to decide which to show.
 
 use std::collections::BTreeMap;
 
-/// Something that a user should know about a scenario or its runs.
+/// A warning or remark for the user about a scenario or its runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Notice {
-    /// What it is about.
+    /// The category of the notice.
     pub kind: NoticeKind,
-    /// The sentence.
+    /// The message shown to the user.
     pub text: String,
-    /// The facts in the sentence that other code depends on, if there are any.
+    /// The structured facts in the message, if other code depends on any.
     pub subject: Option<NoticeSubject>,
 }
 
-/// The facts that a notice states, for code that groups or filters notices. Unlike the kind, they do not change when a
-/// sweep lowers the notice's weight.
+/// The structured facts of a notice, for code that groups or filters notices. Unlike the kind, they do not change when
+/// a sweep lowers the notice's severity.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NoticeSubject {
@@ -30,7 +31,7 @@ pub enum NoticeSubject {
     },
     /// The offered load is predicted to need most or all of the disks' time.
     OfferedLoad,
-    /// A sampled run is too small for precise numbers.
+    /// A sampled run is too small for precise results.
     SampleSize,
     /// The scenario has `failures` but no `duration`.
     FailuresWithoutDuration,
@@ -46,7 +47,7 @@ pub enum NoticeSubject {
 }
 
 impl Notice {
-    /// A notice of a kind.
+    /// Creates a notice without a subject.
     pub fn new(kind: NoticeKind, text: String) -> Notice {
         Notice { kind, text, subject: None }
     }
@@ -64,74 +65,75 @@ impl From<String> for Notice {
     }
 }
 
-/// A type whose field `notices` is a list of texts. These methods keep the kinds as well.
+/// Typed access to the notices of a value whose `notices` field stores only their messages.
 pub trait HasNotices {
-    /// Its own notices.
+    /// Returns this value's notices, with their kinds and subjects.
     fn typed_notices(&self) -> Vec<Notice>;
-    /// The notices that a list of texts stands for, if they came from this value or one of its parts.
+    /// Looks up the notices for messages that came from this value or one of its parts.
     fn typed(&self, texts: &[String]) -> Vec<Notice>;
-    /// Appends notices to its own.
+    /// Appends notices to this value.
     fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>);
-    /// The list of texts for one of its parts, such as a setting, which [`HasNotices::typed`] reads back.
+    /// Records notices for a part of this value, such as a setting, and returns their messages. [`HasNotices::typed`]
+    /// converts them back.
     fn texts_for_part(&mut self, notices: impl IntoIterator<Item = Notice>) -> Vec<String>;
 }
 
-/// What a notice is about.
+/// The category of a notice.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NoticeKind {
     /// The load ended before the cluster had recovered from a fault.
     Unrecovered,
-    /// A disk, CPU or link was saturated over a whole run, and not only in a window.
+    /// A disk, CPU or link was saturated over a whole run, not just in one window.
     Saturated,
-    /// Some faults affected nothing, so the run has not tested them.
+    /// Some faults had no effect, so the run did not test them.
     IneffectiveFaults,
-    /// A sample is too small to measure the time to recover, and perhaps other quantities.
+    /// A sampled run is too small to measure the recovery time, and possibly other metrics.
     RoughRecovery,
-    /// A combination of a sweep's axes makes no valid scenario.
+    /// A combination of a sweep's axes is not a valid scenario.
     Skipped,
-    /// Two quorums need not have a replica in common.
+    /// Two quorums are not guaranteed to overlap.
     PartialQuorum,
-    /// A notice that nobody has classified.
+    /// An unclassified notice.
     Other,
     /// Something that the scenario asks for did not happen, or could not be measured.
     Untested,
-    /// A few of many faults affected nothing, as is usual for random ones.
+    /// A small fraction of the faults had no effect, which is normal for random faults.
     FewIneffectiveFaults,
-    /// The run has reached a known difference between the model and its store.
+    /// The scenario or run is affected by a known difference between the model and the real store.
     Gap,
-    /// It concerns only settings other than those that the answer names.
+    /// The notice applies only to some settings of a sweep, such as those that were not recommended.
     OfOtherSettings,
-    /// It says how the scenario was understood.
+    /// The notice explains how the scenario was interpreted.
     Remark,
-    /// It gives the value of a default that depends on other fields.
+    /// The notice reports a default value that depends on other fields.
     DerivedDefault,
     /// The scenario asserts a property that its configuration does not guarantee.
     Unguaranteed,
-    /// It names a default of the model, which the line about what ran has in a few words.
+    /// The notice names a modelling default, which the run's summary line also mentions briefly.
     Assumption,
-    /// A field has no effect. In a sweep that is no mistake if it has one in other settings.
+    /// A field has no effect. In a sweep, this is harmless if the field has an effect in other settings.
     IdleField,
-    /// A resource was saturated for a time, but no client noticed.
+    /// A resource was temporarily saturated, but no client was affected.
     Unnoticed,
-    /// The violations of session guarantees are lower bounds.
+    /// The counts of session guarantee violations are lower bounds.
     ForgottenSessions,
 }
 
-/// What a notice does to the answer, which decides where it stands.
+/// How strongly a notice affects the results, which determines where it is shown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NoticeSeverity {
-    /// It is the first of the warnings.
+    /// Shown before all other warnings.
     Critical,
-    /// It is a warning.
+    /// Shown as a warning.
     Warning,
-    /// It stands in the details.
+    /// Shown with the details.
     Info,
 }
 
 impl NoticeKind {
-    /// A notice weakens the answer unless it is known to be harmless.
+    /// Returns the severity of this kind. A notice is at least a warning unless it is known to be harmless.
     pub fn severity(self) -> NoticeSeverity {
         use NoticeKind::*;
         match self {
@@ -145,8 +147,8 @@ impl NoticeKind {
     }
 }
 
-/// The kind that each notice was given where it was made. Result files and the API list notices as texts, so the kinds
-/// stand beside those lists.
+/// The kinds and subjects of notices, keyed by message. Result files and the API list notices as plain strings, so this
+/// table is stored alongside those lists.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct NoticeKinds {
@@ -155,7 +157,7 @@ pub struct NoticeKinds {
 }
 
 impl NoticeKinds {
-    /// Records the kind of a notice, and returns the notice.
+    /// Records the kind of a notice, and returns its text.
     pub fn record_kind(&mut self, kind: NoticeKind, notice: String) -> String {
         if kind != NoticeKind::Other {
             self.kinds.insert(notice.clone(), kind);
@@ -176,17 +178,17 @@ impl NoticeKinds {
         Notice { kind: self.kind_of(text), text: text.into(), subject: self.subjects.get(text).cloned() }
     }
 
-    /// The notices that have a subject.
+    /// Iterates over the notices that have a subject.
     pub fn subjects(&self) -> impl Iterator<Item = (&str, &NoticeSubject)> {
         self.subjects.iter().map(|(notice, subject)| (notice.as_str(), subject))
     }
 
-    /// The kind of a notice.
+    /// Returns the recorded kind of a notice, or [`NoticeKind::Other`] if there is none.
     pub fn kind_of(&self, notice: &str) -> NoticeKind {
         self.kinds.get(notice).copied().unwrap_or(NoticeKind::Other)
     }
 
-    /// The notices whose kind is not [`NoticeKind::Other`].
+    /// Iterates over the notices whose kind is not [`NoticeKind::Other`].
     pub fn iter(&self) -> impl Iterator<Item = (&str, NoticeKind)> {
         self.kinds.iter().map(|(notice, kind)| (notice.as_str(), *kind))
     }

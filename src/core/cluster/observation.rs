@@ -1,8 +1,8 @@
-//! What a run reports to its observers: finished operations, node events, messages, faults and totals.
+//! The events that a run reports to its observers: finished operations, node events, messages, faults and totals.
 //!
-//! Observers cannot influence the run, which is identical to the last bit with or without them.
+//! Observers cannot influence the run, which is bit-for-bit identical with or without them.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
 use std::rc::Rc;
 
@@ -31,7 +31,9 @@ use crate::workload::OpKind;
 
 pub use crate::protocol::node_event::Interest;
 
+/// A finished client operation.
 #[derive(Clone, Copy, Debug)]
+#[doc(alias = "FinishedOperation")]
 pub struct Finished<'a> {
     pub op: OpId,
     pub group: GroupId,
@@ -40,11 +42,11 @@ pub struct Finished<'a> {
     /// Whether this is the get or put within an update. The whole update is reported separately as well.
     pub part: bool,
     pub key: KeyId,
-    /// The intended start, from which latency counts.
+    /// The intended start time, from which latency is measured.
     pub intended_at: SimTime,
     /// When the request was sent.
     pub sent_at: SimTime,
-    /// When the answer arrived, or the client gave up.
+    /// When the response arrived, or the client gave up.
     pub ended_at: SimTime,
     pub outcome: Outcome,
     /// The kind of request that would have followed, such as the put of an update, but is never sent because this
@@ -54,16 +56,16 @@ pub struct Finished<'a> {
     pub windows: u64,
     /// The versions that the read returned. There are none for a write or a failure.
     pub read: &'a Siblings,
-    /// Which acknowledged writes a successful read missed; `None` for other operations.
+    /// The acknowledged writes that a successful read missed; `None` for other operations.
     pub verdict: Option<&'a ReadVerdict>,
-    /// The version that was written, if the client received an answer.
+    /// The version that was written, if the client received a response.
     pub written: Option<&'a Version>,
     /// The context of a write: the versions that the client had seen, and that the write supersedes.
     pub context: &'a Siblings,
     pub nodes: Inspector<'a>,
 }
 
-/// The end of a read of several keys. Each of its gets is reported as an operation of its own.
+/// The result of a multi-key read. Each of its gets is also reported as a separate operation.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct MultiGetResult {
@@ -71,12 +73,14 @@ pub struct MultiGetResult {
     pub session: SessionId,
     /// A bit mask of the measurement windows that were open when the multi-get was due.
     pub windows: u64,
-    /// The time since its intended start.
+    /// The latency, measured from the intended start.
     pub latency: Span,
-    /// That of the first get that failed, or else `Ok`; `None` if the run has ended before the last get.
+    /// The outcome of the first failed get, or `Ok` if none failed; `None` if the run ended before the last get
+    /// finished.
     pub outcome: Option<Outcome>,
 }
 
+/// An event reported to an [`Observer`].
 #[derive(Clone, Copy, Debug)]
 pub enum Observation<'a> {
     /// All replicas of a key start the run with this version.
@@ -134,8 +138,8 @@ pub enum Observation<'a> {
         /// The state of all nodes after the step that produced the node event.
         nodes: Inspector<'a>,
     },
-    /// A node has learnt of a membership change, which gives this replica placement. The initial placement is reported
-    /// too, at the start of the run.
+    /// A node has learnt of a membership change that results in this replica placement. The initial placement is also
+    /// reported, at the start of the run.
     Placed {
         placement: &'a Rc<Placement>,
         nodes: Inspector<'a>,
@@ -175,7 +179,7 @@ pub enum Observation<'a> {
     },
     FaultEnds {
         step: u32,
-        /// Whether it has dropped, delayed or changed anything.
+        /// Whether the fault dropped, delayed or changed anything.
         had_effect: bool,
     },
     /// A node has crashed or is paused.
@@ -192,12 +196,12 @@ pub enum Observation<'a> {
     /// A crash or a wipe may have deleted data of a node.
     DataLost {
         node: NodeId,
-        /// What the crash did to the disk; `None` if a running node was wiped.
+        /// The effect of the crash on the disk; `None` if a running node was wiped.
         crash: Option<DiskFate>,
         /// The state of all nodes after the loss.
         nodes: Inspector<'a>,
     },
-    /// The run is over.
+    /// The run has ended.
     Over(&'a Ending<'a>),
     WindowOpens {
         window: u32,
@@ -207,7 +211,7 @@ pub enum Observation<'a> {
         window: u32,
         totals: &'a Totals<'a>,
     },
-    /// A bucket of the timeline is over.
+    /// A timeline bucket has ended.
     Bucket {
         totals: &'a Totals<'a>,
     },
@@ -216,7 +220,7 @@ pub enum Observation<'a> {
         totals: &'a Totals<'a>,
     },
     MultiGetEnded(&'a MultiGetResult),
-    /// The `put` of an update was refused, and is about to be reported as finished. The update begins again with `get`
+    /// The `put` of an update was rejected, and is about to be reported as finished. The update restarts with `get`
     /// after a backoff of `after`.
     UpdateRestarts {
         put: OpId,
@@ -227,53 +231,54 @@ pub enum Observation<'a> {
         windows: u64,
         after: Span,
     },
-    /// The operation that is reported next was due at this time. Only a run with series says so, and any run
-    /// of an operation in the window `before`.
+    /// The intended start time of the next reported operation. Emitted only if the run records time series or the
+    /// operation is in the window `before`.
     Due {
         at: SimTime,
     },
-    /// The read that is reported next missed writes, all of clients in other regions. Only a run that is measured by region
-    /// says so.
+    /// The next reported read is stale, but missed only writes from clients in other regions. Emitted only if the run
+    /// is measured by region.
     MissedOnlyRemoteWrites,
     /// All operations of the window `before` that were due before `until` have ended, and no fault has begun earlier.
     BeforeReaches {
         until: SimTime,
-        /// Whether the first fault has just begun. Then the operations that were due later count in `during`.
+        /// Whether the first fault has just begun. If so, operations that were due after `until` count towards
+        /// `during`.
         is_final: bool,
     },
-    /// A bucket of the series ends, and the next begins unless the run is over.
+    /// A time series bucket ends, and the next begins unless the run has ended.
     SeriesBoundary {
         totals: &'a Totals<'a>,
     },
-    /// All operations that were due in a past bucket of the series have ended.
+    /// All operations that were due in an earlier time series bucket have ended.
     SeriesDrained {
         bucket: u32,
     },
-    /// A window or a bucket of the series is about to begin or end.
+    /// Gauge readings, taken just before a window or a time series bucket begins or ends.
     Levels(&'a GaugeSnapshot),
     /// A join, a leave or a replacement is complete.
     MembersChanged(Admin),
 }
 
-/// The levels of the cluster since they were last reported.
+/// The cluster's gauge readings for the interval since the previous snapshot.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct GaugeSnapshot {
-    /// By node.
+    /// The peak values of each node, indexed by node.
     pub(crate) peaks: Vec<Peaks>,
-    /// Of each member, in the order of their numbers.
+    /// The number of keys that each member stores, in id order.
     pub(crate) stored_keys: Vec<(NodeId, u64)>,
     pub(crate) views: ViewGauges,
 }
 
-/// How far the views of the running members agree at the end of some time.
+/// The agreement between the running members' views at the end of an interval.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub(crate) struct ViewGauges {
     pub agreement: f64,
-    /// The lowest agreement in that time.
+    /// The lowest agreement during the interval.
     pub agreement_min: f64,
     pub distinct_views: u64,
-    /// The share that know all announced changes.
+    /// The fraction of running members that know all announced changes.
     pub informed_fraction: f64,
 }
 
@@ -295,12 +300,12 @@ pub struct NodeStep<'a> {
     pub(crate) geography: &'a Geography,
     /// The protocol configuration, with the replication factor that is currently in force.
     pub(crate) protocol: &'a Config,
-    /// Whether disk latency is not modelled.
+    /// Whether storage accesses take no time.
     pub has_instant_storage: bool,
     pub nodes: Inspector<'a>,
 }
 
-/// What happened when a client wanted to retry or hedge a request.
+/// The result of a client's attempt to retry or hedge a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ResendKind {
     /// The client retries after a backoff of `after`.
@@ -316,6 +321,7 @@ pub enum ResendKind {
 
 /// The final state of a run.
 #[derive(Clone, Copy, Debug)]
+#[doc(alias = "FinalState")]
 pub struct Ending<'a> {
     pub nodes: Inspector<'a>,
     /// Whether each node is running.
@@ -328,7 +334,7 @@ pub struct Ending<'a> {
     /// The number of messages that are still in flight.
     pub under_way: u64,
     pub unfinished: &'a [UnfinishedOperation],
-    /// Where the work of clients still waits, if it does.
+    /// The kind of work that is still queued, if any.
     pub backlog: Option<BacklogKind>,
     /// Whether each node is down after a crash, as opposed to running or paused.
     pub(crate) crashed: &'a [bool],
@@ -340,25 +346,26 @@ pub struct Ending<'a> {
 /// For each key, the versions that have been sent to a replica and not yet stored, with their receivers.
 pub(crate) type WritesInFlight = Map<KeyId, Vec<(NodeId, Version)>>;
 
-/// A place where requests wait.
+/// The kind of work that is still queued at the end of a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum BacklogKind {
     Storage,
     Cpu,
     Network,
-    /// The keys that anti-entropy sends at a limited rate.
+    /// Keys that rate-limited anti-entropy has yet to send.
     Repair,
-    /// Operations that clients have put off until late in the cool-down.
+    /// Operations that clients delayed until late in the cool-down.
     Clients,
-    /// Membership changes whose last step was too late for gossip to spread it.
+    /// Membership changes whose last step came too late for gossip to spread it.
     MembershipChanges,
-    /// Gossip that waits in the network while the views of the members differ.
+    /// Gossip that is delayed in the network while the members' views differ.
     Gossip,
     /// Hints that were stored too late in the cool-down for a scan to deliver them.
     Hints,
 }
 
+/// The addressing and identifying metadata of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Header {
     pub from: Endpoint,
@@ -373,12 +380,12 @@ pub struct Header {
     pub number: u32,
 }
 
-/// What happened to a message when it was due to arrive.
+/// The outcome of a message at its arrival time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reception {
     /// The receiver is running, and accepts the message.
     Taken,
-    /// A network cut has dropped the message in flight.
+    /// A network partition has dropped the message in flight.
     Stopped,
     /// The receiver has crashed.
     ReceiverDown,
@@ -394,15 +401,16 @@ pub struct Totals<'a> {
     pub network: &'a network::TrafficTotals,
     /// The total time for which each link with limited bandwidth has been busy.
     pub links: &'a [Span],
-    /// The share of pairs of running members that have the same membership view.
+    /// The fraction of pairs of running members that have the same membership view.
     pub agreement: f64,
 }
 
+/// A read-only listener to the events of a run.
 pub trait Observer {
     /// Returns the kinds of observations that this observer needs.
     fn interest(&self) -> Interest;
-    /// Whether an observer of operations also needs [`Observation::FirstValue`]. If so, the run has to create the
-    /// initial values of all keys at its start instead of on demand.
+    /// Returns whether an observer of operations also needs [`Observation::FirstValue`]. If so, the run has to create
+    /// the initial values of all keys at its start instead of on demand.
     fn wants_first_values(&self) -> bool {
         true
     }

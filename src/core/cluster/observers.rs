@@ -1,4 +1,4 @@
-//! Notifies the observers of a run. `observation` defines what they receive.
+//! Notifies the observers of a run. `observation` defines the events that they receive.
 //!
 //! Observers get only shared references, so they cannot change the run.
 
@@ -29,11 +29,11 @@ impl Environment<'_> {
         notify_all(self.observers, self.now, observation);
     }
 
-    /// Tells when the operation was due that is reported next: series need it, and so does the window `before`.
+    /// Reports the intended start time of the next reported operation, if time series or the window `before` need it.
     #[inline(always)]
-    pub fn observe_due(&mut self, at: SimTime, windows: u64) {
+    pub fn observe_due(&mut self, due_at: SimTime, windows: u64) {
         if !self.config.series.is_empty() || windows & self.before_window_mask != 0 {
-            self.notify_due(at);
+            self.notify_due(due_at);
         }
     }
 
@@ -90,7 +90,7 @@ impl Environment<'_> {
         if !self.interest.changes {
             return;
         }
-        // This reads the agenda, so it must precede `drain_scheduled_deliveries`.
+        // This reads the event queue, so it must precede `drain_scheduled_deliveries`.
         let backlog = crate::cluster::ending::settling::remaining_backlog(self);
         let deliveries = self.drain_scheduled_deliveries();
         let (arrived, under_way) = self.arrived_and_in_flight_counts(&deliveries);
@@ -100,9 +100,9 @@ impl Environment<'_> {
         );
         let up: Vec<bool> = (0..self.node_count as u32).map(|node| self.processes.is_up(NodeId(node))).collect();
         let placement = self.newest_placement();
-        let mut has_old_ring = Vec::new();
+        let mut has_stale_ring = Vec::new();
         if let Some(newest) = &placement {
-            has_old_ring.extend(
+            has_stale_ring.extend(
                 (0..self.node_count as u32).map(|node| self.node_placement(NodeId(node)).in_force != newest.in_force),
             );
         }
@@ -116,7 +116,7 @@ impl Environment<'_> {
             unfinished,
             backlog,
             crashed: &crashed,
-            has_stale_ring: &has_old_ring,
+            has_stale_ring: &has_stale_ring,
             writes_in_flight: &writes_in_flight,
         };
         notify_all(self.observers, self.now, &Observation::Over(&ending));
@@ -165,23 +165,23 @@ fn notify_all(observers: &mut [&mut dyn Observer], now: SimTime, observation: &O
     }
 }
 
-/// The union of the observers' interests.
+/// Returns the union of the observers' interests.
 pub(super) fn combined_interest(interests: &[Interest]) -> Interest {
-    let mut interest = Interest::default();
-    for wants in interests {
-        interest.operations |= wants.operations;
-        interest.notes |= wants.notes;
-        interest.changes |= wants.changes;
-        interest.waits |= wants.waits;
-        interest.faults |= wants.faults;
-        interest.totals |= wants.totals;
-        interest.messages |= wants.messages;
-        interest.marks |= wants.marks;
-        interest.reads |= wants.reads;
-        interest.answers |= wants.answers;
-        interest.merges |= wants.merges;
-        interest.levels |= wants.levels;
-        interest.steps |= wants.steps;
+    let mut combined = Interest::default();
+    for interest in interests {
+        combined.operations |= interest.operations;
+        combined.notes |= interest.notes;
+        combined.changes |= interest.changes;
+        combined.waits |= interest.waits;
+        combined.faults |= interest.faults;
+        combined.totals |= interest.totals;
+        combined.messages |= interest.messages;
+        combined.marks |= interest.marks;
+        combined.reads |= interest.reads;
+        combined.answers |= interest.answers;
+        combined.merges |= interest.merges;
+        combined.levels |= interest.levels;
+        combined.steps |= interest.steps;
     }
-    interest
+    combined
 }

@@ -1,6 +1,6 @@
-//! The results of a run that need no observer.
+//! The results that every run produces, with or without observers.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
 use std::collections::BTreeMap;
 
@@ -17,13 +17,13 @@ pub struct StepResult {
     pub step: u32,
     /// The outcome of the operation; `None` for inspections.
     pub outcome: Option<Outcome>,
-    /// The values that were read, or what an inspection without an expectation has found, as texts.
+    /// The formatted values that were read, or the state found by an inspection that has no expectation.
     pub values: Vec<String>,
     pub latency: Option<Span>,
     pub coordinator: Option<NodeId>,
     /// Whether the read missed an acknowledged write.
     pub stale: Option<bool>,
-    /// The deviations from the expectation, in sentences; `None` without an expectation.
+    /// A message for each deviation from the expectation; `None` if the step has no expectation.
     pub broken: Option<Vec<String>>,
 }
 
@@ -51,6 +51,7 @@ pub struct RecoveryResult {
 
 /// The result of a membership change.
 #[derive(Clone, PartialEq, Debug, Default)]
+#[doc(alias = "MembershipChangeResult")]
 pub struct MoveResult {
     pub step: u32,
     /// When the membership change was announced.
@@ -66,7 +67,7 @@ pub struct MoveResult {
     pub nodes_affected: u64,
 }
 
-/// An operation, or a part of an update, that had neither an answer nor a timeout when the run ended.
+/// An operation, or a part of an update, that had neither received a response nor timed out when the run ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct UnfinishedOperation {
     pub kind: OpKind,
@@ -81,20 +82,21 @@ pub struct UnfinishedOperation {
     pub windows: u64,
 }
 
-/// When a group of clients was active.
+/// The period in which a group of clients was active.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct GroupActivity {
     pub from: SimTime,
-    /// Until when operations arrived.
+    /// The end of the period in which operations arrived.
     pub offered_until: SimTime,
-    /// Until when operations arrived or were in progress; `SimTime::MAX` if some never ended.
+    /// The end of the period in which operations arrived or were in progress; `SimTime::MAX` if some never ended.
     pub to: SimTime,
-    /// How many operations waited for an earlier one of their session or group, and for how long in all.
+    /// The number of operations that waited for an earlier operation of their session or group, and their total wait
+    /// time.
     pub lock_waits: (u64, Span),
 }
 
-/// When a property was violated, and what was involved.
+/// The time of a property violation, and the keys, nodes and operations involved.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct ViolationSite {
@@ -105,12 +107,13 @@ pub struct ViolationSite {
     pub operation: Option<OpId>,
     /// The write that was lost, or that a node has stored or acknowledged too early.
     pub write: Option<OpId>,
-    /// What happened, without the time.
+    /// A description of the violation, without its time.
     pub description: Option<String>,
 }
 
 /// The results of a run.
 #[derive(Clone, PartialEq, Debug)]
+#[doc(alias = "RunResult")]
 pub struct RunEnd {
     /// The hash of all events.
     pub digest: u128,
@@ -121,7 +124,7 @@ pub struct RunEnd {
     pub ended_at: SimTime,
     /// When clients stopped; `None` without a duration.
     pub load_ended_at: Option<SimTime>,
-    /// By group, without scripted clients.
+    /// The active period of each client group, excluding scripted clients.
     pub activities: Vec<GroupActivity>,
     /// The results of the script's operations and inspections, in the order in which they finished.
     pub steps: Vec<StepResult>,
@@ -130,7 +133,7 @@ pub struct RunEnd {
     /// The results of the faults, in the order in which the faults began.
     pub faults: Vec<FaultResult>,
     pub moves: Vec<MoveResult>,
-    /// The steps whose joins have failed. Their moves have no end, although nothing moves any more.
+    /// The steps whose joins failed. Their entries in `moves` have no end time, although no data is still moving.
     pub failed_joins: Vec<u32>,
     /// The recoveries from faults and membership changes, in the order in which the recoveries began.
     pub recoveries: Vec<RecoveryResult>,
@@ -144,11 +147,11 @@ pub struct RunEnd {
     pub hints_pending: u64,
     /// The number of distinct membership views among the running members at the end.
     pub split_rings: u64,
-    /// The share of pairs of running members that have the same membership view at the end.
+    /// The fraction of pairs of running members that have the same membership view at the end.
     pub agreement_end: f64,
-    /// The lowest such share that lasted any time.
+    /// The lowest agreement that persisted for a non-zero time.
     pub agreement_min: f64,
-    /// The share of running members that know all announced changes.
+    /// The fraction of running members that know all announced changes at the end.
     pub informed_end: f64,
     /// The number of gossip rounds and the time from the last membership change until all running members knew all
     /// changes; `None` if there was no change or some still do not.
@@ -156,12 +159,13 @@ pub struct RunEnd {
     pub notices: Vec<String>,
     /// The kinds of `notices`.
     pub notice_kinds: super::notice::NoticeKinds,
-    /// The site of the first violation of each property, by the property's name. It is filled in after a judged run.
+    /// The first violation of each property, keyed by property name. Filled in after the run, if the checker observed
+    /// it.
     pub violations: BTreeMap<&'static str, ViolationSite>,
     pub unfinished: Vec<UnfinishedOperation>,
-    /// When each of `unfinished` was due.
+    /// The intended start time of each operation in `unfinished`.
     pub unfinished_due_at: Vec<SimTime>,
-    /// The changes of the membership that have come into force, in the order in which they were announced.
+    /// The membership changes that took effect, in the order in which they were announced.
     pub changes: Vec<Admin>,
     /// The final replication factor N and the factor of each region, if a step has changed them.
     pub copies: Option<(u8, Vec<u32>)>,

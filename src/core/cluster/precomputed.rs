@@ -1,4 +1,4 @@
-//! A cache of the data that depends on no seed, shared between runs. Computing this data takes a third of a short run.
+//! A cache of seed-independent data, shared between runs. Computing this data takes a third of a short run's time.
 //!
 //! Each entry is stored with the inputs that it was computed from. A run uses the entries that match its configuration
 //! and computes the others, so its results do not depend on the cache.
@@ -10,9 +10,9 @@ use crate::ring::{HashKind, Layout, Ring};
 use super::config::RunConfig;
 use super::known_keys::KnownKeys;
 
-/// The largest number of keys whose hashes are cached. More would take memory that the estimate for a run does not
-/// account for.
-const KEYS_MAX: u32 = 1 << 17;
+/// The maximum number of keys whose hashes are cached. A larger cache would use memory that a run's memory estimate
+/// does not account for.
+const MAX_CACHED_KEYS: u32 = 1 << 17;
 
 /// Key hashes and sampling tables for network delays, computed once for many runs. The default is an empty cache.
 #[derive(Debug, Default)]
@@ -26,25 +26,25 @@ impl Precomputed {
     /// Computes the cache for runs that have the keys and network delays of `config`.
     pub fn of(config: &RunConfig) -> Precomputed {
         let network = &config.network;
-        let general = [&network.within_rack, &network.between_regions, &network.client].into_iter().flatten();
+        let optional_delays = [&network.within_rack, &network.between_regions, &network.client].into_iter().flatten();
         Precomputed {
-            hashes: (config.keys.count() <= KEYS_MAX)
+            hashes: (config.keys.count() <= MAX_CACHED_KEYS)
                 .then(|| (config.ring.hash, config.keys.clone(), config.precomputed.key_hashes(config))),
             delays: SamplerCache::from_dists(
-                general.chain([&network.within_region]).flat_map(|delay| delay.legs.iter()),
+                optional_delays.chain([&network.within_region]).flat_map(|delay| delay.legs.iter()),
             ),
             ring: None,
         }
     }
 
-    /// Adds the initial ring, for runs that also have the seed of `config`.
+    /// Adds the initial ring to the cache, for runs that also share the seed of `config`.
     pub fn with_ring(self, config: &RunConfig) -> Precomputed {
         let layout = config.layout();
         let ring = layout.initial_ring(&config.ring.initial_members);
         Precomputed { ring: Some((layout, ring)), ..self }
     }
 
-    /// The layout of `config` and its initial ring, if the cache has them.
+    /// Returns the layout and initial ring for `config`, if they are cached.
     pub(super) fn ring(&self, config: &RunConfig) -> Option<&(Layout, Ring)> {
         self.ring.as_ref().filter(|(layout, _)| layout.matches_config(&config.ring, &config.node.per_region))
     }

@@ -1,8 +1,8 @@
 //! Skips periodic rounds while a sampled run is quiescent. As long as no view, suspicion or link changes, rounds of
 //! gossip, heartbeats and probes would only repeat themselves, so they are not simulated (`docs/methods/drills.md`).
 //!
-//! Time stands still for the failure detectors meanwhile. The next fault therefore finds them in their steady state, as
-//! it would if every round had been simulated.
+//! The failure detectors' clocks are frozen meanwhile. The next fault therefore finds them in their steady state, as it
+//! would if every round had been simulated.
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
@@ -18,8 +18,8 @@ use super::event::Event;
 /// heartbeats is steady.
 const QUIET_ROUNDS: u64 = 100;
 /// The lowest phi threshold at which rounds may be skipped, which is Cassandra's default. With a lower threshold the
-/// detector may convict a healthy node now and then, and the results must show that.
-const THRESHOLD_MIN: f64 = 8.0;
+/// detector may occasionally convict a healthy node, and the results must reflect that.
+const MIN_PHI_THRESHOLD: f64 = 8.0;
 
 /// A round of gossip, heartbeats or probes that was due while the cluster was quiescent, and was postponed.
 struct SkippedRound {
@@ -32,59 +32,59 @@ struct SkippedRound {
 /// Tracks whether the cluster is quiescent, and holds the periodic rounds that are postponed until something changes.
 #[derive(Default)]
 pub(super) struct Quiescence {
-    /// How long nothing must change before the cluster counts as quiescent; `None` if every round is simulated.
-    quiet_for: Option<Span>,
+    /// The time without changes after which the cluster counts as quiescent; `None` if every round is simulated.
+    quiet_period: Option<Span>,
     /// The earliest time at which the cluster is checked for quiescence again.
     next_check_at: SimTime,
     /// The number of active link and slow-node faults. They can cause a suspicion at any time, so they rule out
     /// quiescence.
-    unsteady_count: u32,
-    since: Option<SimTime>,
+    degrading_fault_count: u32,
+    quiescent_since: Option<SimTime>,
     skipped: Vec<SkippedRound>,
 }
 
 impl Quiescence {
     pub fn new(config: &RunConfig, is_lossless: bool) -> Quiescence {
-        let quiet_for = if config.sample > 1 && is_lossless { quiet_time(config) } else { None };
+        let quiet_period = if config.sample > 1 && is_lossless { required_quiet_period(config) } else { None };
         Quiescence {
-            quiet_for,
-            next_check_at: SimTime::ZERO + quiet_for.unwrap_or(Span::ZERO),
+            quiet_period,
+            next_check_at: SimTime::ZERO + quiet_period.unwrap_or(Span::ZERO),
             ..Quiescence::default()
         }
     }
 
-    /// Whether this run may skip rounds, and the timer starts a round of heartbeats, gossip or probes.
+    /// Returns whether this run may skip rounds and `timer` starts a round of heartbeats, gossip or probes.
     #[inline(always)]
     pub fn may_skip(&self, timer: BackgroundTimer) -> bool {
-        self.quiet_for.is_some()
+        self.quiet_period.is_some()
             && matches!(timer, BackgroundTimer::Heartbeat | BackgroundTimer::Gossip | BackgroundTimer::Probe)
     }
 }
 
 /// Returns how long gossip and failure detection need after a change to reach their steady state. Returns `None` if
 /// they may change something at any time, or if there are no rounds.
-fn quiet_time(config: &RunConfig) -> Option<Span> {
-    let times = |period: Span, count: u64| period.0.saturating_mul(count);
+fn required_quiet_period(config: &RunConfig) -> Option<Span> {
+    let periods = |period: Span, count: u64| period.0.saturating_mul(count);
     let detection = match config.node.detector {
-        Detector::Phi { threshold, .. } if threshold < THRESHOLD_MIN => return None,
+        Detector::Phi { threshold, .. } if threshold < MIN_PHI_THRESHOLD => return None,
         // An outage leaves one long heartbeat interval, which raises the mean until it drops out of the detector's
         // window.
         Detector::Phi { heartbeat_every, window, longest_interval: None, .. } => {
-            times(heartbeat_every, QUIET_ROUNDS + u64::from(window))
+            periods(heartbeat_every, QUIET_ROUNDS + u64::from(window))
         }
-        Detector::Phi { heartbeat_every, .. } => times(heartbeat_every, QUIET_ROUNDS),
+        Detector::Phi { heartbeat_every, .. } => periods(heartbeat_every, QUIET_ROUNDS),
         Detector::Ping { timeout, .. } if 2.0 * config.network.delay_exceeded(1e-12) >= timeout.0 as f64 => {
             return None;
         }
         Detector::Ping { every, timeout, failures, .. } => {
-            times(every, u64::from(failures) + 2).saturating_add(timeout.0)
+            periods(every, u64::from(failures) + 2).saturating_add(timeout.0)
         }
         Detector::Local { .. } | Detector::Gossiped { .. } | Detector::Perfect => 0,
         Detector::Policy { .. } => return None,
     };
-    let gossip = config.node.membership.gossip_every.map_or(0, |period| times(period, QUIET_ROUNDS));
-    let probes = probe_period(&config.node).map_or(0, |period| times(period, 3));
-    let announcements = config.node.detector.announces_within().map_or(0, |period| times(period, 2));
+    let gossip = config.node.membership.gossip_every.map_or(0, |period| periods(period, QUIET_ROUNDS));
+    let probes = probe_period(&config.node).map_or(0, |period| periods(period, 3));
+    let announcements = config.node.detector.announces_within().map_or(0, |period| periods(period, 2));
     Some(Span(detection.max(gossip).max(announcements).max(probes)))
         .filter(|quiet| (1..=Span::MAX.0).contains(&quiet.0))
 }
@@ -93,10 +93,10 @@ impl Environment<'_> {
     /// Postpones a periodic round if the cluster is quiescent. Returns whether the round was postponed.
     #[inline(never)]
     pub(super) fn skip_round_if_quiescent(&mut self, node: NodeId, incarnation: u32, timer: BackgroundTimer) -> bool {
-        if self.quiescence.since.is_none() && self.now >= self.quiescence.next_check_at {
+        if self.quiescence.quiescent_since.is_none() && self.now >= self.quiescence.next_check_at {
             self.check_quiescence();
         }
-        let is_quiescent = self.quiescence.since.is_some();
+        let is_quiescent = self.quiescence.quiescent_since.is_some();
         if is_quiescent {
             self.quiescence.skipped.push(SkippedRound { node, incarnation, timer, due_at: self.now });
         }
@@ -104,35 +104,37 @@ impl Environment<'_> {
     }
 
     fn check_quiescence(&mut self) {
-        let Some(quiet_for) = self.quiescence.quiet_for else { return };
-        self.quiescence.next_check_at = self.now + quiet_for;
-        let lately = SimTime(self.now.0 - quiet_for.0 / 2);
-        if self.quiescence.unsteady_count == 0
+        let Some(quiet_period) = self.quiescence.quiet_period else { return };
+        self.quiescence.next_check_at = self.now + quiet_period;
+        let heartbeat_cutoff = SimTime(self.now.0 - quiet_period.0 / 2);
+        if self.quiescence.degrading_fault_count == 0
             && self.views.all_agree()
-            && (0..self.node_count as u32).map(NodeId).all(|node| !self.is_about_to_suspect(node, lately))
+            && (0..self.node_count as u32).map(NodeId).all(|node| !self.is_about_to_suspect(node, heartbeat_cutoff))
         {
-            self.quiescence.since = Some(self.now);
+            self.quiescence.quiescent_since = Some(self.now);
             self.shared.quiescent_links.skips_rounds = true;
         }
     }
 
-    /// Whether the phi detector of `node` still trusts a peer from which it has received no heartbeat since `since`.
+    /// Returns whether the phi detector of `node` still trusts a peer from which it has received no heartbeat since
+    /// `since`.
     fn is_about_to_suspect(&mut self, node: NodeId, since: SimTime) -> bool {
         if !self.processes.is_up(node) || !matches!(self.config.node.detector, Detector::Phi { .. }) {
             return false;
         }
         let placement = self.node_placement(node);
-        let watched = placement.monitored_nodes(self.config.node.monitors_joiners());
-        let here = &self.nodes[node.index()];
-        let is_silent = |&peer: &NodeId| peer != node && here.trusts(peer) && here.last_heard_at(peer) < Some(since);
-        watched.contains(&node) && watched.iter().any(is_silent)
+        let monitored = placement.monitored_nodes(self.config.node.monitors_joiners());
+        let monitor = &self.nodes[node.index()];
+        let is_silent =
+            |&peer: &NodeId| peer != node && monitor.trusts(peer) && monitor.last_heard_at(peer) < Some(since);
+        monitored.contains(&node) && monitored.iter().any(is_silent)
     }
 
     /// Ends quiescence because a fault is about to begin or end, and keeps count of the faults that rule out
     /// quiescence.
     pub(super) fn end_quiescence_for_fault(&mut self, fault: &Fault, begins: bool) {
         // Rounds may be skipped only while it is certain whether each heartbeat would arrive in time.
-        let is_unsteady = match fault {
+        let is_degrading = match fault {
             Fault::Link { .. } | Fault::Slow { .. } => true,
             Fault::Crash { .. }
             | Fault::Wipe { .. }
@@ -142,8 +144,8 @@ impl Environment<'_> {
             | Fault::Cut(_)
             | Fault::Load(_) => false,
         };
-        if is_unsteady {
-            let count = &mut self.quiescence.unsteady_count;
+        if is_degrading {
+            let count = &mut self.quiescence.degrading_fault_count;
             *count = if begins { *count + 1 } else { *count - 1 };
         }
         self.end_quiescence();
@@ -151,13 +153,13 @@ impl Environment<'_> {
 
     /// Ends quiescence because the cluster changes, and schedules the postponed rounds again.
     pub(super) fn end_quiescence(&mut self) {
-        let Some(quiet_for) = self.quiescence.quiet_for else { return };
-        self.quiescence.next_check_at = self.now + quiet_for;
-        let Some(since) = self.quiescence.since.take() else { return };
+        let Some(quiet_period) = self.quiescence.quiet_period else { return };
+        self.quiescence.next_check_at = self.now + quiet_period;
+        let Some(since) = self.quiescence.quiescent_since.take() else { return };
         self.shared.quiescent_links.skips_rounds = false;
-        let lasted = self.now.since(since);
+        let skipped_time = self.now.since(since);
         for node in (0..self.node_count).filter(|&node| self.processes.is_up(NodeId(node as u32))) {
-            self.nodes[node].skip_heartbeats(self.now, lasted);
+            self.nodes[node].skip_heartbeats(self.now, skipped_time);
         }
         for SkippedRound { node, incarnation, timer, due_at } in std::mem::take(&mut self.quiescence.skipped) {
             let period = match timer {
@@ -167,7 +169,7 @@ impl Environment<'_> {
             };
             // Heartbeats resume where they stopped. Other rounds keep their phase, which may be the result of an
             // earlier fault.
-            let delay = period.map_or(lasted, |period| Span(self.now.since(due_at).0.next_multiple_of(period.0)));
+            let delay = period.map_or(skipped_time, |period| Span(self.now.since(due_at).0.next_multiple_of(period.0)));
             self.event_queue.schedule(due_at + delay, Event::BackgroundTimer { node, incarnation, timer });
         }
     }

@@ -1,4 +1,4 @@
-//! What each step of a short script saw, in words, so that a summary can show the whole script.
+//! A textual record of what each step of a short script observed, so that a summary can show the whole script.
 
 use std::slice::from_ref;
 
@@ -13,70 +13,74 @@ use crate::protocol::config::StampClock;
 use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Version};
 
-/// A longer script is better read in a trace.
-const OPERATIONS_MAX: usize = 15;
-const STEPS_MAX: usize = 25;
-/// Of a longer vector clock, only the number of entries is given.
-const ENTRIES_MAX: usize = 4;
+/// Scripts that exceed either of these limits get no transcript; a trace suits them better.
+const MAX_OPERATIONS: usize = 15;
+const MAX_STEPS: usize = 25;
+/// Vector clocks longer than this are abbreviated to their number of entries.
+const MAX_CLOCK_ENTRIES: usize = 4;
 
-/// A step that has begun.
+/// The transcript entry of a step that has started.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct TranscriptEntry {
-    /// Its number in the script.
+    /// The index of the step in the script.
     pub step: u32,
-    /// When it began.
+    /// When the step started.
     pub started_at: SimTime,
-    /// The versions that it read or wrote, or the state that it inspected.
+    /// The versions that the step read or wrote, or the state that it inspected.
     pub observed: String,
 }
 
-/// Whether runs of this configuration keep a transcript.
+/// Returns whether runs of this configuration record a transcript.
 pub fn is_enabled(config: &RunConfig) -> bool {
     let actions = || config.steps.iter().map(|step| &step.action);
-    config.steps.len() <= STEPS_MAX
+    config.steps.len() <= MAX_STEPS
         && config.steps.iter().all(|step| step.repeat.is_none())
-        && actions().filter(|action| matches!(action, Action::Operation(_))).count() <= OPERATIONS_MAX
+        && actions().filter(|action| matches!(action, Action::Operation(_))).count() <= MAX_OPERATIONS
         && actions().any(|action| matches!(action, Action::Operation(_) | Action::Inspect(_)))
 }
 
-/// Stays empty unless the script is short.
+/// The transcript of a run in progress. It stays empty unless the script is short.
 pub(super) struct Transcript {
-    is_kept: bool,
+    enabled: bool,
     pub entries: Vec<TranscriptEntry>,
 }
 
 impl Transcript {
     pub fn new(config: &RunConfig) -> Transcript {
-        Transcript { is_kept: is_enabled(config), entries: Vec::new() }
+        Transcript { enabled: is_enabled(config), entries: Vec::new() }
     }
 
     pub fn on_step_start(&mut self, env: &mut Environment<'_>, step: u32) {
-        if self.is_kept {
-            self.entries.push(TranscriptEntry { step, started_at: env.now, observed: inspected(env, step) });
+        if self.enabled {
+            self.entries.push(TranscriptEntry { step, started_at: env.now, observed: describe_inspection(env, step) });
         }
     }
 
-    pub fn on_response(&mut self, config: &RunConfig, result: &StepResult, answer: &[Version]) {
+    pub fn on_response(&mut self, config: &RunConfig, result: &StepResult, versions: &[Version]) {
         let entry = self.entries.iter_mut().find(|entry| entry.step == result.step);
         if let (Some(entry), Some(Outcome::Ok), Action::Operation(operation)) =
             (entry, result.outcome, &config.steps[result.step as usize].action)
         {
-            let described = |version: &Version| match operation.kind {
-                // The step itself says what it writes.
-                ScriptedKind::Put { .. } | ScriptedKind::Delete { .. } => identity(config, version),
-                _ => format!("{} {}", format_value(config, version.value()), identity(config, version)),
+            let describe = |version: &Version| match operation.kind {
+                // The written value is already shown as part of the step.
+                ScriptedKind::Put { .. } | ScriptedKind::Delete { .. } => format_version_order(config, version),
+                _ => format!("{} {}", format_value(config, version.value()), format_version_order(config, version)),
             };
-            const VERSIONS_MAX: usize = 4;
-            let more =
-                if answer.len() > VERSIONS_MAX { Some(format!("{} more", answer.len() - VERSIONS_MAX)) } else { None };
-            entry.observed = Vec::from_iter(answer.iter().take(VERSIONS_MAX).map(described).chain(more)).join(" | ");
+            const MAX_VERSIONS: usize = 4;
+            let overflow = if versions.len() > MAX_VERSIONS {
+                Some(format!("{} more", versions.len() - MAX_VERSIONS))
+            } else {
+                None
+            };
+            entry.observed =
+                Vec::from_iter(versions.iter().take(MAX_VERSIONS).map(describe).chain(overflow)).join(" | ");
         }
     }
 }
 
-/// What orders a version among the others of its key.
-fn identity(config: &RunConfig, version: &Version) -> String {
+/// Formats the timestamp, dot or vector clock that orders a version among the other versions of its key.
+fn format_version_order(config: &RunConfig, version: &Version) -> String {
     let versioning = &config.node.versioning;
     let dot = version.dot();
     match versioning.scheme {
@@ -88,17 +92,17 @@ fn identity(config: &RunConfig, version: &Version) -> String {
             dot.counter
         ),
         scheme => match merged_clock(from_ref(version), scheme) {
-            clock if clock.len() > ENTRIES_MAX => format!("{{{} entries}}", clock.len()),
+            clock if clock.len() > MAX_CLOCK_ENTRIES => format!("{{{} entries}}", clock.len()),
             clock => format_clock(config, &clock),
         },
     }
 }
 
-fn inspected(env: &mut Environment<'_>, step: u32) -> String {
+fn describe_inspection(env: &mut Environment<'_>, step: u32) -> String {
     let step = &env.config.steps[step as usize];
-    let Action::Inspect(what) = step.action else { return String::new() };
-    let mut parts = describe_state(env, what);
-    if let (Inspect::Key(key), Some(list)) = (what, step.expect.as_ref().and_then(|expect| expect.list.as_ref())) {
+    let Action::Inspect(target) = step.action else { return String::new() };
+    let mut parts = describe_state(env, target);
+    if let (Inspect::Key(key), Some(list)) = (target, step.expect.as_ref().and_then(|expect| expect.list.as_ref())) {
         parts
             .push(format!("preference list {}", format_node_names(env.config, &preference_list(env, key, list.len()))));
     }

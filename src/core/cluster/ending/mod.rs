@@ -1,4 +1,4 @@
-//! The end of a run: stopping the settle period early, and draining the operations in flight.
+//! The end of a run: `settling` ends the cool-down early, and `drain` completes the operations in flight.
 
 pub(super) mod drain;
 pub(super) mod settling;

@@ -1,4 +1,5 @@
-//! The buckets of series over time. Observers learn where each one ends, and when its last operation has ended.
+//! The bucket boundaries of time series. Observers are notified when each bucket ends, and again when its last
+//! operation has finished.
 
 use std::collections::BTreeSet;
 
@@ -10,43 +11,47 @@ use crate::kernel::time::SimTime;
 
 pub(crate) struct SeriesClock {
     until: SimTime,
-    /// The number of the first boundary in the agenda. All later ones reuse it, so that they precede simultaneous
-    /// events, as the ends of written windows do.
-    rank: u64,
-    /// The buckets that have begun, and whose operations may not all have ended.
+    /// The event queue sequence number of the first boundary. Later boundaries reuse it so that they precede
+    /// simultaneous events, as the boundaries of user-defined windows do.
+    boundary_seq: u64,
+    /// The buckets that have started and may still have operations in flight.
     undrained: Vec<u32>,
-    /// The count of events at which the operations in progress are searched again. With a long backlog, a search at
-    /// each boundary would take quadratic time.
-    next_search: u64,
+    /// The event count at which the operations in flight are next scanned. With a long backlog, scanning at every
+    /// boundary would take quadratic time.
+    next_scan_at_event: u64,
 }
 
 impl SeriesClock {
-    /// `None` if the run records no series.
+    /// Schedules the first boundary. Returns `None` if the run records no series.
     pub fn begin(env: &mut Environment<'_>) -> Option<SeriesClock> {
         let until = env.config.series_until()?;
         if !env.interest.totals {
             return None;
         }
-        let rank = env.event_queue.schedule(SimTime::ZERO, Event::Measure(MeasurementEvent::SeriesBoundary));
-        Some(SeriesClock { until, rank, undrained: Vec::new(), next_search: 0 })
+        let boundary_seq = env.event_queue.schedule(SimTime::ZERO, Event::Measure(MeasurementEvent::SeriesBoundary));
+        Some(SeriesClock { until, boundary_seq, undrained: Vec::new(), next_scan_at_event: 0 })
     }
 
     #[cold]
     pub fn on_boundary(&mut self, env: &mut Environment<'_>, clients: &Clients) {
-        let length = env.config.measure.bucket.0;
+        let bucket_width = env.config.measure.bucket.0;
         env.observe_boundary(|totals| Observation::SeriesBoundary { totals });
-        if env.event_count >= self.next_search {
-            self.next_search = env.event_count;
-            let due = clients.due_times().inspect(|_| self.next_search += 4);
-            let busy: BTreeSet<u32> = due.map(|at| (at.0 / length) as u32).collect();
-            for bucket in self.undrained.extract_if(.., |bucket| !busy.contains(bucket)) {
+        if env.event_count >= self.next_scan_at_event {
+            self.next_scan_at_event = env.event_count;
+            let due_times = clients.due_times().inspect(|_| self.next_scan_at_event += 4);
+            let busy_buckets: BTreeSet<u32> = due_times.map(|due_at| (due_at.0 / bucket_width) as u32).collect();
+            for bucket in self.undrained.extract_if(.., |bucket| !busy_buckets.contains(bucket)) {
                 env.observe(&Observation::SeriesDrained { bucket });
             }
         }
         if env.now < self.until {
-            self.undrained.push((env.now.0 / length) as u32);
-            let next = SimTime(env.now.0.saturating_add(length)).min(self.until);
-            env.event_queue.reschedule_with_seq(next, self.rank, Event::Measure(MeasurementEvent::SeriesBoundary));
+            self.undrained.push((env.now.0 / bucket_width) as u32);
+            let next = SimTime(env.now.0.saturating_add(bucket_width)).min(self.until);
+            env.event_queue.reschedule_with_seq(
+                next,
+                self.boundary_seq,
+                Event::Measure(MeasurementEvent::SeriesBoundary),
+            );
         }
     }
 }

@@ -1,5 +1,7 @@
-//! Windows: named intervals for measurements. Some are known from the start, others open and close with faults and
-//! steps. An operation belongs to the windows that are open when it begins; `clients::before_window` has the one exception.
+//! Opens and closes measurement windows. Some have fixed times, and others follow faults and script steps.
+//!
+//! An operation belongs to the windows that are open when it begins; `clients::before_window` handles the only
+//! exception.
 
 use crate::cluster::observation::Observation;
 use crate::kernel::time::SimTime;
@@ -14,35 +16,36 @@ pub(crate) struct WindowTracker {
     open: u64,
     /// A bit mask of the windows that will not open again.
     closed: u64,
-    /// For the window of each fault or repair, how many of its repetitions are in progress.
+    /// The number of repetitions in progress, for the window of each fault or repair.
     in_progress: [u32; 64],
     /// The number of faults and membership changes that must still end before the window `during` closes, including
     /// future steps and repetitions.
-    disturbances_left: u64,
+    remaining_disruptions: u64,
     /// Whether the window `during` covers membership changes. In a run with faults it does not, so that a join can
     /// prepare the cluster in the window `before`. The exception is a run whose load waits for the recovery from both.
-    covers_changes: bool,
+    covers_membership_changes: bool,
 }
 
 impl WindowTracker {
     pub fn new(config: &RunConfig) -> WindowTracker {
         assert!(config.windows.len() <= 64, "a scenario has at most 64 windows");
-        let covers_changes = !config.has_faults() || config.after_recovery.is_some();
-        let is_covered = |action: &Action| matches!(action, Action::Fault(_)) || covers_changes && action.disturbs();
-        let disturbances = config.steps.iter().filter(|step| is_covered(&step.action));
-        let disturbances_left = disturbances.map(|step| step.repeat.map_or(1, |(_, times)| u64::from(times))).sum();
-        WindowTracker { open: 0, closed: 0, in_progress: [0; 64], disturbances_left, covers_changes }
+        let covers_membership_changes = !config.has_faults() || config.after_recovery.is_some();
+        let is_covered =
+            |action: &Action| matches!(action, Action::Fault(_)) || covers_membership_changes && action.disturbs();
+        let disruptions = config.steps.iter().filter(|step| is_covered(&step.action));
+        let remaining_disruptions = disruptions.map(|step| step.repeat.map_or(1, |(_, times)| u64::from(times))).sum();
+        WindowTracker { open: 0, closed: 0, in_progress: [0; 64], remaining_disruptions, covers_membership_changes }
     }
 
     /// Opens the window `during` at the start of a membership change, if that window covers membership changes.
     pub fn on_membership_change_start(&mut self, env: &mut Environment<'_>) {
-        if self.covers_changes {
+        if self.covers_membership_changes {
             self.on_disruption_start(env);
         }
     }
 
     pub fn on_membership_change_end(&mut self, env: &mut Environment<'_>) {
-        if self.covers_changes {
+        if self.covers_membership_changes {
             self.on_disruption_end(env);
         }
     }
@@ -57,8 +60,8 @@ impl WindowTracker {
     }
 
     pub fn on_disruption_end(&mut self, env: &mut Environment<'_>) {
-        self.disturbances_left -= 1;
-        if self.disturbances_left == 0 {
+        self.remaining_disruptions -= 1;
+        if self.remaining_disruptions == 0 {
             self.close_matching(env, |span| span == WindowSpan::During);
             self.open_matching(env, |span| matches!(span, WindowSpan::After | WindowSpan::Recovery));
         }
@@ -67,7 +70,7 @@ impl WindowTracker {
     /// Closes the window `recovery` when the cluster has recovered, unless another fault or membership change has yet
     /// to end.
     pub fn on_recovered(&mut self, env: &mut Environment<'_>) {
-        if self.disturbances_left == 0 {
+        if self.remaining_disruptions == 0 {
             self.close_matching(env, |span| span == WindowSpan::Recovery);
         }
     }
@@ -90,8 +93,8 @@ impl WindowTracker {
     /// Schedules the window boundaries whose times are known in advance, and the first periodic measurements.
     pub fn schedule_boundaries(&self, env: &mut Environment<'_>) {
         let config = env.config;
-        for (number, window) in config.windows.iter().enumerate() {
-            let number = number as u32;
+        for (index, window) in config.windows.iter().enumerate() {
+            let index = index as u32;
             let (from, to) = match window.span {
                 WindowSpan::Fixed(from, to) => (Some(from), Some(to)),
                 WindowSpan::All => (Some(config.warmup), config.duration),
@@ -104,10 +107,10 @@ impl WindowTracker {
                 WindowSpan::Step(_) => (None, None),
             };
             if let Some(from) = from {
-                env.event_queue.schedule(from, Event::Measure(MeasurementEvent::WindowOpens(number)));
+                env.event_queue.schedule(from, Event::Measure(MeasurementEvent::WindowOpens(index)));
             }
             if let Some(to) = to {
-                env.event_queue.schedule(to, Event::Measure(MeasurementEvent::WindowCloses(number)));
+                env.event_queue.schedule(to, Event::Measure(MeasurementEvent::WindowCloses(index)));
             }
         }
         if env.interest.totals && (!config.groups.is_empty() || config.duration.is_some()) {
@@ -123,7 +126,7 @@ impl WindowTracker {
             MeasurementEvent::WindowOpens(window) => self.open(env, window),
             MeasurementEvent::WindowCloses(window) => self.close(env, window),
             MeasurementEvent::SettlePoll | MeasurementEvent::SeriesBoundary | MeasurementEvent::BeforeWindowEnds => {
-                unreachable!("it is for the event loop")
+                unreachable!("the event loop handles this event")
             }
             MeasurementEvent::BucketEnds => {
                 env.observe_totals(|totals| Observation::Bucket { totals });
@@ -150,11 +153,11 @@ impl WindowTracker {
 
     pub fn close(&mut self, env: &mut Environment<'_>, window: u32) {
         self.closed |= 1 << window;
-        self.interrupt(env, window);
+        self.suspend(env, window);
     }
 
-    /// Closes a window that may open again.
-    fn interrupt(&mut self, env: &mut Environment<'_>, window: u32) {
+    /// Closes a window without preventing it from reopening.
+    fn suspend(&mut self, env: &mut Environment<'_>, window: u32) {
         if self.open >> window & 1 == 1 {
             self.open &= !(1 << window);
             env.observe_boundary(|totals| Observation::WindowCloses { window, totals });
@@ -163,42 +166,43 @@ impl WindowTracker {
 
     /// Opens the window of a fault or repair, which covers each of its repetitions.
     pub fn on_step_start(&mut self, env: &mut Environment<'_>, step: u32) {
-        for window in of_kind(env.config, |span| span == WindowSpan::Step(step)) {
+        for window in matching_windows(env.config, |span| span == WindowSpan::Step(step)) {
             self.in_progress[window as usize] += 1;
             self.open(env, window);
         }
     }
 
     pub fn on_step_end(&mut self, env: &mut Environment<'_>, step: u32) {
-        for window in of_kind(env.config, |span| span == WindowSpan::Step(step)) {
-            let left = &mut self.in_progress[window as usize];
-            *left = left.saturating_sub(1);
-            if *left == 0 {
-                self.interrupt(env, window);
+        for window in matching_windows(env.config, |span| span == WindowSpan::Step(step)) {
+            let active = &mut self.in_progress[window as usize];
+            *active = active.saturating_sub(1);
+            if *active == 0 {
+                self.suspend(env, window);
             }
         }
     }
 
-    /// Opens every window whose span satisfies `which`.
-    pub fn open_matching(&mut self, env: &mut Environment<'_>, which: impl Fn(WindowSpan) -> bool) {
-        for window in of_kind(env.config, which) {
+    /// Opens every window whose span satisfies `predicate`.
+    pub fn open_matching(&mut self, env: &mut Environment<'_>, predicate: impl Fn(WindowSpan) -> bool) {
+        for window in matching_windows(env.config, predicate) {
             self.open(env, window);
         }
     }
 
-    /// Closes every window whose span satisfies `which`.
-    pub fn close_matching(&mut self, env: &mut Environment<'_>, which: impl Fn(WindowSpan) -> bool) {
-        for window in of_kind(env.config, which) {
+    /// Closes every window whose span satisfies `predicate`.
+    pub fn close_matching(&mut self, env: &mut Environment<'_>, predicate: impl Fn(WindowSpan) -> bool) {
+        for window in matching_windows(env.config, predicate) {
             self.close(env, window);
         }
     }
 }
 
-fn of_kind(config: &RunConfig, which: impl Fn(WindowSpan) -> bool) -> impl Iterator<Item = u32> {
-    (0..config.windows.len() as u32).filter(move |&window| which(config.windows[window as usize].span))
+fn matching_windows(config: &RunConfig, predicate: impl Fn(WindowSpan) -> bool) -> impl Iterator<Item = u32> {
+    (0..config.windows.len() as u32).filter(move |&window| predicate(config.windows[window as usize].span))
 }
 
-/// Whether this is the window of a fault without a length, which closes with the load unless a restart ends the fault.
+/// Returns whether `span` is the window of a fault without a duration. Such a window closes when the load ends, unless
+/// a restart ends the fault first.
 fn is_open_ended(config: &RunConfig, span: WindowSpan) -> bool {
     let WindowSpan::Step(step) = span else { return false };
     let step = &config.steps[step as usize];

@@ -1,4 +1,4 @@
-//! The keys of a run: their names, positions and initial values.
+//! Places the keys of a run on the ring and creates their initial values, as `known_keys` describes them.
 
 pub(super) mod sampled_keys;
 
@@ -19,7 +19,7 @@ use crate::workload::config::{Arrival, Data, GroupConfig, KeyChoice};
 use super::config::{Action, RunConfig};
 use super::known_keys::{FirstValue, Literal, Place};
 
-/// Places the keys of the scenario and gives their initial values to all their replicas.
+/// Places the scenario's keys on the ring and preloads their initial values on all replicas.
 pub(super) fn place_and_preload(
     config: &RunConfig,
     shared: &mut Shared,
@@ -50,38 +50,40 @@ pub(super) fn place_and_preload(
     for key in config.keys.initial_value_ranges().flat_map(|(keys, _)| keys).map(KeyId) {
         segments[key.index()] = shared.keys.segment(key);
     }
-    let copies = copies(config, placement.ring.replicas());
-    let values = Rc::new(InitialValues::new(segments, copies, Rc::clone(&placement.ring), maker(config)));
-    let counts = values.key_counts_by_node(nodes.len());
-    for (node, count) in nodes.iter_mut().zip(counts) {
+    let replica_counts = preloaded_replica_counts(config, placement.ring.replicas());
+    let values =
+        Rc::new(InitialValues::new(segments, replica_counts, Rc::clone(&placement.ring), version_factory(config)));
+    let key_counts = values.key_counts_by_node(nodes.len());
+    for (node, count) in nodes.iter_mut().zip(key_counts) {
         node.set_initial_values(&values, count);
     }
     values
 }
 
-/// The largest N that any operation uses for each preloaded key, or nothing if that is always `usual`. With fewer copies,
-/// a quorum of those N could miss the initial value.
-fn copies(config: &RunConfig, usual: u32) -> Vec<u8> {
-    let larger = |id: QuorumSettingsId| Some(config.node.profiles[usize::from(id.0)].n).filter(|n| *n > config.node.n);
-    let of_groups = config.groups.iter().filter_map(|group| Some((larger(group.profile)?, keys_of(group))));
-    let of_steps = config.steps.iter().filter_map(|step| match &step.action {
-        Action::Operation(operation) => Some((larger(operation.profile)?, vec![operation.key])),
+/// Returns the largest N that any operation uses for each preloaded key, or an empty vector if that is always
+/// `default_n`. With fewer preloaded replicas, a quorum of those N could miss the initial value.
+fn preloaded_replica_counts(config: &RunConfig, default_n: u32) -> Vec<u8> {
+    let larger_n =
+        |id: QuorumSettingsId| Some(config.node.profiles[usize::from(id.0)].n).filter(|n| *n > config.node.n);
+    let group_keys = config.groups.iter().filter_map(|group| Some((larger_n(group.profile)?, preexisting_keys(group))));
+    let step_keys = config.steps.iter().filter_map(|step| match &step.action {
+        Action::Operation(operation) => Some((larger_n(operation.profile)?, vec![operation.key])),
         _ => None,
     });
-    let mut copies = Vec::new();
-    for (n, keys) in of_groups.chain(of_steps) {
-        copies.resize(config.keys.preloaded(), usual as u8);
+    let mut replica_counts = Vec::new();
+    for (n, keys) in group_keys.chain(step_keys) {
+        replica_counts.resize(config.keys.preloaded(), default_n as u8);
         for key in keys {
-            if let Some(copies) = copies.get_mut(key.index()) {
-                *copies = n.max(*copies);
+            if let Some(count) = replica_counts.get_mut(key.index()) {
+                *count = n.max(*count);
             }
         }
     }
-    copies
+    replica_counts
 }
 
-/// The keys of a group that may exist before the run.
-fn keys_of(group: &GroupConfig) -> Vec<KeyId> {
+/// Returns the keys of a group that may exist before the run starts.
+fn preexisting_keys(group: &GroupConfig) -> Vec<KeyId> {
     use KeyChoice::*;
     if let Arrival::Trace(trace) = &group.arrival {
         return trace.keys.to_vec();
@@ -104,39 +106,40 @@ pub(super) fn create_key(config: &RunConfig, shared: &mut Shared) -> KeyId {
 }
 
 /// The source of the initial values for a range of consecutive key ids.
-enum Source {
+enum ValueSource {
     Literal(Literal, u32),
     /// Values are generated from a client group's data type and its distribution of value sizes.
     Group(Data, Rc<Sampler>),
 }
 
 /// Returns the function that creates the initial version of a key on demand.
-fn maker(config: &RunConfig) -> VersionFactory {
+fn version_factory(config: &RunConfig) -> VersionFactory {
     let sizes: Vec<Rc<Sampler>> = config.groups.iter().map(|group| Rc::new(group.value_size.compile())).collect();
-    let source = |first: &FirstValue| match first {
-        FirstValue::Literal(literal) => Source::Literal(literal.clone(), literal_size(config, literal)),
-        FirstValue::OfGroup(id) => Source::Group(config.groups[id.index()].data, Rc::clone(&sizes[id.index()])),
+    let source = |initial_value: &FirstValue| match initial_value {
+        FirstValue::Literal(literal) => ValueSource::Literal(literal.clone(), literal_size(config, literal)),
+        FirstValue::OfGroup(id) => ValueSource::Group(config.groups[id.index()].data, Rc::clone(&sizes[id.index()])),
     };
-    let sources: Vec<(u32, Source)> =
-        config.keys.initial_value_ranges().map(|(keys, first)| (keys.end, source(first))).collect();
-    let draws = Keyed::new(config.seed);
+    let sources: Vec<(u32, ValueSource)> =
+        config.keys.initial_value_ranges().map(|(keys, initial_value)| (keys.end, source(initial_value))).collect();
+    let rng = Keyed::new(config.seed);
     let scheme = config.node.versioning.scheme;
     let recorded = recorded_sizes(config);
     Box::new(move |key, writer| {
         let (_, source) = &sources[sources.partition_point(|(end, _)| *end <= key.0)];
-        first_version((&draws, scheme), key, (source, recorded.get(key.index()).copied().flatten()), writer)
+        initial_version((&rng, scheme), key, (source, recorded.get(key.index()).copied().flatten()), writer)
     })
 }
 
-/// The first size that a trace has for each key. Caches log a size of 0 for a miss, so that does not count.
+/// Returns the first value size that a trace records for each key. Sizes of 0 are ignored, because caches log 0 for a
+/// miss.
 fn recorded_sizes(config: &RunConfig) -> Vec<Option<NonZeroU32>> {
     let mut sizes = Vec::new();
     for group in &config.groups {
         let Arrival::Trace(trace) = &group.arrival else { continue };
         sizes.resize(config.keys.preloaded(), None);
         for row in trace.rows.iter() {
-            if let Some(unknown @ None) = sizes.get_mut(trace.keys[row.key as usize].index()) {
-                *unknown = row.size.and_then(NonZeroU32::new);
+            if let Some(slot @ None) = sizes.get_mut(trace.keys[row.key as usize].index()) {
+                *slot = row.size.and_then(NonZeroU32::new);
             }
         }
     }
@@ -144,24 +147,25 @@ fn recorded_sizes(config: &RunConfig) -> Vec<Option<NonZeroU32>> {
 }
 
 /// Creates the initial version of a key, as if `writer` had coordinated its write.
-fn first_version(
-    (draws, scheme): (&Keyed, Scheme),
+fn initial_version(
+    (rng, scheme): (&Keyed, Scheme),
     key: KeyId,
-    (source, recorded_size): (&Source, Option<NonZeroU32>),
+    (source, recorded_size): (&ValueSource, Option<NonZeroU32>),
     writer: NodeId,
 ) -> Version {
     let write = WriteId::of_initial_value(key);
     let (value, size) = match source {
-        Source::Literal(literal, size) => (literal_value(literal, write.0, MergeRule::SetUnion), *size),
-        Source::Group(data, sizes) => {
-            let drawn = sizes.sample(draws.bits(Purpose::ValueSize, write.0, tag(0, 0, 0))).min(VALUE_BYTES_MAX) as u32;
+        ValueSource::Literal(literal, size) => (literal_value(literal, write.0, MergeRule::SetUnion), *size),
+        ValueSource::Group(data, sizes) => {
+            let sampled_size =
+                sizes.sample(rng.bits(Purpose::ValueSize, write.0, tag(0, 0, 0))).min(VALUE_BYTES_MAX) as u32;
             let value = match *data {
                 Data::Blob(_) => Value::Blob(write.0),
                 // A set, such as a shopping cart, begins empty, and a counter begins at 0.
                 Data::Set(rule) => Value::Set(SetValue::from_items(&[], write.0, rule).into()),
                 Data::Counter(_) => Value::Tombstone.with_amount(write.0, 0),
             };
-            let size = recorded_size.map_or(drawn, u32::from).max(value.bytes().unwrap_or(0));
+            let size = recorded_size.map_or(sampled_size, u32::from).max(value.bytes().unwrap_or(0));
             (value, size)
         }
     };
@@ -194,7 +198,7 @@ pub(super) fn literal_value(literal: &Literal, tag: u64, rule: MergeRule) -> Val
     }
 }
 
-/// The size of a literal in bytes.
+/// Returns the size of a literal in bytes.
 pub(super) fn literal_size(config: &RunConfig, literal: &Literal) -> u32 {
     let bytes = |text: u32| config.texts[text as usize].len() as u32;
     match literal {

@@ -1,7 +1,7 @@
 //! Fails a join whose source crashes (`transfer.source_crash_fails_join`).
 //!
-//! A real stream breaks when its process dies, but outlives a pause or a short cut. A simulated node sees only silence
-//! in all these cases, so the decision is made here.
+//! A real stream breaks when its process dies, but survives a pause or a short network partition. A simulated node
+//! cannot tell these cases apart, so the simulator decides.
 
 use crate::kernel::ids::NodeId;
 use crate::node::outputs::Input;
@@ -13,39 +13,39 @@ use crate::cluster::event::Event;
 use crate::cluster::script::Script;
 
 impl Script {
-    /// The joins in progress that a crash can fail, as (number of the change, joining node).
+    /// Returns the pending joins that a source crash can fail, as (change id, joining node).
     fn fallible_joins(&self, env: &Environment<'_>) -> Vec<(u32, NodeId)> {
-        let join = |&change: &u32| match self.commands.get(&change)? {
+        let as_join = |&change: &u32| match self.commands.get(&change)? {
             &(Admin::Join(node), _) if env.config.node.transfer.source_crash_fails_join => Some((change, node)),
             _ => None,
         };
-        self.pending_changes.keys().filter_map(join).collect()
+        self.pending_changes.keys().filter_map(as_join).collect()
     }
 
-    /// If `node` is joining, schedules a check of its sources for when it begins to stream, since one may be down by then.
+    /// Schedules a check of a joining node's sources for when it starts streaming, since a source may be down by then.
     pub fn schedule_source_check(&self, env: &mut Environment<'_>, node: NodeId) {
         if self.fallible_joins(env).iter().any(|&(_, joiner)| joiner == node)
-            && let Some(at) = env.nodes[node.index()].transfers().streaming_starts_at()
+            && let Some(starts_at) = env.nodes[node.index()].transfers().streaming_starts_at()
         {
-            env.event_queue.schedule(at.max(env.now), Event::CheckJoinSources);
+            env.event_queue.schedule(starts_at.max(env.now), Event::CheckJoinSources);
         }
     }
 
-    /// Withdraws each join that still needs a range from a crashed node.
+    /// Fails each join that still needs a range from a crashed node.
     #[cold]
     pub fn fail_joins_with_crashed_source(&mut self, env: &mut Environment<'_>) {
         for (change, joiner) in self.fallible_joins(env) {
             let Some(source) = crashed_source(env, change, joiner) else { continue };
-            let Some(place) = self.pending_changes.remove(&change) else { continue };
-            let step = self.moves[place].step;
+            let Some(move_index) = self.pending_changes.remove(&change) else { continue };
+            let step = self.moves[move_index].step;
             let names = &env.config.node_names;
-            let why = format!(
+            let reason = format!(
                 "{} has failed because its source {} crashed; another `join` step repeats it \
                  (`cluster.transfer.source_crash_fails_join`)",
                 Admin::Join(joiner).described(names),
                 names[source.index()]
             );
-            self.add_notice(env.config, step, &why);
+            self.add_notice(env.config, step, &reason);
             env.dispatch(self, joiner, Input::Admin(Admin::Leave(joiner)));
             // The move gets no end time, or the failure would be measured as a quick join.
             self.failed_joins.push(step);
@@ -56,9 +56,10 @@ impl Script {
 
 fn crashed_source(env: &mut Environment<'_>, change: u32, joiner: NodeId) -> Option<NodeId> {
     let placement = env.node_placement(joiner);
-    let step = placement.step.as_ref().filter(|step| step.changes == [change] && env.processes.is_up(joiner))?;
+    let transition =
+        placement.step.as_ref().filter(|transition| transition.changes == [change] && env.processes.is_up(joiner))?;
     // A forced join takes a range from any live replica, like Cassandra's with `consistent.rangemovement=false`.
     let is_strict = env.config.node.membership.commands != AdminCommandPolicy::Forced;
-    let sources = env.nodes[joiner.index()].transfers().awaited_sources(env.now, joiner, step, is_strict);
+    let sources = env.nodes[joiner.index()].transfers().awaited_sources(env.now, joiner, transition, is_strict);
     sources.into_iter().find(|node| env.processes.is_down(*node) && !placement.leaving.contains(node))
 }

@@ -13,83 +13,88 @@ use crate::cluster::script::{Script, step_name};
 
 /// Returns a notice for each incomplete membership change, which says what the change is waiting for.
 pub(crate) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String> {
-    let waiting = script.deferred.iter().filter(|begun| begun.nodes_to_drain(env.config).is_empty()).map(|begun| {
-        let cause = match env.config.steps[begun.step as usize].action {
-            Action::Admin { command: Admin::Join(_), .. } => "it is waiting for a seed (`cluster.membership.seeds`)",
-            _ => "the new node has not announced itself yet (`cluster.membership.replacement_wait`)",
-        };
-        format!("{} was not complete when the run ended: {cause}", described(env, begun.step))
-    });
-    let waiting: Vec<String> = waiting.collect();
+    let deferred_notices =
+        script.deferred.iter().filter(|pending| pending.nodes_to_drain(env.config).is_empty()).map(|pending| {
+            let cause = match env.config.steps[pending.step as usize].action {
+                Action::Admin { command: Admin::Join(_), .. } => {
+                    "it is waiting for a seed (`cluster.membership.seeds`)"
+                }
+                _ => "the new node has not announced itself yet (`cluster.membership.replacement_wait`)",
+            };
+            format!("{} was not complete when the run ended: {cause}", describe_change(env, pending.step))
+        });
+    let deferred_notices: Vec<String> = deferred_notices.collect();
     if script.pending_changes.is_empty() {
-        return waiting;
+        return deferred_notices;
     }
-    let step = env.newest_placement().and_then(|placement| placement.step.clone());
-    let notice = |(change, &place): (&u32, &usize)| {
-        let cause = match &step {
-            Some(step) if step.changes.contains(change) => obstacle(env, step),
-            Some(step) if script.pending_changes.contains_key(&step.change) => {
+    let transition = env.newest_placement().and_then(|placement| placement.step.clone());
+    let notice = |(change, &move_index): (&u32, &usize)| {
+        let cause = match &transition {
+            Some(active) if active.changes.contains(change) => describe_blocker(env, active),
+            Some(active) if script.pending_changes.contains_key(&active.change) => {
                 format!(
                     "it is queued behind {}",
-                    described(env, script.moves[script.pending_changes[&step.change]].step)
+                    describe_change(env, script.moves[script.pending_changes[&active.change]].step)
                 )
             }
             _ => "gossip has not spread it".into(),
         };
-        format!("{} was not complete when the run ended: {cause}", described(env, script.moves[place].step))
+        format!("{} was not complete when the run ended: {cause}", describe_change(env, script.moves[move_index].step))
     };
-    script.pending_changes.iter().map(notice).chain(waiting).collect()
+    script.pending_changes.iter().map(notice).chain(deferred_notices).collect()
 }
 
-fn described(env: &Environment<'_>, step: u32) -> String {
+fn describe_change(env: &Environment<'_>, step: u32) -> String {
     let Action::Admin { command, .. } = env.config.steps[step as usize].action else {
-        unreachable!("a change comes from a command")
+        unreachable!("membership changes originate from admin steps")
     };
     format!("{} ({})", command.described(&env.config.node_names), step_name(env.config, step))
 }
 
-/// Describes what keeps the pending replicas of a membership change from receiving all their ranges.
-fn obstacle(env: &Environment<'_>, step: &RingTransition) -> String {
+/// Describes what prevents the pending replicas of a membership change from receiving all their ranges.
+fn describe_blocker(env: &Environment<'_>, transition: &RingTransition) -> String {
     let is_stopped = |node: &NodeId| !env.processes.is_up(*node);
-    let mut late: BTreeSet<NodeId> = step.gainers.iter().copied().collect();
-    late.retain(|node| env.shared.changes.ready_entry(step.to, *node).is_none());
-    let stopped: BTreeSet<NodeId> = late.iter().copied().filter(is_stopped).collect();
+    let mut unready: BTreeSet<NodeId> = transition.gainers.iter().copied().collect();
+    unready.retain(|node| env.shared.changes.ready_entry(transition.to, *node).is_none());
+    let stopped: BTreeSet<NodeId> = unready.iter().copied().filter(is_stopped).collect();
     if !stopped.is_empty() {
         return format!(
             "it is waiting for {} to receive ranges; a `leave` or a `restart` unblocks it",
             format_node_list(env, &stopped)
         );
     }
-    let awaited = step.moves.iter().filter(|moved| {
-        moved.gainers.iter().any(|node| late.contains(node)) && !env.shared.keys.keys_of(moved.segment).is_empty()
+    let pending_moves = transition.moves.iter().filter(|range_move| {
+        range_move.gainers.iter().any(|node| unready.contains(node))
+            && !env.shared.keys.keys_of(range_move.segment).is_empty()
     });
-    let sources =
-        awaited.filter_map(|moved| step.before.as_ref().map(|ring| ring.replicas_of(moved.segment, ring.replicas())));
+    let sources = pending_moves.filter_map(|range_move| {
+        transition.before.as_ref().map(|ring| ring.replicas_of(range_move.segment, ring.replicas()))
+    });
     let stopped: BTreeSet<NodeId> = sources.filter(|owners| owners.iter().all(is_stopped)).flatten().copied().collect();
     if !stopped.is_empty() {
         return format!("it is waiting for ranges that only {} can send", format_node_list(env, &stopped));
     }
 
-    let mut unaware = late.clone();
-    unaware.retain(|node| step.changes.iter().any(|&change| !env.nodes[node.index()].view().contains(change)));
-    if late.is_empty() {
+    let mut unaware = unready.clone();
+    unaware.retain(|node| transition.changes.iter().any(|&change| !env.nodes[node.index()].view().contains(change)));
+    if unready.is_empty() {
         "all ranges have arrived, but gossip has not yet told all nodes".into()
     } else if !unaware.is_empty() {
         format!("gossip has not reached {}", format_node_list(env, &unaware))
     } else if env.config.node.membership.handoff_ticks.is_some() {
         format!(
             "ranges reach {} only a few at a time (`cluster.membership.handoff_ticks`)",
-            format_node_list(env, &late)
+            format_node_list(env, &unready)
         )
     } else {
-        format!("it is waiting for ranges to arrive at {}", format_node_list(env, &late))
+        format!("it is waiting for ranges to arrive at {}", format_node_list(env, &unready))
     }
 }
 
 pub(crate) fn format_node_list(env: &Environment<'_>, nodes: &BTreeSet<NodeId>) -> String {
-    const SHOWN: usize = 5;
-    let names: Vec<String> = nodes.iter().take(SHOWN).map(|node| name_with_state(env, node)).collect();
-    match nodes.len().saturating_sub(SHOWN) {
+    const MAX_SHOWN: usize = 5;
+    let names: Vec<String> = nodes.iter().take(MAX_SHOWN).map(|node| name_with_state(env, node)).collect();
+    match nodes.len().saturating_sub(MAX_SHOWN) {
         0 => names.join(", "),
         more => format!("{} and {more} more", names.join(", ")),
     }

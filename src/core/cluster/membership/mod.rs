@@ -1,6 +1,6 @@
-//! Membership changes as the simulator sees them: the rules for commands, their progress, and how far views agree.
+//! The simulator's side of membership changes: command validation, progress tracking and view agreement.
 //!
-//! `script` issues the commands. The protocol that carries them out is in [`crate::node`].
+//! `script` issues the commands. The protocol that executes them is in [`crate::node`].
 
 pub(super) mod commands;
 pub(super) mod failed_joins;

@@ -1,4 +1,4 @@
-//! How a join that is issued at a node outside the ring finds the ring: that node has to reach a seed first.
+//! Seed discovery: a node outside the ring has to reach a seed before it can announce a join.
 //!
 //! Without a seed, the node starts a separate ring in the paper (Dynamo §4.8.2), gives up in Cassandra
 //! (`Gossiper.doShadowRound`), and keeps trying in ScyllaDB (`raft_group0::discover_group0`).
@@ -10,8 +10,8 @@ use crate::protocol::config::AdminCommandPolicy;
 
 /// Cassandra's ring delay. A seed waits this long for another seed, and any other node twice as long.
 const RING_DELAY: Span = Span::from_secs(30);
-const CASSANDRA_RETRY_EVERY: Span = Span::from_secs(5);
-const SCYLLADB_RETRY_EVERY: Span = Span::from_secs(1);
+const CASSANDRA_RETRY_INTERVAL: Span = Span::from_secs(5);
+const SCYLLADB_RETRY_INTERVAL: Span = Span::from_secs(1);
 
 /// The result of one attempt to find the ring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,9 +26,9 @@ pub(crate) enum Discovery {
     Failed,
 }
 
-/// Looks for the ring on behalf of `via`, which received a join command `waited` ago.
-pub(crate) fn discover(env: &Environment<'_>, via: NodeId, waited: Span) -> Discovery {
-    // A node that is down looks for nothing. The caller reports that the command was not received.
+/// Attempts to discover the ring on behalf of `via`, which received a join command `elapsed` ago.
+pub(crate) fn discover(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Discovery {
+    // A node that is down does no discovery. The caller reports that the command was not received.
     if knows_ring(env, via) || !env.processes.is_up(via) {
         return Discovery::Found(via);
     }
@@ -43,10 +43,10 @@ pub(crate) fn discover(env: &Environment<'_>, via: NodeId, waited: Span) -> Disc
     }
     match membership.commands {
         AdminCommandPolicy::Forced => Discovery::SeparateRing,
-        AdminCommandPolicy::Queued => Discovery::RetryAfter(SCYLLADB_RETRY_EVERY),
-        AdminCommandPolicy::Checked if is_seed && waited >= RING_DELAY => Discovery::SeparateRing,
-        AdminCommandPolicy::Checked if waited >= RING_DELAY * 2 => Discovery::Failed,
-        AdminCommandPolicy::Checked => Discovery::RetryAfter(CASSANDRA_RETRY_EVERY),
+        AdminCommandPolicy::Queued => Discovery::RetryAfter(SCYLLADB_RETRY_INTERVAL),
+        AdminCommandPolicy::Checked if is_seed && elapsed >= RING_DELAY => Discovery::SeparateRing,
+        AdminCommandPolicy::Checked if elapsed >= RING_DELAY * 2 => Discovery::Failed,
+        AdminCommandPolicy::Checked => Discovery::RetryAfter(CASSANDRA_RETRY_INTERVAL),
     }
 }
 
@@ -54,10 +54,10 @@ fn knows_ring(env: &Environment<'_>, node: NodeId) -> bool {
     env.nodes[node.index()].view().numbers().next().is_some()
 }
 
-/// Whether `seed` can tell `node` about the ring now.
+/// Returns whether `seed` can currently tell `node` about the ring.
 fn can_introduce(env: &Environment<'_>, seed: NodeId, node: NodeId) -> bool {
     // Cassandra and ScyllaDB stop gossiping once they have left the ring.
-    let gossips = env.serving[seed.index()] || env.config.node.membership.commands == AdminCommandPolicy::Forced;
+    let is_gossiping = env.serving[seed.index()] || env.config.node.membership.commands == AdminCommandPolicy::Forced;
     let is_reachable = env.transport.network.reachable(Endpoint::node(node), Endpoint::node(seed), GroupId(0));
-    env.processes.is_up(seed) && knows_ring(env, seed) && gossips && is_reachable
+    env.processes.is_up(seed) && knows_ring(env, seed) && is_gossiping && is_reachable
 }

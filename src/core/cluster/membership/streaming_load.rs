@@ -10,45 +10,46 @@ use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
 
 /// How often the load of streaming is recomputed during a membership change.
-const POLL_EVERY: Span = Span::from_ms(500);
+const POLL_INTERVAL: Span = Span::from_ms(500);
 
-/// Starts to poll the streams of a membership change, if disk or network throughput is limited and no poll is scheduled
+/// Starts polling the streams of a membership change, if disk or network throughput is limited and no poll is scheduled
 /// yet.
 pub(crate) fn start_polling(env: &mut Environment<'_>) {
-    let has_limit = env.config.bulk.is_some_and(|bulk| bulk.max_rate(env.config.network.bandwidth).is_some());
+    let has_limit = env.config.bulk.is_some_and(|streaming| streaming.max_rate(env.config.network.bandwidth).is_some());
     if has_limit && !std::mem::replace(&mut env.is_polling_streams, true) {
         env.schedule(Span::ZERO, Event::StreamPoll);
     }
 }
 
-/// Reduces each node's disk speed and bandwidth by the throughput that its streams use. If `goes_on` is false, restores
-/// both and stops polling.
-pub(crate) fn poll(env: &mut Environment<'_>, goes_on: bool) {
-    let bulk = env.config.bulk.expect("only bulk data is watched");
+/// Reduces each node's disk speed and bandwidth by the throughput that its streams use. If `is_active` is false,
+/// restores both and stops polling.
+pub(crate) fn poll(env: &mut Environment<'_>, is_active: bool) {
+    let streaming = env.config.bulk.expect("polling requires a streaming config");
     let bandwidth = env.config.network.bandwidth;
     let receivers = |node: usize| {
-        if goes_on && env.processes.is_up(NodeId(node as u32)) {
+        if is_active && env.processes.is_up(NodeId(node as u32)) {
             env.nodes[node].transfers().receivers().collect()
         } else {
             Vec::new()
         }
     };
     let receivers: Vec<Vec<NodeId>> = (0..env.node_count).map(receivers).collect();
-    let (rate, limit) = bulk.rate.zip(bulk.max_rate(bandwidth)).expect("a limit gives streams a rate");
-    for (node, flow) in flows(&receivers, rate, limit).into_iter().enumerate() {
+    let (rate, limit) =
+        streaming.rate.zip(streaming.max_rate(bandwidth)).expect("a throughput limit implies a streaming rate");
+    for (node, flow) in compute_flows(&receivers, rate, limit).into_iter().enumerate() {
         let hardware = &mut env.nodes[node].hardware;
-        let share = bulk
+        let disk_utilisation = streaming
             .disk
             .map_or(0.0, |disk| ((flow.sent + flow.received) / disk).min(StreamingConfig::MAX_THROUGHPUT_FRACTION));
-        hardware.slow_down_storage(hardware.storage_fault, 1.0 / (1.0 - share));
-        hardware.stream_stretch = flow.stretch;
+        hardware.slow_down_storage(hardware.storage_fault, 1.0 / (1.0 - disk_utilisation));
+        hardware.stream_stretch = flow.slowdown;
         if let Some(bandwidth) = bandwidth {
             env.transport.network.set_bandwidth(NodeId(node as u32), bandwidth - flow.sent);
         }
     }
-    env.is_polling_streams = goes_on;
-    if goes_on {
-        env.schedule(POLL_EVERY, Event::StreamPoll);
+    env.is_polling_streams = is_active;
+    if is_active {
+        env.schedule(POLL_INTERVAL, Event::StreamPoll);
     }
 }
 
@@ -58,25 +59,25 @@ struct Flow {
     sent: f64,
     received: f64,
     /// The factor by which the node's sending is slowed down because a receiver is saturated; 1 at full speed.
-    stretch: f64,
+    slowdown: f64,
 }
 
 /// Computes the streaming rates of each node. `receivers[node]` lists the receiver of each stream that the node sends.
 /// A node's streams share `rate` equally, and no node receives more than `limit`.
-fn flows(receivers: &[Vec<NodeId>], rate: f64, limit: f64) -> Vec<Flow> {
+fn compute_flows(receivers: &[Vec<NodeId>], rate: f64, limit: f64) -> Vec<Flow> {
     let mut offered = vec![0.0; receivers.len()];
     for targets in receivers {
-        for to in targets {
-            offered[to.index()] += rate / targets.len() as f64;
+        for receiver in targets {
+            offered[receiver.index()] += rate / targets.len() as f64;
         }
     }
-    let mut flows = vec![Flow { sent: 0.0, received: 0.0, stretch: 1.0 }; receivers.len()];
+    let mut flows = vec![Flow { sent: 0.0, received: 0.0, slowdown: 1.0 }; receivers.len()];
     for (node, targets) in receivers.iter().enumerate().filter(|(_, targets)| !targets.is_empty()) {
-        let stretch = targets.iter().map(|to| offered[to.index()] / limit).fold(1.0, f64::max);
-        flows[node].sent = rate / stretch;
-        flows[node].stretch = stretch;
-        for to in targets {
-            flows[to.index()].received += rate / stretch / targets.len() as f64;
+        let slowdown = targets.iter().map(|receiver| offered[receiver.index()] / limit).fold(1.0, f64::max);
+        flows[node].sent = rate / slowdown;
+        flows[node].slowdown = slowdown;
+        for receiver in targets {
+            flows[receiver.index()].received += rate / slowdown / targets.len() as f64;
         }
     }
     flows
@@ -87,11 +88,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sources_share_what_their_receiver_can_take() {
-        let to_the_last = [vec![NodeId(2)], vec![NodeId(2)], Vec::new()];
-        let free = flows(&to_the_last, 30.0, 90.0);
-        assert_eq!((free[0].sent, free[0].stretch, free[2].received), (30.0, 1.0, 60.0));
-        let held_back = flows(&to_the_last, 90.0, 90.0);
-        assert_eq!((held_back[0].sent, held_back[0].stretch, held_back[2].received), (45.0, 2.0, 90.0));
+    fn saturated_receiver_throttles_its_senders() {
+        let receivers = [vec![NodeId(2)], vec![NodeId(2)], Vec::new()];
+        let unthrottled = compute_flows(&receivers, 30.0, 90.0);
+        assert_eq!((unthrottled[0].sent, unthrottled[0].slowdown, unthrottled[2].received), (30.0, 1.0, 60.0));
+        let throttled = compute_flows(&receivers, 90.0, 90.0);
+        assert_eq!((throttled[0].sent, throttled[0].slowdown, throttled[2].received), (45.0, 2.0, 90.0));
     }
 }

@@ -35,32 +35,32 @@ use crate::cluster::script::step_expectations::check_operation_result;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Progress {
     Pending,
-    /// The step is in the agenda, because the step that it waited for is over.
+    /// The step is in the event queue, because the step that it depends on has finished.
     Scheduled,
-    UnderWay,
-    Over,
+    InProgress,
+    Finished,
 }
 
 /// The progress and results of the scripted steps of a run.
 pub(super) struct Script {
     pub windows: WindowTracker,
     progress: Vec<Progress>,
-    /// The number of steps that are not over.
-    open_count: usize,
+    /// The number of steps that have not finished.
+    unfinished_count: usize,
     /// The dependencies between steps, as (awaited step, waiting step).
-    followers: BTreeSet<(u32, u32)>,
+    dependents: BTreeSet<(u32, u32)>,
     rounds_left: Vec<u32>,
-    /// The steps that have begun, and wait before they take effect.
+    /// The steps that have started but not yet taken effect.
     pub deferred: Vec<PendingStep>,
     /// When the run ends, once that is known.
     pub end_at: Option<SimTime>,
-    /// When the run is cut off as long as `end_at` is unknown.
+    /// The time limit that applies while `end_at` is unknown.
     pub cutoff: SimTime,
     /// When clients stop, if known. A recovery may bring this time forward.
     pub load_ends_at: Option<SimTime>,
     pub recoveries: RecoveryTracker,
-    /// The versions in the answer to each step's operation, for later steps that use its context.
-    answers: Map<u32, Siblings>,
+    /// The versions returned by each step's operation, for later steps that use them as their context.
+    responses: Map<u32, Siblings>,
     /// The coordinator of each scripted write.
     coordinators: Map<OpId, NodeId>,
     pub results: Vec<StepResult>,
@@ -69,10 +69,10 @@ pub(super) struct Script {
     /// The steps whose joins have failed.
     pub failed_joins: Vec<u32>,
     /// The nodes that have received or given up a range in any completed membership change.
-    affected: BTreeSet<NodeId>,
-    /// Maps the number of each membership change in progress to its index in `moves`.
+    affected_nodes: BTreeSet<NodeId>,
+    /// Maps the id of each membership change in progress to its index in `moves`.
     pub pending_changes: BTreeMap<u32, usize>,
-    /// Maps the number of each membership change to its command, and to whether any node has completed the change.
+    /// Maps the id of each membership change to its command, and to whether any node has completed the change.
     pub commands: BTreeMap<u32, (Admin, bool)>,
     pub repairs: Repairs,
     /// The replication factor N and the factor of each region, if a step has changed them.
@@ -80,37 +80,37 @@ pub(super) struct Script {
     pub notices: Vec<String>,
 }
 
-/// The maximum time that a script without a `duration` continues after the last beginning or end of a step whose time
-/// is known.
-const OVERRUN_MAX: Span = Span::from_secs(3_600);
+/// The maximum time for which a script without a `duration` keeps running after the latest known start or end of a
+/// step.
+const MAX_OVERRUN: Span = Span::from_secs(3_600);
 
 impl Script {
     pub fn new(config: &RunConfig) -> Script {
-        let followers = config.steps.iter().zip(0..).filter_map(|(step, number)| match step.when {
-            When::After { step: awaited, .. } | When::Recovered { step: awaited, .. } => Some((awaited, number)),
+        let dependents = config.steps.iter().zip(0..).filter_map(|(step, step_index)| match step.when {
+            When::After { step: awaited, .. } | When::Recovered { step: awaited, .. } => Some((awaited, step_index)),
             When::At(_) => None,
         });
         Script {
             windows: WindowTracker::new(config),
             deferred: Vec::new(),
-            open_count: config.steps.len(),
-            followers: followers.collect(),
+            unfinished_count: config.steps.len(),
+            dependents: dependents.collect(),
             progress: vec![Progress::Pending; config.steps.len()],
             rounds_left: config.steps.iter().map(|step| step.repeat.map_or(1, |(_, times)| times)).collect(),
             end_at: match config.duration {
                 Some(duration) => Some(duration + config.settle),
                 None => config.steps.is_empty().then_some(SimTime::ZERO + config.settle),
             },
-            cutoff: latest_end(config),
+            cutoff: initial_cutoff(config),
             load_ends_at: config.duration,
             recoveries: RecoveryTracker::new(config),
-            answers: Map::default(),
+            responses: Map::default(),
             coordinators: Map::default(),
             results: Vec::new(),
             transcript: Transcript::new(config),
             moves: Vec::new(),
             failed_joins: Vec::new(),
-            affected: BTreeSet::new(),
+            affected_nodes: BTreeSet::new(),
             pending_changes: BTreeMap::new(),
             commands: BTreeMap::new(),
             repairs: Repairs::default(),
@@ -119,215 +119,227 @@ impl Script {
         }
     }
 
-    /// Schedules the steps that happen at a set time.
+    /// Schedules the steps that have a fixed start time.
     pub fn schedule_timed_steps(&mut self, env: &mut Environment<'_>) {
-        for (number, step) in env.config.steps.iter().enumerate() {
-            if let When::At(at) = step.when {
-                env.event_queue.schedule(at, Event::StartStep { step: number as u32, round: 0 });
+        for (step_index, step) in env.config.steps.iter().enumerate() {
+            if let When::At(start) = step.when {
+                env.event_queue.schedule(start, Event::StartStep { step: step_index as u32, round: 0 });
             }
         }
         self.check_end_of_load(env);
     }
 
-    /// Begins a step or its repetition. Returns the duration of its fault, if it has one.
-    pub fn begin_step(&mut self, env: &mut Environment<'_>, number: u32, round: u32) -> Option<Span> {
-        let step = &env.config.steps[number as usize];
-        env.record_in_digest(u64::from(number), u64::from(round), 6 << 56);
-        self.advance(number, Progress::UnderWay);
-        self.transcript.on_step_start(env, number);
+    /// Starts one repetition of a step. Returns the duration of its fault, if it has one.
+    pub fn begin_step(&mut self, env: &mut Environment<'_>, step_index: u32, round: u32) -> Option<Span> {
+        let step = &env.config.steps[step_index as usize];
+        env.record_in_digest(u64::from(step_index), u64::from(round), 6 << 56);
+        self.set_progress(step_index, Progress::InProgress);
+        self.transcript.on_step_start(env, step_index);
         if step.action.disturbs() {
-            self.recoveries.on_step_start(env.now, number);
+            self.recoveries.on_step_start(env.now, step_index);
         }
         if env.interest.faults {
-            env.observe(&Observation::StepBegins { step: number });
+            env.observe(&Observation::StepBegins { step: step_index });
         }
-        if let Some((every, times)) = step.repeat
+        if let Some((interval, times)) = step.repeat
             && round + 1 < times
         {
-            env.schedule(every, Event::StartStep { step: number, round: round + 1 });
-            self.cutoff = self.cutoff.max(cutoff_after(env.now, every));
+            env.schedule(interval, Event::StartStep { step: step_index, round: round + 1 });
+            self.cutoff = self.cutoff.max(cutoff_after(env.now, interval));
         }
-        let lasts = step.lasts.as_ref().map(|lasts| draw(env.config, number, round, lasts))?;
-        self.cutoff = self.cutoff.max(cutoff_after(env.now, lasts));
-        Some(lasts)
+        let duration = step.lasts.as_ref().map(|dist| sample_span(env.config, step_index, round, dist))?;
+        self.cutoff = self.cutoff.max(cutoff_after(env.now, duration));
+        Some(duration)
     }
 
-    /// Marks the step of a permanent fault as over once its last repetition has begun, so that the run does not wait
-    /// for it.
-    pub fn finish_permanent_fault(&mut self, env: &mut Environment<'_>, number: u32, round: u32) {
-        let is_last = env.config.steps[number as usize].repeat.is_none_or(|(_, times)| round + 1 >= times);
-        if is_last && self.progress[number as usize] != Progress::Over {
-            self.advance(number, Progress::Over);
+    /// Marks the step of a permanent fault as finished once its last repetition has started, so that the run does not
+    /// wait for it.
+    pub fn finish_permanent_fault(&mut self, env: &mut Environment<'_>, step_index: u32, round: u32) {
+        let is_last = env.config.steps[step_index as usize].repeat.is_none_or(|(_, times)| round + 1 >= times);
+        if is_last && self.progress[step_index as usize] != Progress::Finished {
+            self.set_progress(step_index, Progress::Finished);
             self.check_end_of_run(env);
         }
     }
 
     /// Ends one repetition of a step. After the last repetition, schedules the steps that waited for it and checks
     /// whether the run can end.
-    pub fn finish_step(&mut self, env: &mut Environment<'_>, number: u32) {
-        let rounds = &mut self.rounds_left[number as usize];
+    pub fn finish_step(&mut self, env: &mut Environment<'_>, step_index: u32) {
+        let rounds = &mut self.rounds_left[step_index as usize];
         *rounds = rounds.saturating_sub(1);
         if *rounds > 0 {
-            return self.recoveries.start_polling(env, number, false);
+            return self.recoveries.start_polling(env, step_index, false);
         }
-        self.advance(number, Progress::Over);
-        let action = &env.config.steps[number as usize].action;
+        self.set_progress(step_index, Progress::Finished);
+        let action = &env.config.steps[step_index as usize].action;
         if let Action::Admin { .. } = action {
             self.windows.on_membership_change_end(env);
         }
-        self.recoveries.start_polling(env, number, true);
-        self.release_followers(env, number, !action.disturbs());
+        self.recoveries.start_polling(env, step_index, true);
+        self.schedule_dependents(env, step_index, !action.disturbs());
         self.check_end_of_run(env);
     }
 
-    /// Schedules the steps that wait for the end of step `number`. If `has_recovered` is set, also schedules the steps
-    /// that wait for the recovery from it.
-    fn release_followers(&mut self, env: &mut Environment<'_>, number: u32, has_recovered: bool) {
-        for &(_, later) in self.followers.range((number, 0)..=(number, u32::MAX)) {
-            let plus = match &env.config.steps[later as usize].when {
+    /// Schedules the steps that wait for the end of step `step_index`. If `has_recovered` is set, also schedules the
+    /// steps that wait for the recovery from it.
+    fn schedule_dependents(&mut self, env: &mut Environment<'_>, step_index: u32, has_recovered: bool) {
+        for &(_, dependent) in self.dependents.range((step_index, 0)..=(step_index, u32::MAX)) {
+            let delay_dist = match &env.config.steps[dependent as usize].when {
                 When::After { plus, .. } => plus,
                 When::Recovered { plus, .. } if has_recovered => plus,
                 When::Recovered { .. } | When::At(_) => continue,
             };
-            if self.progress[later as usize] == Progress::Pending {
-                self.progress[later as usize] = Progress::Scheduled;
-                let plus = draw(env.config, later, u32::MAX, plus);
-                env.schedule(plus, Event::StartStep { step: later, round: 0 });
-                self.cutoff = self.cutoff.max(cutoff_after(env.now, plus));
+            if self.progress[dependent as usize] == Progress::Pending {
+                self.progress[dependent as usize] = Progress::Scheduled;
+                let delay = sample_span(env.config, dependent, u32::MAX, delay_dist);
+                env.schedule(delay, Event::StartStep { step: dependent, round: 0 });
+                self.cutoff = self.cutoff.max(cutoff_after(env.now, delay));
             }
         }
     }
 
-    pub fn on_recovery_poll(&mut self, env: &mut Environment<'_>, number: u32) {
-        let Some(step) = self.recoveries.poll(env, number, self.end_at) else { return };
-        self.release_followers(env, step, true);
+    pub fn on_recovery_poll(&mut self, env: &mut Environment<'_>, recovery: u32) {
+        let Some(step) = self.recoveries.poll(env, recovery, self.end_at) else { return };
+        self.schedule_dependents(env, step, true);
         if self.recoveries.all_recovered() {
             self.windows.on_recovered(env);
         }
         self.check_end_of_load(env);
     }
 
-    /// Schedules the clients to stop `after_recovery` from now, if that is configured, all steps are over and the
+    /// Schedules the clients to stop `after_recovery` from now, if that is configured, all steps have finished and the
     /// cluster has recovered.
     fn check_end_of_load(&mut self, env: &mut Environment<'_>) {
-        let Some(after) = env.config.after_recovery else { return };
-        if self.open_count != 0 || !self.recoveries.all_recovered() {
+        let Some(delay) = env.config.after_recovery else { return };
+        if self.unfinished_count != 0 || !self.recoveries.all_recovered() {
             return;
         }
-        let at = SimTime(env.now.max(env.config.warmup).0.saturating_add(after.0));
-        if self.load_ends_at.is_some_and(|latest| at < latest) {
-            self.load_ends_at = Some(at);
-            self.end_at = Some(at + env.config.settle);
-            env.event_queue.schedule(at, Event::LoadEnds);
+        let stop_at = SimTime(env.now.max(env.config.warmup).0.saturating_add(delay.0));
+        if self.load_ends_at.is_some_and(|planned| stop_at < planned) {
+            self.load_ends_at = Some(stop_at);
+            self.end_at = Some(stop_at + env.config.settle);
+            env.event_queue.schedule(stop_at, Event::LoadEnds);
         }
     }
 
-    fn advance(&mut self, number: u32, progress: Progress) {
-        let before = std::mem::replace(&mut self.progress[number as usize], progress);
-        self.open_count += usize::from(before == Progress::Over);
-        self.open_count -= usize::from(progress == Progress::Over);
+    fn set_progress(&mut self, step_index: u32, progress: Progress) {
+        let previous = std::mem::replace(&mut self.progress[step_index as usize], progress);
+        self.unfinished_count += usize::from(previous == Progress::Finished);
+        self.unfinished_count -= usize::from(progress == Progress::Finished);
     }
 
-    /// Whether all steps are over.
+    /// Returns whether all steps have finished.
     pub fn is_finished(&self) -> bool {
-        self.open_count == 0
+        self.unfinished_count == 0
     }
 
-    /// Starts the cool-down of a run without a `duration` once all steps are over. Also checks whether clients can stop
-    /// early.
+    /// Starts the cool-down of a run without a `duration` once all steps have finished. Also checks whether clients can
+    /// stop early.
     fn check_end_of_run(&mut self, env: &mut Environment<'_>) {
-        if self.end_at.is_none() && self.open_count == 0 {
+        if self.end_at.is_none() && self.unfinished_count == 0 {
             self.end_at = Some(env.now + env.config.settle);
-            let ends = |span| matches!(span, WindowSpan::All | WindowSpan::Before | WindowSpan::After);
-            self.windows.close_matching(env, ends);
+            let ends_with_script = |span| matches!(span, WindowSpan::All | WindowSpan::Before | WindowSpan::After);
+            self.windows.close_matching(env, ends_with_script);
             self.windows.open_matching(env, |span| span == WindowSpan::Settle);
         }
         self.check_end_of_load(env);
     }
 
     /// Adds a notice for the user that explains why a step did not have its full effect.
-    pub fn add_notice(&mut self, config: &RunConfig, number: u32, why: &str) {
-        self.notices.push(format!("{}: {why}", step_name(config, number)));
+    pub fn add_notice(&mut self, config: &RunConfig, step_index: u32, reason: &str) {
+        self.notices.push(format!("{}: {reason}", step_name(config, step_index)));
     }
 
     /// Returns whether a node is running and so can receive the command of a step. Adds a notice if it is not.
-    fn reaches(&mut self, env: &Environment<'_>, number: u32, node: NodeId) -> bool {
+    fn check_node_up(&mut self, env: &Environment<'_>, step_index: u32, node: NodeId) -> bool {
         let is_up = env.processes.is_up(node);
         if !is_up {
             let name = &env.config.node_names[node.index()];
-            self.add_notice(env.config, number, &format!("{name} is down and did not receive the command"));
+            self.add_notice(env.config, step_index, &format!("{name} is down and did not receive the command"));
         }
         is_up
     }
 
     /// Makes the `nodes` delete the keys that they do not own.
-    pub fn clean_up(&mut self, env: &mut Environment<'_>, number: u32, nodes: &[NodeId]) {
+    pub fn clean_up(&mut self, env: &mut Environment<'_>, step_index: u32, nodes: &[NodeId]) {
         for &node in nodes {
-            if self.reaches(env, number, node) {
+            if self.check_node_up(env, step_index, node) {
                 env.dispatch(self, node, Input::Cleanup);
             }
         }
     }
 
     /// Makes a node run one round of a background task. Adds a notice if gossip or anti-entropy finds no peer.
-    pub fn run_task(&mut self, env: &mut Environment<'_>, number: u32, node: NodeId, task: Task, with: Option<NodeId>) {
-        if !self.reaches(env, number, node) {
+    pub fn run_task(
+        &mut self,
+        env: &mut Environment<'_>,
+        step_index: u32,
+        node: NodeId,
+        task: Task,
+        with: Option<NodeId>,
+    ) {
+        if !self.check_node_up(env, step_index, node) {
             return;
         }
-        let before = rounds_begun(node, env);
+        let rounds_before = rounds_started(node, env);
         env.dispatch(self, node, Input::Run { task, with });
-        let why = match (task, with) {
-            _ if rounds_begun(node, env) > before => return,
+        let reason = match (task, with) {
+            _ if rounds_started(node, env) > rounds_before => return,
             (Task::Hints, _) => return,
             (Task::Gossip, _) => "knows no peer to gossip with",
             (Task::AntiEntropy, None) => "finds no peer to compare a range with",
             (Task::AntiEntropy, Some(_)) => "shares no range with that peer which is not being compared already",
         };
-        self.add_notice(env.config, number, &format!("{} {why}", env.config.node_names[node.index()]));
+        self.add_notice(env.config, step_index, &format!("{} {reason}", env.config.node_names[node.index()]));
     }
 
-    /// Gives a join, leave or replace command to the node `via`, and tracks the resulting membership change. A command
-    /// that is refused or has no effect ends its step with a notice.
+    /// Issues a join, leave or replace command at the node `via`, and tracks the resulting membership change. A command
+    /// that is rejected or has no effect ends its step with a notice.
     pub fn execute_admin_command(
         &mut self,
         env: &mut Environment<'_>,
-        (number, from): (u32, SimTime),
+        (step_index, started_at): (u32, SimTime),
         command: Admin,
         via: NodeId,
     ) {
-        let step = step_name(env.config, number);
+        let step_label = step_name(env.config, step_index);
         self.windows.on_membership_change_start(env);
-        let Some(via) = self.announcer(env, (number, from), command, via) else {
-            self.finish_command(env, number);
+        let Some(via) = self.find_announcer(env, (step_index, started_at), command, via) else {
+            self.finish_command(env, step_index);
             return;
         };
-        let node = &env.config.node_names[via.index()];
-        if !self.reaches(env, number, via) {
-            self.finish_command(env, number);
+        let node_name = &env.config.node_names[via.index()];
+        if !self.check_node_up(env, step_index, via) {
+            self.finish_command(env, step_index);
             return;
         }
-        if let Some(why) = self.rejection_reason(env, command, via) {
-            let what = command.described(&env.config.node_names);
-            self.add_notice(env.config, number, &format!("{what} is refused: {why} (`cluster.membership.commands`)"));
-            self.finish_command(env, number);
+        if let Some(reason) = self.rejection_reason(env, command, via) {
+            let description = command.described(&env.config.node_names);
+            self.add_notice(
+                env.config,
+                step_index,
+                &format!("{description} is refused: {reason} (`cluster.membership.commands`)"),
+            );
+            self.finish_command(env, step_index);
             return;
         }
-        self.windows.open_matching(env, |span| span == WindowSpan::Step(number));
+        self.windows.open_matching(env, |span| span == WindowSpan::Step(step_index));
         self.clean_up_before_leave(env, command);
         crate::cluster::membership::streaming_load::start_polling(env);
         let change = env.shared.changes.len();
         self.pending_changes.insert(change, self.moves.len());
         self.commands.insert(change, (command, false));
         let copies = u64::from(env.shared.keys.len()) * u64::from(env.shared.config.n);
-        self.moves.push(MoveResult { step: number, from, copies, ..MoveResult::default() });
+        self.moves.push(MoveResult { step: step_index, from: started_at, copies, ..MoveResult::default() });
         env.dispatch(self, via, Input::Admin(command));
         if env.shared.changes.len() == change {
             // The command has no effect in the view of this node.
             self.pending_changes.remove(&change);
             self.commands.remove(&change);
             self.moves.pop();
-            self.notices.push(format!("{step}: the command changes nothing in the membership view of {node}"));
-            self.finish_command(env, number);
+            self.notices
+                .push(format!("{step_label}: the command changes nothing in the membership view of {node_name}"));
+            self.finish_command(env, step_index);
         } else {
             env.views.on_change_announced(env.now, change, |node| env.nodes[node.index()].view().contains(change));
         }
@@ -335,10 +347,10 @@ impl Script {
 
     /// Returns the node that announces a membership command, which is `via` if that node knows the ring. Returns `None`
     /// and adds a notice if a join fails for lack of a seed.
-    fn announcer(
+    fn find_announcer(
         &mut self,
         env: &Environment<'_>,
-        (number, from): (u32, SimTime),
+        (step_index, started_at): (u32, SimTime),
         command: Admin,
         via: NodeId,
     ) -> Option<NodeId> {
@@ -347,7 +359,7 @@ impl Script {
             Admin::Leave(_) => return Some(via),
             Admin::Replace { old, new } => return Some(replacement_announcer(env, old, new, via)),
         }
-        let (announcer, result) = match discover(env, via, env.now.since(from)) {
+        let (announcer, result) = match discover(env, via, env.now.since(started_at)) {
             Discovery::Found(node) => return Some(node),
             Discovery::SeparateRing => (Some(via), "creates a separate ring"),
             Discovery::Failed => (None, "fails"),
@@ -355,13 +367,13 @@ impl Script {
         };
         let names = &env.config.node_names;
         let cause = format!("{} reaches no seed in the ring (`cluster.membership.seeds`)", names[via.index()]);
-        self.add_notice(env.config, number, &format!("{} {result}: {cause}", command.described(names)));
+        self.add_notice(env.config, step_index, &format!("{} {result}: {cause}", command.described(names)));
         announcer
     }
 
-    fn end_move(&mut self, env: &mut Environment<'_>, place: usize) {
-        self.moves[place].to = Some(env.now);
-        self.finish_command(env, self.moves[place].step);
+    fn finish_move(&mut self, env: &mut Environment<'_>, move_index: usize) {
+        self.moves[move_index].to = Some(env.now);
+        self.finish_command(env, self.moves[move_index].step);
     }
 
     /// Ends the step of a membership command, and its window.
@@ -371,62 +383,63 @@ impl Script {
     }
 
     /// Records the result of a scripted operation, compares it with the step's expectation, and ends the step.
-    pub fn on_response(&mut self, env: &mut Environment<'_>, op: OpId, mut result: StepResult, answer: Siblings) {
+    pub fn on_response(&mut self, env: &mut Environment<'_>, op: OpId, mut result: StepResult, versions: Siblings) {
         result.coordinator = self.coordinators.remove(&op).or(result.coordinator);
-        check_operation_result(env.config, &mut result, &answer);
-        self.transcript.on_response(env.config, &result, &answer);
+        check_operation_result(env.config, &mut result, &versions);
+        self.transcript.on_response(env.config, &result, &versions);
         let step = result.step;
-        self.answers.insert(step, answer);
+        self.responses.insert(step, versions);
         self.results.push(result);
         self.finish_step(env, step);
     }
 
-    /// The versions in the answer to an earlier step; empty without an answer.
+    /// Returns the versions in the response to an earlier step; empty if there was no response.
     pub fn step_response(&self, step: u32) -> Siblings {
-        self.answers.get(&step).cloned().unwrap_or_default()
+        self.responses.get(&step).cloned().unwrap_or_default()
     }
 
     /// Reports the steps that never began and the operations that were never answered. Such a step fails its
     /// expectation if it has one, and gets a notice otherwise.
     pub fn report_unfinished_steps(&mut self, config: &RunConfig) {
         self.notices.extend(self.repairs.unfinished_notices(config));
-        for (step, number) in config.steps.iter().zip(0..) {
-            let what = match (self.progress[number as usize], &step.action) {
-                (Progress::Pending | Progress::Scheduled, _) if config.first_turn(number) != number => {
+        for (step, step_index) in config.steps.iter().zip(0..) {
+            let problem = match (self.progress[step_index as usize], &step.action) {
+                (Progress::Pending | Progress::Scheduled, _) if config.first_turn(step_index) != step_index => {
                     if !step.turn.is_some_and(|turn| turn.is_last) {
                         continue;
                     }
                     "had not reached all its nodes when the run ended"
                 }
                 (Progress::Pending | Progress::Scheduled, _) => "did not begin before the run ended",
-                (Progress::UnderWay, Action::Operation(_)) => "got no response before the run ended",
+                (Progress::InProgress, Action::Operation(_)) => "got no response before the run ended",
                 _ => continue,
             };
             if step.expect.is_some() {
-                let broken = Some(vec![format!("it {what}")]);
-                self.results.push(StepResult { step: number, broken, ..StepResult::default() });
+                let broken = Some(vec![format!("it {problem}")]);
+                self.results.push(StepResult { step: step_index, broken, ..StepResult::default() });
             } else {
-                self.notices.push(format!("{} {what}", step_name(config, number)));
+                self.notices.push(format!("{} {problem}", step_name(config, step_index)));
             }
         }
     }
 
     /// Adds a notice for each scripted delay or loss that matched no message.
     pub fn report_unused_fates(&mut self, config: &RunConfig, applied: &BTreeSet<(u32, usize)>) {
-        for (step, number) in config.steps.iter().zip(0..) {
+        for (step, step_index) in config.steps.iter().zip(0..) {
             let Action::Operation(operation) = &step.action else { continue };
-            let unused = (0..operation.fates.legs.len()).filter(|place| !applied.contains(&(number, *place)));
-            self.notices.extend(unused.map(|place| {
-                let (leg, node, _) = operation.fates.legs[place];
-                let whose = node.map_or(String::new(), |node| format!(" of {}", config.node_names[node.index()]));
-                let step = step_name(config, number);
-                format!("{step} sets a fate for {}{whose}, but no such message was sent", leg.name())
+            let unused =
+                (0..operation.fates.legs.len()).filter(|rule_index| !applied.contains(&(step_index, *rule_index)));
+            self.notices.extend(unused.map(|rule_index| {
+                let (leg, node, _) = operation.fates.legs[rule_index];
+                let node_suffix = node.map_or(String::new(), |node| format!(" of {}", config.node_names[node.index()]));
+                let step = step_name(config, step_index);
+                format!("{step} sets a fate for {}{node_suffix}, but no such message was sent", leg.name())
             }));
         }
     }
 }
 
-fn rounds_begun(node: NodeId, env: &Environment<'_>) -> u64 {
+fn rounds_started(node: NodeId, env: &Environment<'_>) -> u64 {
     let stats = &env.nodes[node.index()].stats;
     stats.exchanges + stats.gossip_rounds
 }
@@ -436,24 +449,24 @@ impl NodeListener for Script {
         self.coordinators.insert(op, node);
     }
 
-    fn on_repair_over(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]) {
-        self.repairs.on_node_finished(env, order, missed);
+    fn on_repair_over(&mut self, env: &mut Environment<'_>, repair_id: u32, missed: &[NodeId]) {
+        self.repairs.on_node_finished(env, repair_id, missed);
     }
 
     /// Ends the step of a membership change when the first node completes the change, and updates the nodes that load
     /// balancers use.
     fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32) {
         self.commands.entry(change).and_modify(|(_, is_in_force)| *is_in_force = true);
-        let Some(place) = self.pending_changes.remove(&change) else { return };
-        let moved = &mut self.moves[place];
+        let Some(move_index) = self.pending_changes.remove(&change) else { return };
+        let result = &mut self.moves[move_index];
         if let Some(size) = env.shared.rings.transition_size(change) {
-            moved.had_to_move = size.copies;
-            moved.nodes_affected =
-                size.nodes_affected.iter().filter(|node| self.affected.insert(**node)).count() as u64;
+            result.had_to_move = size.copies;
+            result.nodes_affected =
+                size.nodes_affected.iter().filter(|node| self.affected_nodes.insert(**node)).count() as u64;
         }
-        let step = moved.step;
+        let step = result.step;
         let Action::Admin { command, .. } = env.config.steps[step as usize].action else {
-            unreachable!("a change comes from a command")
+            unreachable!("membership changes originate from admin steps")
         };
         match command {
             Admin::Join(node) => env.serving[node.index()] = true,
@@ -470,10 +483,10 @@ impl NodeListener for Script {
         if env.interest.faults {
             env.observe(&Observation::MembersChanged(command));
         }
-        self.end_move(env, place);
+        self.finish_move(env, move_index);
     }
 
-    /// Ends the steps of membership changes that were cancelled, which the node knows but has neither pending nor in
+    /// Ends the steps of cancelled membership changes: those that are in the node's view, but neither pending nor in
     /// force. This happens if a leave withdraws an incomplete join, or if no member would be left.
     fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId) {
         self.schedule_source_check(env, node);
@@ -485,11 +498,11 @@ impl NodeListener for Script {
             let placement = env.node_placement(node);
             if !placement.pending.contains(&change)
                 && !placement.in_force.contains(&change)
-                && let Some(place) = self.pending_changes.remove(&change)
+                && let Some(move_index) = self.pending_changes.remove(&change)
             {
-                let step = step_name(env.config, self.moves[place].step);
+                let step = step_name(env.config, self.moves[move_index].step);
                 self.notices.push(format!("{step} was cancelled out by another membership change"));
-                self.end_move(env, place);
+                self.finish_move(env, move_index);
             }
         }
     }
@@ -505,30 +518,30 @@ fn replacement_announcer(env: &Environment<'_>, old: NodeId, new: NodeId, via: N
     running.filter(|node| env.serving[node.index()]).min_by_key(|&node| node == old).unwrap_or(via)
 }
 
-pub(super) fn step_name(config: &RunConfig, number: u32) -> String {
-    let step: &Step = &config.steps[number as usize];
-    step.name.as_ref().map_or_else(|| format!("step {}", config.first_turn(number)), |name| format!("step {name}"))
+pub(super) fn step_name(config: &RunConfig, step_index: u32) -> String {
+    let step: &Step = &config.steps[step_index as usize];
+    step.name.as_ref().map_or_else(|| format!("step {}", config.first_turn(step_index)), |name| format!("step {name}"))
 }
 
-/// Draws a delay or duration of a step.
-fn draw(config: &RunConfig, number: u32, round: u32, dist: &Dist) -> Span {
-    let mut stream = Stream::new(config.seed, Purpose::Script, u64::from(round) << 32 | u64::from(number));
+/// Samples a delay or duration for one repetition of a step.
+fn sample_span(config: &RunConfig, step_index: u32, round: u32, dist: &Dist) -> Span {
+    let mut stream = Stream::new(config.seed, Purpose::Script, u64::from(round) << 32 | u64::from(step_index));
     Span(dist.compile().sample(stream.bits()))
 }
 
-/// The cutoff that leaves room for something that is due `after` from `now`.
-fn cutoff_after(now: SimTime, after: Span) -> SimTime {
-    SimTime(now.0.saturating_add(after.0).min(Span::MAX.0)) + OVERRUN_MAX
+/// Returns the cutoff that allows for an event due `delay` after `now`.
+fn cutoff_after(now: SimTime, delay: Span) -> SimTime {
+    SimTime(now.0.saturating_add(delay.0).min(Span::MAX.0)) + MAX_OVERRUN
 }
 
-/// The cutoff that the steps with a set time need.
-fn latest_end(config: &RunConfig) -> SimTime {
-    let timed = config.steps.iter().map(|step| match step.when {
-        When::At(at) => {
-            let repeats = step.repeat.map_or(0, |(every, times)| every.0.saturating_mul(u64::from(times) - 1));
-            SimTime(at.0.saturating_add(repeats).min(Span::MAX.0))
+/// Returns the cutoff that allows for all steps with a fixed start time.
+fn initial_cutoff(config: &RunConfig) -> SimTime {
+    let last_starts = config.steps.iter().map(|step| match step.when {
+        When::At(start) => {
+            let repeat_time = step.repeat.map_or(0, |(every, times)| every.0.saturating_mul(u64::from(times) - 1));
+            SimTime(start.0.saturating_add(repeat_time).min(Span::MAX.0))
         }
         When::After { .. } | When::Recovered { .. } => SimTime::ZERO,
     });
-    timed.max().unwrap_or(SimTime::ZERO) + OVERRUN_MAX
+    last_starts.max().unwrap_or(SimTime::ZERO) + MAX_OVERRUN
 }

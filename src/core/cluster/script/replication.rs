@@ -1,4 +1,4 @@
-//! Runs the script's `set_replication_factor` steps. A new replication factor takes effect on all nodes at the same instant, and
+//! Runs the script's `replicate` steps. A new replication factor takes effect on all nodes at the same instant, and
 //! moves no data.
 
 use crate::cluster::membership::commands::missing_majority_reason;
@@ -32,8 +32,8 @@ impl Script {
         }
         let shared = &mut env.shared;
         shared.config.set_replication_factor(n, per_region);
-        let era = shared.layout.add_replication_epoch(n.into(), per_region);
-        let change = shared.changes.announce(env.now, ChangeKind::SetReplication(era), true);
+        let epoch = shared.layout.add_replication_epoch(n.into(), per_region);
+        let change = shared.changes.announce(env.now, ChangeKind::SetReplication(epoch), true);
         self.replication_factors = Some((n, per_region.to_vec()));
         // A node that is not a member yet learns of the new factor later, with the rest of the membership history.
         let knows_ring = |node: &NodeId| {
@@ -49,8 +49,8 @@ impl Script {
             }
             env.nodes[node.index()].force_view(&mut env.shared, view);
         }
-        let members = env.node_count;
-        for &node in nodes.iter().filter(|node| node.index() < members) {
+        let node_count = env.node_count;
+        for &node in nodes.iter().filter(|node| node.index() < node_count) {
             if env.interest.changes {
                 env.notify_placement(node);
             }

@@ -1,4 +1,5 @@
-//! Compares the expectations of script steps with answers and with the state of nodes.
+//! Checks the expectations of script steps against responses and node state, and formats values and clocks in script
+//! notation.
 
 use std::collections::BTreeMap;
 use std::slice::from_ref;
@@ -30,7 +31,7 @@ pub(crate) fn format_value(config: &RunConfig, value: &Value) -> String {
     }
 }
 
-fn literal_text(config: &RunConfig, literal: &Literal) -> String {
+fn format_literal(config: &RunConfig, literal: &Literal) -> String {
     match literal {
         Literal::Text(text) => config.texts[*text as usize].clone(),
         Literal::Set(items) => {
@@ -42,14 +43,14 @@ fn literal_text(config: &RunConfig, literal: &Literal) -> String {
 }
 
 /// Formats literals in the notation of scripts, and sorts them.
-fn literal_texts(config: &RunConfig, literals: &[Literal]) -> Vec<String> {
-    let mut texts: Vec<String> = literals.iter().map(|literal| literal_text(config, literal)).collect();
+fn format_literals(config: &RunConfig, literals: &[Literal]) -> Vec<String> {
+    let mut texts: Vec<String> = literals.iter().map(|literal| format_literal(config, literal)).collect();
     sort::ascending(&mut texts);
     texts
 }
 
 /// Formats the values of versions in the notation of scripts, and sorts them. Tombstones are left out.
-fn texts(config: &RunConfig, versions: &[Version]) -> Vec<String> {
+fn format_live_values(config: &RunConfig, versions: &[Version]) -> Vec<String> {
     let mut texts: Vec<String> = versions
         .iter()
         .filter(|version| *version.value() != Value::Tombstone)
@@ -68,8 +69,8 @@ pub(crate) fn merged_clock(versions: &[Version], scheme: Scheme) -> BTreeMap<Nod
         // The clock of a dotted version holds only its causal past, so the dot must be added.
         let dot = if scheme == Scheme::Dotted { Some((version.dot().actor, version.dot().counter)) } else { None };
         for (actor, counter) in past.chain(dot) {
-            let known = clock.entry(actor.node()).or_insert(0);
-            *known = counter.max(*known);
+            let max_counter = clock.entry(actor.node()).or_insert(0);
+            *max_counter = counter.max(*max_counter);
         }
     }
     clock
@@ -80,7 +81,7 @@ pub(crate) fn format_node_names(config: &RunConfig, nodes: &[NodeId]) -> String 
     format!("[{}]", names.join(", "))
 }
 
-/// A client that coordinates its own writes is an actor without a node's name.
+/// Returns the name of a clock's actor: the node's name, or `client` for a client that coordinates its own writes.
 pub(crate) fn actor_name(config: &RunConfig, node: NodeId) -> &str {
     config.node_names.get(node.index()).map_or("client", String::as_str)
 }
@@ -91,62 +92,68 @@ pub(crate) fn format_clock(config: &RunConfig, clock: &BTreeMap<NodeId, u32>) ->
     format!("{{{}}}", entries.join(", "))
 }
 
-fn differs<T: PartialEq>(broken: &mut Vec<String>, what: &str, expected: &T, seen: &T, show: impl Fn(&T) -> String) {
-    if expected != seen {
-        broken.push(format!("{what}: expected {}, got {}", show(expected), show(seen)));
+fn check_equal<T: PartialEq>(
+    mismatches: &mut Vec<String>,
+    label: &str,
+    expected: &T,
+    actual: &T,
+    display: impl Fn(&T) -> String,
+) {
+    if expected != actual {
+        mismatches.push(format!("{label}: expected {}, got {}", display(expected), display(actual)));
     }
 }
 
 /// Fills in the result of a scripted operation: the values in the response, and each deviation from what the step
 /// expects.
-pub(crate) fn check_operation_result(config: &RunConfig, result: &mut StepResult, answer: &Siblings) {
-    result.values = texts(config, answer);
+pub(crate) fn check_operation_result(config: &RunConfig, result: &mut StepResult, response: &Siblings) {
+    result.values = format_live_values(config, response);
     let Some(expect) = &config.steps[result.step as usize].expect else { return };
-    let mut broken = Vec::new();
-    let show = |outcome: &Option<Outcome>| outcome.map_or("none", Outcome::word).to_string();
-    differs(&mut broken, "outcome", &expect.outcome.or(Some(Outcome::Ok)), &result.outcome, show);
+    let mut mismatches = Vec::new();
+    let display = |outcome: &Option<Outcome>| outcome.map_or("none", Outcome::word).to_string();
+    check_equal(&mut mismatches, "outcome", &expect.outcome.or(Some(Outcome::Ok)), &result.outcome, display);
     if let Some(expected) = &expect.values {
-        differs(&mut broken, "values", &literal_texts(config, expected), &result.values, |values| {
+        check_equal(&mut mismatches, "values", &format_literals(config, expected), &result.values, |values| {
             format!("{values:?}")
         });
     }
     if let Some(expected) = &expect.versions {
-        judge_versions(config, &mut broken, expected, answer);
+        check_versions(config, &mut mismatches, expected, response);
     }
     if let Some(expected) = &expect.context {
         let expected: BTreeMap<NodeId, u32> = expected.iter().copied().collect();
-        let seen = merged_clock(answer, config.node.versioning.scheme);
-        differs(&mut broken, "context", &expected, &seen, |clock| format_clock(config, clock));
+        let actual = merged_clock(response, config.node.versioning.scheme);
+        check_equal(&mut mismatches, "context", &expected, &actual, |clock| format_clock(config, clock));
     }
-    if let Some((least, most)) = expect.latency
+    if let Some((min_latency, max_latency)) = expect.latency
         && let Some(latency) = result.latency
-        && !(least..=most).contains(&latency)
+        && !(min_latency..=max_latency).contains(&latency)
     {
-        let expected = match (least, most) {
-            _ if least == most => format!("{least}"),
-            (Span::ZERO, _) => format!("at most {most}"),
-            (_, Span::MAX) => format!("at least {least}"),
-            _ => format!("{least} to {most}"),
+        let expected = match (min_latency, max_latency) {
+            _ if min_latency == max_latency => format!("{min_latency}"),
+            (Span::ZERO, _) => format!("at most {max_latency}"),
+            (_, Span::MAX) => format!("at least {min_latency}"),
+            _ => format!("{min_latency} to {max_latency}"),
         };
-        broken.push(format!("latency: expected {expected}, got {latency}"));
+        mismatches.push(format!("latency: expected {expected}, got {latency}"));
     }
     if expect.coordinator.is_some() {
-        differs(&mut broken, "coordinator", &expect.coordinator, &result.coordinator, |node| {
+        check_equal(&mut mismatches, "coordinator", &expect.coordinator, &result.coordinator, |node| {
             node.map_or("nobody".into(), |node| config.node_names[node.index()].clone())
         });
     }
     if expect.stale.is_some() {
-        differs(&mut broken, "stale", &expect.stale, &result.stale, |stale| {
+        check_equal(&mut mismatches, "stale", &expect.stale, &result.stale, |stale| {
             stale.map_or("unknown".into(), |stale| stale.to_string())
         });
     }
-    result.broken = Some(broken);
+    result.broken = Some(mismatches);
 }
 
-fn judge_versions(config: &RunConfig, broken: &mut Vec<String>, expected: &[ExpectedVersion], answer: &Siblings) {
+fn check_versions(config: &RunConfig, mismatches: &mut Vec<String>, expected: &[ExpectedVersion], response: &Siblings) {
     let scheme = config.node.versioning.scheme;
-    let fits = |expected: &ExpectedVersion, version: &Version| {
-        literal_text(config, &expected.value) == format_value(config, version.value())
+    let is_match = |expected: &ExpectedVersion, version: &Version| {
+        format_literal(config, &expected.value) == format_value(config, version.value())
             && expected.clock.as_ref().is_none_or(|clock| {
                 let clock: BTreeMap<NodeId, u32> = clock.iter().copied().collect();
                 clock == merged_clock(from_ref(version), scheme)
@@ -155,18 +162,18 @@ fn judge_versions(config: &RunConfig, broken: &mut Vec<String>, expected: &[Expe
                 .dot
                 .is_none_or(|(node, counter)| version.dot().actor.node() == node && version.dot().counter == counter)
     };
-    let mut left: Vec<&Version> = answer.iter().collect();
+    let mut unmatched: Vec<&Version> = response.iter().collect();
     let mut missing = 0;
     for version in expected {
-        match left.iter().position(|seen| fits(version, seen)) {
-            Some(place) => {
-                left.remove(place);
+        match unmatched.iter().position(|actual| is_match(version, actual)) {
+            Some(index) => {
+                unmatched.remove(index);
             }
             None => missing += 1,
         }
     }
-    if missing > 0 || !left.is_empty() {
-        let seen: Vec<String> = answer
+    if missing > 0 || !unmatched.is_empty() {
+        let actual: Vec<String> = response
             .iter()
             .map(|version| {
                 let dot = version.dot();
@@ -175,45 +182,51 @@ fn judge_versions(config: &RunConfig, broken: &mut Vec<String>, expected: &[Expe
                 format!("{} {clock} dot {name}:{}", format_value(config, version.value()), dot.counter)
             })
             .collect();
-        broken.push(format!("versions: missing {missing} of {} expected; got: {}", expected.len(), seen.join("; ")));
+        mismatches.push(format!(
+            "versions: missing {missing} of {} expected; got: {}",
+            expected.len(),
+            actual.join("; ")
+        ));
     }
 }
 
-/// Runs an `run_inspect_step` step. The result lists how the nodes' state deviates from the step's expectation, or describes
-/// that state if the step expects nothing.
-pub(crate) fn run_inspect_step(env: &mut Environment<'_>, step: u32, what: Inspect) -> StepResult {
+/// Runs an `inspect` step. The result lists how the nodes' state deviates from the step's expectation, or describes
+/// that state if the step has no expectation.
+pub(crate) fn run_inspect_step(env: &mut Environment<'_>, step: u32, target: Inspect) -> StepResult {
     let Some(expect) = &env.config.steps[step as usize].expect else {
-        return StepResult { step, values: describe_state(env, what), ..StepResult::default() };
+        return StepResult { step, values: describe_state(env, target), ..StepResult::default() };
     };
-    let mut broken = Vec::new();
-    match what {
+    let mut mismatches = Vec::new();
+    match target {
         Inspect::Key(key) => {
-            inspect_copies(env, &mut broken, key, expect);
+            check_replicas(env, &mut mismatches, key, expect);
             if let Some(expected) = &expect.hints {
-                inspect_hints(env, &mut broken, key, expected);
+                check_hints(env, &mut mismatches, key, expected);
             }
             if let Some(expected) = &expect.list {
-                let seen = preference_list(env, key, expected.len());
-                differs(&mut broken, "list", expected, &seen, |nodes| format_node_names(env.config, nodes));
+                let actual = preference_list(env, key, expected.len());
+                check_equal(&mut mismatches, "list", expected, &actual, |nodes| format_node_names(env.config, nodes));
             }
         }
         Inspect::Node(node) => {
             if let Some(expected) = &expect.members {
-                let seen = env.node_placement(node).ring.members().to_vec();
-                differs(&mut broken, "members", &sorted(expected), &seen, |nodes| format_node_names(env.config, nodes));
+                let actual = env.node_placement(node).ring.members().to_vec();
+                check_equal(&mut mismatches, "members", &sorted(expected), &actual, |nodes| {
+                    format_node_names(env.config, nodes)
+                });
             }
             if let Some(expected) = &expect.suspects {
-                let seen: Vec<NodeId> = env.nodes[node.index()].suspects().collect();
-                differs(&mut broken, "suspects", &sorted(expected), &seen, |nodes| {
+                let actual: Vec<NodeId> = env.nodes[node.index()].suspects().collect();
+                check_equal(&mut mismatches, "suspects", &sorted(expected), &actual, |nodes| {
                     format_node_names(env.config, nodes)
                 });
             }
         }
     }
-    StepResult { step, broken: Some(broken), ..StepResult::default() }
+    StepResult { step, broken: Some(mismatches), ..StepResult::default() }
 }
 
-/// The first nodes of a key's preference list, as the first node in service sees it.
+/// Returns the first `length` nodes of a key's preference list, as seen by the first serving node.
 pub(crate) fn preference_list(env: &mut Environment<'_>, key: KeyId, length: usize) -> Vec<NodeId> {
     let viewer = env.serving.iter().position(|&serves| serves).unwrap_or(0);
     let placement = env.node_placement(NodeId(viewer as u32));
@@ -221,16 +234,16 @@ pub(crate) fn preference_list(env: &mut Environment<'_>, key: KeyId, length: usi
 }
 
 /// Describes in text the values and hints that each node holds for a key, or the members and suspects in a node's view.
-pub(crate) fn describe_state(env: &mut Environment<'_>, what: Inspect) -> Vec<String> {
+pub(crate) fn describe_state(env: &mut Environment<'_>, target: Inspect) -> Vec<String> {
     let config = env.config;
-    match what {
+    match target {
         Inspect::Key(key) => {
             let copies = env.nodes[..env.node_count].iter().filter(|node| !node.versions(key).is_empty()).map(|node| {
                 let values: Vec<String> =
                     node.versions(key).iter().map(|version| format_value(config, version.value())).collect();
                 format!("{} has {}", config.node_names[node.id().index()], values.join(", "))
             });
-            let hints = hints_of(env, key).into_iter().map(|(node, owners)| {
+            let hints = hint_holders(env, key).into_iter().map(|(node, owners)| {
                 format!("{} has hints for {}", config.node_names[node.index()], format_node_names(config, &owners))
             });
             copies.chain(hints).collect()
@@ -246,44 +259,46 @@ pub(crate) fn describe_state(env: &mut Environment<'_>, what: Inspect) -> Vec<St
     }
 }
 
-fn inspect_copies(env: &Environment<'_>, broken: &mut Vec<String>, key: KeyId, expect: &StepExpect) {
+fn check_replicas(env: &Environment<'_>, mismatches: &mut Vec<String>, key: KeyId, expect: &StepExpect) {
     let config = env.config;
-    let real = &env.nodes[..env.node_count];
-    for (value, copies) in expect.copies.iter().flatten() {
-        let wanted = literal_text(config, value);
-        let running = real.iter().filter(|node| !env.processes.is_down(node.id()));
-        let seen = running.filter(|node| texts(config, node.versions(key)).contains(&wanted)).count() as u32;
-        differs(broken, &format!("copies of {wanted}"), copies, &seen, u32::to_string);
+    let nodes = &env.nodes[..env.node_count];
+    for (value, expected_count) in expect.copies.iter().flatten() {
+        let expected_value = format_literal(config, value);
+        let running = nodes.iter().filter(|node| !env.processes.is_down(node.id()));
+        let actual = running
+            .filter(|node| format_live_values(config, node.versions(key)).contains(&expected_value))
+            .count() as u32;
+        check_equal(mismatches, &format!("copies of {expected_value}"), expected_count, &actual, u32::to_string);
     }
     for (node, values) in expect.holders.iter().flatten() {
-        let seen = texts(config, real[node.index()].versions(key));
-        let what = format!("held by {}", config.node_names[node.index()]);
-        differs(broken, &what, &literal_texts(config, values), &seen, |values| format!("{values:?}"));
+        let actual = format_live_values(config, nodes[node.index()].versions(key));
+        let label = format!("held by {}", config.node_names[node.index()]);
+        check_equal(mismatches, &label, &format_literals(config, values), &actual, |values| format!("{values:?}"));
     }
 }
 
 /// Maps each node that holds hints for a key to the replicas that the hints are meant for.
-fn hints_of(env: &Environment<'_>, key: KeyId) -> BTreeMap<NodeId, Vec<NodeId>> {
-    let mut seen: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
+fn hint_holders(env: &Environment<'_>, key: KeyId) -> BTreeMap<NodeId, Vec<NodeId>> {
+    let mut owners_by_holder: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
     for node in &env.nodes[..env.node_count] {
-        for (at, _) in node.hints().iter().filter(|(at, _)| at.key == key) {
-            seen.entry(node.id()).or_default().push(at.owner);
+        for (hint_key, _) in node.hints().iter().filter(|(hint_key, _)| hint_key.key == key) {
+            owners_by_holder.entry(node.id()).or_default().push(hint_key.owner);
         }
     }
-    for owners in seen.values_mut() {
+    for owners in owners_by_holder.values_mut() {
         owners.dedup();
     }
-    seen
+    owners_by_holder
 }
 
-fn inspect_hints(env: &Environment<'_>, broken: &mut Vec<String>, key: KeyId, expected: &[(NodeId, Vec<NodeId>)]) {
-    let seen = hints_of(env, key);
+fn check_hints(env: &Environment<'_>, mismatches: &mut Vec<String>, key: KeyId, expected: &[(NodeId, Vec<NodeId>)]) {
+    let actual = hint_holders(env, key);
     let expected = expected.iter().map(|(node, owners)| (*node, sorted(owners))).collect();
-    differs(broken, "hints", &expected, &seen, |hints| {
+    check_equal(mismatches, "hints", &expected, &actual, |hints| {
         let name = |node: &NodeId| &env.config.node_names[node.index()];
-        let each =
+        let entries =
             hints.iter().map(|(node, owners)| format!("{}: {}", name(node), format_node_names(env.config, owners)));
-        format!("{{{}}}", each.collect::<Vec<_>>().join(", "))
+        format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
     });
 }
 

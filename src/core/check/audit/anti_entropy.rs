@@ -1,4 +1,5 @@
-//! Anti-entropy (Dynamo §4.7): a round begins an exchange, and one that nothing disturbs leaves both replicas equal.
+//! Audits anti-entropy (Dynamo §4.7): each round starts an exchange, and an undisturbed exchange leaves both replicas
+//! equal.
 
 use super::detector::DetectorAudit;
 use super::step::{AuditedStep, PeerMessage};
@@ -12,197 +13,208 @@ use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::Pairs;
 use crate::protocol::node_event::NodeEvent;
 
-/// An exchange in which nothing comes for so long is given up.
-const PATIENCE: Span = Span::from_secs(5);
-/// Batches of one exchange that storage may read concurrently.
-const WINDOW: u64 = 16;
-/// Keys that are compared after one exchange; the next one goes on from there.
-const COMPARED: u32 = 128;
+/// An exchange is abandoned after this long without a message.
+const EXCHANGE_TIMEOUT: Span = Span::from_secs(5);
+/// Maximum concurrent batch reads per exchange.
+const MAX_CONCURRENT_BATCHES: u64 = 16;
+/// Keys compared per exchange. The next comparison resumes where this one stopped.
+const KEYS_PER_COMPARISON: u32 = 128;
 
-fn exchange_of<'a>(mail: &PeerMessage<'a>) -> Option<&'a ExchangeMessage> {
-    match mail.message {
+fn as_exchange<'a>(msg: &PeerMessage<'a>) -> Option<&'a ExchangeMessage> {
+    match msg.message {
         Message::Exchange(message) => Some(message),
         _ => None,
     }
 }
 
-/// Whether a round of a node covers a range with these owners.
-fn covers(at: &AuditedStep<'_>, owners: &[NodeId], node: NodeId) -> bool {
-    let are_repairs =
-        at.protocol().anti_entropy.is_some_and(|settings| settings.pairs == Pairs::All && settings.every.is_some());
-    if are_repairs { owners.first() == Some(&node) } else { owners.contains(&node) }
+/// Returns whether `node`'s rounds cover a range with these owners.
+fn round_covers(step: &AuditedStep<'_>, owners: &[NodeId], node: NodeId) -> bool {
+    let repairs_all_pairs =
+        step.protocol().anti_entropy.is_some_and(|settings| settings.pairs == Pairs::All && settings.every.is_some());
+    if repairs_all_pairs { owners.first() == Some(&node) } else { owners.contains(&node) }
 }
 
-/// The exchanges of one process.
+/// Audits one process's exchanges.
 #[derive(Default)]
 pub(super) struct ExchangeAudit {
-    /// Those that may be open: the peer, and when it last sent something or the exchange began.
-    heard: Vec<(OpId, NodeId, SimTime)>,
-    /// Those begun here that have had no answer.
+    /// Possibly open exchanges, each with its peer and the time of its start or last received message.
+    last_heard: Vec<(OpId, NodeId, SimTime)>,
+    /// Locally started exchanges with no response yet.
     unanswered: Vec<OpId>,
-    /// How many were open after the last step.
-    open: usize,
-    /// When one has last ended.
-    closed_at: SimTime,
+    /// Open exchanges after the previous step.
+    open_count: usize,
+    /// When an exchange last ended.
+    last_closed_at: SimTime,
     throttle: ThrottleAudit,
 }
 
 impl ExchangeAudit {
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, suspicions: &mut DetectorAudit) {
-        let Some(config) = at.protocol().anti_entropy else { return };
-        let open_before = std::mem::replace(&mut self.open, at.node.exchanges_open());
-        if self.open < open_before {
-            self.closed_at = at.now;
+    pub fn on_step(&mut self, step: &AuditedStep<'_>, detector: &mut DetectorAudit) {
+        let Some(config) = step.protocol().anti_entropy else { return };
+        let open_before = std::mem::replace(&mut self.open_count, step.node.exchanges_open());
+        if self.open_count < open_before {
+            self.last_closed_at = step.now;
         }
-        if let Some(mail) = at.received.filter(|mail| exchange_of(mail).is_some()) {
-            self.heard.retain(|(op, ..)| *op != mail.op);
-            self.unanswered.retain(|op| *op != mail.op);
-            self.heard.push((mail.op, mail.peer_node(), at.now));
+        if let Some(msg) = step.received.filter(|msg| as_exchange(msg).is_some()) {
+            self.last_heard.retain(|(op, ..)| *op != msg.op);
+            self.unanswered.retain(|op| *op != msg.op);
+            self.last_heard.push((msg.op, msg.peer_node(), step.now));
         }
-        let mut has_begun = false;
-        for mail in &at.sent {
-            match exchange_of(mail) {
+        let mut has_started = false;
+        for msg in &step.sent {
+            match as_exchange(msg) {
                 Some(ExchangeMessage::Roots(_)) => {
-                    has_begun = true;
-                    self.unanswered.push(mail.op);
-                    self.heard.push((mail.op, mail.peer_node(), at.now));
-                    let is_able = at.background_timer.is_none() || at.trusts(mail.peer_node());
-                    require!(at, ExchangesRepair, is_able, "began an exchange with a suspect");
+                    has_started = true;
+                    self.unanswered.push(msg.op);
+                    self.last_heard.push((msg.op, msg.peer_node(), step.now));
+                    let is_allowed = step.background_timer.is_none() || step.trusts(msg.peer_node());
+                    require!(step, ExchangesRepair, is_allowed, "began an exchange with a suspect");
                 }
                 Some(ExchangeMessage::Keys { items, .. }) => {
                     let Some(rate) = config.throttle else { continue };
                     self.throttle.check_send_allowed(
-                        at,
-                        if at.is_storage_instant { 0 } else { WINDOW * self.heard.len() as u64 },
+                        step,
+                        if step.is_storage_instant { 0 } else { MAX_CONCURRENT_BATCHES * self.last_heard.len() as u64 },
                         "keys",
                     );
-                    let bytes = items.iter().map(|(key, held)| siblings_bytes(held) * at.config.keys.weight(*key));
-                    self.throttle.charge(at.now, bytes.sum(), rate);
+                    let bytes =
+                        items.iter().map(|(key, siblings)| siblings_bytes(siblings) * step.config.keys.weight(*key));
+                    self.throttle.charge(step.now, bytes.sum(), rate);
                 }
                 _ => {}
             }
         }
-        match at.background_timer {
+        match step.background_timer {
             Some(BackgroundTimer::AntiEntropy)
-                if open_before == 0 && !has_begun && at.node.suspects().next().is_none() =>
+                if open_before == 0 && !has_started && step.node.suspects().next().is_none() =>
             {
-                let keys = (0..at.cluster.keys.len().min(COMPARED)).map(|key| at.owners(KeyId(key)));
-                let shares = keys.filter(|owners| owners.len() > 1).any(|owners| covers(at, owners, at.node_id));
-                // The repair of the last round may be between two exchanges.
-                let is_repairing = config.pairs == Pairs::All && self.closed_at == at.now;
-                // The turn may be the peer's, and all vnodes of a random range may be on this node.
-                let may_pass = config.pairs == Pairs::OneRange || at.placement.ring.has_vnodes();
+                let keys = (0..step.cluster.keys.len().min(KEYS_PER_COMPARISON)).map(|key| step.owners(KeyId(key)));
+                let has_shared_range =
+                    keys.filter(|owners| owners.len() > 1).any(|owners| round_covers(step, owners, step.node_id));
+                // The previous round's repair may be between two exchanges.
+                let is_repairing = config.pairs == Pairs::All && self.last_closed_at == step.now;
+                // It may be the peer's turn, or all vnodes of the random range may be local.
+                let may_skip = config.pairs == Pairs::OneRange || step.placement.ring.has_vnodes();
                 require!(
-                    at,
+                    step,
                     ExchangesRepair,
-                    !shares || is_repairing || may_pass,
+                    !has_shared_range || is_repairing || may_skip,
                     "began no exchange in its anti-entropy round"
                 );
             }
             Some(BackgroundTimer::Exchange(_))
-                if self.open < open_before
-                    && !at
+                if self.open_count < open_before
+                    && !step
                         .node_events
                         .iter()
                         .any(|node_event| matches!(node_event, NodeEvent::ExchangeOver { .. })) =>
             {
-                let silent = || self.heard.iter().filter(|(.., heard_at)| *heard_at + PATIENCE <= at.now);
-                require!(at, TimeoutsAreKept, silent().count() > 0, "gave up an exchange before the timeout");
-                // A peer that has answered once is no suspect for falling silent.
-                for &(_, peer, _) in silent().filter(|(op, ..)| self.unanswered.contains(op)) {
-                    suspicions.record_timeout(peer, silent().count() == 1);
+                let timed_out =
+                    || self.last_heard.iter().filter(|(.., heard_at)| *heard_at + EXCHANGE_TIMEOUT <= step.now);
+                require!(step, TimeoutsAreKept, timed_out().count() > 0, "gave up an exchange before the timeout");
+                // A timeout counts against a peer only if it never responded.
+                for &(_, peer, _) in timed_out().filter(|(op, ..)| self.unanswered.contains(op)) {
+                    detector.record_timeout(peer, timed_out().count() == 1);
                 }
             }
             _ => {}
         }
-        if self.open == 0 {
-            self.heard.clear();
+        if self.open_count == 0 {
+            self.last_heard.clear();
             self.unanswered.clear();
         }
     }
 }
 
-/// An exchange that has had its two nodes to itself.
-struct Undisturbed {
+/// An exchange during which neither node had another exchange or a fault.
+struct UndisturbedExchange {
     op: OpId,
     nodes: [NodeId; 2],
-    began_at: SimTime,
-    /// The hash of the view that both have.
+    started_at: SimTime,
+    /// Hash of both nodes' view.
     view: u128,
-    /// Its range, where a round has only one.
-    only: Option<SegmentId>,
+    /// The exchanged range, if rounds cover only one.
+    single_range: Option<SegmentId>,
 }
 
-/// The exchanges of all nodes.
+/// Checks that undisturbed exchanges make replicas converge.
 #[derive(Default)]
 pub(super) struct ExchangeOutcomeAudit {
-    undisturbed: Vec<Undisturbed>,
+    undisturbed: Vec<UndisturbedExchange>,
     next_key: u32,
 }
 
 impl ExchangeOutcomeAudit {
-    /// The exchanges of a node may no longer be complete.
+    /// Stops tracking the node's exchanges, which may now be incomplete.
     pub fn mark_disturbed(&mut self, node: NodeId) {
         self.undisturbed.retain(|exchange| !exchange.nodes.contains(&node));
     }
 
-    /// Call it after `copies` has seen the step.
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &[ShadowTable]) {
-        for mail in at.received.iter().chain(&at.sent).filter(|mail| exchange_of(mail).is_some()) {
-            self.undisturbed.retain(|exchange| exchange.op == mail.op || !exchange.nodes.contains(&at.node_id));
+    /// Must be called after `tables` have processed the step.
+    pub fn on_step(&mut self, step: &AuditedStep<'_>, tables: &[ShadowTable]) {
+        for msg in step.received.iter().chain(&step.sent).filter(|msg| as_exchange(msg).is_some()) {
+            self.undisturbed.retain(|exchange| exchange.op == msg.op || !exchange.nodes.contains(&step.node_id));
         }
-        for mail in &at.sent {
-            match exchange_of(mail) {
+        for msg in &step.sent {
+            match as_exchange(msg) {
                 Some(ExchangeMessage::Roots(roots)) => {
-                    let has_one = at.protocol().anti_entropy.is_some_and(|settings| settings.pairs == Pairs::OneRange);
-                    let peer = at.cluster.node(mail.peer_node());
-                    let view = at.node.view().hash();
-                    if at.node.exchanges_open() == 1 && peer.exchanges_open() == 0 && peer.view().hash() == view {
-                        self.undisturbed.push(Undisturbed {
-                            op: mail.op,
-                            nodes: [at.node_id, mail.peer_node()],
-                            began_at: at.now,
+                    let is_single_range =
+                        step.protocol().anti_entropy.is_some_and(|settings| settings.pairs == Pairs::OneRange);
+                    let peer = step.cluster.node(msg.peer_node());
+                    let view = step.node.view().hash();
+                    if step.node.exchanges_open() == 1 && peer.exchanges_open() == 0 && peer.view().hash() == view {
+                        self.undisturbed.push(UndisturbedExchange {
+                            op: msg.op,
+                            nodes: [step.node_id, msg.peer_node()],
+                            started_at: step.now,
                             view,
-                            only: if has_one { roots.first().map(|root| root.range) } else { None },
+                            single_range: if is_single_range { roots.first().map(|root| root.range) } else { None },
                         });
                     }
                 }
                 Some(ExchangeMessage::Done) => {
-                    let Some(place) = self.undisturbed.iter().position(|exchange| exchange.op == mail.op) else {
+                    let Some(index) = self.undisturbed.iter().position(|exchange| exchange.op == msg.op) else {
                         continue;
                     };
-                    let exchange = self.undisturbed.swap_remove(place);
-                    self.compare(at, &exchange, copies);
+                    let exchange = self.undisturbed.swap_remove(index);
+                    self.check_converged(step, &exchange, tables);
                 }
                 _ => {}
             }
         }
     }
 
-    fn compare(&mut self, at: &AuditedStep<'_>, exchange: &Undisturbed, copies: &[ShadowTable]) {
-        let [left, right] = exchange.nodes.map(|node| at.cluster.node(node));
-        if [left, right].iter().any(|node| node.view().hash() != exchange.view) || !at.is_version_order_transitive() {
+    fn check_converged(&mut self, step: &AuditedStep<'_>, exchange: &UndisturbedExchange, tables: &[ShadowTable]) {
+        let [left, right] = exchange.nodes.map(|node| step.cluster.node(node));
+        if [left, right].iter().any(|node| node.view().hash() != exchange.view) || !step.is_version_order_transitive() {
             return;
         }
-        let count = at.cluster.keys.len();
-        for key in (0..count.min(COMPARED)).map(|step| KeyId((self.next_key + step) % count)) {
-            if !exchange.nodes.iter().all(|node| at.owners(key).contains(node))
-                || !covers(at, at.owners(key), exchange.nodes[0])
-                || exchange.only.is_some_and(|range| range != at.segment(key))
+        let count = step.cluster.keys.len();
+        for key in (0..count.min(KEYS_PER_COMPARISON)).map(|offset| KeyId((self.next_key + offset) % count)) {
+            if !exchange.nodes.iter().all(|node| step.owners(key).contains(node))
+                || !round_covers(step, step.owners(key), exchange.nodes[0])
+                || exchange.single_range.is_some_and(|range| range != step.segment(key))
                 || left.versions(key) == right.versions(key)
             {
                 continue;
             }
-            let has_changed =
-                |node: &NodeId| copies[node.index()].get(key).is_some_and(|copy| copy.changed_at >= exchange.began_at);
+            let has_changed = |node: &NodeId| {
+                tables[node.index()].get(key).is_some_and(|entry| entry.changed_at >= exchange.started_at)
+            };
             let has_all = |to, from: crate::cluster::inspector::Inspected<'_>| {
                 from.versions(key)
                     .iter()
-                    .all(|version| at.has_expired(version, to) || at.is_covered(version, to.versions(key)))
+                    .all(|version| step.has_expired(version, to) || step.is_covered(version, to.versions(key)))
             };
             let is_repaired = exchange.nodes.iter().any(has_changed) || has_all(left, right) && has_all(right, left);
-            require!(at, ExchangesRepair, is_repaired, "ended an exchange that left {} unequal", at.names().key(key));
+            require!(
+                step,
+                ExchangesRepair,
+                is_repaired,
+                "ended an exchange that left {} unequal",
+                step.names().key(key)
+            );
         }
-        self.next_key = (self.next_key + COMPARED) % count.max(1);
+        self.next_key = (self.next_key + KEYS_PER_COMPARISON) % count.max(1);
     }
 }

@@ -1,4 +1,5 @@
-//! Clients: an operation ends with the reply that it received, or at its timeout, after the configured retries.
+//! Audits clients: an operation ends with its reply or timeout, after the configured retries. `pacing` covers paced
+//! clients.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -22,34 +23,34 @@ use crate::workload::OpKind;
 use crate::workload::config::{GroupConfig, Routing};
 
 /// The time until a client learns that no node accepts its connection.
-const REFUSAL: Span = Span::from_ms(1);
+const REFUSAL_DELAY: Span = Span::from_ms(1);
 
-/// The last attempt that was sent.
+/// An operation's most recently sent attempt.
 struct Attempt {
     number: u16,
     sent_at: SimTime,
-    /// Its first reply: the outcome, the versions, and when it came.
+    /// The first reply's outcome, versions and arrival time.
     reply: Option<(Outcome, Siblings, SimTime)>,
 }
 
-/// A get or a put of a group of clients.
+/// An in-flight get or put.
 struct Operation {
     group: GroupId,
     is_get: bool,
-    began_at: SimTime,
+    started_at: SimTime,
     attempt: Option<Attempt>,
-    /// Attempts that were sent again because their connection was refused or closed, which are no retries.
-    refused: u16,
+    /// Attempts resent after a refused or closed connection. These do not count as retries.
+    reconnects: u16,
 }
 
-/// The operations in progress.
+/// Audits in-flight client operations.
 #[derive(Default)]
 pub(super) struct ClientAudit {
-    open: BTreeMap<OpId, Operation>,
-    fetched_at: Map<GroupId, SimTime>,
+    in_flight: BTreeMap<OpId, Operation>,
+    ring_fetched_at: Map<GroupId, SimTime>,
 }
 
-fn poll_of(group: &GroupConfig) -> Option<Span> {
+fn poll_interval(group: &GroupConfig) -> Option<Span> {
     match group.routing {
         Routing::RingAware { poll } | Routing::ClientDriven { poll } => Some(poll),
         Routing::LoadBalancer { .. } => None,
@@ -57,12 +58,14 @@ fn poll_of(group: &GroupConfig) -> Option<Span> {
 }
 
 impl Operation {
-    /// When and how the last attempt that was sent has ended, if it has by now.
-    fn end(&self, now: SimTime, group: &GroupConfig) -> Option<(Outcome, SimTime)> {
+    /// Returns the latest attempt's outcome and end time, if it has ended.
+    fn attempt_end(&self, now: SimTime, group: &GroupConfig) -> Option<(Outcome, SimTime)> {
         let attempt = self.attempt.as_ref()?;
         let timeout = group.timeout.map(|timeout| attempt.sent_at + timeout).filter(|due| *due <= now);
         match (&attempt.reply, timeout) {
-            (&Some((outcome, _, at)), _) if timeout.is_none_or(|due| at <= due) => Some((outcome, at)),
+            (&Some((outcome, _, replied_at)), _) if timeout.is_none_or(|due| replied_at <= due) => {
+                Some((outcome, replied_at))
+            }
             _ => timeout.map(|due| (Outcome::Timeout, due)),
         }
     }
@@ -71,41 +74,55 @@ impl Operation {
 impl ClientAudit {
     pub fn on_op_started(&mut self, now: SimTime, op: OpId, kind: OpKind, group: GroupId) {
         if kind != OpKind::Update && !op.is_scripted() {
-            self.open
-                .insert(op, Operation { group, is_get: kind == OpKind::Get, began_at: now, attempt: None, refused: 0 });
+            self.in_flight.insert(
+                op,
+                Operation { group, is_get: kind == OpKind::Get, started_at: now, attempt: None, reconnects: 0 },
+            );
         }
     }
 
-    pub fn on_ring_fetched(&mut self, config: &RunConfig, found: &RefCell<Violations>, now: SimTime, id: GroupId) {
-        let group = &config.groups[id.index()];
-        let is_early =
-            self.fetched_at.insert(id, now).zip(poll_of(group)).is_some_and(|(last, poll)| now < last + poll);
-        // A client also fetches the ring when a node tells it that its own is stale, or that it only stands in.
+    pub fn on_ring_fetched(
+        &mut self,
+        config: &RunConfig,
+        violations: &RefCell<Violations>,
+        now: SimTime,
+        group_id: GroupId,
+    ) {
+        let group = &config.groups[group_id.index()];
+        let is_early = self
+            .ring_fetched_at
+            .insert(group_id, now)
+            .zip(poll_interval(group))
+            .is_some_and(|(last, poll)| now < last + poll);
+        // A client also fetches the ring when a node reports a stale ring or being only a stand-in.
         if is_early && config.steps.is_empty() {
             let text = || format!("{} polled the ring early", group.name);
-            found.borrow_mut().add_at(Property::PeriodsAreKept, Some(now), &[], text);
+            violations.borrow_mut().add_at(Property::PeriodsAreKept, Some(now), &[], text);
         }
     }
 
-    /// A client that coordinates hands its request to its own coordinator.
-    pub fn on_step(&mut self, at: &AuditedStep<'_>) {
-        if let Some(mail) = at.received.filter(|mail| at.is_client_coordinator() && mail.peer.as_client().is_some()) {
-            self.on_attempt(&AuditContext { actor: mail.peer, ..**at }, (mail.op, mail.attempt));
+    /// Records an attempt that a client passes to its embedded coordinator.
+    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+        if let Some(msg) = step.received.filter(|msg| step.is_client_coordinator() && msg.peer.as_client().is_some()) {
+            self.on_attempt(&AuditContext { actor: msg.peer, ..**step }, (msg.op, msg.attempt));
         }
     }
 
-    pub fn on_sent(&mut self, at: &AuditContext<'_>, header: Header, message: &Message, fault_log: &FaultLog) {
+    pub fn on_sent(&mut self, ctx: &AuditContext<'_>, header: Header, message: &Message, fault_log: &FaultLog) {
         if !matches!(message, Message::Get { .. } | Message::Put { .. }) {
             return;
         }
-        self.on_attempt(at, (header.op, header.attempt));
-        let Some(id) = self.open.get(&header.op).map(|operation| operation.group) else { return };
-        if let Some(poll) = poll_of(&at.config.groups[id.index()])
+        self.on_attempt(ctx, (header.op, header.attempt));
+        let Some(group_id) = self.in_flight.get(&header.op).map(|operation| operation.group) else { return };
+        if let Some(poll) = poll_interval(&ctx.config.groups[group_id.index()])
             && header.attempt == 0
         {
-            let is_fresh = self.fetched_at.get(&id).is_some_and(|&fetched_at| at.now < fetched_at + poll.max(Span(1)));
+            let is_fresh = self
+                .ring_fetched_at
+                .get(&group_id)
+                .is_some_and(|&ring_fetched_at| ctx.now < ring_fetched_at + poll.max(Span(1)));
             require!(
-                at,
+                ctx,
                 PeriodsAreKept,
                 is_fresh || fault_log.is_disturbed_since(SimTime::ZERO),
                 "did not poll the ring"
@@ -113,31 +130,33 @@ impl ClientAudit {
         }
     }
 
-    fn on_attempt(&mut self, at: &AuditContext<'_>, (op, number): (OpId, u16)) {
-        let Some(operation) = self.open.get_mut(&op) else { return };
-        let group = &at.config.groups[operation.group.index()];
+    fn on_attempt(&mut self, ctx: &AuditContext<'_>, (op, number): (OpId, u16)) {
+        let Some(operation) = self.in_flight.get_mut(&op) else { return };
+        let group = &ctx.config.groups[operation.group.index()];
         if let Some(last) = operation.attempt.as_ref().map(|attempt| attempt.number) {
-            // Attempts that find no node send nothing.
-            let pause = Span(REFUSAL.0 * u64::from(number.saturating_sub(last + 1)));
-            let is_due = operation.end(at.now, group).is_some_and(|(outcome, ended_at)| {
-                at.now == ended_at + pause && (group.driver.retry.on.contains(&outcome) || operation.refused > 0)
+            // Attempts that find no node send no message.
+            let refusal_delay = Span(REFUSAL_DELAY.0 * u64::from(number.saturating_sub(last + 1)));
+            let is_due = operation.attempt_end(ctx.now, group).is_some_and(|(outcome, ended_at)| {
+                ctx.now == ended_at + refusal_delay
+                    && (group.driver.retry.on.contains(&outcome) || operation.reconnects > 0)
             });
-            require!(at, TimeoutsAreKept, is_due && number > last, "sent a request again at the wrong time");
+            require!(ctx, TimeoutsAreKept, is_due && number > last, "sent a request again at the wrong time");
         }
         require!(
-            at,
+            ctx,
             LimitsAreKept,
-            u32::from(number - operation.refused) <= group.retries,
+            u32::from(number - operation.reconnects) <= group.retries,
             "retried more often than configured"
         );
-        operation.attempt = Some(Attempt { number, sent_at: at.now, reply: None });
+        operation.attempt = Some(Attempt { number, sent_at: ctx.now, reply: None });
     }
 
-    pub fn on_arrived(&mut self, at: &AuditContext<'_>, header: Header, message: &Message, end: Reception) {
-        if end != Reception::Taken || header.leg != Leg::ClientResponse {
+    pub fn on_arrived(&mut self, ctx: &AuditContext<'_>, header: Header, message: &Message, reception: Reception) {
+        if reception != Reception::Taken || header.leg != Leg::ClientResponse {
             return;
         }
-        let Some(Operation { attempt: Some(attempt), refused, group, is_get, .. }) = self.open.get_mut(&header.op)
+        let Some(Operation { attempt: Some(attempt), reconnects, group, is_get, .. }) =
+            self.in_flight.get_mut(&header.op)
         else {
             return;
         };
@@ -145,75 +164,82 @@ impl ClientAudit {
             return;
         }
         attempt.reply = Some(match message {
-            Message::GetReply { outcome, siblings, .. } => (*outcome, siblings.clone(), at.now),
+            Message::GetReply { outcome, siblings, .. } => (*outcome, siblings.clone(), ctx.now),
             Message::PutReply { outcome, version } => {
-                (*outcome, version.clone().map(Siblings::one).unwrap_or_default(), at.now)
+                (*outcome, version.clone().map(Siblings::one).unwrap_or_default(), ctx.now)
             }
-            Message::Closed if !at.config.groups[group.index()].driver.resends_on_close(*is_get) => {
-                (Outcome::Timeout, Siblings::new(), at.now)
+            Message::Closed if !ctx.config.groups[group.index()].driver.resends_on_close(*is_get) => {
+                (Outcome::Timeout, Siblings::new(), ctx.now)
             }
             _ => {
-                *refused += 1;
-                (Outcome::NoCoordinator, Siblings::new(), at.now)
+                *reconnects += 1;
+                (Outcome::NoCoordinator, Siblings::new(), ctx.now)
             }
         });
     }
 
-    pub fn on_op_finished(&mut self, at: &AuditContext<'_>, finished: &Finished<'_>, fault_log: &FaultLog) {
-        let Some(operation) = self.open.remove(&finished.op) else { return };
-        let group = &at.config.groups[operation.group.index()];
+    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &Finished<'_>, fault_log: &FaultLog) {
+        let Some(operation) = self.in_flight.remove(&finished.op) else { return };
+        let group = &ctx.config.groups[operation.group.index()];
         let outcome = finished.outcome;
-        let name = at.names().key(finished.key);
-        let word = outcome.word();
-        let end = operation.end(at.now, group);
-        if end != Some((outcome, at.now)) {
+        let name = ctx.names().key(finished.key);
+        let outcome_name = outcome.word();
+        let end = operation.attempt_end(ctx.now, group);
+        if end != Some((outcome, ctx.now)) {
             let found_no_node = outcome == Outcome::NoCoordinator
                 && (operation.attempt.is_none() || end.is_some_and(|(outcome, _)| outcome != Outcome::Ok))
                 && (fault_log.is_disturbed_since(if group.driver.reconnect.is_some() {
                     SimTime::ZERO
                 } else {
-                    SimTime(operation.began_at.0.saturating_sub(at.protocol().membership.admits_clients_after.0))
-                }) || has_no_nodes(at.config, group));
-            let waited = span(at.now.since(operation.began_at));
+                    SimTime(operation.started_at.0.saturating_sub(ctx.protocol().membership.admits_clients_after.0))
+                }) || may_find_no_node(ctx.config, group));
+            let waited = span(ctx.now.since(operation.started_at));
             return require!(
-                at,
+                ctx,
                 FailuresAreExplained,
                 found_no_node,
-                "ended an operation on {name} as `{word}` after {waited} without a cause"
+                "ended an operation on {name} as `{outcome_name}` after {waited} without a cause"
             );
         }
         let Some(Attempt { number, reply, .. }) = operation.attempt else { return };
         if let (Outcome::Ok, Some((_, versions, _))) = (outcome, reply) {
-            let got = finished.written.map_or(finished.read.versions(), std::slice::from_ref);
+            let reported = finished.written.map_or(finished.read.versions(), std::slice::from_ref);
             require!(
-                at,
+                ctx,
                 RepliesFollowAnswers,
-                got == versions.versions(),
+                reported == versions.versions(),
                 "reports other versions of {name} than it received"
             );
         } else if group.driver.retry.on.contains(&outcome) && !is_conflict(finished) {
-            let is_spent = u32::from(number) >= group.retries.min(u8::MAX.into());
-            require!(at, FailuresAreExplained, is_spent, "gave up {name} as `{word}` with retries left");
+            let retries_exhausted = u32::from(number) >= group.retries.min(u8::MAX.into());
+            require!(
+                ctx,
+                FailuresAreExplained,
+                retries_exhausted,
+                "gave up {name} as `{outcome_name}` with retries left"
+            );
         }
     }
 
-    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
-        for (op, operation) in &self.open {
-            let group = &at.config.groups[operation.group.index()];
-            let pauses = Span(REFUSAL.0 * (u64::from(group.retries) + 1));
-            let is_over = operation.end(at.now, group).is_some_and(|(_, ended_at)| at.now > ended_at + pauses);
+    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+        for (op, operation) in &self.in_flight {
+            let group = &ctx.config.groups[operation.group.index()];
+            let max_refusal_delay = Span(REFUSAL_DELAY.0 * (u64::from(group.retries) + 1));
+            let is_overdue = operation
+                .attempt_end(ctx.now, group)
+                .is_some_and(|(_, ended_at)| ctx.now > ended_at + max_refusal_delay);
             require!(
-                AuditContext { actor: Endpoint::client(op.session()), ..*at },
+                AuditContext { actor: Endpoint::client(op.session()), ..*ctx },
                 TimeoutsAreKept,
-                !is_over,
+                !is_overdue,
                 "still waits after its reply or timeout"
             );
         }
     }
 }
 
-/// Whether the clients of a group may find no node even without a fault.
-fn has_no_nodes(config: &RunConfig, group: &GroupConfig) -> bool {
+/// Returns whether the group may find no node even without a fault.
+fn may_find_no_node(config: &RunConfig, group: &GroupConfig) -> bool {
     let stays_local =
         matches!(group.routing, Routing::LoadBalancer { failover: crate::workload::config::Failover::Never, .. });
     config.ring.initial_members.is_empty() || stays_local || group.driver.stays_local

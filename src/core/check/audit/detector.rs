@@ -1,5 +1,5 @@
-//! Failure detection (Dynamo §4.8.3): a peer becomes a suspect when the evidence reaches the configured limit, and not
-//! before; a sign of life clears it.
+//! Audits failure detection (Dynamo §4.8.3): a peer is suspected exactly when the evidence reaches the configured
+//! threshold, and cleared when it is heard from. Other audits supply the timeouts.
 
 use std::collections::VecDeque;
 
@@ -16,51 +16,55 @@ use crate::node::outputs::{BackgroundTimer, Input};
 use crate::protocol::config::Detector;
 use crate::protocol::node_event::NodeEvent;
 
-/// The relative error of a level of suspicion; the detector rounds intervals.
-const ROUNDING: f64 = 0.002;
+/// Relative tolerance for phi, because the detector rounds intervals.
+const PHI_TOLERANCE: f64 = 0.002;
 
-/// The evidence on one peer.
+/// Liveness evidence about one peer.
 #[derive(Default)]
-struct Peer {
-    /// Timeouts since its last sign of life: those that must count, and those that may.
+struct PeerEvidence {
+    /// Lower and upper bounds on timeouts since the peer was last heard from.
     timeouts: (u32, u32),
-    /// It has announced its shutdown, so its messages may be old.
+    /// Whether the peer announced its shutdown, so its messages may be stale.
     has_shut_down: bool,
-    /// The silence counts from the first of these times at the earliest, and from the second at the latest.
+    /// The earliest and latest possible start of the peer's silence.
     silent_since: Option<(SimTime, SimTime)>,
-    /// Its last heartbeat, and the incarnation that sent it.
+    /// The last heartbeat's arrival time and sender incarnation.
     heartbeat: Option<(SimTime, u32)>,
     intervals: VecDeque<u64>,
-    sum: u64,
+    interval_sum: u64,
     pong_at: Option<SimTime>,
     suspected_at: Option<SimTime>,
 }
 
-impl Peer {
-    /// The least and the greatest level of suspicion that the detector may have.
-    fn phi(&self, now: SimTime, period: Span) -> (f64, f64) {
-        let mean =
-            if self.intervals.is_empty() { period.0 as f64 } else { self.sum as f64 / self.intervals.len() as f64 };
-        let (first, last) = self.silent_since.unwrap_or((now, now));
-        let level = |since: SimTime, mean: f64| now.since(since).0 as f64 / mean.max(1.0) * std::f64::consts::LOG10_E;
-        (level(last, mean) * (1.0 - ROUNDING), level(first, mean - 1e3) * (1.0 + ROUNDING))
+impl PeerEvidence {
+    /// Returns lower and upper bounds on the detector's phi value.
+    fn phi_bounds(&self, now: SimTime, period: Span) -> (f64, f64) {
+        let mean = if self.intervals.is_empty() {
+            period.0 as f64
+        } else {
+            self.interval_sum as f64 / self.intervals.len() as f64
+        };
+        let (earliest, latest) = self.silent_since.unwrap_or((now, now));
+        let phi_since =
+            |since: SimTime, mean: f64| now.since(since).0 as f64 / mean.max(1.0) * std::f64::consts::LOG10_E;
+        (phi_since(latest, mean) * (1.0 - PHI_TOLERANCE), phi_since(earliest, mean - 1e3) * (1.0 + PHI_TOLERANCE))
     }
 }
 
-/// The evidence that one process has.
+/// Audits one process's failure detector.
 #[derive(Default)]
 pub(super) struct DetectorAudit {
-    peers: Map<NodeId, Peer>,
-    /// The peers that have timed out in this step.
+    peers: Map<NodeId, PeerEvidence>,
+    /// Peers that timed out in this step.
     timed_out: SmallVec<[NodeId; 4]>,
-    /// Rounds of pings that wait for their timeout.
+    /// Ping rounds awaiting their timeout.
     pings: VecDeque<(SimTime, Vec<NodeId>)>,
-    /// Suspects that are to be named in rumours.
+    /// Suspects that rumours must include.
     pub suspects_to_gossip: Vec<NodeId>,
 }
 
-fn rumours_in<'a>(at: &AuditedStep<'a>) -> &'a [crate::node::members::detector::Rumour] {
-    match at.received.map(|mail| mail.message) {
+fn received_rumours<'a>(step: &AuditedStep<'a>) -> &'a [crate::node::members::detector::Rumour] {
+    match step.received.map(|msg| msg.message) {
         Some(Message::Gossip(gossip)) => match &**gossip {
             GossipMessage::Rumours { rumours, .. } => rumours,
             _ => &[],
@@ -70,149 +74,170 @@ fn rumours_in<'a>(at: &AuditedStep<'a>) -> &'a [crate::node::members::detector::
 }
 
 impl DetectorAudit {
-    /// A peer has not answered in time; `is_sure` unless it may have been another one.
-    pub fn record_timeout(&mut self, peer: NodeId, is_sure: bool) {
-        let (sure, possible) = &mut self.peers.entry(peer).or_default().timeouts;
-        *sure += u32::from(is_sure);
+    /// Records a timeout. `is_certain` is false if it may belong to another peer.
+    pub fn record_timeout(&mut self, peer: NodeId, is_certain: bool) {
+        let (certain, possible) = &mut self.peers.entry(peer).or_default().timeouts;
+        *certain += u32::from(is_certain);
         *possible += 1;
         self.timed_out.push(peer);
     }
 
-    /// Since when a peer has been a suspect, as of the last step.
+    /// Returns when `peer` became a suspect, as of the previous step.
     pub fn suspected_at(&self, peer: NodeId) -> Option<SimTime> {
         self.peers.get(&peer)?.suspected_at
     }
 
-    /// Takes the evidence in the input of a step.
-    pub fn on_input(&mut self, at: &AuditedStep<'_>, fault_log: &FaultLog) {
-        match (at.input, at.received) {
+    /// Records the liveness evidence in the step's input.
+    pub fn on_input(&mut self, step: &AuditedStep<'_>, fault_log: &FaultLog) {
+        match (step.input, step.received) {
             (&Input::Peer { peer, reachable }, _) => {
-                require!(at, SuspicionsFollowEvidence, at.trusts(peer) == reachable, "ignored its perfect detector");
-            }
-            (_, Some(mail)) if mail.peer.as_node().is_some() => self.on_message(at, mail),
-            (Input::Wake(BackgroundTimer::Probe), _) => {
-                let is_probed = |peer| at.has_sent(peer, |message| matches!(message, Message::Probe { .. }));
                 require!(
-                    at,
+                    step,
                     SuspicionsFollowEvidence,
-                    at.node.suspects().all(is_probed),
+                    step.trusts(peer) == reachable,
+                    "ignored its perfect detector"
+                );
+            }
+            (_, Some(msg)) if msg.peer.as_node().is_some() => self.on_message(step, msg),
+            (Input::Wake(BackgroundTimer::Probe), _) => {
+                let is_probed = |peer| step.has_sent(peer, |message| matches!(message, Message::Probe { .. }));
+                require!(
+                    step,
+                    SuspicionsFollowEvidence,
+                    step.node.suspects().all(is_probed),
                     "did not probe all its suspects"
                 );
             }
-            (Input::Wake(BackgroundTimer::Heartbeat), _) => self.on_round(at, fault_log),
-            (Input::Wake(BackgroundTimer::PingTimeout), _) => self.on_ping_timeout(at),
+            (Input::Wake(BackgroundTimer::Heartbeat), _) => self.on_round(step, fault_log),
+            (Input::Wake(BackgroundTimer::PingTimeout), _) => self.on_ping_timeout(step),
             _ => {}
         }
     }
 
-    fn on_message(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>) {
-        let from = mail.peer_node();
-        let detector = at.protocol().detector;
-        let name = at.names().node(from);
-        if let Message::Probe { .. } = mail.message {
-            let is_answered = at.has_sent(from, |message| matches!(message, Message::ProbeAck));
-            require!(at, SuspicionsFollowEvidence, is_answered, "did not answer a probe of {name}");
+    fn on_message(&mut self, step: &AuditedStep<'_>, msg: PeerMessage<'_>) {
+        let from = msg.peer_node();
+        let detector = step.protocol().detector;
+        let name = step.names().node(from);
+        if let Message::Probe { .. } = msg.message {
+            let is_answered = step.has_sent(from, |message| matches!(message, Message::ProbeAck));
+            require!(step, SuspicionsFollowEvidence, is_answered, "did not answer a probe of {name}");
         }
-        if matches!(detector, Detector::Perfect | Detector::Policy { .. }) || at.protocol().gossips_heartbeats() {
+        if matches!(detector, Detector::Perfect | Detector::Policy { .. }) || step.protocol().gossips_heartbeats() {
             return;
         }
         let peer = self.peers.entry(from).or_default();
-        match (mail.message, detector) {
+        match (msg.message, detector) {
             (Message::Refused(_) | Message::ShuttingDown { .. }, _) => {
-                peer.has_shut_down |= matches!(mail.message, Message::ShuttingDown { .. });
-                return require!(at, SuspicionsFollowEvidence, !at.trusts(from), "trusts {name}, which is down");
+                peer.has_shut_down |= matches!(msg.message, Message::ShuttingDown { .. });
+                return require!(step, SuspicionsFollowEvidence, !step.trusts(from), "trusts {name}, which is down");
             }
-            (Message::ProbeAck, _) => peer.pong_at = Some(at.now),
+            (Message::ProbeAck, _) => peer.pong_at = Some(step.now),
             (&Message::Heartbeat { life: incarnation }, Detector::Phi { window, longest_interval, .. }) => {
                 let interval =
-                    peer.heartbeat.replace((at.now, incarnation)).filter(|(_, before)| *before == incarnation);
-                let interval = interval.map(|(before, _)| at.now.since(before));
-                if let Some(interval) =
-                    interval.filter(|interval| longest_interval.is_none_or(|most| *interval <= most))
+                    peer.heartbeat.replace((step.now, incarnation)).filter(|(_, previous)| *previous == incarnation);
+                let interval = interval.map(|(previous, _)| step.now.since(previous));
+                if let Some(interval) = interval.filter(|interval| longest_interval.is_none_or(|max| *interval <= max))
                 {
                     peer.intervals.push_back(interval.0);
-                    peer.sum += interval.0;
+                    peer.interval_sum += interval.0;
                     if peer.intervals.len() > window.max(1) as usize {
-                        peer.sum -= peer.intervals.pop_front().unwrap_or(0);
+                        peer.interval_sum -= peer.intervals.pop_front().unwrap_or(0);
                     }
                 }
-                peer.silent_since = Some((at.now, at.now));
+                peer.silent_since = Some((step.now, step.now));
             }
             _ => {}
         }
-        if let Some((_, last)) = &mut peer.silent_since {
-            *last = at.now;
+        if let Some((_, latest)) = &mut peer.silent_since {
+            *latest = step.now;
         }
-        let is_trusted = at.trusts(from);
-        let is_accused = rumours_in(at).iter().any(|rumour| rumour.node == from && rumour.suspected);
-        let is_announced = matches!(mail.message, Message::Announcement { .. });
-        let may_be_old = peer.has_shut_down && !matches!(mail.message, Message::ProbeAck) && !is_announced;
-        let must_wait = detector.announces_within().is_some()
-            && !at.is_client_coordinator()
+        let is_trusted = step.trusts(from);
+        let is_rumoured_down = received_rumours(step).iter().any(|rumour| rumour.node == from && rumour.suspected);
+        let is_announced = matches!(msg.message, Message::Announcement { .. });
+        let may_be_stale = peer.has_shut_down && !matches!(msg.message, Message::ProbeAck) && !is_announced;
+        let awaits_announcement = detector.announces_within().is_some()
+            && !step.is_client_coordinator()
             && !is_announced
             && peer.suspected_at.is_some();
-        require!(at, SuspicionsFollowEvidence, !(must_wait && is_trusted), "trusts {name} before its announcement");
         require!(
-            at,
+            step,
             SuspicionsFollowEvidence,
-            is_trusted || is_accused || may_be_old || must_wait,
+            !(awaits_announcement && is_trusted),
+            "trusts {name} before its announcement"
+        );
+        require!(
+            step,
+            SuspicionsFollowEvidence,
+            is_trusted || is_rumoured_down || may_be_stale || awaits_announcement,
             "suspects {name} despite a message"
         );
         peer.timeouts = (0, if is_trusted { 0 } else { peer.timeouts.1 });
-        for rumour in rumours_in(at) {
+        for rumour in received_rumours(step) {
             self.peers.entry(rumour.node).or_default().timeouts.0 = 0;
         }
     }
 
-    /// Heartbeats or pings go to all members, and phi accrual checks the heartbeats received from them.
-    fn on_round(&mut self, at: &AuditedStep<'_>, fault_log: &FaultLog) {
-        let watched = at.placement.monitored_nodes(at.protocol().monitors_joiners());
-        let detector = at.protocol().detector;
-        let others = watched.iter().copied().filter(|&node| node != at.node_id);
-        // Heartbeats at second hand are not followed here.
-        if at.protocol().gossips_heartbeats() {
+    /// Checks that heartbeats or pings go to all members, and that peers above the phi threshold are suspected.
+    fn on_round(&mut self, step: &AuditedStep<'_>, fault_log: &FaultLog) {
+        let monitored = step.placement.monitored_nodes(step.protocol().monitors_joiners());
+        let detector = step.protocol().detector;
+        let others = monitored.iter().copied().filter(|&node| node != step.node_id);
+        // Gossiped heartbeats are not audited.
+        if step.protocol().gossips_heartbeats() {
             return;
         }
-        let beats =
-            at.sent.iter().filter(|mail| matches!(mail.message, Message::Heartbeat { .. } | Message::Probe { .. }));
-        let reached = beats.map(PeerMessage::peer_node);
+        let heartbeats =
+            step.sent.iter().filter(|msg| matches!(msg.message, Message::Heartbeat { .. } | Message::Probe { .. }));
+        let recipients = heartbeats.map(PeerMessage::peer_node);
         if let Detector::Ping { .. } = detector {
-            let pinged: Vec<NodeId> = reached.collect();
+            let pinged: Vec<NodeId> = recipients.collect();
             for node in others.filter(|node| pinged.binary_search(node).is_err()) {
-                let is_sure = at.trusts(node) && fault_log.is_reachable(at, at.node_id, node);
-                require!(at, SuspicionsFollowEvidence, is_sure, "did not ping {}", at.names().node(node));
+                let is_known_reachable = step.trusts(node) && fault_log.is_reachable(step, step.node_id, node);
+                require!(
+                    step,
+                    SuspicionsFollowEvidence,
+                    is_known_reachable,
+                    "did not ping {}",
+                    step.names().node(node)
+                );
             }
             if !pinged.is_empty() {
-                self.pings.push_back((at.now, pinged));
+                self.pings.push_back((step.now, pinged));
             }
             return;
         }
-        if !watched.contains(&at.node_id) {
+        if !monitored.contains(&step.node_id) {
             return;
         }
-        require!(at, SuspicionsFollowEvidence, others.clone().eq(reached), "did not send its heartbeat to all members");
+        require!(
+            step,
+            SuspicionsFollowEvidence,
+            others.clone().eq(recipients),
+            "did not send its heartbeat to all members"
+        );
         // In a sampled run, a silence may be a quiescent period whose rounds were skipped.
-        let (Detector::Phi { threshold, heartbeat_every, .. }, 1) = (detector, at.config.sample) else { return };
+        let (Detector::Phi { threshold, heartbeat_every, .. }, 1) = (detector, step.config.sample) else { return };
         for node in others {
             let peer = self.peers.entry(node).or_default();
-            peer.silent_since.get_or_insert((at.now, at.now));
-            let is_overdue = peer.phi(at.now, heartbeat_every).0 > threshold;
+            peer.silent_since.get_or_insert((step.now, step.now));
+            let exceeds_threshold = peer.phi_bounds(step.now, heartbeat_every).0 > threshold;
             require!(
-                at,
+                step,
                 SuspicionsFollowEvidence,
-                !is_overdue || !at.trusts(node),
+                !exceeds_threshold || !step.trusts(node),
                 "trusts {} above the threshold",
-                at.names().node(node)
+                step.names().node(node)
             );
         }
     }
 
-    fn on_ping_timeout(&mut self, at: &AuditedStep<'_>) {
-        let (Detector::Ping { timeout, .. }, Some((sent_at, peers))) = (at.protocol().detector, self.pings.pop_front())
+    fn on_ping_timeout(&mut self, step: &AuditedStep<'_>) {
+        let (Detector::Ping { timeout, .. }, Some((sent_at, peers))) =
+            (step.protocol().detector, self.pings.pop_front())
         else {
             return;
         };
-        require!(at, TimeoutsAreKept, at.is_on_time(sent_at + timeout), "gave up its pings at the wrong time");
+        require!(step, TimeoutsAreKept, step.is_on_time(sent_at + timeout), "gave up its pings at the wrong time");
         for node in peers {
             if self.peers.get(&node).and_then(|peer| peer.pong_at).is_none_or(|pong_at| pong_at < sent_at) {
                 self.record_timeout(node, true);
@@ -220,40 +245,41 @@ impl DetectorAudit {
         }
     }
 
-    /// The opinions that a step has changed, or should have, follow from the evidence.
-    pub fn after_step(&mut self, at: &AuditedStep<'_>) {
-        let limit = match at.protocol().detector {
+    /// Checks that the step changed exactly the suspicions that the evidence requires.
+    pub fn after_step(&mut self, step: &AuditedStep<'_>) {
+        let limit = match step.protocol().detector {
             Detector::Local { failures, .. } | Detector::Gossiped { failures, .. } => Some(failures),
-            Detector::Ping { failures, .. } if at.background_timer == Some(BackgroundTimer::PingTimeout) => {
+            Detector::Ping { failures, .. } if step.background_timer == Some(BackgroundTimer::PingTimeout) => {
                 Some(failures)
             }
             Detector::Ping { .. } => {
-                // Only pings count.
+                // Only ping timeouts count.
                 for node in self.timed_out.drain(..) {
-                    let (sure, possible) = &mut self.peers.entry(node).or_default().timeouts;
-                    *sure = sure.saturating_sub(1);
+                    let (certain, possible) = &mut self.peers.entry(node).or_default().timeouts;
+                    *certain = certain.saturating_sub(1);
                     *possible -= 1;
                 }
                 None
             }
             Detector::Phi { .. } | Detector::Perfect => None,
-            // What is enough evidence is up to the policy.
+            // A custom policy sets its own threshold.
             Detector::Policy { .. } => return self.timed_out.clear(),
         };
-        for node_event in &at.node_events {
+        for node_event in &step.node_events {
             match **node_event {
-                NodeEvent::Suspected { peer } => self.on_suspected(at, peer, limit),
-                NodeEvent::NotYetHeard { peer } => self.peers.entry(peer).or_default().suspected_at = Some(at.now),
+                NodeEvent::Suspected { peer } => self.on_suspected(step, peer, limit),
+                NodeEvent::NotYetHeard { peer } => self.peers.entry(peer).or_default().suspected_at = Some(step.now),
                 NodeEvent::Trusted { peer } => {
-                    let is_heard = at.received.is_some_and(|mail| mail.peer.as_node() == Some(peer));
-                    let is_cleared = rumours_in(at).iter().any(|rumour| rumour.node == peer && !rumour.suspected);
-                    let has_cause = is_heard || is_cleared || matches!(at.input, Input::Peer { .. });
+                    let is_sender = step.received.is_some_and(|msg| msg.peer.as_node() == Some(peer));
+                    let is_cleared =
+                        received_rumours(step).iter().any(|rumour| rumour.node == peer && !rumour.suspected);
+                    let has_cause = is_sender || is_cleared || matches!(step.input, Input::Peer { .. });
                     require!(
-                        at,
+                        step,
                         SuspicionsFollowEvidence,
                         has_cause,
                         "trusts {} again without a cause",
-                        at.names().node(peer)
+                        step.names().node(peer)
                     );
                     self.suspects_to_gossip.retain(|node| *node != peer);
                     self.peers.entry(peer).or_default().suspected_at = None;
@@ -263,41 +289,45 @@ impl DetectorAudit {
         }
         while let Some(node) = self.timed_out.pop() {
             let count = self.peers.get(&node).map_or(0, |peer| peer.timeouts.0);
-            let is_due = node != at.node_id && limit.is_some_and(|limit| count >= limit);
+            let must_suspect = node != step.node_id && limit.is_some_and(|limit| count >= limit);
             require!(
-                at,
+                step,
                 SuspicionsFollowEvidence,
-                !is_due || !at.trusts(node),
+                !must_suspect || !step.trusts(node),
                 "trusts {} after {count} timeouts",
-                at.names().node(node)
+                step.names().node(node)
             );
         }
     }
 
-    fn on_suspected(&mut self, at: &AuditedStep<'_>, node: NodeId, limit: Option<u32>) {
+    fn on_suspected(&mut self, step: &AuditedStep<'_>, node: NodeId, limit: Option<u32>) {
         let peer = self.peers.entry(node).or_default();
-        let detector = at.protocol().detector;
-        peer.suspected_at = Some(at.now);
-        let is_down = at.received.is_some_and(|mail| {
-            mail.peer.as_node() == Some(node)
-                && matches!(mail.message, Message::Refused(_) | Message::ShuttingDown { .. })
+        let detector = step.protocol().detector;
+        peer.suspected_at = Some(step.now);
+        let is_down = step.received.is_some_and(|msg| {
+            msg.peer.as_node() == Some(node)
+                && matches!(msg.message, Message::Refused(_) | Message::ShuttingDown { .. })
         });
         let has_evidence = match detector {
-            Detector::Perfect => matches!(at.input, Input::Peer { .. }),
-            _ if is_down || at.protocol().gossips_heartbeats() => true,
-            Detector::Phi { .. } if at.config.sample > 1 => true,
-            Detector::Phi { threshold, heartbeat_every, .. } => peer.phi(at.now, heartbeat_every).1 > threshold,
+            Detector::Perfect => matches!(step.input, Input::Peer { .. }),
+            _ if is_down || step.protocol().gossips_heartbeats() => true,
+            Detector::Phi { .. } if step.config.sample > 1 => true,
+            Detector::Phi { threshold, heartbeat_every, .. } => {
+                peer.phi_bounds(step.now, heartbeat_every).1 > threshold
+            }
             _ => {
-                let is_accused = rumours_in(at).iter().any(|rumour| rumour.node == node && rumour.suspected);
-                is_accused || self.timed_out.contains(&node) && limit.is_some_and(|limit| peer.timeouts.1 >= limit)
+                let is_rumoured_down =
+                    received_rumours(step).iter().any(|rumour| rumour.node == node && rumour.suspected);
+                is_rumoured_down
+                    || self.timed_out.contains(&node) && limit.is_some_and(|limit| peer.timeouts.1 >= limit)
             }
         };
         require!(
-            at,
+            step,
             SuspicionsFollowEvidence,
-            has_evidence && node != at.node_id,
+            has_evidence && node != step.node_id,
             "suspects {} without enough evidence",
-            at.names().node(node)
+            step.names().node(node)
         );
         if matches!(detector, Detector::Gossiped { .. }) && !is_down {
             self.suspects_to_gossip.push(node);

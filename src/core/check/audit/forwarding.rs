@@ -1,4 +1,5 @@
-//! Who coordinates a write (Dynamo §4.5, §5): a node that may not forwards it, and tries another after the timeout.
+//! Audits write forwarding (Dynamo §4.5, §5): an ineligible node forwards the write, and tries another coordinator on
+//! timeout. `requests` audits the coordination itself.
 
 use std::collections::BTreeMap;
 
@@ -17,94 +18,102 @@ use crate::protocol::config::{
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::{Outcome, RequestId};
 
-/// A write that no coordinator has taken over.
-struct Forward {
+/// A write that no coordinator has accepted yet.
+struct PendingForward {
     key: KeyId,
-    /// Each try uses the settings of its time, since a `replicate` step may change N in between.
+    /// Resolved on each attempt, since a `replicate` step may change N in between.
     profile: QuorumSettingsId,
     preferred: Option<NodeId>,
-    began_at: SimTime,
+    started_at: SimTime,
     tried: SmallVec<[NodeId; 2]>,
-    /// When the last node tried has had its time.
+    /// When the current attempt times out.
     due: Option<SimTime>,
 }
 
-impl Forward {
-    fn timeout(&self, at: &AuditedStep<'_>) -> Option<Span> {
-        self.settings(at).put_timeout.into_iter().chain(at.admission().timeout).min()
+impl PendingForward {
+    fn timeout(&self, step: &AuditedStep<'_>) -> Option<Span> {
+        self.settings(step).put_timeout.into_iter().chain(step.admission().timeout).min()
     }
 
-    fn settings<'a>(&self, at: &'a AuditedStep<'_>) -> &'a QuorumSettings {
-        &at.protocol().profiles[usize::from(self.profile.0)]
+    fn settings<'a>(&self, step: &'a AuditedStep<'_>) -> &'a QuorumSettings {
+        &step.protocol().profiles[usize::from(self.profile.0)]
     }
 }
 
-/// The writes that one process has forwarded.
+/// Audits one process's forwarded writes.
 #[derive(Default)]
-pub(super) struct ForwardingAudit(BTreeMap<RequestId, Forward>);
+pub(super) struct ForwardingAudit(BTreeMap<RequestId, PendingForward>);
 
-/// The first N nodes that pass a test; in a strict quorum only owners.
+/// Returns the first N nodes matching `predicate`. Strict quorums consider only owners.
 fn candidates(
-    at: &AuditedStep<'_>,
+    step: &AuditedStep<'_>,
     key: KeyId,
     profile: &QuorumSettings,
-    passes: impl Fn(NodeId) -> bool,
+    predicate: impl Fn(NodeId) -> bool,
 ) -> SmallVec<[NodeId; 4]> {
-    let ring = &at.placement.ring;
-    let segment = at.segment(key);
+    let ring = &step.placement.ring;
+    let segment = step.segment(key);
     if ring.has_vnodes() {
-        let within = if profile.quorum == Quorum::Strict { profile.n.into() } else { usize::MAX };
-        return ring.vnode_owners(segment).take(within).filter(|&node| passes(node)).take(profile.n.into()).collect();
+        let scan_limit = if profile.quorum == Quorum::Strict { profile.n.into() } else { usize::MAX };
+        return ring
+            .vnode_owners(segment)
+            .take(scan_limit)
+            .filter(|&node| predicate(node))
+            .take(profile.n.into())
+            .collect();
     }
     let owners = ring.replicas_of(segment, profile.n.into());
     let list = if profile.quorum == Quorum::Strict { owners } else { ring.list(segment) };
-    list.iter().copied().filter(|&node| passes(node)).take(owners.len()).collect()
+    list.iter().copied().filter(|&node| predicate(node)).take(owners.len()).collect()
 }
 
-/// Whether the input is a write that this node is to coordinate.
-pub(super) fn should_coordinate(at: &AuditedStep<'_>) -> bool {
-    let Input::Message { message: Message::Put { key, profile, forwarded, .. }, .. } = *at.input else { return false };
-    let able = || candidates(at, key, &at.protocol().profiles[usize::from(profile.0)], |node| at.trusts(node));
-    match at.protocol().coordination.write_coordinator {
-        _ if forwarded != RequestId::NONE || at.is_client_coordinator() => true,
+/// Returns whether the input is a write that this node must coordinate.
+pub(super) fn should_coordinate(step: &AuditedStep<'_>) -> bool {
+    let Input::Message { message: Message::Put { key, profile, forwarded, .. }, .. } = *step.input else {
+        return false;
+    };
+    let eligible =
+        || candidates(step, key, &step.protocol().profiles[usize::from(profile.0)], |node| step.trusts(node));
+    match step.protocol().coordination.write_coordinator {
+        _ if forwarded != RequestId::NONE || step.is_client_coordinator() => true,
         WriteCoordinator::Contacted => true,
-        WriteCoordinator::First => able().first() == Some(&at.node_id),
+        WriteCoordinator::First => eligible().first() == Some(&step.node_id),
         WriteCoordinator::AnyOfList | WriteCoordinator::Polled | WriteCoordinator::FastestReader => {
-            able().contains(&at.node_id)
+            eligible().contains(&step.node_id)
         }
     }
 }
 
-fn reply_of(at: &AuditedStep<'_>) -> Option<Outcome> {
-    at.sent.iter().find_map(|mail| match mail.message {
+fn put_reply_outcome(step: &AuditedStep<'_>) -> Option<Outcome> {
+    step.sent.iter().find_map(|msg| match msg.message {
         Message::PutReply { outcome, .. } => Some(*outcome),
         _ => None,
     })
 }
 
 impl ForwardingAudit {
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, suspicions: &mut DetectorAudit) {
-        match at.input {
+    pub fn on_step(&mut self, step: &AuditedStep<'_>, detector: &mut DetectorAudit) {
+        match step.input {
             Input::Message { from, message: Message::Put { key, profile, put, .. }, .. } => {
                 let coordinates =
-                    at.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::Coordinated { .. }));
-                if !should_coordinate(at) {
+                    step.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::Coordinated { .. }));
+                if !should_coordinate(step) {
                     require!(
-                        at,
+                        step,
                         RequestsReachReplicas,
                         !coordinates,
                         "coordinated {} out of turn",
-                        at.names().key(*key)
+                        step.names().key(*key)
                     );
                     let profile = *profile;
                     let tried = SmallVec::new();
-                    self.send(
-                        at,
-                        Forward {
+                    self.check_forward(
+                        step,
+                        PendingForward {
                             key: *key,
                             profile,
                             preferred: put.preferred,
-                            began_at: at.arrived_at,
+                            started_at: step.arrived_at,
                             tried,
                             due: None,
                         },
@@ -114,117 +123,129 @@ impl ForwardingAudit {
                         Message::ForwardAck { refused, .. } => refused.is_none() == coordinates,
                         _ => false,
                     };
-                    require!(at, RequestsReachReplicas, at.has_sent(from, is_ack), "did not answer a forwarded write");
+                    require!(
+                        step,
+                        RequestsReachReplicas,
+                        step.has_sent(from, is_ack),
+                        "did not answer a forwarded write"
+                    );
                 }
             }
             Input::Message { message: Message::ForwardAck { request, refused }, .. } => {
                 let Some(forward) = self.0.remove(request) else { return };
-                // After a second try the first node may be coordinating it.
+                // After a second attempt, the first node may still be coordinating the write.
                 let outcome = refused.map(|outcome| if forward.tried.len() > 1 { Outcome::Timeout } else { outcome });
-                let is_done = reply_of(at) == outcome && !at.node.is_request_pending(*request);
-                require!(at, RepliesFollowAnswers, is_done, "did not act on the answer to a forwarded write");
+                let is_resolved = put_reply_outcome(step) == outcome && !step.node.is_request_pending(*request);
+                require!(step, RepliesFollowAnswers, is_resolved, "did not act on the answer to a forwarded write");
             }
             Input::Message { message: Message::Refused(refused), .. } => {
                 if let Message::Put { forwarded, .. } = **refused
                     && let Some(forward) = self.0.remove(&forwarded)
                 {
-                    self.send_again(at, forward);
+                    self.check_retry(step, forward);
                 }
             }
             Input::Message { message: Message::PollAck { request: id }, .. } | Input::Timer(Timer::Late(id)) => {
                 if let Some(forward) = self.0.remove(id) {
-                    self.send_again(at, forward);
+                    self.check_retry(step, forward);
                 }
             }
             Input::Timer(Timer::Peer(id) | Timer::Deadline(id)) | Input::Wake(BackgroundTimer::Deadline(id)) => {
                 let Some(forward) = self.0.remove(id) else { return };
-                let is_on_time = forward.due.is_some_and(|due| at.is_on_time(due));
-                require!(at, TimeoutsAreKept, is_on_time, "gave up a forwarded write at the wrong time");
-                if let (Input::Timer(Timer::Peer(_)), Some(&node)) = (at.input, forward.tried.last()) {
-                    suspicions.record_timeout(node, true);
+                let is_on_time = forward.due.is_some_and(|due| step.is_on_time(due));
+                require!(step, TimeoutsAreKept, is_on_time, "gave up a forwarded write at the wrong time");
+                if let (Input::Timer(Timer::Peer(_)), Some(&node)) = (step.input, forward.tried.last()) {
+                    detector.record_timeout(node, true);
                 }
-                self.send_again(at, forward);
+                self.check_retry(step, forward);
             }
             _ => {}
         }
     }
 
-    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
+    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
         for due in self.0.values().filter_map(|forward| forward.due) {
             require!(
-                at,
+                ctx,
                 TimeoutsAreKept,
-                !at.is_overdue(due),
+                !ctx.is_overdue(due),
                 "missed the timeout of a forwarded write at {}",
                 timestamp(due)
             );
         }
     }
 
-    fn send_again(&mut self, at: &AuditedStep<'_>, forward: Forward) {
-        if forward.timeout(at).is_none_or(|timeout| at.now < forward.began_at + timeout) {
-            self.send(at, forward);
+    fn check_retry(&mut self, step: &AuditedStep<'_>, forward: PendingForward) {
+        if forward.timeout(step).is_none_or(|timeout| step.now < forward.started_at + timeout) {
+            self.check_forward(step, forward);
         } else {
-            let has_failed = at.sent.len() == 1 && reply_of(at) == Some(Outcome::Timeout);
-            require!(at, TimeoutsAreKept, has_failed, "did not fail a forwarded write after its timeout");
+            let has_failed = step.sent.len() == 1 && put_reply_outcome(step) == Some(Outcome::Timeout);
+            require!(step, TimeoutsAreKept, has_failed, "did not fail a forwarded write after its timeout");
         }
     }
 
-    /// The step polls all that may coordinate the write.
-    fn poll(&mut self, at: &AuditedStep<'_>, forward: Forward, able: &[NodeId]) {
-        let polls_all = able.iter().all(|&node| at.has_sent(node, |message| matches!(message, Message::Poll { .. })));
-        require!(at, RequestsReachReplicas, polls_all, "did not poll all that may coordinate a write");
-        if let Some(&Message::Poll { request }) = at.sent.last().map(|mail| mail.message) {
-            let deadline = forward.timeout(at).map_or(SimTime::MAX, |timeout| at.now.max(forward.began_at + timeout));
-            self.0.insert(request, Forward { due: Some(deadline.min(at.now + Coordination::POLL_TIMEOUT)), ..forward });
+    /// Checks that the step polls every eligible coordinator.
+    fn check_poll(&mut self, step: &AuditedStep<'_>, forward: PendingForward, eligible: &[NodeId]) {
+        let polls_all =
+            eligible.iter().all(|&node| step.has_sent(node, |message| matches!(message, Message::Poll { .. })));
+        require!(step, RequestsReachReplicas, polls_all, "did not poll all that may coordinate a write");
+        if let Some(&Message::Poll { request }) = step.sent.last().map(|msg| msg.message) {
+            let deadline =
+                forward.timeout(step).map_or(SimTime::MAX, |timeout| step.now.max(forward.started_at + timeout));
+            self.0.insert(
+                request,
+                PendingForward { due: Some(deadline.min(step.now + Coordination::POLL_TIMEOUT)), ..forward },
+            );
         }
     }
 
-    /// The step sends the write to a node that may coordinate it, or says that there is none.
-    fn send(&mut self, at: &AuditedStep<'_>, mut forward: Forward) {
-        let coordination = at.protocol().coordination;
-        let name = at.names().key(forward.key);
-        let is_new = |node| !forward.tried.contains(&node);
-        let mut able = candidates(at, forward.key, forward.settings(at), |node| is_new(node) && at.trusts(node));
-        if able.is_empty()
-            && at.protocol().detector != Detector::Perfect
+    /// Checks that the step forwards the write to an eligible coordinator, or reports that none exists.
+    fn check_forward(&mut self, step: &AuditedStep<'_>, mut forward: PendingForward) {
+        let coordination = step.protocol().coordination;
+        let name = step.names().key(forward.key);
+        let is_untried = |node| !forward.tried.contains(&node);
+        let mut eligible =
+            candidates(step, forward.key, forward.settings(step), |node| is_untried(node) && step.trusts(node));
+        if eligible.is_empty()
+            && step.protocol().detector != Detector::Perfect
             && coordination.unavailable == Unavailable::Tried
         {
-            able = candidates(at, forward.key, forward.settings(at), is_new);
+            eligible = candidates(step, forward.key, forward.settings(step), is_untried);
         }
         match (coordination.write_coordinator, forward.preferred) {
-            (WriteCoordinator::First, _) => able.truncate(1),
-            (WriteCoordinator::FastestReader, Some(fastest)) if able.contains(&fastest) => {
-                able.retain(|node| *node == fastest)
+            (WriteCoordinator::First, _) => eligible.truncate(1),
+            (WriteCoordinator::FastestReader, Some(fastest)) if eligible.contains(&fastest) => {
+                eligible.retain(|node| *node == fastest)
             }
-            (WriteCoordinator::Polled, _) => match at.input {
+            (WriteCoordinator::Polled, _) => match step.input {
                 Input::Message { from, message: Message::PollAck { .. }, .. } => {
-                    able = from.as_node().into_iter().collect()
+                    eligible = from.as_node().into_iter().collect()
                 }
                 Input::Timer(Timer::Late(_)) => {}
-                _ if able.is_empty() => {}
-                _ => return self.poll(at, forward, &able),
+                _ if eligible.is_empty() => {}
+                _ => return self.check_poll(step, forward, &eligible),
             },
             _ => {}
         }
-        let sent = at.sent.iter().find_map(|mail| match *mail.message {
-            Message::Put { forwarded, .. } => Some((mail.peer_node(), forwarded)),
+        let sent = step.sent.iter().find_map(|msg| match *msg.message {
+            Message::Put { forwarded, .. } => Some((msg.peer_node(), forwarded)),
             _ => None,
         });
         let Some((to, id)) = sent else {
             let outcome = if forward.tried.is_empty() { Outcome::NoCoordinator } else { Outcome::Timeout };
-            let has_cause = able.is_empty() && reply_of(at) == Some(outcome);
+            let has_cause = eligible.is_empty() && put_reply_outcome(step) == Some(outcome);
             return require!(
-                at,
+                step,
                 FailuresAreExplained,
                 has_cause,
                 "neither coordinated nor forwarded a write of {name}"
             );
         };
-        require!(at, RequestsReachReplicas, able.contains(&to), "forwarded {name} to {}", at.names().node(to));
+        require!(step, RequestsReachReplicas, eligible.contains(&to), "forwarded {name} to {}", step.names().node(to));
         forward.tried.push(to);
-        let deadline = forward.timeout(at).map(|timeout| at.now.max(forward.began_at + timeout));
-        forward.due = coordination.forward_timeout().map(|timeout| at.now + timeout).into_iter().chain(deadline).min();
+        let deadline = forward.timeout(step).map(|timeout| step.now.max(forward.started_at + timeout));
+        forward.due =
+            coordination.forward_timeout().map(|timeout| step.now + timeout).into_iter().chain(deadline).min();
         self.0.insert(id, forward);
     }
 }

@@ -1,4 +1,5 @@
-//! Gossip (Dynamo §4.8.1): a round goes to as many peers as configured, and each side learns what the mode says.
+//! Audits gossip (Dynamo §4.8.1): each round reaches the configured number of peers, and views merge as the mode
+//! requires.
 
 use std::collections::VecDeque;
 
@@ -16,164 +17,179 @@ use crate::protocol::config::GossipMode;
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::{MemberStatus, View};
 
-fn gossip_of<'a>(mail: &PeerMessage<'a>) -> Option<(NodeId, &'a GossipMessage)> {
-    match mail.message {
-        Message::Gossip(gossip) => Some((mail.peer_node(), gossip)),
+fn as_gossip<'a>(msg: &PeerMessage<'a>) -> Option<(NodeId, &'a GossipMessage)> {
+    match msg.message {
+        Message::Gossip(gossip) => Some((msg.peer_node(), gossip)),
         _ => None,
     }
 }
 
-/// A push's size on the wire counts the membership changes of this many rounds.
+/// Number of recent rounds whose membership changes count towards a push's wire size.
 const PUSH_ROUNDS: usize = 32;
 
-/// The sizes of a process's view at the start of its last rounds, where gossip pushes.
+/// A process's view size at the start of each recent round, in push mode.
 #[derive(Default)]
 pub(super) struct GossipPushAudit(VecDeque<usize>);
 
 impl GossipPushAudit {
-    /// Traffic is measured by the changes that a message says it carries.
-    pub fn on_step(&mut self, at: &AuditedStep<'_>) {
-        if at.background_timer != Some(BackgroundTimer::Gossip) || at.protocol().membership.mode != GossipMode::Push {
+    /// Checks the number of changes a push declares, which the traffic metrics rely on.
+    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+        if step.background_timer != Some(BackgroundTimer::Gossip) || step.protocol().membership.mode != GossipMode::Push
+        {
             return;
         }
-        let Some(entries) = at.sent.iter().filter_map(gossip_of).find_map(|(_, message)| match message {
+        let Some(entries) = step.sent.iter().filter_map(as_gossip).find_map(|(_, message)| match message {
             GossipMessage::Tell { entries, .. } => Some(*entries as usize),
             _ => None,
         }) else {
             return self.0.clear();
         };
-        let size = at.node.view().numbers().count();
+        let size = step.node.view().numbers().count();
         self.0.push_back(size);
-        // Before that the push may also carry what was learnt before the first of these rounds.
+        // Until the window is full, a push may also carry older changes.
         let is_full = self.0.len() > PUSH_ROUNDS;
         if is_full {
             self.0.pop_front();
         }
         let learnt = size - self.0[0];
-        // A readiness of an earlier incarnation is taken into the view without being news.
-        let is_right = entries + 1 >= learnt && (entries <= learnt || !is_full);
-        require!(at, GossipIsExchanged, is_right, "pushed {entries} changes and has lately learnt {learnt}");
+        // An earlier incarnation's readiness enters the view without counting as a change.
+        let is_valid = entries + 1 >= learnt && (entries <= learnt || !is_full);
+        require!(step, GossipIsExchanged, is_valid, "pushed {entries} changes and has lately learnt {learnt}");
     }
 }
 
-pub(super) fn check_step(at: &AuditedStep<'_>, suspicions: &DetectorAudit) {
-    match (at.input, at.received.as_ref().and_then(gossip_of)) {
-        (Input::Wake(BackgroundTimer::Gossip), _) => on_round(at, suspicions),
-        (Input::Admin(admin), _) => on_admin(at, *admin),
+pub(super) fn check_step(step: &AuditedStep<'_>, detector: &DetectorAudit) {
+    match (step.input, step.received.as_ref().and_then(as_gossip)) {
+        (Input::Wake(BackgroundTimer::Gossip), _) => on_round(step, detector),
+        (Input::Admin(admin), _) => on_admin(step, *admin),
         (_, Some((from, GossipMessage::Tell { view, mode, together, .. }))) => {
-            on_tell(at, from, view, (*mode, *together))
+            on_tell(step, from, view, (*mode, *together))
         }
-        (_, Some((_, GossipMessage::Answer { view, .. }))) => has_learnt(at, view),
+        (_, Some((_, GossipMessage::Answer { view, .. }))) => check_view_merged(step, view),
         (_, Some((from, GossipMessage::Rumours { rumours, answers }))) => {
             for rumour in rumours {
-                on_rumour(at, *rumour);
+                on_rumour(step, *rumour);
             }
             if !answers {
-                passes_rumours_on(at, from, suspicions, rumours);
+                check_rumours_forwarded(step, from, detector, rumours);
             }
         }
         _ => {}
     }
 }
 
-fn on_round(at: &AuditedStep<'_>, suspicions: &DetectorAudit) {
-    let config = &at.protocol().membership;
+fn on_round(step: &AuditedStep<'_>, detector: &DetectorAudit) {
+    let config = &step.protocol().membership;
     let mut peers: SmallVec<[NodeId; 4]> = SmallVec::new();
-    for (peer, message) in at.sent.iter().filter_map(gossip_of) {
+    for (peer, message) in step.sent.iter().filter_map(as_gossip) {
         let GossipMessage::Tell { view, mode, .. } = message else { continue };
-        let is_known = at.member_status(peer) != MemberStatus::Unknown || config.seeds.contains(&peer);
-        let is_peer = is_known && peer != at.node_id && !peers.contains(&peer);
-        require!(at, GossipIsExchanged, is_peer, "chose {} as a peer", at.names().node(peer));
-        let is_true = view.hash() == at.node.view().hash() && *mode == config.mode;
-        require!(at, GossipIsExchanged, is_true, "gossiped another view or mode than its own");
-        passes_rumours_on(at, peer, suspicions, &[]);
+        let is_known = step.member_status(peer) != MemberStatus::Unknown || config.seeds.contains(&peer);
+        let is_valid_peer = is_known && peer != step.node_id && !peers.contains(&peer);
+        require!(step, GossipIsExchanged, is_valid_peer, "chose {} as a peer", step.names().node(peer));
+        let is_accurate = view.hash() == step.node.view().hash() && *mode == config.mode;
+        require!(step, GossipIsExchanged, is_accurate, "gossiped another view or mode than its own");
+        check_rumours_forwarded(step, peer, detector, &[]);
         peers.push(peer);
     }
     let fan_out = config.fan_out as usize;
-    let is_left_out = |node: NodeId| {
-        node != at.node_id
+    let is_unused_peer = |node: NodeId| {
+        node != step.node_id
             && !peers.contains(&node)
-            && (at.member_status(node) == MemberStatus::Member || config.seeds.contains(&node))
+            && (step.member_status(node) == MemberStatus::Member || config.seeds.contains(&node))
     };
-    let is_short = peers.len() < fan_out
-        && at.member_status(at.node_id) == MemberStatus::Member
-        && (0..at.cluster.count() as u32).map(NodeId).any(is_left_out);
+    let has_too_few_peers = peers.len() < fan_out
+        && step.member_status(step.node_id) == MemberStatus::Member
+        && (0..step.cluster.count() as u32).map(NodeId).any(is_unused_peer);
     require!(
-        at,
+        step,
         GossipIsExchanged,
-        peers.len() <= fan_out && !is_short,
+        peers.len() <= fan_out && !has_too_few_peers,
         "gossiped with {} of {fan_out} peers",
         peers.len()
     );
 }
 
-fn on_admin(at: &AuditedStep<'_>, admin: Admin) {
-    let is_member = |node| at.member_status(node) == MemberStatus::Member;
-    let (is_done, comes) = match admin {
+fn on_admin(step: &AuditedStep<'_>, admin: Admin) {
+    let is_member = |node| step.member_status(node) == MemberStatus::Member;
+    let (is_applied, joining) = match admin {
         Admin::Join(node) => (is_member(node), Some(node)),
         Admin::Leave(node) => (!is_member(node), None),
         Admin::Replace { old, new } => (!is_member(old) || is_member(new), Some(new)),
     };
-    require!(at, GossipIsExchanged, is_done, "ignored an administrator's command");
-    if let Some(node) = comes.filter(|node| {
-        *node != at.node_id && at.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged))
+    require!(step, GossipIsExchanged, is_applied, "ignored an administrator's command");
+    if let Some(node) = joining.filter(|node| {
+        *node != step.node_id && step.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged))
     }) {
-        let is_told = at.has_sent(node, |message| matches!(message, Message::Gossip(_)));
-        require!(at, GossipIsExchanged, is_told, "did not tell {} that it joins", at.names().node(node));
+        let is_notified = step.has_sent(node, |message| matches!(message, Message::Gossip(_)));
+        require!(step, GossipIsExchanged, is_notified, "did not tell {} that it joins", step.names().node(node));
     }
 }
 
-fn has_learnt(at: &AuditedStep<'_>, view: &View) {
-    let mine = at.node.view();
+fn check_view_merged(step: &AuditedStep<'_>, view: &View) {
+    let local_view = step.node.view();
     require!(
-        at,
+        step,
         GossipIsExchanged,
-        mine.hash() == view.hash() || mine.difference(view).theirs == 0,
+        local_view.hash() == view.hash() || local_view.difference(view).theirs == 0,
         "did not learn from gossip"
     );
 }
 
-fn on_tell(at: &AuditedStep<'_>, from: NodeId, view: &View, (mode, together): (GossipMode, bool)) {
-    let has_changed = at.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged));
+fn on_tell(step: &AuditedStep<'_>, from: NodeId, view: &View, (mode, together): (GossipMode, bool)) {
+    let has_changed = step.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged));
     if mode != GossipMode::Pull {
-        has_learnt(at, view);
+        check_view_merged(step, view);
     }
-    let answer = at.sent.iter().filter_map(gossip_of).find_map(|(to, message)| match message {
+    let answer = step.sent.iter().filter_map(as_gossip).find_map(|(to, message)| match message {
         GossipMessage::Answer { view, .. } if to == from => Some(view),
         _ => None,
     });
     if mode == GossipMode::Push {
-        require!(at, GossipIsExchanged, answer.is_none(), "answered a push");
+        require!(step, GossipIsExchanged, answer.is_none(), "answered a push");
     } else if !together
         && !has_changed
-        && at.node.view().hash() != view.hash()
-        && at.node.view().difference(view).mine > 0
+        && step.node.view().hash() != view.hash()
+        && step.node.view().difference(view).mine > 0
     {
-        let is_answered = answer.is_some_and(|answer| answer.hash() == at.node.view().hash());
-        require!(at, GossipIsExchanged, is_answered, "did not tell {} what it lacks", at.names().node(from));
+        let is_answered = answer.is_some_and(|answer| answer.hash() == step.node.view().hash());
+        require!(step, GossipIsExchanged, is_answered, "did not tell {} what it lacks", step.names().node(from));
     }
 }
 
-/// A node knows the newest rumour about a peer, and denies a suspicion of itself.
-fn on_rumour(at: &AuditedStep<'_>, Rumour { node, incarnation: number, suspected }: Rumour) {
-    let known = at.node.number_of(node);
-    let is_taken = match (node == at.node_id, suspected) {
-        (true, true) => known > Some(number),
+/// Checks that the node adopts a newer rumour, and refutes a suspicion of itself.
+fn on_rumour(step: &AuditedStep<'_>, Rumour { node, incarnation, suspected }: Rumour) {
+    let known_incarnation = step.node.number_of(node);
+    let is_applied = match (node == step.node_id, suspected) {
+        (true, true) => known_incarnation > Some(incarnation),
         (true, false) => true,
-        (false, _) => known >= Some(number) || number == 0 && !suspected,
+        (false, _) => known_incarnation >= Some(incarnation) || incarnation == 0 && !suspected,
     };
-    require!(at, GossipIsExchanged, is_taken, "ignored a rumour about {}", at.names().node(node));
+    require!(step, GossipIsExchanged, is_applied, "ignored a rumour about {}", step.names().node(node));
 }
 
-/// A peer is told of all suspects, except those that it has named itself.
-fn passes_rumours_on(at: &AuditedStep<'_>, peer: NodeId, suspicions: &DetectorAudit, theirs: &[Rumour]) {
-    let mine = at.sent.iter().filter_map(gossip_of).find_map(|(to, message)| match message {
+/// Checks that `peer` is told of every suspect that it did not report itself.
+fn check_rumours_forwarded(
+    step: &AuditedStep<'_>,
+    peer: NodeId,
+    detector: &DetectorAudit,
+    received_rumours: &[Rumour],
+) {
+    let sent_rumours = step.sent.iter().filter_map(as_gossip).find_map(|(to, message)| match message {
         GossipMessage::Rumours { rumours, .. } if to == peer => Some(&rumours[..]),
         _ => None,
     });
-    for &suspect in suspicions.suspects_to_gossip.iter().filter(|suspect| !at.trusts(**suspect)) {
-        let is_named =
-            mine.unwrap_or(&[]).iter().chain(theirs).any(|rumour| rumour.node == suspect && rumour.suspected);
-        require!(at, GossipIsExchanged, is_named, "did not pass on its suspicion of {}", at.names().node(suspect));
+    for &suspect in detector.suspects_to_gossip.iter().filter(|suspect| !step.trusts(**suspect)) {
+        let is_reported = sent_rumours
+            .unwrap_or(&[])
+            .iter()
+            .chain(received_rumours)
+            .any(|rumour| rumour.node == suspect && rumour.suspected);
+        require!(
+            step,
+            GossipIsExchanged,
+            is_reported,
+            "did not pass on its suspicion of {}",
+            step.names().node(suspect)
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! Hinted handoff (Dynamo §4.6): hints are sent when they are due and no sooner, and stay until they are acknowledged,
-//! replaced or expired.
+//! Audits hinted handoff (Dynamo §4.6): hints are sent exactly when due, and kept until acknowledged, superseded or
+//! expired. `recovery` audits nodes awaiting their hints.
 
 use std::collections::BTreeMap;
 
@@ -22,16 +22,15 @@ use crate::protocol::node_event::NodeEvent;
 use crate::version::Version;
 
 /// How long a sender waits for the acknowledgement of a batch.
-const PATIENCE: Span = Span::from_secs(1);
+const ACK_TIMEOUT: Span = Span::from_secs(1);
 
 struct Hint {
     version: Version,
     stored_at: SimTime,
-    /// The nodes that have acknowledged it.
-    taken_by: SmallVec<[NodeId; 3]>,
+    acked_by: SmallVec<[NodeId; 3]>,
 }
 
-/// The hints on the disk of one node, by owner and key.
+/// The auditor's copy of one node's stored hints, keyed by owner and key.
 #[derive(Default)]
 pub(super) struct ShadowHints {
     hints: BTreeMap<(NodeId, KeyId), Vec<Hint>>,
@@ -39,256 +38,278 @@ pub(super) struct ShadowHints {
 }
 
 impl ShadowHints {
-    fn of(&self, owner: NodeId) -> impl Iterator<Item = (KeyId, &Hint)> {
+    fn for_owner(&self, owner: NodeId) -> impl Iterator<Item = (KeyId, &Hint)> {
         let of_owner = self.hints.range((owner, KeyId(0))..=(owner, KeyId(u32::MAX)));
         of_owner.flat_map(|(&(_, key), hints)| hints.iter().map(move |hint| (key, hint)))
     }
 
-    /// Whether the step has refused a hint. The node events that report this are themselves audited.
-    pub fn has_refused_hint(&self, at: &AuditedStep<'_>, owner: Option<NodeId>) -> bool {
+    /// Returns whether the step refused a hint. The events reporting this are audited separately.
+    pub fn has_refused_hint(&self, step: &AuditedStep<'_>, owner: Option<NodeId>) -> bool {
         let refuses = |node_event: &&NodeEvent| {
             matches!(node_event, NodeEvent::HintPastWindow { .. } | NodeEvent::HintDropped { expired: false, .. })
         };
-        owner.is_some() && at.node_events.iter().any(refuses)
+        owner.is_some() && step.node_events.iter().any(refuses)
     }
 
-    fn store(&mut self, at: &AuditedStep<'_>, place: (NodeId, KeyId), version: &Version) {
-        let hints = self.hints.entry(place).or_default();
+    fn store(&mut self, step: &AuditedStep<'_>, owner_and_key: (NodeId, KeyId), version: &Version) {
+        let hints = self.hints.entry(owner_and_key).or_default();
         self.count -= hints.len() as u64;
-        if at.protocol().hints.is_none_or(|hints| hints.keeps == config::HintRetention::Newest) {
-            hints.retain(|older| !at.is_covered(&older.version, std::slice::from_ref(version)));
+        if step.protocol().hints.is_none_or(|hints| hints.keeps == config::HintRetention::Newest) {
+            hints.retain(|older| !step.is_covered(&older.version, std::slice::from_ref(version)));
         }
-        hints.push(Hint { version: version.clone(), stored_at: at.now, taken_by: SmallVec::new() });
+        hints.push(Hint { version: version.clone(), stored_at: step.now, acked_by: SmallVec::new() });
         self.count += hints.len() as u64;
-        let most = at.protocol().hints.and_then(|hints| hints.max_per_node);
-        require!(at, LimitsAreKept, most.is_none_or(|most| self.count <= most), "keeps more hints than configured");
+        let max_hints = step.protocol().hints.and_then(|hints| hints.max_per_node);
+        require!(
+            step,
+            LimitsAreKept,
+            max_hints.is_none_or(|max_hints| self.count <= max_hints),
+            "keeps more hints than configured"
+        );
     }
 
-    fn take(&mut self, place: (NodeId, KeyId), version: &Version) -> Option<Hint> {
-        let hints = self.hints.get_mut(&place)?;
+    fn take(&mut self, owner_and_key: (NodeId, KeyId), version: &Version) -> Option<Hint> {
+        let hints = self.hints.get_mut(&owner_and_key)?;
         let hint = hints.remove(hints.iter().position(|hint| hint.version == *version)?);
         if hints.is_empty() {
-            self.hints.remove(&place);
+            self.hints.remove(&owner_and_key);
         }
         self.count -= 1;
         Some(hint)
     }
 
-    fn on_node_event(&mut self, at: &AuditedStep<'_>, node_event: &NodeEvent) {
-        let names = at.names();
+    fn on_node_event(&mut self, step: &AuditedStep<'_>, node_event: &NodeEvent) {
+        let names = step.names();
         match *node_event {
-            NodeEvent::HintStored { owner, key, ref version, .. } => self.store(at, (owner, key), version),
+            NodeEvent::HintStored { owner, key, ref version, .. } => self.store(step, (owner, key), version),
             NodeEvent::HintDelivered { owner, key, ref version, .. } => {
-                let taken_by = self.take((owner, key), version).map(|hint| hint.taken_by).unwrap_or_default();
-                let is_safe =
-                    taken_by.contains(&owner) || at.owners(key).iter().all(|new_owner| taken_by.contains(new_owner));
+                let acked_by = self.take((owner, key), version).map(|hint| hint.acked_by).unwrap_or_default();
+                let is_acked =
+                    acked_by.contains(&owner) || step.owners(key).iter().all(|new_owner| acked_by.contains(new_owner));
                 require!(
-                    at,
+                    step,
                     LossesAreExplained,
-                    is_safe,
+                    is_acked,
                     "deleted a hint for {} that was not acknowledged",
                     names.node(owner)
                 );
             }
             NodeEvent::HintDropped { expired: false, .. } => {
-                let most = at.protocol().hints.and_then(|hints| hints.max_per_node);
-                let held = if at.config.sample > 1 { at.node.hints().weighted_len() } else { self.count };
+                let max_hints = step.protocol().hints.and_then(|hints| hints.max_per_node);
+                let hint_count = if step.config.sample > 1 { step.node.hints().weighted_len() } else { self.count };
                 require!(
-                    at,
+                    step,
                     LimitsAreKept,
-                    most.is_some_and(|most| held >= most),
+                    max_hints.is_some_and(|max_hints| hint_count >= max_hints),
                     "dropped a hint although it had room"
                 );
             }
             NodeEvent::HintDropped { owner, key, expired: true, ref version } => {
-                let ttl = at.protocol().hints.and_then(|hints| hints.ttl);
-                let is_old =
-                    self.take((owner, key), version).zip(ttl).is_some_and(|(hint, ttl)| at.now > hint.stored_at + ttl);
-                let is_due = is_old
-                    || at.has_expired(version, at.node)
-                    || !at.protocol().membership.redirects_hints && at.has_left(owner);
-                require!(at, LifetimesAreKept, is_due, "dropped a hint for {} before its time", names.node(owner));
+                let ttl = step.protocol().hints.and_then(|hints| hints.ttl);
+                let is_past_ttl = self
+                    .take((owner, key), version)
+                    .zip(ttl)
+                    .is_some_and(|(hint, ttl)| step.now > hint.stored_at + ttl);
+                let is_due = is_past_ttl
+                    || step.has_expired(version, step.node)
+                    || !step.protocol().membership.redirects_hints && step.has_left(owner);
+                require!(step, LifetimesAreKept, is_due, "dropped a hint for {} before its time", names.node(owner));
             }
             _ => {}
         }
     }
 
-    /// Hints survive a crash that keeps the disk, and a wipe of some keys.
+    /// Checks that hints survive a crash that keeps the disk, and a partial wipe.
     pub fn on_data_lost(
         &mut self,
-        at: &AuditContext<'_>,
-        here: Inspected<'_>,
+        ctx: &AuditContext<'_>,
+        node: Inspected<'_>,
         crash: Option<DiskFate>,
-        copies: &mut ShadowTable,
+        table: &mut ShadowTable,
     ) {
-        if crash == Some(DiskFate::Lost) || crash.is_none() && here.hints().is_empty() {
+        if crash == Some(DiskFate::Lost) || crash.is_none() && node.hints().is_empty() {
             for &(_, key) in self.hints.keys() {
-                copies.on_hint_removed(at.now, key);
+                table.on_hint_removed(ctx.now, key);
             }
             *self = ShadowHints::default();
         }
-        require!(at, LossesAreExplained, here.hints().len() == self.count, "has other hints than the fault leaves");
+        require!(ctx, LossesAreExplained, node.hints().len() == self.count, "has other hints than the fault leaves");
     }
 }
 
-/// A batch that has not been acknowledged.
+/// An unacknowledged batch of hints.
 struct Batch {
     owner: NodeId,
     to: NodeId,
     hints: Vec<(KeyId, Version)>,
     sent_at: SimTime,
-    /// When it was sent, or its receiver last reported on it.
-    news_at: SimTime,
-    is_late: bool,
+    /// When the batch was sent, or its receiver last reported progress.
+    last_activity_at: SimTime,
+    has_timed_out: bool,
 }
 
-/// The deliveries of one process.
+/// Audits one process's hint deliveries.
 #[derive(Default)]
 pub(super) struct HandoffAudit {
     batches: BTreeMap<u32, Batch>,
-    /// By receiver where the throttle is shared, otherwise under the node's own id.
+    /// Keyed by receiver if the throttle is shared, otherwise by this node's ID.
     throttles: Map<NodeId, ThrottleAudit>,
-    /// The last scan at which each owner could take its hints.
+    /// The last scan at which each owner could receive its hints.
     scanned_at: Map<NodeId, SimTime>,
-    /// The last of those scans that has certainly closed the owner's hint file, because no delivery was in progress.
+    /// The last such scan with no delivery in flight, which certainly closed the owner's hint file.
     closed_at: Map<NodeId, SimTime>,
-    /// Owners that have called for their hints, and have not been told that none is left.
-    callers: Vec<NodeId>,
+    /// Owners that requested their hints and have not yet been sent `NoHints`.
+    requesters: Vec<NodeId>,
 }
 
 impl HandoffAudit {
     #[inline(always)]
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, hints: &mut ShadowHints, suspicions: &mut DetectorAudit) {
-        let Some(config) = &at.protocol().hints else { return };
-        let received = at.received.map(|mail| mail.message);
-        let is_quiet = hints.count == 0 && at.node_events.is_empty() && self.batches.is_empty();
+    pub fn on_step(&mut self, step: &AuditedStep<'_>, hints: &mut ShadowHints, detector: &mut DetectorAudit) {
+        let Some(config) = &step.protocol().hints else { return };
+        let received = step.received.map(|msg| msg.message);
+        let is_quiet = hints.count == 0 && step.node_events.is_empty() && self.batches.is_empty();
         if !is_quiet
             || matches!(received, Some(Message::HintsCall { .. } | Message::HintsOffer { .. }))
-            || !self.callers.is_empty()
+            || !self.requesters.is_empty()
         {
-            self.on_busy_step(at, hints, suspicions, *config);
+            self.on_busy_step(step, hints, detector, *config);
         }
     }
 
     #[inline(never)]
     fn on_busy_step(
         &mut self,
-        at: &AuditedStep<'_>,
+        step: &AuditedStep<'_>,
         hints: &mut ShadowHints,
-        suspicions: &mut DetectorAudit,
+        detector: &mut DetectorAudit,
         config: Hints,
     ) {
-        // Owners whose hints from some key on are due in this step.
+        // Owners whose hints are due in this step, each with the first due key.
         let mut due: SmallVec<[(NodeId, KeyId); 2]> = SmallVec::new();
-        if let Some(mail) = at.received {
-            self.on_message(at, mail, hints, &mut due);
+        if let Some(msg) = step.received {
+            self.on_message(step, msg, hints, &mut due);
         }
-        if let Input::Start = at.input {
+        if let Input::Start = step.input {
             // A restart closes all hint files.
-            for owner in at.node.hints().owners() {
-                self.scanned_at.insert(owner, at.now);
-                self.closed_at.insert(owner, at.now);
+            for owner in step.node.hints().owners() {
+                self.scanned_at.insert(owner, step.now);
+                self.closed_at.insert(owner, step.now);
             }
         }
-        let closed_files = if is_scan(at) { self.files_closed_by_scan(at, config) } else { Vec::new() };
-        let mut batches = at.node_events.iter().filter(|node_event| matches!(node_event, NodeEvent::HintsSent { .. }));
-        for &mail in &at.sent {
-            match *mail.message {
-                Message::HintsAck { batch } if mail.peer == at.actor => self.on_ack(at, batch, hints, &mut due),
-                Message::Hints { batch, .. } if self.batches.contains_key(&batch) => self.charge(at, mail, config),
+        let closed_files = if is_scan(step) { self.files_closed_by_scan(step, config) } else { Vec::new() };
+        let mut batches =
+            step.node_events.iter().filter(|node_event| matches!(node_event, NodeEvent::HintsSent { .. }));
+        for &msg in &step.sent {
+            match *msg.message {
+                Message::HintsAck { batch } if msg.peer == step.actor => self.on_ack(step, batch, hints, &mut due),
+                Message::Hints { batch, .. } if self.batches.contains_key(&batch) => {
+                    self.charge_throttle(step, msg, config)
+                }
                 Message::Hints { batch, .. } | Message::HintsOffer { batch, .. } => {
                     if let Some(node_event) = batches.next() {
-                        self.on_batch(at, (batch, node_event), hints, config);
+                        self.on_batch(step, (batch, node_event), hints, config);
                     }
-                    self.charge(at, mail, config);
+                    self.charge_throttle(step, msg, config);
                 }
                 Message::NoHints { .. } => {
-                    let is_true = hints.of(mail.peer_node()).next().is_none()
-                        || at.node.hints().of_owner(mail.peer_node()).next().is_none();
+                    let has_no_hints = hints.for_owner(msg.peer_node()).next().is_none()
+                        || step.node.hints().of_owner(msg.peer_node()).next().is_none();
                     require!(
-                        at,
+                        step,
                         RecoveryWaitsForHints,
-                        is_true || at.has_left(mail.peer_node()),
+                        has_no_hints || step.has_left(msg.peer_node()),
                         "denied that it keeps hints"
                     );
-                    self.callers.retain(|caller| *caller != mail.peer_node());
+                    self.requesters.retain(|requester| *requester != msg.peer_node());
                 }
                 _ => {}
             }
         }
-        for node_event in &at.node_events {
-            keeps_window(at, node_event, suspicions);
-            hints.on_node_event(at, node_event);
+        for node_event in &step.node_events {
+            check_hint_window(step, node_event, detector);
+            hints.on_node_event(step, node_event);
         }
-        require!(at, LossesAreExplained, at.node.hints().len() == hints.count, "lost or made a hint without a cause");
-        if let Some(BackgroundTimer::HintRetry(number)) = at.background_timer
-            && let Some(batch) =
-                self.batches.get_mut(&number).filter(|batch| !batch.is_late && at.now >= batch.news_at + PATIENCE)
+        require!(
+            step,
+            LossesAreExplained,
+            step.node.hints().len() == hints.count,
+            "lost or made a hint without a cause"
+        );
+        if let Some(BackgroundTimer::HintRetry(batch_id)) = step.background_timer
+            && let Some(batch) = self
+                .batches
+                .get_mut(&batch_id)
+                .filter(|batch| !batch.has_timed_out && step.now >= batch.last_activity_at + ACK_TIMEOUT)
         {
-            batch.is_late = true;
-            suspicions.record_timeout(batch.to, true);
+            batch.has_timed_out = true;
+            detector.record_timeout(batch.to, true);
         }
         let may_fall_due =
             |event: &&NodeEvent| matches!(event, NodeEvent::Trusted { .. } | NodeEvent::ChangeInPlace { .. });
-        if !due.is_empty() || is_scan(at) || at.node_events.iter().any(may_fall_due) {
-            self.due_hints_go(at, hints, config, due);
+        if !due.is_empty() || is_scan(step) || step.node_events.iter().any(may_fall_due) {
+            self.check_due_hints_sent(step, hints, config, due);
         }
         for owner in closed_files {
-            self.closed_at.insert(owner, at.now);
+            self.closed_at.insert(owner, step.now);
         }
     }
 
     /// Returns the owners whose hint files this scan certainly closes. Call before the step's batches are recorded.
-    fn files_closed_by_scan(&mut self, at: &AuditedStep<'_>, config: Hints) -> Vec<NodeId> {
-        let mut owners = at.node.hints().owners();
+    fn files_closed_by_scan(&mut self, step: &AuditedStep<'_>, config: Hints) -> Vec<NodeId> {
+        let mut owners = step.node.hints().owners();
         owners.retain(|&owner| {
-            let is_in_flight = self.batches.values().any(|batch| batch.owner == owner && !batch.is_late);
-            let may_be_queued = self.throttle(at, owner, config).is_busy(at.now) || at.is_catching_up();
-            at.has_left(owner) || at.trusts(owner) && !is_in_flight && !may_be_queued
+            let is_in_flight = self.batches.values().any(|batch| batch.owner == owner && !batch.has_timed_out);
+            let may_be_queued = self.throttle(step, owner, config).is_busy(step.now) || step.is_catching_up();
+            step.has_left(owner) || step.trusts(owner) && !is_in_flight && !may_be_queued
         });
         owners
     }
 
     fn on_message(
         &mut self,
-        at: &AuditedStep<'_>,
-        mail: PeerMessage<'_>,
+        step: &AuditedStep<'_>,
+        msg: PeerMessage<'_>,
         hints: &mut ShadowHints,
         due: &mut SmallVec<[(NodeId, KeyId); 2]>,
     ) {
-        match mail.message {
-            Message::HintsAck { batch } => self.on_ack(at, *batch, hints, due),
+        match msg.message {
+            Message::HintsAck { batch } => self.on_ack(step, *batch, hints, due),
             Message::HintsCall { .. } => {
-                self.callers.push(mail.peer_node());
-                due.push((mail.peer_node(), KeyId(0)));
-                let is_answered = at.has_sent(mail.peer_node(), |message| matches!(message, Message::NoHints { .. }));
-                let has_hints = hints.of(mail.peer_node()).next().is_some();
-                require!(at, RecoveryWaitsForHints, is_answered || has_hints, "did not say that it keeps no hints");
+                self.requesters.push(msg.peer_node());
+                due.push((msg.peer_node(), KeyId(0)));
+                let is_answered = step.has_sent(msg.peer_node(), |message| matches!(message, Message::NoHints { .. }));
+                let has_hints = hints.for_owner(msg.peer_node()).next().is_some();
+                require!(step, RecoveryWaitsForHints, is_answered || has_hints, "did not say that it keeps no hints");
             }
             Message::HintsWanted { batch, .. } => {
                 let Some(batch) = self.batches.get_mut(batch) else { return };
-                batch.news_at = at.now;
-                let is_sent = at.has_sent(mail.peer_node(), |message| matches!(message, Message::Hints { .. }));
-                require!(at, HintsAreHandedOver, is_sent, "did not send the hints that were wanted");
+                batch.last_activity_at = step.now;
+                let is_sent = step.has_sent(msg.peer_node(), |message| matches!(message, Message::Hints { .. }));
+                require!(step, HintsAreHandedOver, is_sent, "did not send the hints that were wanted");
             }
             Message::InProgress { batch }
-                if *batch == crate::kernel::ids::OpId::background(at.node_id, batch.number()) =>
+                if *batch == crate::kernel::ids::OpId::background(step.node_id, batch.number()) =>
             {
                 if let Some(batch) = self.batches.get_mut(&batch.number()) {
-                    batch.news_at = at.now;
+                    batch.last_activity_at = step.now;
                 }
             }
             Message::HintsOffer { hints, .. } => {
-                let lacking = (0..)
+                let missing = (0..)
                     .zip(hints.iter())
-                    .filter(|(_, (key, version))| !at.is_covered(version, at.node.versions(*key)));
-                let lacking: Vec<u32> = lacking.map(|(place, _)| place).collect();
-                let is_honest = at.has_sent(mail.peer_node(), |message| match message {
-                    Message::HintsWanted { wanted, .. } => lacking.iter().all(|place| wanted.contains(place)),
-                    Message::HintsAck { .. } => lacking.is_empty(),
+                    .filter(|(_, (key, version))| !step.is_covered(version, step.node.versions(*key)));
+                let missing: Vec<u32> = missing.map(|(index, _)| index).collect();
+                let requests_missing = step.has_sent(msg.peer_node(), |message| match message {
+                    Message::HintsWanted { wanted, .. } => missing.iter().all(|index| wanted.contains(index)),
+                    Message::HintsAck { .. } => missing.is_empty(),
                     _ => false,
                 });
-                require!(at, ReplicasAnswerHonestly, is_honest, "did not ask for the offered hints that it lacks");
+                require!(
+                    step,
+                    ReplicasAnswerHonestly,
+                    requests_missing,
+                    "did not ask for the offered hints that it lacks"
+                );
             }
             _ => {}
         }
@@ -296,37 +317,40 @@ impl HandoffAudit {
 
     fn on_ack(
         &mut self,
-        at: &AuditedStep<'_>,
-        number: u32,
-        kept: &mut ShadowHints,
+        step: &AuditedStep<'_>,
+        batch_id: u32,
+        shadow: &mut ShadowHints,
         due: &mut SmallVec<[(NodeId, KeyId); 2]>,
     ) {
-        let Some(Batch { owner, to, hints, sent_at, is_late, .. }) = self.batches.remove(&number) else { return };
+        let Some(Batch { owner, to, hints, sent_at, has_timed_out, .. }) = self.batches.remove(&batch_id) else {
+            return;
+        };
         for (key, version) in &hints {
-            let sent = kept.hints.get_mut(&(owner, *key)).into_iter().flatten().filter(|hint| hint.version == *version);
+            let sent =
+                shadow.hints.get_mut(&(owner, *key)).into_iter().flatten().filter(|hint| hint.version == *version);
             for hint in sent {
-                hint.taken_by.push(to);
-                // The sender may have given the batch up, or have stored the same version anew.
-                let stays = to == owner
-                    && !is_late
+                hint.acked_by.push(to);
+                // The sender may have abandoned the batch, or stored the same version again.
+                let is_still_stored = to == owner
+                    && !has_timed_out
                     && hint.stored_at < sent_at
-                    && at
+                    && step
                         .node
                         .hints()
                         .iter_key(*key)
-                        .any(|(place, held)| place.owner == owner && held.version == *version);
+                        .any(|(hint_key, stored)| hint_key.owner == owner && stored.version == *version);
                 require!(
-                    at,
+                    step,
                     HintsAreHandedOver,
-                    !stays,
+                    !is_still_stored,
                     "keeps a hint that {} has acknowledged",
-                    at.names().node(owner)
+                    step.names().node(owner)
                 );
             }
         }
         if let Some((key, _)) = hints.last()
             && to == owner
-            && !at.has_left(owner)
+            && !step.has_left(owner)
         {
             due.push((owner, KeyId(key.0 + 1)));
         }
@@ -334,147 +358,180 @@ impl HandoffAudit {
 
     fn on_batch(
         &mut self,
-        at: &AuditedStep<'_>,
-        (number, node_event): (u32, &NodeEvent),
-        kept: &ShadowHints,
+        step: &AuditedStep<'_>,
+        (batch_id, node_event): (u32, &NodeEvent),
+        shadow: &ShadowHints,
         config: Hints,
     ) {
         let &NodeEvent::HintsSent { owner, to, ref hints } = node_event else { return };
-        let name = at.names().node(to);
-        let received = at.received.map(|mail| mail.message);
-        let goes_on = matches!(received, Some(Message::HintsAck { .. }))
+        let name = step.names().node(to);
+        let received = step.received.map(|msg| msg.message);
+        let continues_delivery = matches!(received, Some(Message::HintsAck { .. }))
             || matches!(
-                at.background_timer,
+                step.background_timer,
                 Some(BackgroundTimer::HintBatch | BackgroundTimer::HintTurn(_) | BackgroundTimer::Storage(_))
             );
-        let begins =
-            is_scan(at) || matches!(received, Some(Message::HintsCall { .. })) || config.deliver == Deliver::Recovery;
-        require!(at, HintsAreHandedOver, goes_on || begins && at.trusts(to), "sent hints to {name} out of turn");
-        let is_for_it = to == owner
-            || at.protocol().membership.redirects_hints && hints.iter().all(|(key, _)| at.owners(*key).contains(&to));
-        require!(at, HintsAreHandedOver, is_for_it, "sent hints to {name}, which does not own them");
-        if config.deliver == Deliver::SecondScan && !self.callers.contains(&owner) {
+        let starts_delivery =
+            is_scan(step) || matches!(received, Some(Message::HintsCall { .. })) || config.deliver == Deliver::Recovery;
+        require!(
+            step,
+            HintsAreHandedOver,
+            continues_delivery || starts_delivery && step.trusts(to),
+            "sent hints to {name} out of turn"
+        );
+        let is_owner = to == owner
+            || step.protocol().membership.redirects_hints
+                && hints.iter().all(|(key, _)| step.owners(*key).contains(&to));
+        require!(step, HintsAreHandedOver, is_owner, "sent hints to {name}, which does not own them");
+        if config.deliver == Deliver::SecondScan && !self.requesters.contains(&owner) {
             let scanned_at = self.scanned_at.get(&owner).copied();
             let is_new = |(key, version): &(KeyId, Version)| {
-                let mut kept = kept.hints.get(&(owner, *key)).into_iter().flatten();
-                kept.any(|hint| hint.version == *version && Some(hint.stored_at) > scanned_at)
+                let mut stored = shadow.hints.get(&(owner, *key)).into_iter().flatten();
+                stored.any(|hint| hint.version == *version && Some(hint.stored_at) > scanned_at)
             };
-            let follows_older = is_scan(at) && kept.of(owner).any(|(_, hint)| Some(hint.stored_at) <= scanned_at);
+            let follows_older =
+                is_scan(step) && shadow.for_owner(owner).any(|(_, hint)| Some(hint.stored_at) <= scanned_at);
             require!(
-                at,
+                step,
                 HintsAreHandedOver,
                 follows_older || !hints.iter().any(is_new),
                 "sent hints to {name} before their second scan"
             );
         }
-        let is_same_way = |batch: &Batch| (batch.owner, batch.to) == (owner, to);
-        let is_waiting = self
-            .batches
-            .values()
-            .any(|batch| is_same_way(batch) && !batch.is_late && at.now < batch.news_at + PATIENCE);
-        require!(at, TimeoutsAreKept, !is_waiting || to == at.node_id, "sent hints to {name} again before the timeout");
-        self.batches.retain(|_, batch| !is_same_way(batch));
-        self.batches.insert(
-            number,
-            Batch { owner, to, hints: hints.clone(), sent_at: at.now, news_at: at.now, is_late: false },
+        let has_same_route = |batch: &Batch| (batch.owner, batch.to) == (owner, to);
+        let is_waiting = self.batches.values().any(|batch| {
+            has_same_route(batch) && !batch.has_timed_out && step.now < batch.last_activity_at + ACK_TIMEOUT
+        });
+        require!(
+            step,
+            TimeoutsAreKept,
+            !is_waiting || to == step.node_id,
+            "sent hints to {name} again before the timeout"
         );
-        self.throttle(at, to, config).check_send_allowed(at, 0, "hints");
+        self.batches.retain(|_, batch| !has_same_route(batch));
+        self.batches.insert(
+            batch_id,
+            Batch {
+                owner,
+                to,
+                hints: hints.clone(),
+                sent_at: step.now,
+                last_activity_at: step.now,
+                has_timed_out: false,
+            },
+        );
+        self.throttle(step, to, config).check_send_allowed(step, 0, "hints");
     }
 
-    fn throttle(&mut self, at: &AuditedStep<'_>, to: NodeId, config: Hints) -> &mut ThrottleAudit {
-        self.throttles.entry(if config.throttle_is_shared { to } else { at.node_id }).or_default()
+    fn throttle(&mut self, step: &AuditedStep<'_>, to: NodeId, config: Hints) -> &mut ThrottleAudit {
+        self.throttles.entry(if config.throttle_is_shared { to } else { step.node_id }).or_default()
     }
 
-    fn charge(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>, config: Hints) {
-        if let (Message::Hints { hints, .. }, Some(rate), true) = (mail.message, config.throttle, mail.peer != at.actor)
+    fn charge_throttle(&mut self, step: &AuditedStep<'_>, msg: PeerMessage<'_>, config: Hints) {
+        if let (Message::Hints { hints, .. }, Some(rate), true) = (msg.message, config.throttle, msg.peer != step.actor)
         {
-            let shares = if config.throttle_is_shared { at.placement.ring.members().len().max(2) - 1 } else { 1 };
-            let bytes = hints.iter().map(|(key, version)| version.wire_bytes() * at.node.hints().weight(*key)).sum();
-            self.throttle(at, mail.peer_node(), config).charge(at.now, bytes, rate / shares as f64);
+            let peer_count = if config.throttle_is_shared { step.placement.ring.members().len().max(2) - 1 } else { 1 };
+            let bytes = hints.iter().map(|(key, version)| version.wire_bytes() * step.node.hints().weight(*key)).sum();
+            self.throttle(step, msg.peer_node(), config).charge(step.now, bytes, rate / peer_count as f64);
         }
     }
 
-    /// Hints that are due are under way, or wait for the throttle.
-    fn due_hints_go(
+    /// Checks that due hints are in flight or throttled.
+    fn check_due_hints_sent(
         &mut self,
-        at: &AuditedStep<'_>,
-        kept: &ShadowHints,
+        step: &AuditedStep<'_>,
+        shadow: &ShadowHints,
         config: Hints,
         mut due: SmallVec<[(NodeId, KeyId); 2]>,
     ) {
-        if is_scan(at) {
-            due.extend(at.node.hints().owners().into_iter().map(|owner| (owner, KeyId(0))));
-            let is_young = |hint: &Hint| config.ttl.is_none_or(|ttl| at.now <= hint.stored_at + ttl);
-            require!(at, LifetimesAreKept, kept.hints.values().flatten().all(is_young), "keeps an expired hint");
+        if is_scan(step) {
+            due.extend(step.node.hints().owners().into_iter().map(|owner| (owner, KeyId(0))));
+            let is_within_ttl = |hint: &Hint| config.ttl.is_none_or(|ttl| step.now <= hint.stored_at + ttl);
+            require!(
+                step,
+                LifetimesAreKept,
+                shadow.hints.values().flatten().all(is_within_ttl),
+                "keeps an expired hint"
+            );
         }
         if config.deliver == Deliver::Recovery {
-            for node_event in &at.node_events {
+            for node_event in &step.node_events {
                 match node_event {
-                    // A batch that was under way goes on where it ended.
+                    // An interrupted delivery resumes where it stopped.
                     NodeEvent::Trusted { .. }
-                        if at.received.is_some_and(|mail| matches!(mail.message, Message::HintsAck { .. })) => {}
-                    NodeEvent::Trusted { peer } if !at.has_left(*peer) => due.push((*peer, KeyId(0))),
-                    NodeEvent::ChangeInPlace { .. } if !at.cluster.keys.is_empty() => {
-                        let gone = at.node.hints().owners().into_iter().filter(|owner| at.has_left(*owner));
-                        due.extend(gone.map(|owner| (owner, KeyId(0))));
+                        if step.received.is_some_and(|msg| matches!(msg.message, Message::HintsAck { .. })) => {}
+                    NodeEvent::Trusted { peer } if !step.has_left(*peer) => due.push((*peer, KeyId(0))),
+                    NodeEvent::ChangeInPlace { .. } if !step.cluster.keys.is_empty() => {
+                        let departed = step.node.hints().owners().into_iter().filter(|owner| step.has_left(*owner));
+                        due.extend(departed.map(|owner| (owner, KeyId(0))));
                     }
                     _ => {}
                 }
             }
         }
 
-        // When a range is idle is not known here.
-        due.retain(|(owner, _)| !matches!(config.deliver, Deliver::Idle(_)) || self.callers.contains(owner));
-        for (owner, first) in due {
-            let waits_for_scan = config.deliver == Deliver::SecondScan && !self.callers.contains(&owner);
+        // The auditor cannot tell when a range is idle.
+        due.retain(|(owner, _)| !matches!(config.deliver, Deliver::Idle(_)) || self.requesters.contains(owner));
+        for (owner, first_key) in due {
+            let waits_for_scan = config.deliver == Deliver::SecondScan && !self.requesters.contains(&owner);
             let closed_at =
-                if waits_for_scan { self.closed_at.get(&owner).copied().unwrap_or_default() } else { at.now };
-            let buffered = if self.callers.contains(&owner) { Span::ZERO } else { config.flush_every };
-            let has_left = at.has_left(owner);
-            if has_left && !at.protocol().membership.redirects_hints {
+                if waits_for_scan { self.closed_at.get(&owner).copied().unwrap_or_default() } else { step.now };
+            let flush_delay = if self.requesters.contains(&owner) { Span::ZERO } else { config.flush_every };
+            let has_left = step.has_left(owner);
+            if has_left && !step.protocol().membership.redirects_hints {
                 continue;
             }
             let mut receivers: SmallVec<[NodeId; 4]> = SmallVec::new();
-            for (key, hint) in
-                kept.of(owner).filter(|(key, hint)| *key >= first && hint.stored_at + buffered < closed_at)
+            for (key, hint) in shadow
+                .for_owner(owner)
+                .filter(|(key, hint)| *key >= first_key && hint.stored_at + flush_delay < closed_at)
             {
-                let new_owners = if has_left { at.owners(key) } else { std::slice::from_ref(&owner) };
+                let new_owners = if has_left { step.owners(key) } else { std::slice::from_ref(&owner) };
                 for new_owner in new_owners {
-                    if !hint.taken_by.contains(new_owner) && !receivers.contains(new_owner) {
+                    if !hint.acked_by.contains(new_owner) && !receivers.contains(new_owner) {
                         receivers.push(*new_owner);
                     }
                 }
             }
-            for to in receivers.into_iter().filter(|&to| to != at.node_id && at.trusts(to) && !at.is_catching_up()) {
+            for to in
+                receivers.into_iter().filter(|&to| to != step.node_id && step.trusts(to) && !step.is_catching_up())
+            {
                 let mut batches = self.batches.values().filter(|batch| batch.owner == owner && batch.to == to);
-                let is_sent = batches.any(|batch| at.now <= batch.news_at + PATIENCE);
-                let goes = is_sent || self.throttle(at, to, config).is_busy(at.now);
+                let is_sent = batches.any(|batch| step.now <= batch.last_activity_at + ACK_TIMEOUT);
+                let is_sent_or_throttled = is_sent || self.throttle(step, to, config).is_busy(step.now);
                 require!(
-                    at,
+                    step,
                     HintsAreHandedOver,
-                    goes,
+                    is_sent_or_throttled,
                     "does not send the hints that are due to {}",
-                    at.names().node(to)
+                    step.names().node(to)
                 );
             }
-            if is_scan(at) && (has_left || at.trusts(owner)) {
-                self.scanned_at.insert(owner, at.now);
+            if is_scan(step) && (has_left || step.trusts(owner)) {
+                self.scanned_at.insert(owner, step.now);
             }
         }
     }
 }
 
-/// Hints are refused exactly when their owner has been suspected, or has had hints here, for longer than the window.
-fn keeps_window(at: &AuditedStep<'_>, node_event: &NodeEvent, suspicions: &DetectorAudit) {
+/// Checks that a hint is refused exactly when its owner has been suspected, or has had hints here, for longer than the
+/// window.
+fn check_hint_window(step: &AuditedStep<'_>, node_event: &NodeEvent, detector: &DetectorAudit) {
     let (NodeEvent::HintStored { owner, .. } | NodeEvent::HintPastWindow { owner, .. }) = *node_event else { return };
-    let window = at.protocol().hints.and_then(|hints| hints.window);
-    let suspected_at = if !at.trusts(owner) { suspicions.suspected_at(owner) } else { None };
-    let mut away_since = suspected_at.into_iter().chain(at.node.hints().oldest_of(owner));
-    let is_past = window.is_some_and(|window| away_since.any(|since| at.now > since + window));
+    let window = step.protocol().hints.and_then(|hints| hints.window);
+    let suspected_at = if !step.trusts(owner) { detector.suspected_at(owner) } else { None };
+    let mut unavailable_since = suspected_at.into_iter().chain(step.node.hints().oldest_of(owner));
+    let is_past_window = window.is_some_and(|window| unavailable_since.any(|since| step.now > since + window));
     let is_refused = matches!(node_event, NodeEvent::HintPastWindow { .. });
-    require!(at, LifetimesAreKept, is_past == is_refused, "ignored the hint window of {}", at.names().node(owner));
+    require!(
+        step,
+        LifetimesAreKept,
+        is_past_window == is_refused,
+        "ignored the hint window of {}",
+        step.names().node(owner)
+    );
 }
 
-fn is_scan(at: &AuditedStep<'_>) -> bool {
-    matches!(at.input, Input::Wake(BackgroundTimer::HintScan) | Input::Run { task: Task::Hints, .. })
+fn is_scan(step: &AuditedStep<'_>) -> bool {
+    matches!(step.input, Input::Wake(BackgroundTimer::HintScan) | Input::Run { task: Task::Hints, .. })
 }

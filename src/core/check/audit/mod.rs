@@ -1,29 +1,29 @@
-//! The auditor: an observer that checks the contract of each mechanism when it acts.
+//! The auditor: an observer that checks each protocol mechanism's contract on every step.
 //!
-//! The judge asks what holds in the end, and must excuse whatever a fault may have caused. The auditor sees every step
-//! of every node, and compares it with what the configuration promises. A fault excuses only the step that it touches.
-//! It keeps its own records, and shares no decision with the protocol.
+//! The checker in `judge` evaluates end results, so it must exempt anything a fault may have caused. The auditor
+//! compares every node step with the configuration, so a fault exempts only the steps it affects. It keeps its own
+//! state and shares no decision logic with the protocol.
 //!
 //! | module | contracts |
 //! |---|---|
-//! | `requests`, `forwards`, `versions` | coordinators: whom they ask, what they reply, whom they repair |
-//! | `request_admission` | coordinators: which requests wait for admission |
-//! | `replicas`, `copies` | replicas: honest answers, and a cause for every copy that vanishes |
+//! | `requests`, `forwarding`, `versions` | coordinators: replica selection, replies and repairs |
+//! | `request_admission`, `deadlines` | coordinators: admission queueing and timeouts |
+//! | `replicas`, `stored_versions` | replicas: accurate responses, no unexplained data loss |
 //! | `handoff`, `recovery` | hints |
 //! | `reaping` | tombstones that wait for all owners |
 //! | `detector`, `gossip` | membership |
-//! | `transfers`, `exchanges` | moving ranges, and anti-entropy |
-//! | `periods`, `throttle`, `background_admission` | configured times and rates |
-//! | `clients`, `stale`, `fault_log` | a cause for every failure, stale read and lost message |
-//! | `pacing` | clients: hedges, backoff and retry budgets |
-//! | `metrics` | a second account of the metrics |
+//! | `transfers`, `anti_entropy` | range transfers and anti-entropy |
+//! | `periodic_tasks`, `throttle`, `background_admission` | configured periods and rates |
+//! | `clients`, `stale_reads`, `fault_log` | no unexplained failure, stale read or message loss |
+//! | `pacing`, `update_restarts` | clients: hedging, backoff and retry budgets |
+//! | `metrics` | independent recomputation of the metrics |
 
-/// Adds a violation unless a condition holds. The text continues a sentence whose subject is the node or client.
+/// Reports a violation unless the condition holds. The message is prefixed with the node's or client's name.
 macro_rules! require {
-    ($at:expr, $property:ident, $holds:expr, $($text:tt)+) => {{
+    ($ctx:expr, $property:ident, $holds:expr, $($text:tt)+) => {{
         let holds: bool = $holds;
         if !holds {
-            $at.report_violation($crate::check::properties::Property::$property, &|| format!($($text)+));
+            $ctx.report_violation($crate::check::properties::Property::$property, &|| format!($($text)+));
         }
     }};
 }
@@ -89,32 +89,32 @@ use stored_versions::ShadowTable;
 use transfers::{RingHistory, TransferAudit};
 use versions::VersionAudit;
 
-/// The records of one incarnation of a node.
+/// Audit state for one incarnation of a node, reset by a crash.
 #[derive(Default)]
-struct Process {
-    periods: PeriodicTaskAudit,
-    places: RequestAdmissionAudit,
+struct ProcessState {
+    periodic_tasks: PeriodicTaskAudit,
+    admission: RequestAdmissionAudit,
     deadlines: DeadlineAudit,
     requests: RequestAudit,
-    forwards: ForwardingAudit,
+    forwarding: ForwardingAudit,
     replica: ReplicaAudit,
-    deliveries: HandoffAudit,
-    pushes: GossipPushAudit,
+    handoff: HandoffAudit,
+    gossip_pushes: GossipPushAudit,
     reaping: ReapingAudit,
     recovery: RecoveryAudit,
-    suspicions: DetectorAudit,
+    detector: DetectorAudit,
     open_exchanges: ExchangeAudit,
     transfers: TransferAudit,
 }
 
-/// The records of one node, or of the coordinator within a group of clients.
+/// Audit state for a node or a client group's coordinator.
 #[derive(Default)]
-struct Records {
-    process: Process,
+struct NodeState {
+    process: ProcessState,
     pause: Pause,
     crashes: u32,
-    /// The number under which it has last denied a suspicion.
-    denied: Option<u32>,
+    /// The incarnation number with which the node last refuted a suspicion.
+    refuted_incarnation: Option<u32>,
     hints: ShadowHints,
     rings: RingHistory,
     versions: VersionAudit,
@@ -123,229 +123,235 @@ struct Records {
 /// The auditor of one run.
 pub struct Auditor<'a> {
     config: &'a RunConfig,
-    found: RefCell<Violations>,
-    nodes: Vec<Records>,
-    /// By node.
-    copies: Vec<ShadowTable>,
+    violations: RefCell<Violations>,
+    nodes: Vec<NodeState>,
+    /// Indexed by node.
+    tables: Vec<ShadowTable>,
     shared: SharedRequestState,
     exchanges: ExchangeOutcomeAudit,
     fault_log: FaultLog,
     clients: ClientAudit,
     pacing: Option<PacingAudit>,
-    stale: StaleReadAudit,
-    account: MetricsAudit,
+    stale_reads: StaleReadAudit,
+    metrics: MetricsAudit,
 }
 
 impl<'a> Auditor<'a> {
-    /// Whether it takes an auditor to check a property.
+    /// Returns whether checking `property` requires an auditor.
     pub fn is_required_for(property: Property) -> bool {
         use Property::*;
-        let explains = matches!(property, LossesAreExplained | StaleReadsAreExplained | FailuresAreExplained);
-        explains
+        let requires_cause = matches!(property, LossesAreExplained | StaleReadsAreExplained | FailuresAreExplained);
+        requires_cause
             || matches!(property, MovesComplete | MetricsMatchHistory)
             || property.group() == PropertyGroup::Contract
     }
 
-    /// The auditor of a run that begins.
+    /// Creates an auditor for a new run.
     pub fn new(config: &'a RunConfig) -> Auditor<'a> {
         let count = config.node_names.len() + config.groups.len();
         Auditor {
             config,
-            found: RefCell::default(),
-            nodes: (0..count).map(|_| Records::default()).collect(),
-            copies: (0..count).map(|_| ShadowTable::default()).collect(),
+            violations: RefCell::default(),
+            nodes: (0..count).map(|_| NodeState::default()).collect(),
+            tables: (0..count).map(|_| ShadowTable::default()).collect(),
             shared: SharedRequestState::default(),
             exchanges: ExchangeOutcomeAudit::default(),
             fault_log: FaultLog::new(config),
             clients: ClientAudit::default(),
             pacing: PacingAudit::from_config(config),
-            stale: StaleReadAudit::default(),
-            account: MetricsAudit::new(config),
+            stale_reads: StaleReadAudit::default(),
+            metrics: MetricsAudit::new(config),
         }
     }
 
-    /// The violations. `measured` is compared with the second account.
+    /// Returns all violations, after comparing `measured` with the recomputed metrics.
     pub fn finish(self, measured: Option<&Measured>) -> Violations {
-        let mut found = self.found.into_inner();
+        let mut violations = self.violations.into_inner();
         if let Some(measured) = measured {
-            self.account.check_against(self.config, measured, &mut found);
+            self.metrics.check_against(self.config, measured, &mut violations);
         }
-        found
+        violations
     }
 
-    // Inlined, its frame would be set up for every other observation too.
+    // Inlining would make every other observation pay for this function's stack frame.
     #[inline(never)]
-    fn on_step(&mut self, now: SimTime, step: &NodeStep<'_>) {
-        let me = step.node.id();
-        let Records { process, pause, crashes, denied, hints, rings, versions } = &mut self.nodes[me.index()];
-        let endpoint = AuditContext {
+    fn on_step(&mut self, now: SimTime, node_step: &NodeStep<'_>) {
+        let node_id = node_step.node.id();
+        let NodeState { process, pause, crashes, refuted_incarnation, hints, rings, versions } =
+            &mut self.nodes[node_id.index()];
+        let ctx = AuditContext {
             config: self.config,
-            protocol: step.protocol,
-            violations: &self.found,
+            protocol: node_step.protocol,
+            violations: &self.violations,
             now,
-            actor: Endpoint::node(me),
+            actor: Endpoint::node(node_id),
             pause: *pause,
         };
-        let mut audited = AuditedStep::new(endpoint, step);
-        audited.collect_outputs(step.local_messages);
-        let at = &audited;
-        if at.is_from_banned_node() {
-            require!(at, GossipIsExchanged, step.outputs.is_empty(), "acted on a message of a banned node");
+        let mut audited = AuditedStep::new(ctx, node_step);
+        audited.collect_outputs(node_step.local_messages);
+        let step = &audited;
+        if step.is_from_banned_node() {
+            require!(step, GossipIsExchanged, node_step.outputs.is_empty(), "acted on a message of a banned node");
             return;
         }
-        if let Input::Start = step.input {
-            starts_afresh(at);
-            require!(at, GossipIsExchanged, at.node.number_of(me) >= *denied, "has forgotten its incarnation number");
-        } else if at.received.is_some_and(|mail| mail.op.is_background()) {
-            *denied = at.node.number_of(me).filter(|number| *number > 0);
+        if let Input::Start = node_step.input {
+            check_clean_start(step);
+            require!(
+                step,
+                GossipIsExchanged,
+                step.node.number_of(node_id) >= *refuted_incarnation,
+                "has forgotten its incarnation number"
+            );
+        } else if step.received.is_some_and(|msg| msg.op.is_background()) {
+            *refuted_incarnation = step.node.number_of(node_id).filter(|number| *number > 0);
         }
-        let copies = &mut self.copies[me.index()];
-        let Process { periods, requests, forwards, replica, deliveries, recovery, suspicions, .. } = process;
-        suspicions.on_input(at, &self.fault_log);
-        periods.on_step(at);
-        if at.is_idle() {
-            gossip::check_step(at, suspicions);
-            process.pushes.on_step(at);
-            return suspicions.after_step(at);
+        let table = &mut self.tables[node_id.index()];
+        let ProcessState { periodic_tasks, requests, forwarding, replica, handoff, recovery, detector, .. } = process;
+        detector.on_input(step, &self.fault_log);
+        periodic_tasks.on_step(step);
+        if step.is_idle() {
+            gossip::check_step(step, detector);
+            process.gossip_pushes.on_step(step);
+            return detector.after_step(step);
         }
-        if at.is_request_related() {
-            self.clients.on_step(at);
-            process.deadlines.on_step(at);
-            let called = process.places.dequeue_if_woken(step.input);
-            let mut audit_request = |at: &AuditedStep<'_>| {
-                if !process.places.defer_or_reject(at, called.is_some(), requests.pending_replies) {
-                    forwards.on_step(at, suspicions);
-                    requests.on_step(at, (&mut self.shared, &mut self.stale), copies, suspicions);
-                    versions.on_step(at, copies, replica);
+        if step.is_request_related() {
+            self.clients.on_step(step);
+            process.deadlines.on_step(step);
+            let dequeued = process.admission.dequeue_if_woken(node_step.input);
+            let mut audit_request = |step: &AuditedStep<'_>| {
+                if !process.admission.defer_or_reject(step, dequeued.is_some(), requests.pending_replies) {
+                    forwarding.on_step(step, detector);
+                    requests.on_step(step, (&mut self.shared, &mut self.stale_reads), table, detector);
+                    versions.on_step(step, table, replica);
                 }
             };
-            match &called {
+            match &dequeued {
                 Some((arrived_at, input)) => {
-                    audit_request(&AuditedStep::for_admitted_request(endpoint, step, input, *arrived_at))
+                    audit_request(&AuditedStep::for_admitted_request(ctx, node_step, input, *arrived_at))
                 }
-                None => audit_request(at),
+                None => audit_request(step),
             }
-            process.places.after_step(at, requests.pending_replies);
+            process.admission.after_step(step, requests.pending_replies);
         }
-        rings.on_step(at);
-        replica.on_step(at, rings, hints, &mut self.shared);
-        deliveries.on_step(at, hints, suspicions);
-        recovery.on_step(at, *crashes);
-        let is_foreground = at.is_foreground();
+        rings.on_step(step);
+        replica.on_step(step, rings, hints, &mut self.shared);
+        handoff.on_step(step, hints, detector);
+        recovery.on_step(step, *crashes);
+        let is_foreground = step.is_foreground();
         if !is_foreground {
-            gossip::check_step(at, suspicions);
-            process.pushes.on_step(at);
-            process.open_exchanges.on_step(at, suspicions);
-            process.transfers.on_step(at, copies, &mut self.fault_log);
+            gossip::check_step(step, detector);
+            process.gossip_pushes.on_step(step);
+            process.open_exchanges.on_step(step, detector);
+            process.transfers.on_step(step, table, &mut self.fault_log);
         }
-        suspicions.after_step(at);
-        process.reaping.on_step(at, copies);
-        copies.on_step(at, replica.is_idle(), &process.transfers);
+        detector.after_step(step);
+        process.reaping.on_step(step, table);
+        table.on_step(step, replica.is_idle(), &process.transfers);
         if !is_foreground {
-            self.exchanges.on_step(at, &self.copies);
+            self.exchanges.on_step(step, &self.tables);
         }
     }
 
-    /// Whatever was due at a node that runs has been done.
-    fn nothing_is_overdue(&self, now: SimTime, node: NodeId) {
-        let Records { process, pause, .. } = &self.nodes[node.index()];
-        let at = &AuditContext { pause: *pause, ..self.endpoint_at(now, Endpoint::node(node)) };
-        process.periods.check_deadlines(at);
-        process.places.check_deadlines(at);
-        process.requests.check_deadlines(at);
-        process.forwards.check_deadlines(at);
-        process.recovery.check_deadlines(at);
+    /// Checks that the node has missed no deadline.
+    fn check_deadlines(&self, now: SimTime, node: NodeId) {
+        let NodeState { process, pause, .. } = &self.nodes[node.index()];
+        let ctx = &AuditContext { pause: *pause, ..self.context_at(now, Endpoint::node(node)) };
+        process.periodic_tasks.check_deadlines(ctx);
+        process.admission.check_deadlines(ctx);
+        process.requests.check_deadlines(ctx);
+        process.forwarding.check_deadlines(ctx);
+        process.recovery.check_deadlines(ctx);
     }
 
     fn on_down(&mut self, now: SimTime, node: NodeId, crashed: bool) {
-        self.nothing_is_overdue(now, node);
+        self.check_deadlines(now, node);
         self.fault_log.set_crashed(node, crashed);
         self.exchanges.mark_disturbed(node);
-        let records = &mut self.nodes[node.index()];
+        let state = &mut self.nodes[node.index()];
         if crashed {
-            records.process = Process::default();
-            records.pause = Pause::default();
-            records.crashes += 1;
+            state.process = ProcessState::default();
+            state.pause = Pause::default();
+            state.crashes += 1;
         } else {
-            records.pause.begin(now);
+            state.pause.begin(now);
         }
     }
 
-    fn on_data_lost(&mut self, now: SimTime, here: Inspected<'_>, crash: Option<DiskFate>) {
-        let node = here.id();
+    fn on_data_lost(&mut self, now: SimTime, node: Inspected<'_>, crash: Option<DiskFate>) {
+        let node_id = node.id();
         let config = self.config;
-        let records = &mut self.nodes[node.index()];
-        let at = &AuditContext {
+        let state = &mut self.nodes[node_id.index()];
+        let ctx = &AuditContext {
             config,
             protocol: &config.node,
-            violations: &self.found,
+            violations: &self.violations,
             now,
-            actor: Endpoint::node(node),
-            pause: records.pause,
+            actor: Endpoint::node(node_id),
+            pause: state.pause,
         };
-        let copies = &mut self.copies[node.index()];
-        let has_lost = copies.on_data_lost(at, here, crash, self.fault_log.latest_fault_step());
-        records.hints.on_data_lost(at, here, crash, copies);
-        records.versions.on_data_lost(has_lost, crash);
+        let table = &mut self.tables[node_id.index()];
+        let has_lost_data = table.on_data_lost(ctx, node, crash, self.fault_log.latest_fault_step());
+        state.hints.on_data_lost(ctx, node, crash, table);
+        state.versions.on_data_lost(has_lost_data, crash);
         if crash == Some(DiskFate::Lost) {
-            records.denied = None;
+            state.refuted_incarnation = None;
         }
-        self.exchanges.mark_disturbed(node);
+        self.exchanges.mark_disturbed(node_id);
     }
 
-    fn at_the_end(&mut self, now: SimTime, ending: &Ending<'_>) {
-        for node in (0..self.nodes.len() as u32).map(NodeId) {
-            self.nothing_is_overdue(now, node);
-            let Some(here) = ending.nodes.get(node) else { continue };
-            let Records { process, pause, rings, .. } = &self.nodes[node.index()];
-            let at = &AuditContext {
+    fn on_run_end(&mut self, now: SimTime, ending: &Ending<'_>) {
+        for node_id in (0..self.nodes.len() as u32).map(NodeId) {
+            self.check_deadlines(now, node_id);
+            let Some(node) = ending.nodes.get(node_id) else { continue };
+            let NodeState { process, pause, rings, .. } = &self.nodes[node_id.index()];
+            let ctx = &AuditContext {
                 config: self.config,
                 protocol: &self.config.node,
-                violations: &self.found,
+                violations: &self.violations,
                 now,
-                actor: Endpoint::node(node),
+                actor: Endpoint::node(node_id),
                 pause: *pause,
             };
-            let is_up = ending.up[node.index()];
-            self.copies[node.index()].on_run_end(at, here, is_up);
+            let is_up = ending.up[node_id.index()];
+            self.tables[node_id.index()].on_run_end(ctx, node, is_up);
             if is_up {
-                process.transfers.on_run_end(at, (here, ending.nodes), rings, &self.copies[node.index()]);
+                process.transfers.on_run_end(ctx, (node, ending.nodes), rings, &self.tables[node_id.index()]);
             }
         }
-        let at = &self.endpoint_at(now, Endpoint::node(NodeId(0)));
-        self.fault_log.check_membership_progress(at, ending);
-        self.shared.check_read_repair_rate(at);
-        self.clients.check_deadlines(at);
-        self.account.on_run_end(now, ending);
+        let ctx = &self.context_at(now, Endpoint::node(NodeId(0)));
+        self.fault_log.check_membership_progress(ctx, ending);
+        self.shared.check_read_repair_rate(ctx);
+        self.clients.check_deadlines(ctx);
+        self.metrics.on_run_end(now, ending);
     }
 
-    fn endpoint_at(&self, now: SimTime, who: Endpoint) -> AuditContext<'_> {
+    fn context_at(&self, now: SimTime, actor: Endpoint) -> AuditContext<'_> {
         AuditContext {
             config: self.config,
             protocol: &self.config.node,
-            violations: &self.found,
+            violations: &self.violations,
             now,
-            actor: who,
+            actor,
             pause: Pause::default(),
         }
     }
 
-    /// The run begins with what the nodes hold now.
+    /// Records the nodes' initial data.
     fn on_first_placement(&mut self, nodes: Inspector<'_>) {
-        self.stale.initial_values = nodes.initial_values().cloned();
-        for (here, copies) in nodes.iter().zip(&mut self.copies) {
-            copies.init(here);
+        self.stale_reads.initial_values = nodes.initial_values().cloned();
+        for (node, table) in nodes.iter().zip(&mut self.tables) {
+            table.init(node);
         }
     }
 }
 
-/// A process begins without the memory of its predecessor.
-fn starts_afresh(at: &AuditedStep<'_>) {
-    let here = at.node;
-    let may_suspect = at.protocol().membership.after_restart == RestartPeerState::Suspects;
-    let is_blank =
-        (may_suspect || here.suspects().next().is_none()) && here.requests_open() == 0 && here.exchanges_open() == 0;
-    require!(at, IncarnationsAreSeparate, is_blank, "started with suspicions, requests or exchanges");
+/// Checks that a new process inherits no in-memory state.
+fn check_clean_start(step: &AuditedStep<'_>) {
+    let node = step.node;
+    let may_suspect = step.protocol().membership.after_restart == RestartPeerState::Suspects;
+    let is_clean =
+        (may_suspect || node.suspects().next().is_none()) && node.requests_open() == 0 && node.exchanges_open() == 0;
+    require!(step, IncarnationsAreSeparate, is_clean, "started with suspicions, requests or exchanges");
 }
 
 impl Observer for Auditor<'_> {
@@ -368,30 +374,24 @@ impl Observer for Auditor<'_> {
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         let config = self.config;
-        let found = &self.found;
-        let of = |who| AuditContext {
-            config,
-            protocol: &config.node,
-            violations: found,
-            now,
-            actor: who,
-            pause: Pause::default(),
-        };
+        let violations = &self.violations;
+        let context_for =
+            |actor| AuditContext { config, protocol: &config.node, violations, now, actor, pause: Pause::default() };
         if let Some(pacing) = &mut self.pacing {
-            pacing.observe(&of(Endpoint::node(NodeId(0))), observation);
+            pacing.observe(&context_for(Endpoint::node(NodeId(0))), observation);
         }
         match *observation {
             Observation::Handled(step) => self.on_step(now, step),
             Observation::Sent { header, message, fate, .. } => {
-                self.fault_log.on_sent(&of(header.from), header, message, fate);
+                self.fault_log.on_sent(&context_for(header.from), header, message, fate);
                 if header.from.as_client().is_some() {
-                    self.clients.on_sent(&of(header.from), header, message, &self.fault_log);
+                    self.clients.on_sent(&context_for(header.from), header, message, &self.fault_log);
                 }
             }
             Observation::Arrived { header, message, sent_at, end } => {
-                self.fault_log.on_arrived(&of(header.from), header, sent_at, end);
+                self.fault_log.on_arrived(&context_for(header.from), header, sent_at, end);
                 if header.to.as_client().is_some() {
-                    self.clients.on_arrived(&of(header.to), header, message, end);
+                    self.clients.on_arrived(&context_for(header.to), header, message, end);
                 }
             }
             Observation::Node { .. }
@@ -400,8 +400,8 @@ impl Observer for Auditor<'_> {
             | Observation::MultiGetEnded(_)
             | Observation::Resent { .. } => {}
             Observation::UpdateRestarts { put, .. } => {
-                let at = of(Endpoint::client(put.session()));
-                require!(at, LimitsAreKept, self.pacing.is_some(), "retried more often than configured");
+                let ctx = context_for(Endpoint::client(put.session()));
+                require!(ctx, LimitsAreKept, self.pacing.is_some(), "retried more often than configured");
             }
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Due { .. }
@@ -412,26 +412,26 @@ impl Observer for Auditor<'_> {
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. } => {}
             Observation::Placed { placement, nodes } => {
-                if self.stale.record_initial_placement(placement) {
+                if self.stale_reads.record_initial_placement(placement) {
                     self.on_first_placement(nodes);
                 }
             }
             Observation::Started { op, kind, group, session, key, intended_at, windows, part } => {
-                let at = &of(Endpoint::client(session));
-                self.account.on_op_started(at, (op, kind, part), (group, windows), intended_at);
-                if !PacingAudit::applies_to(at, group) {
+                let ctx = &context_for(Endpoint::client(session));
+                self.metrics.on_op_started(ctx, (op, kind, part), (group, windows), intended_at);
+                if !PacingAudit::applies_to(ctx, group) {
                     self.clients.on_op_started(now, op, kind, group);
                 }
-                self.stale.on_op_started(now, op, kind, key);
+                self.stale_reads.on_op_started(now, op, kind, key);
             }
             Observation::Finished(finished) => {
-                let at = &of(Endpoint::client(finished.session));
-                self.clients.on_op_finished(at, finished, &self.fault_log);
-                let is_stale = self.stale.on_op_finished(at, finished, &self.copies);
-                self.account.on_op_finished(at, finished, is_stale);
+                let ctx = &context_for(Endpoint::client(finished.session));
+                self.clients.on_op_finished(ctx, finished, &self.fault_log);
+                let is_stale = self.stale_reads.on_op_finished(ctx, finished, &self.tables);
+                self.metrics.on_op_finished(ctx, finished, is_stale);
             }
             Observation::Merged { .. } | Observation::Inspected { .. } => {}
-            Observation::RingFetched { group } => self.clients.on_ring_fetched(config, found, now, group),
+            Observation::RingFetched { group } => self.clients.on_ring_fetched(config, violations, now, group),
             Observation::FaultBegins { step } => self.fault_log.on_fault(now, step, true),
             Observation::FaultEnds { step, .. } => self.fault_log.on_fault(now, step, false),
             Observation::Down { node, crashed, .. } => self.on_down(now, node, crashed),
@@ -440,9 +440,9 @@ impl Observer for Auditor<'_> {
                 self.nodes[node.index()].pause.end(now);
             }
             Observation::DataLost { node, crash, nodes } => self.on_data_lost(now, nodes.node(node), crash),
-            Observation::WindowOpens { window, .. } => self.account.on_window_change(now, window, true),
-            Observation::WindowCloses { window, .. } => self.account.on_window_change(now, window, false),
-            Observation::Over(ending) => self.at_the_end(now, ending),
+            Observation::WindowOpens { window, .. } => self.metrics.on_window_change(now, window, true),
+            Observation::WindowCloses { window, .. } => self.metrics.on_window_change(now, window, false),
+            Observation::Over(ending) => self.on_run_end(now, ending),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Periodic tasks: the first run of an incarnation comes within one period, and each later one exactly a period after it.
+//! Audits periodic tasks: each first runs within one period of process start, then exactly once per period.
 
 use super::step::{AuditContext, AuditedStep};
 use crate::kernel::time::{SimTime, Span};
@@ -9,7 +9,7 @@ use crate::protocol::config::{Background, Config, Detector, Flush, Rounds};
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::MemberStatus;
 
-/// The tasks, and what they are called.
+/// Each task's timer and display name.
 const TASKS: [(BackgroundTimer, &str); 7] = [
     (BackgroundTimer::Gossip, "gossip round"),
     (BackgroundTimer::Probe, "probe of its suspects"),
@@ -22,7 +22,7 @@ const TASKS: [(BackgroundTimer, &str); 7] = [
 const GOSSIP: usize = 0;
 const PROBE: usize = 1;
 
-fn period_of(config: &Config, task: BackgroundTimer) -> Option<Span> {
+fn task_period(config: &Config, task: BackgroundTimer) -> Option<Span> {
     match (task, config.detector, config.storage.flush) {
         (BackgroundTimer::Gossip, ..) => config.membership.gossip_every,
         (BackgroundTimer::HintScan, ..) => config.hints?.scan_every,
@@ -44,48 +44,48 @@ fn period_of(config: &Config, task: BackgroundTimer) -> Option<Span> {
     }
 }
 
-/// When the tasks of one process run next.
+/// Tracks when one process's periodic tasks are due.
 #[derive(Default)]
 pub(super) struct PeriodicTaskAudit {
-    /// By task: the earliest and the latest time.
-    next: [Option<(SimTime, SimTime)>; TASKS.len()],
-    /// The least of the latest times.
-    soonest: Option<SimTime>,
+    /// Each task's earliest and latest next run.
+    next_runs: [Option<(SimTime, SimTime)>; TASKS.len()],
+    /// The earliest deadline in `next_runs`.
+    earliest_deadline: Option<SimTime>,
 }
 
 impl PeriodicTaskAudit {
     #[inline]
-    pub fn on_step(&mut self, at: &AuditedStep<'_>) {
-        if self.soonest.is_some_and(|due| at.is_overdue(due)) {
-            self.check_deadlines(at);
+    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+        if self.earliest_deadline.is_some_and(|due| step.is_overdue(due)) {
+            self.check_deadlines(step);
         }
-        if let Input::Start = at.input {
+        if let Input::Start = step.input {
             for task in PROBE + 1..TASKS.len() {
-                self.begin(at, task);
+                self.expect_first_run(step, task);
             }
-            self.join_gossip(at);
+            self.expect_gossip_if_member(step);
         }
-        if let Some(task) = at
+        if let Some(task) = step
             .background_timer
             .and_then(|background_timer| TASKS.iter().position(|(task, _)| *task == background_timer))
         {
-            self.on_run(at, task);
+            self.on_run(step, task);
         }
-        for node_event in &at.node_events {
+        for node_event in &step.node_events {
             match node_event {
-                NodeEvent::ViewChanged => self.join_gossip(at),
-                NodeEvent::Suspected { .. } | NodeEvent::NotYetHeard { .. } if self.next[PROBE].is_none() => {
-                    self.repeat(at, PROBE)
+                NodeEvent::ViewChanged => self.expect_gossip_if_member(step),
+                NodeEvent::Suspected { .. } | NodeEvent::NotYetHeard { .. } if self.next_runs[PROBE].is_none() => {
+                    self.expect_next_run(step, PROBE)
                 }
                 _ => {}
             }
         }
     }
 
-    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
-        for (next, (background_timer, name)) in self.next.iter().zip(TASKS) {
+    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+        for (next, (background_timer, name)) in self.next_runs.iter().zip(TASKS) {
             // A sampled run skips gossip, probes and heartbeats while the cluster is quiescent.
-            let may_be_skipped = at.config.sample > 1
+            let may_be_skipped = ctx.config.sample > 1
                 && matches!(
                     background_timer,
                     BackgroundTimer::Gossip | BackgroundTimer::Probe | BackgroundTimer::Heartbeat
@@ -94,54 +94,57 @@ impl PeriodicTaskAudit {
             if may_be_skipped {
                 continue;
             }
-            require!(at, PeriodsAreKept, !at.is_overdue(due), "missed the {name} that was due by {}", timestamp(due));
+            require!(ctx, PeriodsAreKept, !ctx.is_overdue(due), "missed the {name} that was due by {}", timestamp(due));
         }
     }
 
-    fn set(&mut self, task: usize, next: Option<(SimTime, SimTime)>) {
-        self.next[task] = next;
-        self.soonest = self.next.iter().flatten().map(|&(_, latest)| latest).min();
+    fn set_next_run(&mut self, task: usize, next: Option<(SimTime, SimTime)>) {
+        self.next_runs[task] = next;
+        self.earliest_deadline = self.next_runs.iter().flatten().map(|&(_, latest)| latest).min();
     }
 
-    fn begin(&mut self, at: &AuditContext<'_>, task: usize) {
-        self.set(task, period_of(at.protocol(), TASKS[task].0).map(|period| (at.now, at.now + period)));
+    fn expect_first_run(&mut self, ctx: &AuditContext<'_>, task: usize) {
+        self.set_next_run(task, task_period(ctx.protocol(), TASKS[task].0).map(|period| (ctx.now, ctx.now + period)));
     }
 
-    fn repeat(&mut self, at: &AuditContext<'_>, task: usize) {
-        self.set(task, period_of(at.protocol(), TASKS[task].0).map(|period| (at.now + period, at.now + period)));
+    fn expect_next_run(&mut self, ctx: &AuditContext<'_>, task: usize) {
+        self.set_next_run(
+            task,
+            task_period(ctx.protocol(), TASKS[task].0).map(|period| (ctx.now + period, ctx.now + period)),
+        );
     }
 
-    /// Members gossip. Others may.
-    fn join_gossip(&mut self, at: &AuditedStep<'_>) {
-        if self.next[GOSSIP].is_none() && at.member_status(at.node_id) == MemberStatus::Member {
-            self.begin(at, GOSSIP);
+    /// Expects gossip once the node is a member. For non-members, gossip is optional.
+    fn expect_gossip_if_member(&mut self, step: &AuditedStep<'_>) {
+        if self.next_runs[GOSSIP].is_none() && step.member_status(step.node_id) == MemberStatus::Member {
+            self.expect_first_run(step, GOSSIP);
         }
     }
 
-    fn on_run(&mut self, at: &AuditedStep<'_>, task: usize) {
+    fn on_run(&mut self, step: &AuditedStep<'_>, task: usize) {
         let (background_timer, name) = TASKS[task];
-        let Some(period) = period_of(at.protocol(), background_timer) else {
-            return require!(at, PeriodsAreKept, task == PROBE, "ran a {name}, which is not configured");
+        let Some(period) = task_period(step.protocol(), background_timer) else {
+            return require!(step, PeriodsAreKept, task == PROBE, "ran a {name}, which is not configured");
         };
-        if let Some((earliest, _)) = self.next[task] {
-            let early = || span(earliest.since(at.now));
-            require!(at, PeriodsAreKept, at.now >= earliest, "ran its {name} {} early", early());
+        if let Some((earliest, _)) = self.next_runs[task] {
+            let early_by = || span(earliest.since(step.now));
+            require!(step, PeriodsAreKept, step.now >= earliest, "ran its {name} {} early", early_by());
         }
         match task {
-            GOSSIP if at.member_status(at.node_id) != MemberStatus::Member => self.set(task, None),
-            GOSSIP if at.protocol().membership.rounds == Rounds::Together => {
-                let past_round = at.now.0 % period.0;
+            GOSSIP if step.member_status(step.node_id) != MemberStatus::Member => self.set_next_run(task, None),
+            GOSSIP if step.protocol().membership.rounds == Rounds::Together => {
+                let phase = step.now.0 % period.0;
                 require!(
-                    at,
+                    step,
                     PeriodsAreKept,
-                    past_round == 0 || at.is_catching_up(),
+                    phase == 0 || step.is_catching_up(),
                     "gossips out of step with the others"
                 );
-                let next = at.now + Span(period.0 - past_round);
-                self.set(task, Some((next, next)));
+                let next = step.now + Span(period.0 - phase);
+                self.set_next_run(task, Some((next, next)));
             }
-            PROBE if at.node.suspects().next().is_none() => self.set(task, None),
-            _ => self.repeat(at, task),
+            PROBE if step.node.suspects().next().is_none() => self.set_next_run(task, None),
+            _ => self.expect_next_run(step, task),
         }
     }
 }

@@ -1,4 +1,5 @@
-//! A replica and its storage: every question gets one answer, from what the node holds, in the time that storage takes.
+//! Audits replicas: every request gets one response, which reflects the stored data and the storage latency.
+//! `stored_versions` audits the data itself.
 
 mod shedding;
 
@@ -23,73 +24,74 @@ use crate::protocol::node_event::NodeEvent;
 use crate::version::siblings::difference_by_ptr;
 use crate::version::{Siblings, Version};
 
-/// A question that storage has not answered.
-struct Question {
+/// A request awaiting a response from storage.
+struct PendingRequest {
     from: NodeId,
     message: Message,
-    came_at: SimTime,
-    /// Whether a disk error may have swallowed it.
+    arrived_at: SimTime,
+    /// Whether a disk error may have dropped the request.
     may_be_lost: bool,
 }
 
-/// The pool that serves a stage. Without stages, one serves all.
-fn pool_of(at: &AuditedStep<'_>, stage: Stage) -> Stage {
-    if at.protocol().storage.stages.is_some() { stage } else { Stage::Reads }
+/// Returns the worker pool for `stage`. Without stages, one pool serves everything.
+fn pool_for_stage(step: &AuditedStep<'_>, stage: Stage) -> Stage {
+    if step.protocol().storage.stages.is_some() { stage } else { Stage::Reads }
 }
 
-impl Question {
-    fn pool(&self, at: &AuditedStep<'_>) -> Stage {
-        pool_of(at, if matches!(self.message, Message::Read { .. }) { Stage::Reads } else { Stage::Writes })
+impl PendingRequest {
+    fn pool(&self, step: &AuditedStep<'_>) -> Stage {
+        pool_for_stage(step, if matches!(self.message, Message::Read { .. }) { Stage::Reads } else { Stage::Writes })
     }
 }
 
-/// The storage of one process.
+/// Audits one process's storage requests.
 #[derive(Default)]
 pub(super) struct ReplicaAudit {
-    questions: VecDeque<Question>,
-    /// The accesses in progress by slot, each with its pool.
+    pending: VecDeque<PendingRequest>,
+    /// The pool of each in-flight access, by slot.
     slots: Map<u32, Stage>,
-    /// Their number in each pool.
+    /// In-flight accesses per pool.
     accesses: [u32; Stage::ALL.len()],
     is_writer_due: bool,
     admission: BackgroundAdmissionAudit,
 }
 
-fn answers(answer: &Message, question: &Message) -> bool {
-    if answer.vnode() != question.vnode() {
+fn is_response_to(response: &Message, original: &Message) -> bool {
+    if response.vnode() != original.vnode() {
         return false;
     }
-    match (answer, question) {
-        (Message::ReadReply { request, part, .. }, Message::Read { request: asked, part: wanted, .. }) => {
-            request == asked && part == wanted
+    match (response, original) {
+        (Message::ReadReply { request, part, .. }, Message::Read { request: expected, part: expected_part, .. }) => {
+            request == expected && part == expected_part
         }
-        (Message::NotOwner { request, of_write: false, .. }, Message::Read { request: asked, .. })
-        | (Message::NotOwner { request, of_write: true, .. }, Message::Write { request: asked, owner: None, .. })
-        | (Message::WriteAck { request, .. }, Message::Write { request: asked, .. }) => request == asked,
-        (Message::RepairAck { request, version }, Message::Repair { request: asked, version: sent, .. }) => {
-            request == asked && version == sent
+        (Message::NotOwner { request, of_write: false, .. }, Message::Read { request: expected, .. })
+        | (Message::NotOwner { request, of_write: true, .. }, Message::Write { request: expected, owner: None, .. })
+        | (Message::WriteAck { request, .. }, Message::Write { request: expected, .. }) => request == expected,
+        (Message::RepairAck { request, version }, Message::Repair { request: expected, version: sent, .. }) => {
+            request == expected && version == sent
         }
         (Message::HintsAck { batch }, Message::Hints { batch: sent, .. }) => batch == sent,
         _ => false,
     }
 }
 
-/// Whether the disk may fail at such an access now, and whether it must.
-fn disk_fails(at: &AuditedStep<'_>, writes: bool) -> (bool, bool) {
-    let other_access = if writes { FailingAccess::Read } else { FailingAccess::Write };
-    let chance = at.node.hardware().disk_error.filter(|(on, _)| *on != other_access).map_or(0.0, |(_, chance)| chance);
+/// Returns whether a read or write `(may fail, must fail)` now.
+fn disk_failure_modes(step: &AuditedStep<'_>, is_write: bool) -> (bool, bool) {
+    let other_access = if is_write { FailingAccess::Read } else { FailingAccess::Write };
+    let chance =
+        step.node.hardware().disk_error.filter(|(access, _)| *access != other_access).map_or(0.0, |(_, chance)| chance);
     (chance > 0.0, chance >= 1.0)
 }
 
 impl ReplicaAudit {
-    /// Whether storage has nothing to do.
+    /// Returns whether storage has no outstanding work.
     pub fn is_idle(&self) -> bool {
         self.slots.is_empty() && !self.is_writer_due
     }
 
-    /// The versions of a key that wait for storage and that are for this node's own table.
+    /// Returns the versions of `key` queued for this node's own table.
     pub fn queued_versions(&self, key: KeyId) -> impl Iterator<Item = &Version> {
-        self.questions.iter().filter_map(move |question| match &question.message {
+        self.pending.iter().filter_map(move |request| match &request.message {
             Message::Write { key: other, owner: None, version, .. } if *other == key => Some(version),
             _ => None,
         })
@@ -97,63 +99,64 @@ impl ReplicaAudit {
 
     pub fn on_step(
         &mut self,
-        at: &AuditedStep<'_>,
+        step: &AuditedStep<'_>,
         rings: &RingHistory,
         hints: &ShadowHints,
         shared: &mut SharedRequestState,
     ) {
-        self.count_accesses(at);
-        self.admission.on_step(at);
-        if let Some(mail) = at.received {
-            self.on_question(at, mail);
+        self.count_accesses(step);
+        self.admission.on_step(step);
+        if let Some(msg) = step.received {
+            self.on_request(step, msg);
         }
-        let may_shed = at.protocol().storage.queue.can_shed() || at.protocol().requests_expire();
-        let mut shed = may_shed.then(|| shedding::shed_requests(at));
-        for &mail in &at.sent {
-            match mail.message {
+        let may_shed = step.protocol().storage.queue.can_shed() || step.protocol().requests_expire();
+        let mut shed = may_shed.then(|| shedding::shed_requests(step));
+        for &msg in &step.sent {
+            match msg.message {
                 Message::ReadReply { .. } | Message::WriteAck { .. }
-                    if shed.as_mut().is_some_and(|shed| self.match_rejection(at, mail, shed)) => {}
+                    if shed.as_mut().is_some_and(|shed| self.match_rejection(step, msg, shed)) => {}
                 Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } | Message::Hints { .. }
-                    if mail.peer == at.actor =>
+                    if msg.peer == step.actor =>
                 {
-                    self.on_question(at, mail)
+                    self.on_request(step, msg)
                 }
                 Message::HintsAck { .. }
-                    if matches!(at.received.map(|received| received.message), Some(Message::HintsOffer { .. }))
-                        && mail.peer != at.actor => {}
+                    if matches!(step.received.map(|received| received.message), Some(Message::HintsOffer { .. }))
+                        && msg.peer != step.actor => {}
                 Message::NotOwner { view, .. } => {
-                    shared.placements.insert(view.hash(), Rc::clone(at.placement));
-                    self.on_answer(at, mail, rings, hints);
+                    shared.placements.insert(view.hash(), Rc::clone(step.placement));
+                    self.on_response(step, msg, rings, hints);
                 }
                 Message::ReadReply { .. }
                 | Message::WriteAck { .. }
                 | Message::RepairAck { .. }
                 | Message::HintsAck { .. } => {
-                    self.on_answer(at, mail, rings, hints);
+                    self.on_response(step, msg, rings, hints);
                 }
                 _ => {}
             }
         }
-        if !self.questions.is_empty() && disk_fails(at, true).0 {
-            // A repair or a batch of hints that fails gets no answer.
-            let is_silent =
-                |question: &&mut Question| matches!(question.message, Message::Repair { .. } | Message::Hints { .. });
-            for question in self.questions.iter_mut().filter(is_silent) {
-                question.may_be_lost = true;
+        if !self.pending.is_empty() && disk_failure_modes(step, true).0 {
+            // A failed repair or hint batch gets no response.
+            let fails_silently = |request: &&mut PendingRequest| {
+                matches!(request.message, Message::Repair { .. } | Message::Hints { .. })
+            };
+            for request in self.pending.iter_mut().filter(fails_silently) {
+                request.may_be_lost = true;
             }
         }
         if let Some(shed) = shed {
-            self.check_shed_requests(at, shed);
+            self.check_shed_requests(step, shed);
         }
-        if !self.questions.is_empty() {
+        if !self.pending.is_empty() {
             for pool in [Stage::Reads, Stage::Writes] {
-                self.nothing_waits_in_vain(at, pool);
+                self.check_no_idle_worker(step, pool);
             }
         }
     }
 
-    fn count_accesses(&mut self, at: &AuditedStep<'_>) {
-        match at.background_timer {
+    fn count_accesses(&mut self, step: &AuditedStep<'_>) {
+        match step.background_timer {
             Some(BackgroundTimer::Storage(slot)) => {
                 if let Some(pool) = self.slots.remove(&slot) {
                     self.accesses[pool as usize] -= 1;
@@ -162,17 +165,28 @@ impl ReplicaAudit {
             Some(BackgroundTimer::BufferWriter) => self.is_writer_due = false,
             _ => {}
         }
-        if !at.is_storage_instant {
-            for output in at.outputs {
+        if !step.is_storage_instant {
+            for output in step.outputs {
                 match *output {
                     Output::Wake { wake: BackgroundTimer::Storage(slot), after } => {
-                        let pool = pool_of(at, at.node.storage_stage(slot));
+                        let pool = pool_for_stage(step, step.node.storage_stage(slot));
                         self.slots.insert(slot, pool);
                         self.accesses[pool as usize] += 1;
-                        let workers = at.protocol().storage.stage_workers(pool);
-                        let is_staffed = workers.is_none_or(|workers| self.accesses[pool as usize] <= workers);
-                        require!(at, LimitsAreKept, is_staffed, "serves more accesses at once than it has workers");
-                        require!(at, LimitsAreKept, is_service_time(at, after), "takes {} for an access", span(after));
+                        let workers = step.protocol().storage.stage_workers(pool);
+                        let is_within_limit = workers.is_none_or(|workers| self.accesses[pool as usize] <= workers);
+                        require!(
+                            step,
+                            LimitsAreKept,
+                            is_within_limit,
+                            "serves more accesses at once than it has workers"
+                        );
+                        require!(
+                            step,
+                            LimitsAreKept,
+                            is_service_time(step, after),
+                            "takes {} for an access",
+                            span(after)
+                        );
                     }
                     Output::Wake { wake: BackgroundTimer::BufferWriter, .. } => self.is_writer_due = true,
                     _ => {}
@@ -181,30 +195,31 @@ impl ReplicaAudit {
         }
     }
 
-    fn on_question(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>) {
-        let mut node_event =
-            |from, message| self.questions.push_back(Question { from, message, came_at: at.now, may_be_lost: false });
-        match mail.message {
+    fn on_request(&mut self, step: &AuditedStep<'_>, msg: PeerMessage<'_>) {
+        let mut enqueue = |from, message| {
+            self.pending.push_back(PendingRequest { from, message, arrived_at: step.now, may_be_lost: false })
+        };
+        match msg.message {
             Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } | Message::Hints { .. } => {
-                node_event(mail.peer_node(), mail.message.clone());
+                enqueue(msg.peer_node(), msg.message.clone());
             }
             Message::Relay(relay) => {
-                for copy in relay.recipients.iter().filter(|copy| copy.node != at.node_id) {
-                    let is_relayed = at.has_sent(copy.node, |message| matches!(message, Message::Relay(_)));
+                for recipient in relay.recipients.iter().filter(|recipient| recipient.node != step.node_id) {
+                    let is_relayed = step.has_sent(recipient.node, |message| matches!(message, Message::Relay(_)));
                     require!(
-                        at,
+                        step,
                         RequestsReachReplicas,
                         is_relayed,
                         "did not relay a write to {}",
-                        at.names().node(copy.node)
+                        step.names().node(recipient.node)
                     );
                 }
-                for copy in relay.recipients.iter().filter(|copy| copy.node == at.node_id) {
+                for recipient in relay.recipients.iter().filter(|recipient| recipient.node == step.node_id) {
                     let request = relay.request;
                     let key = relay.key;
                     let version = relay.version.clone();
-                    let RelayedCopy { vnode, owner, durable, .. } = *copy;
-                    node_event(
+                    let RelayedCopy { vnode, owner, durable, .. } = *recipient;
+                    enqueue(
                         relay.coordinator,
                         Message::Write { request, vnode, key, owner, durable, version, deadline: relay.deadline },
                     );
@@ -214,84 +229,95 @@ impl ReplicaAudit {
         }
     }
 
-    /// A pool works as long as it has questions.
-    fn nothing_waits_in_vain(&mut self, at: &AuditedStep<'_>, pool: Stage) {
-        let storage = &at.protocol().storage;
+    /// Checks that no request waits while the pool has a free worker.
+    fn check_no_idle_worker(&mut self, step: &AuditedStep<'_>, pool: Stage) {
+        let storage = &step.protocol().storage;
         let accesses = self.accesses[pool as usize];
-        if pool != pool_of(at, pool) || storage.stage_workers(pool).is_some_and(|workers| accesses >= workers) {
+        if pool != pool_for_stage(step, pool) || storage.stage_workers(pool).is_some_and(|workers| accesses >= workers)
+        {
             return;
         }
         if self.slots.is_empty() {
-            for question in self.questions.drain(..).filter(|question| !question.may_be_lost) {
+            for request in self.pending.drain(..).filter(|request| !request.may_be_lost) {
                 require!(
-                    at,
+                    step,
                     ReplicasAnswerHonestly,
                     false,
                     "left {} without an answer",
-                    at.names().node(question.from)
+                    step.names().node(request.from)
                 );
             }
-        } else if self.questions.len() > accesses as usize && !storage.workers_per_partition {
+        } else if self.pending.len() > accesses as usize && !storage.workers_per_partition {
             let requests = self
-                .questions
+                .pending
                 .iter()
-                .filter(|question| matches!(question.message, Message::Read { .. } | Message::Write { .. }));
-            let are_served = requests.filter(|request| request.pool(at) == pool).count() <= accesses as usize;
-            require!(at, LimitsAreKept, are_served, "lets a request wait for a free worker");
+                .filter(|request| matches!(request.message, Message::Read { .. } | Message::Write { .. }));
+            let are_served = requests.filter(|request| request.pool(step) == pool).count() <= accesses as usize;
+            require!(step, LimitsAreKept, are_served, "lets a request wait for a free worker");
         }
     }
 
-    fn on_answer(&mut self, at: &AuditedStep<'_>, mail: PeerMessage<'_>, rings: &RingHistory, hints: &ShadowHints) {
-        let to = mail.peer_node();
-        let answer = mail.message;
-        let is_it = |question: &Question| question.from == to && answers(answer, &question.message);
-        // The duplicate of a read may be answered from memory as it arrives, while the original waits for the disk.
-        let is_from_memory = at.background_timer.is_none() && matches!(answer, Message::ReadReply { .. });
-        let mut questions = self.questions.iter();
-        let Some(place) = (if is_from_memory { questions.rposition(is_it) } else { questions.position(is_it) }) else {
-            return require!(at, ReplicasAnswerHonestly, false, "answered {} without a question", at.names().node(to));
+    fn on_response(&mut self, step: &AuditedStep<'_>, msg: PeerMessage<'_>, rings: &RingHistory, hints: &ShadowHints) {
+        let to = msg.peer_node();
+        let response = msg.message;
+        let is_match = |request: &PendingRequest| request.from == to && is_response_to(response, &request.message);
+        // A duplicate read may be served from memory on arrival, while the original waits for the disk.
+        let is_from_memory = step.background_timer.is_none() && matches!(response, Message::ReadReply { .. });
+        let mut pending = self.pending.iter();
+        let Some(index) = (if is_from_memory { pending.rposition(is_match) } else { pending.position(is_match) })
+        else {
+            return require!(
+                step,
+                ReplicasAnswerHonestly,
+                false,
+                "answered {} without a question",
+                step.names().node(to)
+            );
         };
-        // A node may be asked twice for one write or repair: as a replica, and as a stand-in.
-        let is_clear = self.questions.iter().skip(place + 1).all(|question| !is_it(question));
-        let Question { message: question, came_at, .. } = self.questions.remove(place).expect("it was found just now");
-        if matches!((&question, at.background_timer), (Message::Read { .. }, Some(BackgroundTimer::Storage(_)))) {
-            self.admission.on_read(at, at.now.since(came_at));
+        // A node may receive one write or repair twice: as a replica and as a stand-in.
+        let is_unambiguous = self.pending.iter().skip(index + 1).all(|request| !is_match(request));
+        let PendingRequest { message: request, arrived_at, .. } =
+            self.pending.remove(index).expect("index was just found");
+        if matches!((&request, step.background_timer), (Message::Read { .. }, Some(BackgroundTimer::Storage(_)))) {
+            self.admission.on_read(step, step.now.since(arrived_at));
         }
-        let is_done = at.is_storage_instant
-            || at.protocol().storage.buffer.is_some()
-            || matches!(at.background_timer, Some(BackgroundTimer::Storage(_)));
-        require!(at, ReplicasAnswerHonestly, is_done, "answered before its storage had done the work");
-        match (&question, answer) {
-            (Message::Read { key, as_owner, .. }, _) => on_read(at, (*key, *as_owner), answer, rings),
-            (Message::Write { .. } | Message::Repair { .. }, _) if !is_clear => {}
+        let is_storage_done = step.is_storage_instant
+            || step.protocol().storage.buffer.is_some()
+            || matches!(step.background_timer, Some(BackgroundTimer::Storage(_)));
+        require!(step, ReplicasAnswerHonestly, is_storage_done, "answered before its storage had done the work");
+        match (&request, response) {
+            (Message::Read { key, as_owner, .. }, _) => check_read_response(step, (*key, *as_owner), response, rings),
+            (Message::Write { .. } | Message::Repair { .. }, _) if !is_unambiguous => {}
             (Message::Write { key, owner, version, .. }, _) => {
-                on_write(at, (*key, *owner, version), answer, (rings, hints))
+                check_write_response(step, (*key, *owner, version), response, (rings, hints))
             }
             (Message::Repair { key, owner, .. }, _) => {
-                let is_taken = question.repaired().iter().all(|version| has_taken(at, *key, *owner, version))
-                    || hints.has_refused_hint(at, *owner);
+                let is_stored =
+                    request.repaired().iter().all(|version| has_stored_or_hinted(step, *key, *owner, version))
+                        || hints.has_refused_hint(step, *owner);
                 require!(
-                    at,
+                    step,
                     ReplicasAnswerHonestly,
-                    is_taken,
+                    is_stored,
                     "acknowledged a repair of {} that it lacks",
-                    at.names().key(*key)
+                    step.names().key(*key)
                 );
             }
             (Message::Hints { hints, .. }, _) => {
-                let has_all = hints.iter().all(|(key, version)| at.has_stored(*key, version)) || !is_clear;
-                require!(at, ReplicasAnswerHonestly, has_all, "acknowledged hints that it has not stored");
+                let are_all_stored =
+                    hints.iter().all(|(key, version)| step.has_stored(*key, version)) || !is_unambiguous;
+                require!(step, ReplicasAnswerHonestly, are_all_stored, "acknowledged hints that it has not stored");
             }
             _ => {}
         }
     }
 }
 
-/// Whether a time is that of a read, a write or a hit, as far as constants show it.
-fn is_service_time(at: &AuditedStep<'_>, time: Span) -> bool {
-    let config = at.protocol();
-    let capacity = config.capacity.get(at.node_id.index()).copied().filter(|capacity| *capacity > 0.0).unwrap_or(1.0);
-    let factor = at.node.hardware().storage_factor / capacity;
+/// Returns whether `time` matches a read, write or cache hit. Only constant distributions are checked.
+fn is_service_time(step: &AuditedStep<'_>, time: Span) -> bool {
+    let config = step.protocol();
+    let capacity = config.capacity.get(step.node_id.index()).copied().filter(|capacity| *capacity > 0.0).unwrap_or(1.0);
+    let factor = step.node.hardware().storage_factor / capacity;
     let hit = config.storage.cache.as_ref().map(|cache| &cache.hit);
     let mut times = Vec::new();
     for dist in [&config.storage.write, &config.storage.read].into_iter().chain(hit) {
@@ -302,98 +328,105 @@ fn is_service_time(at: &AuditedStep<'_>, time: Span) -> bool {
         let with_write = Vec::from_iter(times[1..].iter().map(|read| read + times[0]));
         times.extend(with_write);
     }
-    // The time of the bytes comes on top.
+    // Transfer time is added to the service time.
     let slack = if config.storage.throughput.is_some() { f64::INFINITY } else { 1.0 };
     let is_absent_key = config.storage.keys_in_memory && time == Span::ZERO;
     is_absent_key || times.iter().any(|expected| (-1.0..=slack).contains(&(time.0 as f64 - expected)))
 }
 
-/// Whether a copy is in the table, or among the hints for the owner that this node stands in for.
-fn has_taken(at: &AuditedStep<'_>, key: KeyId, owner: Option<NodeId>, version: &Version) -> bool {
-    let Some(owner) = owner.filter(|&owner| owner != at.node_id && at.protocol().hints.is_some()) else {
-        return at.has_stored(key, version);
+/// Returns whether `version` is stored: as a hint if this node stands in for `owner`, otherwise in the table.
+fn has_stored_or_hinted(step: &AuditedStep<'_>, key: KeyId, owner: Option<NodeId>, version: &Version) -> bool {
+    let Some(owner) = owner.filter(|&owner| owner != step.node_id && step.protocol().hints.is_some()) else {
+        return step.has_stored(key, version);
     };
     let is_stored = |node_event: &&NodeEvent| matches!(node_event, NodeEvent::HintStored { version: stored, .. } if stored == version);
-    let mut hints = at.node.hints().iter_key(key).filter(|(place, _)| place.owner == owner);
-    hints.any(|(_, hint)| at.is_covered(version, std::slice::from_ref(&hint.version)))
-        || at.node_events.iter().any(is_stored)
+    let mut hints = step.node.hints().iter_key(key).filter(|(hint_key, _)| hint_key.owner == owner);
+    hints.any(|(_, hint)| step.is_covered(version, std::slice::from_ref(&hint.version)))
+        || step.node_events.iter().any(is_stored)
 }
 
-/// A former owner says so, and nobody else does.
-fn knows_its_ranges(at: &AuditedStep<'_>, key: KeyId, as_owner: bool, answer: &Message, rings: &RingHistory) {
-    let name = at.names().key(key);
-    let is_owner = || at.placement.ring.holds(at.node_id, at.segment(key));
-    if let Message::NotOwner { .. } = answer {
-        require!(at, RangesMoveWhole, as_owner && !is_owner(), "denied that it owns {name}");
-    } else if as_owner && rings.previously_owned(at.node_id, at.segment(key)) && at.placement.pending.is_empty() {
-        require!(at, RangesMoveWhole, is_owner(), "answered for {name} as an owner after it gave up the range");
+/// Checks that former owners respond with `NotOwner`, and current owners do not.
+fn check_ownership(step: &AuditedStep<'_>, key: KeyId, as_owner: bool, response: &Message, rings: &RingHistory) {
+    let name = step.names().key(key);
+    let is_owner = || step.placement.ring.holds(step.node_id, step.segment(key));
+    if let Message::NotOwner { .. } = response {
+        require!(step, RangesMoveWhole, as_owner && !is_owner(), "denied that it owns {name}");
+    } else if as_owner && rings.previously_owned(step.node_id, step.segment(key)) && step.placement.pending.is_empty() {
+        require!(step, RangesMoveWhole, is_owner(), "answered for {name} as an owner after it gave up the range");
     }
 }
 
-fn on_read(at: &AuditedStep<'_>, (key, as_owner): (KeyId, bool), answer: &Message, rings: &RingHistory) {
-    knows_its_ranges(at, key, as_owner, answer, rings);
-    let Message::ReadReply { siblings, .. } = answer else { return };
-    let name = at.names().key(key);
-    let (may_fail, must_fail) = disk_fails(at, false);
+fn check_read_response(
+    step: &AuditedStep<'_>,
+    (key, as_owner): (KeyId, bool),
+    response: &Message,
+    rings: &RingHistory,
+) {
+    check_ownership(step, key, as_owner, response, rings);
+    let Message::ReadReply { siblings, .. } = response else { return };
+    let name = step.names().key(key);
+    let (may_fail, must_fail) = disk_failure_modes(step, false);
     let Some(siblings) = siblings else {
         return require!(
-            at,
+            step,
             FailuresAreExplained,
-            may_fail || at.node.waits_for_hints(),
+            may_fail || step.node.waits_for_hints(),
             "failed to read {name} without a cause"
         );
     };
-    require!(at, ReplicasAnswerHonestly, !must_fail, "read {name} from a failing disk");
-    require!(at, RecoveryWaitsForHints, !at.node.waits_for_hints(), "served {name} while it waits for its hints");
-    let is_beside_owner =
-        !as_owner && answer.vnode() > 0 && at.protocol().hints.is_some() && at.owners(key).contains(&at.node_id);
-    let table = if is_beside_owner { &[] } else { at.node.versions(key) };
-    let changes = |node_event: &&NodeEvent| {
+    require!(step, ReplicasAnswerHonestly, !must_fail, "read {name} from a failing disk");
+    require!(step, RecoveryWaitsForHints, !step.node.waits_for_hints(), "served {name} while it waits for its hints");
+    let is_colocated_stand_in = !as_owner
+        && response.vnode() > 0
+        && step.protocol().hints.is_some()
+        && step.owners(key).contains(&step.node_id);
+    let table = if is_colocated_stand_in { &[] } else { step.node.versions(key) };
+    let changes_data = |node_event: &&NodeEvent| {
         matches!(node_event, NodeEvent::Applied { .. } | NodeEvent::HintStored { .. } | NodeEvent::Reaped { .. })
     };
     require!(
-        at,
+        step,
         ReplicasAnswerHonestly,
-        shows_all(at, key, table, siblings) || at.node_events.iter().any(changes),
+        matches_stored_versions(step, key, table, siblings) || step.node_events.iter().any(changes_data),
         "answered for {name} with other than it holds"
     );
 }
 
-/// Whether an answer has all versions of the table and of the hints that a stand-in serves, and no others.
-fn shows_all(at: &AuditedStep<'_>, key: KeyId, table: &[Version], answer: &Siblings) -> bool {
-    let hints = at.node.hints();
-    if !hints.has_key(key) || at.protocol().coordinators_hint() {
-        return answer.same(table);
+/// Returns whether `response` has exactly the versions in the table and in the hints that a stand-in serves.
+fn matches_stored_versions(step: &AuditedStep<'_>, key: KeyId, table: &[Version], response: &Siblings) -> bool {
+    let hints = step.node.hints();
+    if !hints.has_key(key) || step.protocol().coordinators_hint() {
+        return response.same(table);
     }
-    let held = || table.iter().chain(hints.of_key(key));
-    // Truncated and merged clocks are not transitive: a version may be replaced by one that is replaced in turn.
-    let is_shown = |version: &Version| {
-        at.is_covered(version, answer)
-            || held().any(|other| other != version && at.is_covered(version, std::slice::from_ref(other)))
+    let stored = || table.iter().chain(hints.of_key(key));
+    // Truncated and merged clocks are not transitive: a version's successor may itself be superseded.
+    let is_reflected = |version: &Version| {
+        step.is_covered(version, response)
+            || stored().any(|other| other != version && step.is_covered(version, std::slice::from_ref(other)))
     };
-    difference_by_ptr(table, answer).chain(hints.of_key(key)).all(is_shown)
-        && difference_by_ptr(answer, table).all(|version| held().any(|held| held == version))
+    difference_by_ptr(table, response).chain(hints.of_key(key)).all(is_reflected)
+        && difference_by_ptr(response, table).all(|version| stored().any(|other| other == version))
 }
 
-fn on_write(
-    at: &AuditedStep<'_>,
-    copy: (KeyId, Option<NodeId>, &Version),
-    answer: &Message,
+fn check_write_response(
+    step: &AuditedStep<'_>,
+    write: (KeyId, Option<NodeId>, &Version),
+    response: &Message,
     (rings, hints): (&RingHistory, &ShadowHints),
 ) {
-    let (key, owner, version) = copy;
-    let name = at.names().key(key);
-    let (may_fail, must_fail) = disk_fails(at, true);
-    if let Message::WriteAck { stored: false, .. } = answer {
-        let has_cause = may_fail || hints.has_refused_hint(at, owner);
-        return require!(at, FailuresAreExplained, has_cause, "failed to write {name} without a cause");
+    let (key, owner, version) = write;
+    let name = step.names().key(key);
+    let (may_fail, must_fail) = disk_failure_modes(step, true);
+    if let Message::WriteAck { stored: false, .. } = response {
+        let has_cause = may_fail || hints.has_refused_hint(step, owner);
+        return require!(step, FailuresAreExplained, has_cause, "failed to write {name} without a cause");
     }
-    knows_its_ranges(at, key, owner.is_none(), answer, rings);
-    require!(at, ReplicasAnswerHonestly, !must_fail, "wrote {name} to a failing disk");
+    check_ownership(step, key, owner.is_none(), response, rings);
+    require!(step, ReplicasAnswerHonestly, !must_fail, "wrote {name} to a failing disk");
     require!(
-        at,
+        step,
         ReplicasAnswerHonestly,
-        has_taken(at, key, owner, version),
+        has_stored_or_hinted(step, key, owner, version),
         "acknowledged a write of {name} that it lacks"
     );
 }

@@ -1,4 +1,5 @@
-//! Admission at a coordinator: requests begin in order, and wait or are refused only while all places are taken.
+//! Audits coordinator admission: requests start in order, and are queued or rejected only at the concurrency limit.
+//! `requests` audits admitted requests.
 
 use std::collections::VecDeque;
 
@@ -9,76 +10,83 @@ use crate::node::outputs::{BackgroundTimer, Input};
 use crate::protocol::node_event::{AdmissionEvent, NodeEvent};
 use crate::protocol::operation::Outcome;
 
-/// The admission queue of one process.
+/// Mirrors one process's admission queue.
 #[derive(Default)]
 pub(super) struct RequestAdmissionAudit {
     waiting: VecDeque<(SimTime, Input)>,
-    /// Since when a place has been free although a request waits.
+    /// When a slot became free while a request was waiting.
     free_since: Option<SimTime>,
 }
 
 impl RequestAdmissionAudit {
-    /// The request whose turn has come, with its arrival time. The step is audited as if this were its input.
+    /// Dequeues the next request and its arrival time on `NextRequest`. The caller audits that request as the step's
+    /// input.
     pub fn dequeue_if_woken(&mut self, input: &Input) -> Option<(SimTime, Input)> {
         if matches!(input, Input::Wake(BackgroundTimer::NextRequest)) { self.waiting.pop_front() } else { None }
     }
 
-    /// Returns whether the input is a request that must not begin now. `taken` is the number of places before the step.
-    pub fn defer_or_reject(&mut self, at: &AuditedStep<'_>, has_waited: bool, taken: usize) -> bool {
-        let admission = at.admission();
-        let request = at.received.filter(|mail| matches!(mail.message, Message::Get { .. } | Message::Put { .. }));
+    /// Returns whether the input is a request that must not start now. `in_flight` counts admitted requests before the
+    /// step.
+    pub fn defer_or_reject(&mut self, step: &AuditedStep<'_>, has_waited: bool, in_flight: usize) -> bool {
+        let admission = step.admission();
+        let request = step.received.filter(|msg| matches!(msg.message, Message::Get { .. } | Message::Put { .. }));
         let Some(request) = request else { return false };
         let limit = admission.limit.map_or(usize::MAX, |limit| limit as usize);
-        let waited = at.now.since(at.arrived_at);
+        let waited = step.now.since(step.arrived_at);
         let ahead = self.waiting.len();
-        let due = if has_waited && admission.timeout.is_some_and(|timeout| waited >= timeout) {
+        let expected = if has_waited && admission.timeout.is_some_and(|timeout| waited >= timeout) {
             Some(AdmissionEvent::Expired { waited })
         } else if has_waited {
             Some(AdmissionEvent::Admitted { waited })
-        } else if at.node.is_stopping() {
+        } else if step.node.is_stopping() {
             Some(AdmissionEvent::Stopping)
-        } else if taken < limit && ahead == 0 {
+        } else if in_flight < limit && ahead == 0 {
             None
-        } else if admission.queue.is_some_and(|queue| taken + ahead >= limit + queue as usize) {
+        } else if admission.queue.is_some_and(|queue| in_flight + ahead >= limit + queue as usize) {
             Some(AdmissionEvent::QueueFull)
         } else {
             Some(AdmissionEvent::Queued { ahead: ahead as u32 })
         };
-        let done = at.node_events.iter().find_map(|node_event| match **node_event {
-            NodeEvent::Admission { op, step, .. } if op == request.op => Some(step),
+        let actual = step.node_events.iter().find_map(|node_event| match **node_event {
+            NodeEvent::Admission { op, step: event, .. } if op == request.op => Some(event),
             _ => None,
         });
-        require!(at, LimitsAreKept, done == due, "admitted, queued or refused a request out of turn");
-        match due {
+        require!(step, LimitsAreKept, actual == expected, "admitted, queued or refused a request out of turn");
+        match expected {
             None | Some(AdmissionEvent::Admitted { .. }) => return false,
             Some(AdmissionEvent::Queued { .. }) => {
-                require!(at, LimitsAreKept, outcomes(at).next().is_none(), "acted on a request that has to wait");
-                self.waiting.push_back((at.now, at.input.clone()));
+                require!(
+                    step,
+                    LimitsAreKept,
+                    sent_outcomes(step).next().is_none(),
+                    "acted on a request that has to wait"
+                );
+                self.waiting.push_back((step.now, step.input.clone()));
             }
             Some(AdmissionEvent::QueueFull | AdmissionEvent::Expired { .. } | AdmissionEvent::Stopping) => {
-                let is_refused = outcomes(at).eq([Some(Outcome::NoCoordinator)]);
-                require!(at, RepliesFollowAnswers, is_refused, "did not refuse a request that it cannot admit");
+                let is_refused = sent_outcomes(step).eq([Some(Outcome::NoCoordinator)]);
+                require!(step, RepliesFollowAnswers, is_refused, "did not refuse a request that it cannot admit");
             }
         }
         true
     }
 
-    pub fn after_step(&mut self, at: &AuditedStep<'_>, taken: usize) {
-        let Some(limit) = at.admission().limit.map(|limit| limit as usize) else { return };
-        self.check_deadlines(at);
-        require!(at, LimitsAreKept, taken <= limit, "coordinates more requests at once than it may admit");
-        self.free_since = if taken < limit && !self.waiting.is_empty() { Some(at.now) } else { None };
+    pub fn after_step(&mut self, step: &AuditedStep<'_>, in_flight: usize) {
+        let Some(limit) = step.admission().limit.map(|limit| limit as usize) else { return };
+        self.check_deadlines(step);
+        require!(step, LimitsAreKept, in_flight <= limit, "coordinates more requests at once than it may admit");
+        self.free_since = if in_flight < limit && !self.waiting.is_empty() { Some(step.now) } else { None };
     }
 
-    pub fn check_deadlines(&self, at: &AuditContext<'_>) {
-        let is_overdue = self.free_since.is_some_and(|since| at.is_overdue(since));
-        require!(at, LimitsAreKept, !is_overdue, "lets a request wait for admission although it has a free place");
+    pub fn check_deadlines(&self, ctx: &AuditContext<'_>) {
+        let is_overdue = self.free_since.is_some_and(|since| ctx.is_overdue(since));
+        require!(ctx, LimitsAreKept, !is_overdue, "lets a request wait for admission although it has a free place");
     }
 }
 
-/// For each message that the step has sent for a client's operation, the outcome that it reports.
-fn outcomes(at: &AuditedStep<'_>) -> impl Iterator<Item = Option<Outcome>> {
-    at.sent.iter().filter(|mail| !mail.op.is_background()).map(|mail| match *mail.message {
+/// Returns the outcome, if any, of each foreground message that the step sent.
+fn sent_outcomes(step: &AuditedStep<'_>) -> impl Iterator<Item = Option<Outcome>> {
+    step.sent.iter().filter(|msg| !msg.op.is_background()).map(|msg| match *msg.message {
         Message::GetReply { outcome, .. } | Message::PutReply { outcome, .. } => Some(outcome),
         Message::ForwardAck { refused, .. } => refused,
         _ => None,

@@ -1,7 +1,7 @@
-//! Stale reads, found a second time, and each with a cause.
+//! Detects stale reads independently of the checker, and requires a cause for each.
 //!
-//! A read may miss an acknowledged write only if their quorums need not overlap, if a stand-in or another set of owners
-//! was in one of them, if the replicas in both have lost the write since, or if timestamps or clocks hide it.
+//! A read may miss an acknowledged write only if their quorums need not overlap, either quorum included a stand-in or
+//! different owners, the shared replicas have since lost the write, or timestamps or clocks hide it.
 
 use std::rc::Rc;
 
@@ -19,71 +19,70 @@ use crate::store::InitialValues;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
-/// The most acknowledged writes of a key that are remembered.
-const REMEMBERED: usize = 32;
+/// Maximum acknowledged writes tracked per key.
+const MAX_TRACKED_WRITES: usize = 32;
 
-/// The replicas behind a reply.
+/// The replicas whose responses formed a reply.
 #[derive(Clone)]
 pub(super) struct ObservedQuorum {
     pub responders: SmallVec<[NodeId; 4]>,
-    /// The first N of the coordinator's preference list.
+    /// The first N nodes of the coordinator's preference list.
     pub owners: SmallVec<[NodeId; 4]>,
-    /// Whether an answer may be that of a stand-in, which does not see what else its node holds.
+    /// Whether a response may come from a stand-in, which cannot see its node's other data.
     pub has_colocated_stand_in: bool,
     pub n: u8,
-    /// The answers that the configuration promises.
+    /// The number of responses the configuration guarantees.
     pub required: u8,
 }
 
-/// An acknowledged write.
-struct Acked {
+struct AckedWrite {
     version: Version,
     sent_at: SimTime,
     acked_at: SimTime,
-    /// When a write was acknowledged that replaces it.
-    replaced_at: Option<SimTime>,
-    /// A later write includes its dot without replacing it, so the clocks are ambiguous.
-    is_doubtful: bool,
-    /// One for each coordinator that acknowledged the operation; none for an initial value.
+    /// When a superseding write was acknowledged.
+    superseded_at: Option<SimTime>,
+    /// Whether a later write includes this write's dot without superseding it.
+    has_ambiguous_clock: bool,
+    /// One quorum per acknowledging coordinator. Empty for an initial value.
     quorums: SmallVec<[ObservedQuorum; 1]>,
 }
 
 #[derive(Default)]
-struct Key {
-    acked: Vec<Acked>,
-    /// When the reads in progress were sent.
+struct KeyHistory {
+    acked: Vec<AckedWrite>,
+    /// Send times of in-flight reads.
     reads: SmallVec<[SimTime; 2]>,
     /// When a truncated or merged clock was last acknowledged or read. Such clocks are not transitive.
-    blurred_at: Option<SimTime>,
-    /// Whether writes were forgotten that nothing has replaced.
-    is_cut: bool,
-    /// When its first delete was sent.
+    lossy_clock_at: Option<SimTime>,
+    /// Whether writes were evicted from `acked` without being superseded.
+    has_evicted_writes: bool,
+    /// When the key's first delete was sent.
     deleted_at: Option<SimTime>,
 }
 
-struct Open {
+struct InFlightOp {
     sent_at: SimTime,
     quorums: SmallVec<[ObservedQuorum; 1]>,
 }
 
-/// The acknowledged writes that reads must return.
+/// Tracks the acknowledged writes that reads must return.
 #[derive(Default)]
 pub(super) struct StaleReadAudit {
-    keys: Map<KeyId, Key>,
-    open: Map<OpId, Open>,
+    keys: Map<KeyId, KeyHistory>,
+    in_flight: Map<OpId, InFlightOp>,
     pub initial_values: Option<Rc<InitialValues>>,
-    initial: Option<Rc<Placement>>,
+    initial_placement: Option<Rc<Placement>>,
 }
 
-fn is_blurred(version: &Version) -> bool {
+fn has_lossy_clock(version: &Version) -> bool {
     version.is_truncated() || !version.kept().is_empty()
 }
 
 impl StaleReadAudit {
     /// Returns whether this is the first placement of the run.
     pub fn record_initial_placement(&mut self, placement: &Rc<Placement>) -> bool {
-        let is_first = self.initial.is_none();
-        self.initial.get_or_insert_with(|| Rc::clone(placement));
+        let is_first = self.initial_placement.is_none();
+        self.initial_placement.get_or_insert_with(|| Rc::clone(placement));
         is_first
     }
 
@@ -91,130 +90,139 @@ impl StaleReadAudit {
         if kind == OpKind::Update {
             return;
         }
-        self.open.insert(op, Open { sent_at: now, quorums: SmallVec::new() });
-        let first = if !self.keys.contains_key(&key) { self.initial_values.as_ref() } else { None };
-        let known = self.keys.entry(key).or_default();
-        if let Some(version) = first.and_then(|values| values.get(key)).cloned() {
+        self.in_flight.insert(op, InFlightOp { sent_at: now, quorums: SmallVec::new() });
+        let initial_values = if !self.keys.contains_key(&key) { self.initial_values.as_ref() } else { None };
+        let history = self.keys.entry(key).or_default();
+        if let Some(version) = initial_values.and_then(|values| values.get(key)).cloned() {
             let zero = SimTime::ZERO;
             let quorums = SmallVec::new();
-            known.acked.push(Acked {
+            history.acked.push(AckedWrite {
                 version,
                 sent_at: zero,
                 acked_at: zero,
-                replaced_at: None,
-                is_doubtful: false,
+                superseded_at: None,
+                has_ambiguous_clock: false,
                 quorums,
             });
         }
         if kind == OpKind::Get {
-            known.reads.push(now);
+            history.reads.push(now);
         } else if kind == OpKind::Delete {
-            known.deleted_at.get_or_insert(now);
+            history.deleted_at.get_or_insert(now);
         }
     }
 
-    /// A coordinator has answered `ok`.
+    /// Records the quorum behind a coordinator's `ok` reply.
     pub fn on_quorum(&mut self, op: OpId, quorum: ObservedQuorum) {
-        if let Some(open) = self.open.get_mut(&op) {
-            open.quorums.push(quorum.clone());
+        if let Some(operation) = self.in_flight.get_mut(&op) {
+            operation.quorums.push(quorum.clone());
         }
     }
 
-    /// An operation has ended. Returns whether it is a stale read.
-    pub fn on_op_finished(&mut self, at: &AuditContext<'_>, finished: &Finished<'_>, copies: &[ShadowTable]) -> bool {
-        let Some(open) = self.open.remove(&finished.op) else { return false };
-        let known = self.keys.entry(finished.key).or_default();
-        if finished.read.iter().chain(finished.written).any(is_blurred) {
-            known.blurred_at = Some(at.now);
+    /// Audits a finished operation. Returns whether it was a stale read.
+    pub fn on_op_finished(&mut self, ctx: &AuditContext<'_>, finished: &Finished<'_>, tables: &[ShadowTable]) -> bool {
+        let Some(operation) = self.in_flight.remove(&finished.op) else { return false };
+        let history = self.keys.entry(finished.key).or_default();
+        if finished.read.iter().chain(finished.written).any(has_lossy_clock) {
+            history.lossy_clock_at = Some(ctx.now);
         }
         if finished.kind != OpKind::Get {
             if let Some(version) = finished.written {
-                known.on_ack(at, version, &open);
+                history.on_ack(ctx, version, &operation);
             }
             return false;
         }
-        known.reads.iter().position(|sent_at| *sent_at == open.sent_at).map(|place| known.reads.swap_remove(place));
+        history
+            .reads
+            .iter()
+            .position(|sent_at| *sent_at == operation.sent_at)
+            .map(|index| history.reads.swap_remove(index));
         if finished.outcome != Outcome::Ok {
             return false;
         }
-        let is_due =
-            |acked: &&Acked| acked.acked_at <= open.sent_at && acked.replaced_at.is_none_or(|at| at > open.sent_at);
+        let must_be_visible = |acked: &&AckedWrite| {
+            acked.acked_at <= operation.sent_at
+                && acked.superseded_at.is_none_or(|superseded_at| superseded_at > operation.sent_at)
+        };
         let mut is_stale = false;
-        let mut is_sure = known.blurred_at.is_none() && !known.is_cut;
-        let name = at.names().key(finished.key);
+        let mut is_certain = history.lossy_clock_at.is_none() && !history.has_evicted_writes;
+        let name = ctx.names().key(finished.key);
         let read = finished.read.versions();
-        for acked in known.acked.iter().filter(is_due) {
-            match known.is_missed(at, acked, read) {
+        for acked in history.acked.iter().filter(must_be_visible) {
+            match history.is_missed(ctx, acked, read) {
                 Some(true) => {
                     is_stale = true;
-                    let is_hidden = known.blurred_at.is_some_and(|blurred_at| blurred_at >= acked.sent_at);
-                    let has_cause = is_hidden || has_cause(acked, &open, finished, (copies, self.initial.as_deref()));
-                    let dot = at.names().dot(acked.version.dot());
+                    let is_hidden =
+                        history.lossy_clock_at.is_some_and(|lossy_clock_at| lossy_clock_at >= acked.sent_at);
+                    let has_cause = is_hidden
+                        || is_miss_allowed(acked, &operation, finished, (tables, self.initial_placement.as_deref()));
+                    let dot = ctx.names().dot(acked.version.dot());
                     require!(
-                        at,
+                        ctx,
                         StaleReadsAreExplained,
                         has_cause,
                         "read {name} without write {dot}, although their quorums overlap"
                     );
                 }
                 Some(false) => {}
-                None => is_sure = false,
+                None => is_certain = false,
             }
         }
-        // A node that keeps its identity after a wipe reuses dots, so clocks do not tell which write a read has.
-        is_sure &= at.protocol().versioning.new_id_after_wipe;
-        let is_counted = finished.verdict.is_some_and(|verdict| verdict.is_stale());
-        // Once its tombstone is gone, a delete without an acknowledgement shows only by what the read lacks.
+        // A node that keeps its identity after a wipe reuses dots, so clocks cannot identify the write that was read.
+        is_certain &= ctx.protocol().versioning.new_id_after_wipe;
+        let is_reported_stale = finished.verdict.is_some_and(|verdict| verdict.is_stale());
+        // Once its tombstone is reaped, an unacknowledged delete is visible only as missing data.
         if is_stale
-            && !is_counted
-            && let Some(deleted_at) = known.deleted_at
+            && !is_reported_stale
+            && let Some(deleted_at) = history.deleted_at
         {
-            is_sure &= at.config.min_tombstone_lifetime().is_none_or(|after| at.now.since(deleted_at) < after);
+            is_certain &= ctx.config.min_tombstone_lifetime().is_none_or(|after| ctx.now.since(deleted_at) < after);
         }
-        // An older tombstone shows a later delete as well as its own tombstone would.
-        let is_deleted = || known.acked.iter().any(|acked| acked.version.is_tombstone());
-        is_sure &= is_counted || !is_stale || !(finished.read.iter().any(Version::is_tombstone) && is_deleted());
-        let (is, counts) = if is_stale { ("stale", "fresh") } else { ("fresh", "stale") };
+        // An older tombstone is as good as a later delete's own tombstone.
+        let is_deleted = || history.acked.iter().any(|acked| acked.version.is_tombstone());
+        is_certain &=
+            is_reported_stale || !is_stale || !(finished.read.iter().any(Version::is_tombstone) && is_deleted());
+        let (actual, reported) = if is_stale { ("stale", "fresh") } else { ("fresh", "stale") };
         require!(
-            at,
+            ctx,
             MetricsMatchHistory,
-            !is_sure || is_counted == is_stale,
-            "made a {is} read of {name} that counts as {counts}"
+            !is_certain || is_reported_stale == is_stale,
+            "made a {actual} read of {name} that counts as {reported}"
         );
-        if is_sure { is_stale } else { is_counted }
+        if is_certain { is_stale } else { is_reported_stale }
     }
 }
 
-impl Key {
-    fn on_ack(&mut self, at: &AuditContext<'_>, version: &Version, open: &Open) {
-        let is_by_stamps = at.scheme() == Scheme::LastWriteWins;
-        for older in self.acked.iter_mut().filter(|older| older.replaced_at.is_none()) {
-            if at.is_covered(&older.version, std::slice::from_ref(version)) {
-                older.replaced_at = Some(at.now);
-            } else if !is_by_stamps && version.has_seen(older.version.dot()) {
-                older.is_doubtful = true;
+impl KeyHistory {
+    fn on_ack(&mut self, ctx: &AuditContext<'_>, version: &Version, operation: &InFlightOp) {
+        let is_last_write_wins = ctx.scheme() == Scheme::LastWriteWins;
+        for older in self.acked.iter_mut().filter(|older| older.superseded_at.is_none()) {
+            if ctx.is_covered(&older.version, std::slice::from_ref(version)) {
+                older.superseded_at = Some(ctx.now);
+            } else if !is_last_write_wins && version.has_seen(older.version.dot()) {
+                older.has_ambiguous_clock = true;
             }
         }
-        let oldest_read = self.reads.iter().copied().min().unwrap_or(at.now);
-        self.acked.retain(|acked| acked.replaced_at.is_none_or(|replaced_at| replaced_at > oldest_read));
-        if self.acked.len() == REMEMBERED {
+        let oldest_read = self.reads.iter().copied().min().unwrap_or(ctx.now);
+        self.acked.retain(|acked| acked.superseded_at.is_none_or(|superseded_at| superseded_at > oldest_read));
+        if self.acked.len() == MAX_TRACKED_WRITES {
             self.acked.remove(0);
-            self.is_cut = true;
+            self.has_evicted_writes = true;
         }
         let version = version.clone();
-        let quorums = open.quorums.clone();
-        self.acked.push(Acked {
+        let quorums = operation.quorums.clone();
+        self.acked.push(AckedWrite {
             version,
-            sent_at: open.sent_at,
-            acked_at: at.now,
-            replaced_at: None,
-            is_doubtful: false,
+            sent_at: operation.sent_at,
+            acked_at: ctx.now,
+            superseded_at: None,
+            has_ambiguous_clock: false,
             quorums,
         });
     }
 
-    /// Whether a read lacks a write; `None` if that depends on more than the two.
-    fn is_missed(&self, at: &AuditContext<'_>, acked: &Acked, read: &[Version]) -> Option<bool> {
+    /// Returns whether `read` misses the write, or `None` if these two alone cannot decide it.
+    fn is_missed(&self, ctx: &AuditContext<'_>, acked: &AckedWrite, read: &[Version]) -> Option<bool> {
         let written = &acked.version;
         let op = operation_of(acked.version.write());
         if read.iter().any(|version| version == written) {
@@ -223,29 +231,29 @@ impl Key {
         if read.iter().any(|version| operation_of(version.write()) == op) {
             return None;
         }
-        let is_covered = at.is_covered(written, read);
-        if at.scheme() == Scheme::LastWriteWins {
-            // A greater stamp may be that of an earlier write.
+        let is_covered = ctx.is_covered(written, read);
+        if ctx.scheme() == Scheme::LastWriteWins {
+            // A greater timestamp may belong to an earlier write.
             let is_behind = read.first().map_or(!written.is_tombstone(), |version| version.stamp() < written.stamp());
             return is_behind.then_some(true);
         }
-        // A delete also shows by the absence of what it deleted.
-        let may_show = written.is_tombstone() && !read.iter().any(|version| written.has_seen(version.dot()));
-        let is_ambiguous = acked.is_doubtful
+        // A delete is also visible through the absence of the deleted versions.
+        let may_reflect_delete = written.is_tombstone() && !read.iter().any(|version| written.has_seen(version.dot()));
+        let is_ambiguous = acked.has_ambiguous_clock
             || read.iter().any(|version| version.dot() == written.dot() || version.has_seen(written.dot()));
-        if is_covered { Some(false) } else { if !may_show && !is_ambiguous { Some(true) } else { None } }
+        if is_covered { Some(false) } else { if !may_reflect_delete && !is_ambiguous { Some(true) } else { None } }
     }
 }
 
-/// Whether the configuration allows that a read has missed a write.
-fn has_cause(
-    acked: &Acked,
-    read: &Open,
+/// Returns whether the configuration allows the read to miss the write.
+fn is_miss_allowed(
+    acked: &AckedWrite,
+    read: &InFlightOp,
     finished: &Finished<'_>,
-    (copies, initial): (&[ShadowTable], Option<&Placement>),
+    (tables, initial_placement): (&[ShadowTable], Option<&Placement>),
 ) -> bool {
-    let initial = if acked.version.is_initial() { initial } else { None };
-    let first = initial.map(|placement| {
+    let initial_placement = if acked.version.is_initial() { initial_placement } else { None };
+    let initial_quorum = initial_placement.map(|placement| {
         let ring = &placement.ring;
         let owners: SmallVec<[NodeId; 4]> =
             ring.replicas_of(finished.nodes.keys.segment(finished.key), ring.replicas()).into();
@@ -258,25 +266,28 @@ fn has_cause(
         }
     });
     let has_lost = |node: &NodeId| {
-        copies[node.index()].get(finished.key).and_then(|copy| copy.lost_at).is_some_and(|at| at >= acked.sent_at)
+        tables[node.index()]
+            .get(finished.key)
+            .and_then(|entry| entry.lost_at)
+            .is_some_and(|lost_at| lost_at >= acked.sent_at)
     };
-    let mut writes = acked.quorums.iter().chain(&first).peekable();
-    // A write that needs no copy may be acknowledged without a request.
+    let mut writes = acked.quorums.iter().chain(&initial_quorum).peekable();
+    // A write that requires no replica may be acknowledged without a request.
     writes.peek().is_none() || writes.any(|write| read.quorums.iter().any(|read| may_miss(write, read, has_lost)))
 }
 
-/// Whether a read with this quorum may miss a write with that one.
+/// Returns whether the `read` quorum may miss a write to the `write` quorum.
 fn may_miss(write: &ObservedQuorum, read: &ObservedQuorum, has_lost: impl Fn(&NodeId) -> bool) -> bool {
     let mut common = write.responders.iter().filter(|node| read.responders.contains(node)).peekable();
     if read.has_colocated_stand_in || write.has_colocated_stand_in {
         return true;
     } else if common.peek().is_some() {
-        // A coordinator that keeps a hint does not serve it, but then it is not among those that answered.
+        // A coordinator does not serve its hints, but a coordinator holding only a hint is not a responder.
         return common.all(has_lost);
     }
-    let have_moved =
+    let have_owners_changed =
         !write.owners.iter().all(|owner| read.owners.contains(owner)) || write.owners.len() != read.owners.len();
-    write.required + read.required <= write.n.max(read.n) || is_sloppy(write) || is_sloppy(read) || have_moved
+    write.required + read.required <= write.n.max(read.n) || is_sloppy(write) || is_sloppy(read) || have_owners_changed
 }
 
 fn is_sloppy(quorum: &ObservedQuorum) -> bool {

@@ -1,4 +1,4 @@
-//! What every contract is given: who acts and when, and for a step of a node what it received and sent.
+//! The inputs that the `Auditor` passes to each check: the actor, the time and, for node steps, the messages.
 
 use std::cell::RefCell;
 use std::ops::Deref;
@@ -21,26 +21,26 @@ use crate::protocol::node_event::NodeEvent;
 use crate::ring::{ChangeLog, MemberStatus, Placement};
 use crate::version::{NextCounter, Scheme, Version};
 
-/// The last pause of a process: the only excuse for being late.
+/// A process's most recent pause, the only valid reason to miss a deadline.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Pause {
     from: SimTime,
-    /// The end of time while it lasts.
+    /// [`Pause::ONGOING`] until the pause ends.
     to: SimTime,
 }
 
 impl Pause {
-    const LASTS: SimTime = SimTime(u64::MAX);
+    const ONGOING: SimTime = SimTime(u64::MAX);
 
     pub fn begin(&mut self, now: SimTime) {
         if self.to < now {
             self.from = now;
         }
-        self.to = Pause::LASTS;
+        self.to = Pause::ONGOING;
     }
 
     pub fn end(&mut self, now: SimTime) {
-        if self.to == Pause::LASTS {
+        if self.to == Pause::ONGOING {
             self.to = now;
         }
     }
@@ -50,11 +50,11 @@ impl Pause {
     }
 }
 
-/// A node or a client at one instant.
+/// The node or client being audited, and the current time.
 #[derive(Clone, Copy)]
 pub(super) struct AuditContext<'a> {
     pub config: &'a RunConfig,
-    /// In a step of a node with today's number of copies.
+    /// The protocol configuration. In a node step, it has the current replication factor.
     pub protocol: &'a Config,
     pub violations: &'a RefCell<Violations>,
     pub now: SimTime,
@@ -65,17 +65,17 @@ pub(super) struct AuditContext<'a> {
 impl<'a> AuditContext<'a> {
     #[cold]
     pub fn report_violation(&self, property: Property, text: &dyn Fn() -> String) {
-        let who = match (self.actor.as_node(), self.actor.as_client()) {
+        let actor_name = match (self.actor.as_node(), self.actor.as_client()) {
             (Some(node), _) => self.names().node(node),
             (None, session) => self.names().session(session.expect("an endpoint is a node or a client")),
         };
-        // Formatting a name borrows the violations, so the example is written first.
+        // Formatting a name borrows `violations`, so build the example before borrowing mutably.
         let is_first = self.violations.borrow().of(property).is_none();
-        let example = if is_first { format!("{who} {}", text()) } else { String::new() };
+        let example = if is_first { format!("{actor_name} {}", text()) } else { String::new() };
         self.violations.borrow_mut().add_at(property, Some(self.now), &[], || example);
     }
 
-    /// Adds a violation of the cluster as a whole.
+    /// Reports a cluster-wide violation.
     #[cold]
     pub fn report_cluster_violation(&self, property: Property, text: String) {
         self.violations.borrow_mut().add(property, || text);
@@ -93,27 +93,27 @@ impl<'a> AuditContext<'a> {
         self.config.node.versioning.scheme
     }
 
-    /// Whether something that was due should have happened before now.
+    /// Returns whether `due` has passed and no pause explains the delay.
     pub fn is_overdue(&self, due: SimTime) -> bool {
         self.now > due && !(self.pause.from <= due && self.now <= self.pause.to)
     }
 
-    /// Whether now is the time for something that is due.
+    /// Returns whether `due` has been reached but is not overdue.
     pub fn is_on_time(&self, due: SimTime) -> bool {
         self.now >= due && !self.is_overdue(due)
     }
 
-    /// Whether the process is paused, or catches up at the end of a pause.
+    /// Returns whether the process is paused or is resuming at this instant.
     pub fn is_catching_up(&self) -> bool {
         self.pause.from < self.pause.to && self.now <= self.pause.to
     }
 
-    /// Whether some of these versions is another one, or replaces it.
+    /// Returns whether any version in `by` equals or supersedes `version`.
     pub fn is_covered(&self, version: &Version, by: &[Version]) -> bool {
         by.iter().any(|newer| covers(newer, version, self.scheme()))
     }
 
-    /// Whether a version covers all that those cover which it covers. Truncated and merged clocks do not.
+    /// Returns whether `covers` is transitive, which it is not for truncated or merged clocks.
     pub fn is_version_order_transitive(&self) -> bool {
         !matches!(
             self.scheme(),
@@ -121,7 +121,7 @@ impl<'a> AuditContext<'a> {
         )
     }
 
-    /// When the lifetime of a tombstone ends by the clock of its holder, if it counts from its delete.
+    /// Returns a tombstone's expiry in its holder's local time, if the TTL starts at the delete.
     pub fn tombstone_expiry(&self, version: &Version) -> Option<SimTime> {
         match self.protocol().deletes {
             _ if !version.is_tombstone() => None,
@@ -133,18 +133,18 @@ impl<'a> AuditContext<'a> {
         }
     }
 
-    /// What the clock of a node shows.
+    /// Returns the time on the node's skewed clock.
     pub fn local_time(&self, node: Inspected<'_>) -> SimTime {
         SimTime(self.now.0.saturating_add_signed(node.hardware().skew))
     }
 
-    /// Whether a version is a tombstone that has expired at a node.
+    /// Returns whether `version` is a tombstone that has expired at `node`.
     pub fn has_expired(&self, version: &Version, node: Inspected<'_>) -> bool {
         self.tombstone_expiry(version).is_some_and(|end| self.local_time(node) >= end)
     }
 }
 
-/// A message that a node sends or receives. The peer is the node itself where it asks its own storage.
+/// A sent or received message. For local storage requests, `peer` is the node itself.
 #[derive(Clone, Copy)]
 pub(super) struct PeerMessage<'a> {
     pub peer: Endpoint,
@@ -154,15 +154,15 @@ pub(super) struct PeerMessage<'a> {
 }
 
 impl PeerMessage<'_> {
-    /// The peer of a message between nodes.
+    /// Returns the peer of a node-to-node message.
     pub fn peer_node(&self) -> NodeId {
-        self.peer.as_node().expect("clients only ask, and get only replies")
+        self.peer.as_node().expect("peer should be a node, not a client")
     }
 }
 
-/// A step of a node.
+/// A node's handling of one input, with the resulting outputs.
 pub(super) struct AuditedStep<'a> {
-    endpoint: AuditContext<'a>,
+    ctx: AuditContext<'a>,
     pub node_id: NodeId,
     /// The node after the step.
     pub node: Inspected<'a>,
@@ -173,13 +173,13 @@ pub(super) struct AuditedStep<'a> {
     pub input: &'a Input,
     pub outputs: &'a [Output],
     pub received: Option<PeerMessage<'a>>,
-    /// When the input came: before now if it is a request that has waited for admission.
+    /// The input's arrival time. Earlier than `now` if the request waited for admission.
     pub arrived_at: SimTime,
     pub background_timer: Option<BackgroundTimer>,
-    /// In order.
+    /// Sent messages, in order.
     pub sent: SmallVec<[PeerMessage<'a>; 8]>,
     pub node_events: SmallVec<[&'a NodeEvent; 4]>,
-    /// Whether disk latency is not modelled.
+    /// Whether storage has zero latency.
     pub is_storage_instant: bool,
 }
 
@@ -187,23 +187,23 @@ impl<'a> Deref for AuditedStep<'a> {
     type Target = AuditContext<'a>;
 
     fn deref(&self) -> &AuditContext<'a> {
-        &self.endpoint
+        &self.ctx
     }
 }
 
 impl<'a> AuditedStep<'a> {
-    /// The step without what it has sent and noted, which [`AuditedStep::collect_outputs`] adds in place.
+    /// Creates a step with empty `sent` and `node_events`, which [`AuditedStep::collect_outputs`] fills in place.
     #[inline(always)]
-    pub fn new(endpoint: AuditContext<'a>, step: &NodeStep<'a>) -> AuditedStep<'a> {
+    pub fn new(ctx: AuditContext<'a>, step: &NodeStep<'a>) -> AuditedStep<'a> {
         let &NodeStep {
-            node: here,
+            node,
             input,
             outputs,
             placement,
             changes,
             geography,
             nodes,
-            has_instant_storage: is_instant,
+            has_instant_storage: is_storage_instant,
             ..
         } = step;
         let (received, background_timer) = match *input {
@@ -213,11 +213,11 @@ impl<'a> AuditedStep<'a> {
             Input::Wake(background_timer) => (None, Some(background_timer)),
             _ => (None, None),
         };
-        let me = here.id();
+        let node_id = node.id();
         AuditedStep {
-            endpoint,
-            node_id: me,
-            node: here,
+            ctx,
+            node_id,
+            node,
             cluster: nodes,
             placement,
             changes,
@@ -225,40 +225,40 @@ impl<'a> AuditedStep<'a> {
             input,
             outputs,
             received,
-            arrived_at: endpoint.now,
+            arrived_at: ctx.now,
             background_timer,
             sent: SmallVec::new(),
             node_events: SmallVec::new(),
-            is_storage_instant: is_instant,
+            is_storage_instant,
         }
     }
 
-    /// A step that takes `input` out of the admission queue, as if that request were its input.
+    /// Creates a step whose input is a request dequeued from the admission queue.
     #[cold]
     pub fn for_admitted_request(
-        endpoint: AuditContext<'a>,
+        ctx: AuditContext<'a>,
         step: &NodeStep<'a>,
         input: &'a Input,
         arrived_at: SimTime,
     ) -> AuditedStep<'a> {
-        let mut audited = AuditedStep { arrived_at, ..AuditedStep::new(endpoint, &NodeStep { input, ..*step }) };
+        let mut audited = AuditedStep { arrived_at, ..AuditedStep::new(ctx, &NodeStep { input, ..*step }) };
         audited.collect_outputs(step.local_messages);
         audited
     }
 
-    pub fn collect_outputs(&mut self, local: &'a [LocalMessage]) {
-        let mut done = 0;
-        for message in local {
-            self.add_outputs(&self.outputs[done..message.output_index]);
+    pub fn collect_outputs(&mut self, local_messages: &'a [LocalMessage]) {
+        let mut next_output = 0;
+        for message in local_messages {
+            self.add_outputs(&self.outputs[next_output..message.output_index]);
             self.sent.push(PeerMessage {
-                peer: self.endpoint.actor,
+                peer: self.ctx.actor,
                 op: message.op,
                 attempt: message.attempt,
                 message: &message.message,
             });
-            done = message.output_index;
+            next_output = message.output_index;
         }
-        self.add_outputs(&self.outputs[done..]);
+        self.add_outputs(&self.outputs[next_output..]);
     }
 
     #[inline(always)]
@@ -274,24 +274,25 @@ impl<'a> AuditedStep<'a> {
         }
     }
 
-    /// Whether the step only exchanges signs of life, or views without news, as most do in a quiet cluster.
+    /// Returns whether the step only exchanges liveness messages or unchanged views, as most steps of an idle cluster
+    /// do.
     pub fn is_idle(&self) -> bool {
         self.node_events.is_empty()
             && self.received.map_or(
                 matches!(self.background_timer, Some(BackgroundTimer::Gossip | BackgroundTimer::Heartbeat)),
-                |mail| is_periodic(mail.message),
+                |msg| is_periodic(msg.message),
             )
-            && self.sent.iter().all(|mail| is_periodic(mail.message))
+            && self.sent.iter().all(|msg| is_periodic(msg.message))
     }
 
-    /// Whether the step is one of a get or a put and of nothing else.
+    /// Returns whether the step handles only a get or put.
     pub fn is_foreground(&self) -> bool {
-        self.received.is_some_and(|mail| !mail.op.is_background())
-            && self.sent.iter().all(|mail| !mail.op.is_background())
+        self.received.is_some_and(|msg| !msg.op.is_background())
+            && self.sent.iter().all(|msg| !msg.op.is_background())
             && !self.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged))
     }
 
-    /// Whether the step may belong to a get or a put.
+    /// Returns whether the step may belong to a get or put.
     pub fn is_request_related(&self) -> bool {
         match self.input {
             Input::Message { op, .. } => !op.is_background(),
@@ -307,7 +308,7 @@ impl<'a> AuditedStep<'a> {
         }
     }
 
-    /// Whether the input is a message of a replaced node that is to be dropped.
+    /// Returns whether the input comes from a replaced node and must be dropped.
     pub fn is_from_banned_node(&self) -> bool {
         let is_banned = |peer| {
             matches!(self.member_status(peer), MemberStatus::Replaced(_)) && !self.placement.ring.is_member(peer)
@@ -316,14 +317,14 @@ impl<'a> AuditedStep<'a> {
             && !self.is_client_coordinator()
             // The message may have completed the replacement.
             && !self.node_events.iter().any(|node_event| matches!(node_event, NodeEvent::ViewChanged))
-            && self.received.and_then(|mail| mail.peer.as_node()).is_some_and(is_banned)
+            && self.received.and_then(|msg| msg.peer.as_node()).is_some_and(is_banned)
     }
 
     pub fn is_client_coordinator(&self) -> bool {
         self.node_id.index() >= self.config.node_names.len()
     }
 
-    /// The limits of this coordinator.
+    /// Returns this coordinator's admission limits.
     pub fn admission(&self) -> RequestAdmission {
         if self.is_client_coordinator() { RequestAdmission::default() } else { self.protocol().coordination.admission }
     }
@@ -332,12 +333,12 @@ impl<'a> AuditedStep<'a> {
         peer == self.node_id || self.node.trusts(peer)
     }
 
-    /// The standing of a node in this node's view.
+    /// Returns the status of `node` in this node's view.
     pub fn member_status(&self, node: NodeId) -> MemberStatus {
         self.changes.member_status(self.node.view(), node)
     }
 
-    /// Whether a node has left this node's ring.
+    /// Returns whether `node` has left this node's ring.
     pub fn has_left(&self, node: NodeId) -> bool {
         !self.placement.ring.is_member(node) && self.changes.is_removed(self.node.view(), node)
     }
@@ -346,21 +347,21 @@ impl<'a> AuditedStep<'a> {
         self.cluster.keys.segment(key)
     }
 
-    /// The owners of a key by this node's ring.
+    /// Returns the key's owners in this node's ring.
     pub fn owners(&self, key: KeyId) -> &'a [NodeId] {
         let ring = &self.placement.ring;
         ring.replicas_of(self.segment(key), ring.replicas())
     }
 
-    /// Whether the step has sent a message of some kind to a node.
-    pub fn has_sent(&self, to: NodeId, is_it: impl Fn(&Message) -> bool) -> bool {
-        self.sent.iter().any(|mail| mail.peer == Endpoint::node(to) && is_it(mail.message))
+    /// Returns whether the step sent `to` a message matching `predicate`.
+    pub fn has_sent(&self, to: NodeId, predicate: impl Fn(&Message) -> bool) -> bool {
+        self.sent.iter().any(|msg| msg.peer == Endpoint::node(to) && predicate(msg.message))
     }
 
-    /// Whether the table has a version now, or need not keep it.
+    /// Returns whether the table covers `version` or need not keep it.
     pub fn has_stored(&self, key: KeyId, version: &Version) -> bool {
-        // What a step has stored it may have replaced, reaped or handed over as well. `copies` audits that.
-        let is_dealt_with = |node_event: &&NodeEvent| match node_event {
+        // This step may also have superseded, reaped or handed over the version. `stored_versions` audits those cases.
+        let accounts_for_version = |node_event: &&NodeEvent| match node_event {
             NodeEvent::Applied { key: other, version: stored, .. } => {
                 *other == key && (covers(stored, version, self.scheme()) || !self.is_version_order_transitive())
             }
@@ -369,7 +370,7 @@ impl<'a> AuditedStep<'a> {
         };
         self.is_covered(version, self.node.versions(key))
             || self.has_expired(version, self.node)
-            || self.node_events.iter().any(is_dealt_with)
+            || self.node_events.iter().any(accounts_for_version)
     }
 }
 

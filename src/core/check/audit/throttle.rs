@@ -1,37 +1,43 @@
-//! A limit of bytes per second.
+//! Checks byte-rate limits for the handoff, anti-entropy and transfer audits.
 
 use super::step::AuditContext;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::span;
 
-/// Rates are real numbers, and times are rounded.
-const ROUNDING: Span = Span::from_us(1);
+/// Tolerance for rounding fractional send times.
+const ROUNDING_TOLERANCE: Span = Span::from_us(1);
 
-/// What one sender has used of its throttle.
+/// Tracks one sender's throttle usage.
 #[derive(Clone, Copy, Default)]
 pub(super) struct ThrottleAudit {
-    /// When all bytes so far have had their time.
+    /// When the throttle will have released all bytes charged so far.
     free_at: SimTime,
-    /// The time of the largest batch.
-    longest: Span,
+    /// The largest batch's send time.
+    max_batch_time: Span,
 }
 
 impl ThrottleAudit {
-    /// Whether a batch may have to wait for earlier ones.
+    /// Returns whether a batch may have to wait for earlier ones.
     pub fn is_busy(&self, now: SimTime) -> bool {
-        self.longest > Span::ZERO && now <= self.free_at + ROUNDING
+        self.max_batch_time > Span::ZERO && now <= self.free_at + ROUNDING_TOLERANCE
     }
 
-    /// Requires that earlier batches have had their time, except so many that were read concurrently.
-    pub fn check_send_allowed(&self, at: &AuditContext<'_>, concurrent: u64, what: &str) {
-        let allowed = at.now + ROUNDING + Span(self.longest.0.saturating_mul(concurrent));
-        let early = || span(self.free_at.since(at.now));
-        require!(at, LimitsAreKept, self.free_at <= allowed, "sent {what} {} before its throttle allowed", early());
+    /// Checks that the throttle has released all earlier batches, except `concurrent` batches read in parallel.
+    pub fn check_send_allowed(&self, ctx: &AuditContext<'_>, concurrent: u64, description: &str) {
+        let allowed = ctx.now + ROUNDING_TOLERANCE + Span(self.max_batch_time.0.saturating_mul(concurrent));
+        let early_by = || span(self.free_at.since(ctx.now));
+        require!(
+            ctx,
+            LimitsAreKept,
+            self.free_at <= allowed,
+            "sent {description} {} before its throttle allowed",
+            early_by()
+        );
     }
 
     pub fn charge(&mut self, now: SimTime, bytes: u64, rate: f64) {
-        let time = Span((bytes as f64 * 1e9 / rate) as u64);
-        self.free_at = self.free_at.max(now) + time;
-        self.longest = self.longest.max(time);
+        let send_time = Span((bytes as f64 * 1e9 / rate) as u64);
+        self.free_at = self.free_at.max(now) + send_time;
+        self.max_batch_time = self.max_batch_time.max(send_time);
     }
 }

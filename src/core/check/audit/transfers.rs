@@ -1,5 +1,5 @@
-//! Moving ranges (Dynamo §4.9): a source sends every key, a receiver is ready only when it has stored them all, and a
-//! former owner deletes only what the owners have confirmed.
+//! Audits range transfers (Dynamo §4.9): a source sends every key, a receiver is ready only after storing them all, and
+//! a former owner deletes only data that the owners have confirmed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -25,173 +25,191 @@ use crate::version::{Siblings, Version};
 
 /// How long a receiver waits for sources that are being removed.
 const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
-/// A former owner shows its keys to the owners at least this often.
-const SHOWS_EVERY: Span = Span::from_secs(32);
-/// No batch is sent again sooner.
-const RESEND: Span = Span::from_ms(1_900);
+/// Maximum interval between a former owner's offers of leftover keys.
+const OFFER_INTERVAL: Span = Span::from_secs(32);
+/// Minimum delay before resending a batch.
+const MIN_RESEND_DELAY: Span = Span::from_ms(1_900);
 
-/// The rings that one node has gone by.
+/// The rings that one node has used.
 #[derive(Default)]
 pub(super) struct RingHistory {
     placement: Option<Rc<Placement>>,
     since: SimTime,
     former: Vec<Rc<Ring>>,
-    /// How many of `former` came before the last change of N, which leaves their copies where they are.
-    kept_count: usize,
+    /// The number of `former` rings predating the last change of N, which leaves their data in place.
+    rings_before_n_change: usize,
 }
 
 impl RingHistory {
-    pub fn on_step(&mut self, at: &AuditedStep<'_>) {
-        if self.placement.as_ref().is_some_and(|known| known.view == at.placement.view) {
+    pub fn on_step(&mut self, step: &AuditedStep<'_>) {
+        if self.placement.as_ref().is_some_and(|known| known.view == step.placement.view) {
             return;
         }
-        self.since = at.now;
-        let previous = self.placement.replace(Rc::clone(at.placement));
-        // Without keys a node does not follow its ranges.
-        let before = if at.cluster.keys.is_empty() { None } else { previous };
+        self.since = step.now;
+        let previous = self.placement.replace(Rc::clone(step.placement));
+        // Without keys, a node does not track its ranges.
+        let before = if step.cluster.keys.is_empty() { None } else { previous };
         if let Some(before) = &before {
-            reports_changes_in_force(at, before);
+            check_changes_reported(step, before);
         }
         let is_new =
             |change: &&u32| before.as_ref().is_some_and(|before| before.in_force.binary_search(change).is_err());
-        let sets_n = |change: &u32| matches!(at.changes.get(*change).kind, ChangeKind::SetReplication(_));
-        let has_new_n = at.placement.in_force.iter().filter(is_new).any(sets_n);
+        let sets_replication = |change: &u32| matches!(step.changes.get(*change).kind, ChangeKind::SetReplication(_));
+        let has_replication_changed = step.placement.in_force.iter().filter(is_new).any(sets_replication);
         self.former
-            .extend(before.filter(|before| before.name != at.placement.name).map(|before| Rc::clone(&before.ring)));
-        if has_new_n {
-            self.kept_count = self.former.len();
+            .extend(before.filter(|before| before.name != step.placement.name).map(|before| Rc::clone(&before.ring)));
+        if has_replication_changed {
+            self.rings_before_n_change = self.former.len();
         }
     }
 
-    /// Whether a node owned a segment by an earlier ring since the last change of N.
+    /// Returns whether `node` owned `segment` in an earlier ring since the last change of N.
     pub fn previously_owned(&self, node: NodeId, segment: SegmentId) -> bool {
-        self.former[self.kept_count..].iter().any(|ring| ring.holds(node, segment))
+        self.former[self.rings_before_n_change..].iter().any(|ring| ring.holds(node, segment))
     }
 }
 
-/// The time of a move is measured by these reports.
-fn reports_changes_in_force(at: &AuditedStep<'_>, before: &Placement) {
-    if at.is_client_coordinator() || matches!(at.input, Input::Start) {
+/// Checks that completed membership changes are reported, since move durations are measured from these events.
+fn check_changes_reported(step: &AuditedStep<'_>, before: &Placement) {
+    if step.is_client_coordinator() || matches!(step.input, Input::Start) {
         return;
     }
-    let is_new = |change: &&u32| !before.in_force.contains(change) && !at.changes.get(**change).skips_transfer;
-    for &number in at.placement.in_force.iter().filter(is_new) {
-        let is_reported = at
+    let is_new = |change: &&u32| !before.in_force.contains(change) && !step.changes.get(**change).skips_transfer;
+    for &change_id in step.placement.in_force.iter().filter(is_new) {
+        let is_reported = step
             .node_events
             .iter()
-            .any(|node_event| matches!(node_event, NodeEvent::ChangeInPlace { change } if *change == number));
-        require!(at, MetricsMatchHistory, is_reported, "did not report that a membership change is complete");
+            .any(|node_event| matches!(node_event, NodeEvent::ChangeInPlace { change } if *change == change_id));
+        require!(step, MetricsMatchHistory, is_reported, "did not report that a membership change is complete");
     }
 }
 
-/// The change that a process works on.
-struct Work {
-    step: Rc<RingTransition>,
+/// The ring transition that a process is working on.
+struct ActiveTransition {
+    transition: Rc<RingTransition>,
     since: SimTime,
-    /// The number of keys then.
-    keys: u32,
-    arrived: BTreeSet<SegmentId>,
+    /// The number of keys when the transition started.
+    key_count: u32,
+    received_segments: BTreeSet<SegmentId>,
 }
 
-/// The batches of one source to one receiver.
+/// The batches from one source to one receiver.
 #[derive(Default)]
 struct Stream {
     sent: BTreeSet<KeyId>,
-    last: Option<Sent>,
+    last: Option<SentBatch>,
 }
 
-/// The last batch of a stream.
-struct Sent {
+/// A stream's latest batch.
+struct SentBatch {
     op: OpId,
     index: u32,
-    /// When it was last sent, or its receiver last reported on it.
-    news_at: SimTime,
+    /// When the batch was last sent, or its receiver last reported progress.
+    last_activity_at: SimTime,
     hashes: Vec<(KeyId, u64)>,
 }
 
-/// The hash of versions, and who has confirmed them: an owner, or with `None` the receiver of a batch.
+/// The confirming owner (`None` for a batch's receiver) and the hash of the confirmed versions.
 type Confirmation = (Option<NodeId>, u64);
 
-/// A batch that has come, and is not acknowledged.
-struct Received {
+/// A received, unacknowledged batch.
+struct ReceivedBatch {
     to: u128,
     keys: Vec<(KeyId, Siblings)>,
     done: Vec<SegmentId>,
 }
 
-/// The transfers of one process.
+/// Audits one process's transfers.
 #[derive(Default)]
 pub(super) struct TransferAudit {
     started_at: Option<SimTime>,
-    work: Option<Work>,
+    active: Option<ActiveTransition>,
     streams: BTreeMap<u32, Stream>,
     throttle: ThrottleAudit,
-    /// By source, stream and index; `None` once it is acknowledged.
-    received: Map<(NodeId, u32, u32), Option<Received>>,
-    /// Leftovers that were shown to their owners, by segment and round, and when each segment last was.
-    shown: Map<(SegmentId, u32), Vec<(KeyId, u64)>>,
-    shown_at: Map<SegmentId, SimTime>,
+    /// Keyed by source, stream and index. `None` once acknowledged.
+    received: Map<(NodeId, u32, u32), Option<ReceivedBatch>>,
+    /// Leftover keys offered to their owners, by segment and round. `offered_at` holds each segment's latest offer
+    /// time.
+    offered: Map<(SegmentId, u32), Vec<(KeyId, u64)>>,
+    offered_at: Map<SegmentId, SimTime>,
     confirmed: Map<KeyId, SmallVec<[Confirmation; 3]>>,
 }
 
-fn transfer_of<'a>(mail: &PeerMessage<'a>) -> Option<&'a TransferMessage> {
-    match mail.message {
+fn as_transfer<'a>(msg: &PeerMessage<'a>) -> Option<&'a TransferMessage> {
+    match msg.message {
         Message::Transfer(message) => Some(message),
         _ => None,
     }
 }
 
 impl TransferAudit {
-    /// Whether these versions of a key are safe with a receiver, or with all its owners.
-    pub fn has_handed_over(&self, at: &AuditedStep<'_>, key: KeyId, held: &[Version]) -> bool {
-        let has = |node| self.confirmed.get(&key).is_some_and(|all| all.contains(&(node, versions_hash(held))));
-        has(None) || at.owners(key).iter().all(|&owner| has(Some(owner)))
+    /// Returns whether a batch's receiver, or all the key's owners, confirmed `versions`.
+    pub fn has_handed_over(&self, step: &AuditedStep<'_>, key: KeyId, versions: &[Version]) -> bool {
+        let is_confirmed_by = |node| {
+            self.confirmed
+                .get(&key)
+                .is_some_and(|confirmations| confirmations.contains(&(node, versions_hash(versions))))
+        };
+        is_confirmed_by(None) || step.owners(key).iter().all(|&owner| is_confirmed_by(Some(owner)))
     }
 
-    /// Call it before `copies` has seen the step.
-    pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &ShadowTable, fault_log: &mut FaultLog) {
-        self.started_at.get_or_insert(at.now);
-        if let Some(&Message::InProgress { batch }) = at.received.map(|mail| mail.message) {
+    /// Must be called before `table` processes the step.
+    pub fn on_step(&mut self, step: &AuditedStep<'_>, table: &ShadowTable, fault_log: &mut FaultLog) {
+        self.started_at.get_or_insert(step.now);
+        if let Some(&Message::InProgress { batch }) = step.received.map(|msg| msg.message) {
             let sent = self.streams.values_mut().filter_map(|stream| stream.last.as_mut());
             for sent in sent.filter(|sent| sent.op == batch) {
-                sent.news_at = at.now;
+                sent.last_activity_at = step.now;
             }
         }
-        if let Some((mail, message)) = at.received.and_then(|mail| Some((mail, transfer_of(&mail)?))) {
-            self.on_received(at, mail.peer_node(), message, fault_log);
+        if let Some((msg, message)) = step.received.and_then(|msg| Some((msg, as_transfer(&msg)?))) {
+            self.on_received(step, msg.peer_node(), message, fault_log);
         }
-        for (mail, message) in at.sent.iter().filter_map(|mail| Some((mail, transfer_of(mail)?))) {
-            self.on_sent(at, (mail.peer_node(), mail.op), message, copies, fault_log);
+        for (msg, message) in step.sent.iter().filter_map(|msg| Some((msg, as_transfer(msg)?))) {
+            self.on_sent(step, (msg.peer_node(), msg.op), message, table, fault_log);
         }
-        for node_event in &at.node_events {
+        for node_event in &step.node_events {
             match **node_event {
-                NodeEvent::Ready { to } => self.on_ready(at, to),
-                NodeEvent::ViewChanged => fault_log.membership_progress_at = at.now,
-                NodeEvent::ChangeInPlace { change } => moves_its_data(at, change),
+                NodeEvent::Ready { to } => self.on_ready(step, to),
+                NodeEvent::ViewChanged => fault_log.membership_progress_at = step.now,
+                NodeEvent::ChangeInPlace { change } => check_data_transferred(step, change),
                 _ => {}
             }
         }
-        let ends = |step: &Rc<RingTransition>| (step.from, step.to);
-        if self.work.as_ref().map(|work| ends(&work.step)) != at.placement.step.as_ref().map(ends) {
-            let since = at.now;
-            let keys = at.cluster.keys.len();
-            self.work = at.placement.step.clone().map(|step| Work { step, since, keys, arrived: BTreeSet::new() });
+        let endpoints = |transition: &Rc<RingTransition>| (transition.from, transition.to);
+        if self.active.as_ref().map(|active| endpoints(&active.transition))
+            != step.placement.step.as_ref().map(endpoints)
+        {
+            let since = step.now;
+            let key_count = step.cluster.keys.len();
+            self.active = step.placement.step.clone().map(|transition| ActiveTransition {
+                transition,
+                since,
+                key_count,
+                received_segments: BTreeSet::new(),
+            });
         }
     }
 
-    fn confirm(&mut self, keys: &[(KeyId, u64)], by: Option<NodeId>) {
+    fn confirm(&mut self, keys: &[(KeyId, u64)], confirmer: Option<NodeId>) {
         for &(key, hash) in keys {
             let confirmed = self.confirmed.entry(key).or_default();
-            if !confirmed.contains(&(by, hash)) {
-                confirmed.push((by, hash));
+            if !confirmed.contains(&(confirmer, hash)) {
+                confirmed.push((confirmer, hash));
             }
         }
     }
 
-    fn on_received(&mut self, at: &AuditedStep<'_>, from: NodeId, message: &TransferMessage, fault_log: &mut FaultLog) {
+    fn on_received(
+        &mut self,
+        step: &AuditedStep<'_>,
+        from: NodeId,
+        message: &TransferMessage,
+        fault_log: &mut FaultLog,
+    ) {
         match message {
             TransferMessage::Batch { to, stream, index, keys, done } => {
-                let batch = || Some(Received { to: *to, keys: keys.clone(), done: done.clone() });
+                let batch = || Some(ReceivedBatch { to: *to, keys: keys.clone(), done: done.clone() });
                 self.received.entry((from, *stream, *index)).or_insert_with(batch);
             }
             TransferMessage::Ack { stream, index } => {
@@ -200,24 +218,29 @@ impl TransferAudit {
                     return;
                 };
                 self.confirm(&keys, None);
-                fault_log.membership_progress_at = at.now;
+                fault_log.membership_progress_at = step.now;
             }
             TransferMessage::Leftover(LeftoverMessage::Want { segment, round, keys }) if keys.is_empty() => {
-                let shown = self.shown.get(&(*segment, *round)).cloned();
-                self.confirm(&shown.unwrap_or_default(), Some(from));
+                let offered = self.offered.get(&(*segment, *round)).cloned();
+                self.confirm(&offered.unwrap_or_default(), Some(from));
             }
-            TransferMessage::Leftover(LeftoverMessage::Show { keys: shown, .. }) => {
-                for mail in at.sent.iter().filter(|mail| mail.peer.as_node() == Some(from)) {
-                    let Some(TransferMessage::Leftover(LeftoverMessage::Want { keys, .. })) = transfer_of(mail) else {
+            TransferMessage::Leftover(LeftoverMessage::Show { keys: offered, .. }) => {
+                for msg in step.sent.iter().filter(|msg| msg.peer.as_node() == Some(from)) {
+                    let Some(TransferMessage::Leftover(LeftoverMessage::Want { keys, .. })) = as_transfer(msg) else {
                         continue;
                     };
-                    let is_honest =
-                        shown.iter().all(|(key, hash)| keys.contains(key) || at.node.table().hash(*key) == *hash);
-                    require!(at, ReplicasAnswerHonestly, is_honest, "did not ask for the leftovers that it lacks");
+                    let requests_missing =
+                        offered.iter().all(|(key, hash)| keys.contains(key) || step.node.table().hash(*key) == *hash);
+                    require!(
+                        step,
+                        ReplicasAnswerHonestly,
+                        requests_missing,
+                        "did not ask for the leftovers that it lacks"
+                    );
                 }
             }
-            TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) if at.is_storage_instant => {
-                has_stored_all(at, keys)
+            TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) if step.is_storage_instant => {
+                check_all_stored(step, keys)
             }
             _ => {}
         }
@@ -225,156 +248,181 @@ impl TransferAudit {
 
     fn on_sent(
         &mut self,
-        at: &AuditedStep<'_>,
+        step: &AuditedStep<'_>,
         (to, op): (NodeId, OpId),
         message: &TransferMessage,
-        copies: &ShadowTable,
+        table: &ShadowTable,
         fault_log: &mut FaultLog,
     ) {
         match message {
             TransferMessage::Batch { to, stream, index, keys, done } => {
-                if self.is_new_batch(at, (op, *stream, *index), keys) {
-                    self.is_complete(at, (*to, *stream), done, copies);
-                    fault_log.throttled_until = fault_log.throttled_until.max(at.now);
+                if self.check_batch(step, (op, *stream, *index), keys) {
+                    self.check_segments_complete(step, (*to, *stream), done, table);
+                    fault_log.throttled_until = fault_log.throttled_until.max(step.now);
                 }
-                let time = at.protocol().transfer.throttle.map(|rate| message.bytes() as f64 * 1e9 / rate);
-                fault_log.throttled_until += Span((time.unwrap_or(0.0) * at.node.hardware().stream_stretch) as u64);
+                let time = step.protocol().transfer.throttle.map(|rate| message.bytes() as f64 * 1e9 / rate);
+                fault_log.throttled_until += Span((time.unwrap_or(0.0) * step.node.hardware().stream_stretch) as u64);
             }
             TransferMessage::Leftover(LeftoverMessage::Give { .. }) => {
-                if let Some(rate) = at.protocol().transfer.throttle {
+                if let Some(rate) = step.protocol().transfer.throttle {
                     let time = Span((message.bytes() as f64 * 1e9 / rate) as u64);
-                    fault_log.throttled_until = fault_log.throttled_until.max(at.now) + time;
+                    fault_log.throttled_until = fault_log.throttled_until.max(step.now) + time;
                 }
             }
             TransferMessage::Ack { stream, index } => {
                 let received = self.received.get_mut(&(to, *stream, *index));
-                require!(at, RangesMoveWhole, received.is_some(), "acknowledged a batch that it never received");
+                require!(step, RangesMoveWhole, received.is_some(), "acknowledged a batch that it never received");
                 let Some(batch) = received.and_then(Option::take) else { return };
-                has_stored_all(at, &batch.keys);
-                for work in self.work.iter_mut().filter(|work| work.step.to == batch.to) {
-                    work.arrived.extend(&batch.done);
+                check_all_stored(step, &batch.keys);
+                for active in self.active.iter_mut().filter(|active| active.transition.to == batch.to) {
+                    active.received_segments.extend(&batch.done);
                 }
             }
             TransferMessage::Leftover(LeftoverMessage::Show { segment, round, keys }) => {
-                let hashes = keys.iter().map(|(key, _)| (*key, versions_hash(at.node.versions(*key))));
-                self.shown.insert((*segment, *round), hashes.collect());
-                self.shown_at.insert(*segment, at.now);
+                let hashes = keys.iter().map(|(key, _)| (*key, versions_hash(step.node.versions(*key))));
+                self.offered.insert((*segment, *round), hashes.collect());
+                self.offered_at.insert(*segment, step.now);
             }
             _ => {}
         }
     }
 
-    /// A batch has what the node holds, within the configured size and rate. Returns whether it is sent for the first time.
-    fn is_new_batch(
+    /// Checks a batch's contents, size and rate. Returns `false` for a retransmission.
+    fn check_batch(
         &mut self,
-        at: &AuditedStep<'_>,
-        (op, number, index): (OpId, u32, u32),
+        step: &AuditedStep<'_>,
+        (op, stream_id, index): (OpId, u32, u32),
         keys: &[(KeyId, Siblings)],
     ) -> bool {
-        let stream = self.streams.entry(number).or_default();
+        let stream = self.streams.entry(stream_id).or_default();
         if let Some(sent) = stream.last.as_mut().filter(|sent| sent.index == index) {
-            require!(at, TimeoutsAreKept, at.now >= sent.news_at + RESEND, "sent a batch again before the timeout");
-            sent.news_at = at.now;
+            require!(
+                step,
+                TimeoutsAreKept,
+                step.now >= sent.last_activity_at + MIN_RESEND_DELAY,
+                "sent a batch again before the timeout"
+            );
+            sent.last_activity_at = step.now;
             return false;
         }
         stream.sent.extend(keys.iter().map(|(key, _)| *key));
-        let hashes = keys.iter().map(|(key, held)| (*key, held.hash())).collect();
-        stream.last = Some(Sent { op, index, news_at: at.now, hashes });
-        let is_held = keys.iter().all(|(key, held)| {
-            held.same(at.node.versions(*key)) || !at.node_events.is_empty() && at.has_stored(*key, &held[0])
+        let hashes = keys.iter().map(|(key, versions)| (*key, versions.hash())).collect();
+        stream.last = Some(SentBatch { op, index, last_activity_at: step.now, hashes });
+        let matches_table = keys.iter().all(|(key, versions)| {
+            versions.same(step.node.versions(*key))
+                || !step.node_events.is_empty() && step.has_stored(*key, &versions[0])
         });
-        require!(at, RangesMoveWhole, is_held, "sent other versions than it holds");
-        let config = at.protocol().transfer;
-        let bytes =
-            |keys: &[(KeyId, Siblings)]| keys.iter().map(|(_, held)| KEY_BYTES + siblings_bytes(held)).sum::<u64>();
+        require!(step, RangesMoveWhole, matches_table, "sent other versions than it holds");
+        let config = step.protocol().transfer;
+        let bytes = |keys: &[(KeyId, Siblings)]| {
+            keys.iter().map(|(_, versions)| KEY_BYTES + siblings_bytes(versions)).sum::<u64>()
+        };
         // Values may grow while storage reads them.
-        let fits = !at.is_storage_instant || keys.split_last().is_none_or(|(_, rest)| bytes(rest) < config.batch);
-        require!(at, LimitsAreKept, fits, "sent a batch of {} bytes", bytes(keys));
+        let fits = !step.is_storage_instant || keys.split_last().is_none_or(|(_, rest)| bytes(rest) < config.batch);
+        require!(step, LimitsAreKept, fits, "sent a batch of {} bytes", bytes(keys));
         if let Some(rate) = config.throttle {
             self.throttle.check_send_allowed(
-                at,
-                if at.is_storage_instant { 0 } else { self.streams.len() as u64 },
+                step,
+                if step.is_storage_instant { 0 } else { self.streams.len() as u64 },
                 "a batch",
             );
-            self.throttle.charge(at.now, bytes(keys), rate);
+            self.throttle.charge(step.now, bytes(keys), rate);
         }
         true
     }
 
-    /// A stream that ends a segment has carried every key that the source has held since the change began.
-    fn is_complete(&self, at: &AuditedStep<'_>, (to, number): (u128, u32), done: &[SegmentId], copies: &ShadowTable) {
-        let since = self.work.as_ref().filter(|work| work.step.to == to).map_or(at.now, |work| work.since);
-        let sent = self.streams.get(&number);
-        for &key in done.iter().flat_map(|&segment| at.cluster.keys.keys_of(segment)) {
-            let is_due =
-                !at.node.versions(key).is_empty() && copies.get(key).is_some_and(|copy| copy.held_since < since);
+    /// Checks that each finished segment included every key the source has held since the transition started.
+    fn check_segments_complete(
+        &self,
+        step: &AuditedStep<'_>,
+        (to, stream_id): (u128, u32),
+        done: &[SegmentId],
+        table: &ShadowTable,
+    ) {
+        let since =
+            self.active.as_ref().filter(|active| active.transition.to == to).map_or(step.now, |active| active.since);
+        let sent = self.streams.get(&stream_id);
+        for &key in done.iter().flat_map(|&segment| step.cluster.keys.keys_of(segment)) {
+            let must_send =
+                !step.node.versions(key).is_empty() && table.get(key).is_some_and(|entry| entry.held_since < since);
             let is_sent = sent.is_some_and(|stream| stream.sent.contains(&key));
             require!(
-                at,
+                step,
                 RangesMoveWhole,
-                is_sent || !is_due,
+                is_sent || !must_send,
                 "left {} out of the range that it sent",
-                at.names().key(key)
+                step.names().key(key)
             );
         }
     }
 
-    fn on_ready(&self, at: &AuditedStep<'_>, to: u128) {
-        let Some(work) = self.work.as_ref().filter(|work| work.step.to == to) else { return };
-        for moved in work.step.moves.iter().filter(|moved| moved.gainers.contains(&at.node_id)) {
-            let has_keys = at.cluster.keys.keys_of(moved.segment).iter().any(|key| key.0 < work.keys);
-            let mut sources = work.step.before.iter().flat_map(|ring| ring.replicas_of(moved.segment, ring.replicas()));
-            let is_orphan = at.now >= work.since + REMOVED_SOURCE_TIMEOUT
-                && sources.all(|&source| at.changes.is_removed(at.node.view(), source));
-            let has_arrived = !has_keys || work.arrived.contains(&moved.segment) || is_orphan;
-            require!(at, RangesMoveWhole, has_arrived, "announced that it is ready without segment {}", moved.segment);
+    fn on_ready(&self, step: &AuditedStep<'_>, to: u128) {
+        let Some(active) = self.active.as_ref().filter(|active| active.transition.to == to) else { return };
+        for moved in active.transition.moves.iter().filter(|moved| moved.gainers.contains(&step.node_id)) {
+            let has_keys = step.cluster.keys.keys_of(moved.segment).iter().any(|key| key.0 < active.key_count);
+            let mut sources =
+                active.transition.before.iter().flat_map(|ring| ring.replicas_of(moved.segment, ring.replicas()));
+            let are_sources_removed = step.now >= active.since + REMOVED_SOURCE_TIMEOUT
+                && sources.all(|&source| step.changes.is_removed(step.node.view(), source));
+            let has_arrived = !has_keys || active.received_segments.contains(&moved.segment) || are_sources_removed;
+            require!(
+                step,
+                RangesMoveWhole,
+                has_arrived,
+                "announced that it is ready without segment {}",
+                moved.segment
+            );
         }
     }
 
-    /// A former owner still offers what it has not handed over.
+    /// Checks that a former owner still offers the keys it has not handed over.
     pub fn on_run_end(
         &self,
-        at: &AuditContext<'_>,
-        (here, nodes): (Inspected<'_>, Inspector<'_>),
+        ctx: &AuditContext<'_>,
+        (node, nodes): (Inspected<'_>, Inspector<'_>),
         rings: &RingHistory,
-        copies: &ShadowTable,
+        table: &ShadowTable,
     ) {
         let is_settled = |placement: &&Rc<Placement>| placement.pending.is_empty() && !rings.former.is_empty();
         let Some(placement) = rings.placement.as_ref().filter(is_settled) else { return };
-        let since = rings.since.max(self.started_at.unwrap_or(at.now)).max(at.pause.ended_at());
-        if at.protocol().transfer.leftovers == LeftoverPolicy::Kept || at.now.0.saturating_sub(since.0) < 2 * RESEND.0 {
+        let since = rings.since.max(self.started_at.unwrap_or(ctx.now)).max(ctx.pause.ended_at());
+        if ctx.protocol().transfer.leftovers == LeftoverPolicy::Kept
+            || ctx.now.0.saturating_sub(since.0) < 2 * MIN_RESEND_DELAY.0
+        {
             return;
         }
-        for key in here.table().keys_sorted() {
-            let me = here.id();
+        for key in node.table().keys_sorted() {
+            let node_id = node.id();
             let segment = nodes.keys.segment(key);
-            let is_left_over = rings.previously_owned(me, segment)
-                && !placement.ring.holds(me, segment)
-                && copies.get(key).is_some_and(|copy| copy.changed_at < rings.since && copy.held_since < rings.since);
-            let is_offered =
-                self.shown_at.get(&segment).is_some_and(|&shown_at| at.now <= shown_at.max(since) + SHOWS_EVERY);
+            let is_left_over = rings.previously_owned(node_id, segment)
+                && !placement.ring.holds(node_id, segment)
+                && table.get(key).is_some_and(|entry| entry.changed_at < rings.since && entry.held_since < rings.since);
+            let is_offered = self
+                .offered_at
+                .get(&segment)
+                .is_some_and(|&offered_at| ctx.now <= offered_at.max(since) + OFFER_INTERVAL);
             require!(
-                at,
+                ctx,
                 MovesComplete,
                 !is_left_over || is_offered,
                 "keeps {} without offering it to its owners",
-                at.names().key(key)
+                ctx.names().key(key)
             );
         }
     }
 }
 
-/// Only a join that is configured so comes into force without a transfer.
-fn moves_its_data(at: &AuditedStep<'_>, number: u32) {
-    let change = at.changes.get(number);
-    let may_be_empty = matches!(change.kind, ChangeKind::Join(_)) && at.protocol().transfer.joins == JoinMode::Empty;
-    let has_cause = !change.skips_transfer || may_be_empty || at.cluster.keys.is_empty();
-    require!(at, RangesMoveWhole, has_cause, "completed a membership change without moving its ranges");
+/// Checks that a change skips its transfer only if it is a join configured to start empty.
+fn check_data_transferred(step: &AuditedStep<'_>, change_id: u32) {
+    let change = step.changes.get(change_id);
+    let may_be_empty = matches!(change.kind, ChangeKind::Join(_)) && step.protocol().transfer.joins == JoinMode::Empty;
+    let has_cause = !change.skips_transfer || may_be_empty || step.cluster.keys.is_empty();
+    require!(step, RangesMoveWhole, has_cause, "completed a membership change without moving its ranges");
 }
 
-fn has_stored_all(at: &AuditedStep<'_>, keys: &[(KeyId, Siblings)]) {
+fn check_all_stored(step: &AuditedStep<'_>, keys: &[(KeyId, Siblings)]) {
     for (key, versions) in keys {
-        let is_stored = versions.iter().all(|version| at.has_stored(*key, version));
-        require!(at, RangesMoveWhole, is_stored, "acknowledged {} without storing it", at.names().key(*key));
+        let is_stored = versions.iter().all(|version| step.has_stored(*key, version));
+        require!(step, RangesMoveWhole, is_stored, "acknowledged {} without storing it", step.names().key(*key));
     }
 }

@@ -1,4 +1,5 @@
-//! An update whose put is refused begins again at its get: after its backoff, and as often as its group retries.
+//! Audits update restarts on behalf of `pacing`: after a refused put, an update backs off and restarts from its get, up
+//! to the retry limit.
 
 use std::collections::BTreeMap;
 
@@ -9,62 +10,67 @@ use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
 
-/// Whether this is the refused put of an update, which is not retried as a request.
+/// Returns whether `finished` is an update's refused put, which is not retried by itself.
 pub(super) fn is_conflict(finished: &Finished<'_>) -> bool {
     finished.outcome == Outcome::Refused && finished.kind == OpKind::Put && finished.part
 }
 
-/// The get of the round that a get or put belongs to.
-fn get_of(op: OpId) -> OpId {
+/// Returns the ID of the get in `op`'s round.
+fn round_get_id(op: OpId) -> OpId {
     OpId(op.0 & !1)
 }
 
 #[derive(Default)]
 pub(super) struct UpdateRestartAudit {
-    /// The rounds after the first, by their get: the restarts so far, and when the get is due.
+    /// Restarted rounds, keyed by their get: the restart count and the get's due time.
     rounds: BTreeMap<OpId, (u32, SimTime)>,
-    /// The request for which a restart was last announced, or a retry was denied.
-    decided: Option<OpId>,
+    /// The request most recently restarted or denied a retry.
+    last_decided: Option<OpId>,
 }
 
 impl UpdateRestartAudit {
-    /// How often the update of a get or put had begun again before it.
+    /// Returns how many times the update restarted before `op`.
     pub fn restart_count(&self, op: OpId) -> u32 {
-        self.rounds.get(&get_of(op)).map_or(0, |(count, _)| *count)
+        self.rounds.get(&round_get_id(op)).map_or(0, |(count, _)| *count)
     }
 
-    pub fn observe(&mut self, at: &AuditContext<'_>, observation: &Observation<'_>) {
-        let of = |op: OpId| AuditContext { actor: Endpoint::client(op.session()), ..*at };
+    pub fn observe(&mut self, ctx: &AuditContext<'_>, observation: &Observation<'_>) {
+        let context_for = |op: OpId| AuditContext { actor: Endpoint::client(op.session()), ..*ctx };
         match *observation {
             Observation::UpdateRestarts { put, get, group, after, .. } => {
                 let count = self.restart_count(put) + 1;
                 require!(
-                    of(put),
+                    context_for(put),
                     LimitsAreKept,
-                    count <= restarts_allowed(at, group.index()),
+                    count <= max_restarts(ctx, group.index()),
                     "retried more often than configured"
                 );
-                self.rounds.insert(get, (count, at.now + after));
-                self.decided = Some(put);
+                self.rounds.insert(get, (count, ctx.now + after));
+                self.last_decided = Some(put);
             }
-            Observation::Resent { op, resend: ResendKind::Denied, .. } => self.decided = Some(op),
+            Observation::Resent { op, resend: ResendKind::Denied, .. } => self.last_decided = Some(op),
             Observation::Started { op, .. } => {
-                let is_due = self.rounds.get(&op).is_none_or(|(_, due)| *due == at.now);
-                require!(of(op), TimeoutsAreKept, is_due, "began an update again at the wrong time");
+                let is_due = self.rounds.get(&op).is_none_or(|(_, due)| *due == ctx.now);
+                require!(context_for(op), TimeoutsAreKept, is_due, "began an update again at the wrong time");
             }
             Observation::Finished(finished) if finished.kind == OpKind::Put || finished.outcome != Outcome::Ok => {
                 let op = finished.op;
-                let gives_up = is_conflict(finished) && self.decided != Some(op);
-                let is_early = gives_up && self.restart_count(op) < restarts_allowed(at, finished.group.index());
-                require!(of(op), FailuresAreExplained, !is_early, "gave up a refused update with retries left");
-                self.rounds.remove(&get_of(op));
+                let gives_up = is_conflict(finished) && self.last_decided != Some(op);
+                let is_early = gives_up && self.restart_count(op) < max_restarts(ctx, finished.group.index());
+                require!(
+                    context_for(op),
+                    FailuresAreExplained,
+                    !is_early,
+                    "gave up a refused update with retries left"
+                );
+                self.rounds.remove(&round_get_id(op));
             }
             _ => {}
         }
     }
 }
 
-fn restarts_allowed(at: &AuditContext<'_>, group: usize) -> u32 {
-    let group = at.config.groups.get(group).filter(|group| group.driver.retry.on.contains(&Outcome::Refused));
+fn max_restarts(ctx: &AuditContext<'_>, group: usize) -> u32 {
+    let group = ctx.config.groups.get(group).filter(|group| group.driver.retry.on.contains(&Outcome::Refused));
     group.map_or(0, |group| group.retries)
 }

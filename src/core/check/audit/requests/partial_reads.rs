@@ -1,9 +1,9 @@
-//! Reads that need not ask all replicas: as many as the level needs, in the configured order, and one more only for a
-//! cause. Digests never stand for a value that nobody has sent.
+//! Audits reads that need not contact every replica: they contact as many as the consistency level requires, in the
+//! configured order, and more only with cause. Digests never substitute for a value that no replica sent.
 
 use smallvec::SmallVec;
 
-use super::Open;
+use super::InFlightRequest;
 use super::targets::TargetState;
 use crate::check::audit::step::AuditedStep;
 use crate::kernel::ids::NodeId;
@@ -16,188 +16,189 @@ use crate::protocol::level::Scope;
 use crate::version::Siblings;
 use crate::version::Version;
 
-/// What is known of such a read.
+/// Audit state for a partial read.
 #[derive(Default)]
 pub(super) struct PartialRead {
-    /// The owners that were trusted when it began and that count for its level, in the order of the preference list.
+    /// Owners that were trusted at the start and count towards the level, in preference list order.
     candidates: SmallVec<[NodeId; 4]>,
-    /// The nodes that were asked for a digest in this round.
+    /// Replicas asked for a digest in this round.
     digests: SmallVec<[(NodeId, u8); 4]>,
     pub is_second_round: bool,
-    /// The latest time for its speculative retry, until that time has come.
+    /// The speculative retry's deadline, cleared when its timer fires.
     pub hedge_deadline: Option<SimTime>,
 }
 
-impl Open {
-    fn spares(&self) -> impl Iterator<Item = NodeId> {
+impl InFlightRequest {
+    fn spare_replicas(&self) -> impl Iterator<Item = NodeId> {
         self.partial.candidates.iter().copied().filter(|&node| !self.targets.contains(node))
     }
 
     fn is_undecided(&self) -> bool {
-        self.reply.is_none() && self.gathered.is_none()
+        self.reply.is_none() && self.quorum_size.is_none()
     }
 
-    /// A read at each region's quorum makes no speculative retry.
+    /// Returns `false` for reads that need a quorum in each region, which never retry speculatively.
     fn may_hedge(&self) -> bool {
         self.targets.quotas.iter().all(|quota| quota.scope != Scope::EachRegion)
     }
 
-    /// How many of the answers that count are values.
-    fn values(&self) -> usize {
+    /// Counts the accepted responses that are values, not digests.
+    fn value_count(&self) -> usize {
         let answered = self.targets.iter().filter(|target| target.state == TargetState::Responded);
         answered.filter(|target| !self.partial.digests.contains(&(target.node, target.vnode))).count()
     }
 
-    /// Whether the answers show what every replica among them holds.
+    /// Returns whether every responding replica's data is known.
     pub(super) fn are_digests_resolved(&self) -> bool {
-        let values = self.values();
-        values == self.targets.count(TargetState::Responded)
-            || values > 0 && self.answers.iter().all(|(_, held)| held.same(&self.answers[0].1))
+        let value_count = self.value_count();
+        value_count == self.targets.count(TargetState::Responded)
+            || value_count > 0 && self.responses.iter().all(|(_, versions)| versions.same(&self.responses[0].1))
     }
 
-    /// Whether a read can no longer meet its level, or need not try.
-    pub(super) fn is_read_doomed(&self, at: &AuditedStep<'_>) -> bool {
-        let without = self.targets.count(TargetState::Failed) + self.targets.count(TargetState::NotFound);
-        let is_majority =
-            at.protocol().reads.not_found == NotFoundPolicy::Majority && without > usize::from(self.profile.n) / 2;
-        !self.is_write() && (!self.targets.may_succeed(at) || is_majority && !self.targets.has_quorum(at))
+    /// Returns whether a read can no longer meet its level, or may give up early.
+    pub(super) fn is_read_doomed(&self, step: &AuditedStep<'_>) -> bool {
+        let failed_or_not_found = self.targets.count(TargetState::Failed) + self.targets.count(TargetState::NotFound);
+        let is_majority = step.protocol().reads.not_found == NotFoundPolicy::Majority
+            && failed_or_not_found > usize::from(self.profile.n) / 2;
+        !self.is_write() && (!self.targets.may_succeed(step) || is_majority && !self.targets.has_quorum(step))
     }
 
-    /// Whether a read may answer "not found" without its level.
-    pub(super) fn may_reply_not_found(&self, at: &AuditedStep<'_>) -> bool {
-        let held = || Siblings::merged(at.scheme(), self.answers.iter().map(|(_, held)| held));
+    /// Returns whether a read may reply "not found" without meeting its level.
+    pub(super) fn may_reply_not_found(&self, step: &AuditedStep<'_>) -> bool {
+        let merged = || Siblings::merged(step.scheme(), self.responses.iter().map(|(_, versions)| versions));
         self.targets.count(TargetState::NotFound) > 0
             && self.targets.count(TargetState::Failed) == 0
-            && self.is_read_doomed(at)
-            && held().iter().all(Version::is_tombstone)
+            && self.is_read_doomed(step)
+            && merged().iter().all(Version::is_tombstone)
     }
 
-    pub(super) fn on_read_part_requested(&mut self, at: &AuditedStep<'_>, replica: (NodeId, u8), part: ReadPart) {
-        let name = at.names().key(self.key);
+    pub(super) fn on_read_part_requested(&mut self, step: &AuditedStep<'_>, replica: (NodeId, u8), part: ReadPart) {
+        let name = step.names().key(self.key);
         if part == ReadPart::Digest {
-            let is_allowed = at.protocol().reads.digests && !self.partial.is_second_round;
-            require!(at, RequestsReachReplicas, is_allowed, "asked for a digest of {name} out of turn");
+            let is_allowed = step.protocol().reads.digests && !self.partial.is_second_round;
+            require!(step, RequestsReachReplicas, is_allowed, "asked for a digest of {name} out of turn");
             self.partial.digests.push(replica);
         } else if part == ReadPart::DataAfterMismatch && !std::mem::replace(&mut self.partial.is_second_round, true) {
-            let has_cause = self.is_undecided() && self.targets.has_quorum(at);
-            require!(at, RequestsReachReplicas, has_cause, "read {name} a second time without a cause");
-            self.answers.clear();
+            let has_cause = self.is_undecided() && self.targets.has_quorum(step);
+            require!(step, RequestsReachReplicas, has_cause, "read {name} a second time without a cause");
+            self.responses.clear();
             self.partial.digests.clear();
-            self.targets.start_second_round(at.now);
+            self.targets.start_second_round(step.now);
         }
     }
 
-    /// Returns whether one more replica must be asked now.
-    pub(super) fn on_hedge_timer(&mut self, at: &AuditedStep<'_>) -> bool {
-        let waited = at.now.since(self.began_at);
-        let is_early = match at.protocol().reads.hedge {
+    /// Checks the hedge timing, and returns whether another replica must be contacted now.
+    pub(super) fn on_hedge_timer(&mut self, step: &AuditedStep<'_>) -> bool {
+        let waited = step.now.since(self.started_at);
+        let is_early = match step.protocol().reads.hedge {
             Hedge::After(delay) => waited < delay,
-            Hedge::Percentile(rules) => waited < rules.at_most.map_or(rules.at_least, |most| most.min(rules.at_least)),
+            Hedge::Percentile(rules) => waited < rules.at_most.map_or(rules.at_least, |max| max.min(rules.at_least)),
             Hedge::Never | Hedge::Always => true,
         };
-        require!(at, TimeoutsAreKept, !is_early && self.may_hedge(), "retried a read after only {}", span(waited));
+        require!(step, TimeoutsAreKept, !is_early && self.may_hedge(), "retried a read after only {}", span(waited));
         self.partial.hedge_deadline = None;
-        self.is_undecided() && !self.partial.is_second_round && self.spares().next().is_some()
+        self.is_undecided() && !self.partial.is_second_round && self.spare_replicas().next().is_some()
     }
 
-    pub(super) fn after_first_round(&mut self, at: &AuditedStep<'_>) {
+    pub(super) fn after_first_round(&mut self, step: &AuditedStep<'_>) {
         let owners = self.targets.owners.iter().copied();
         self.partial.candidates =
-            owners.filter(|&node| at.trusts(node) && self.targets.counts_toward_level(at, node)).collect();
-        // The coordinator's own answer may have been a cause to ask others.
-        let is_untouched =
+            owners.filter(|&node| step.trusts(node) && self.targets.counts_toward_level(step, node)).collect();
+        // The coordinator's own response may justify contacting more replicas.
+        let all_healthy =
             self.targets.iter().all(|target| matches!(target.state, TargetState::Waiting | TargetState::Responded));
-        if is_untouched && !self.partial.is_second_round {
-            self.asks_enough(at);
-            self.asks_in_order(at);
+        if all_healthy && !self.partial.is_second_round {
+            self.check_fanout(step);
+            self.check_read_order(step);
         }
-        let latest = match at.protocol().reads.hedge {
+        let max_delay = match step.protocol().reads.hedge {
             Hedge::After(delay) => Some(delay),
             Hedge::Percentile(rules) => rules.at_most,
             Hedge::Never | Hedge::Always => None,
         };
-        if self.may_hedge() && self.spares().next().is_some() {
-            self.partial.hedge_deadline = latest.map(|delay| self.began_at + delay);
+        if self.may_hedge() && self.spare_replicas().next().is_some() {
+            self.partial.hedge_deadline = max_delay.map(|delay| self.started_at + delay);
         }
-        self.after_read_step(at, usize::MAX, false);
+        self.after_read_step(step, usize::MAX, false);
     }
 
-    fn asks_enough(&self, at: &AuditedStep<'_>) {
-        let reads = at.protocol().reads;
-        let name = at.names().key(self.key);
-        let asked = self.targets.iter().len();
-        let least = match reads.ask {
+    fn check_fanout(&self, step: &AuditedStep<'_>) {
+        let reads = step.protocol().reads;
+        let name = step.names().key(self.key);
+        let contacted = self.targets.iter().len();
+        let min_fanout = match reads.ask {
             Fanout::All => usize::MAX,
             Fanout::Needed => 0,
             Fanout::AtLeast(count) => count.into(),
         };
         let hedges = usize::from(reads.hedge == Hedge::Always && self.may_hedge());
-        let counts = || self.targets.quotas.iter().map(|quota| quota.count as usize);
-        let wanted = |needed: usize| needed.max(least).saturating_add(hedges);
-        let fewest = wanted(counts().max().unwrap_or(0)).min(self.partial.candidates.len());
-        let is_right = asked <= wanted(counts().sum()) && (asked >= fewest || self.reply.is_some());
-        require!(at, RequestsReachReplicas, is_right, "asked {asked} replicas for {name}");
+        let quota_counts = || self.targets.quotas.iter().map(|quota| quota.count as usize);
+        let fanout_for = |needed: usize| needed.max(min_fanout).saturating_add(hedges);
+        let min_contacted = fanout_for(quota_counts().max().unwrap_or(0)).min(self.partial.candidates.len());
+        let is_valid =
+            contacted <= fanout_for(quota_counts().sum()) && (contacted >= min_contacted || self.reply.is_some());
+        require!(step, RequestsReachReplicas, is_valid, "asked {contacted} replicas for {name}");
         if reads.digests {
-            let values = asked - self.partial.digests.len();
-            let is_right = (1..=1 + hedges).contains(&values);
-            require!(at, RequestsReachReplicas, is_right, "asked {values} replicas for the value of {name}");
+            let value_count = contacted - self.partial.digests.len();
+            let is_valid = (1..=1 + hedges).contains(&value_count);
+            require!(step, RequestsReachReplicas, is_valid, "asked {value_count} replicas for the value of {name}");
         }
     }
 
-    fn asks_in_order(&self, at: &AuditedStep<'_>) {
-        // With several quotas a worse replica may be the only one for its quota.
+    fn check_read_order(&self, step: &AuditedStep<'_>) {
+        // With several quotas, a lower-ranked replica may be its quota's only option.
         if self.targets.quotas.len() == 1 {
-            for spare in self.spares() {
-                let is_passed_over = self.targets.iter().any(|target| self.is_worse(at, target.node, spare));
-                require!(at, RequestsReachReplicas, !is_passed_over, "passed over {}", at.names().node(spare));
+            for spare in self.spare_replicas() {
+                let is_skipped = self.targets.iter().any(|target| self.ranks_behind(step, target.node, spare));
+                require!(step, RequestsReachReplicas, !is_skipped, "passed over {}", step.names().node(spare));
             }
         }
     }
 
-    /// Whether the order of reads ranks the replica that was asked behind a spare.
-    fn is_worse(&self, at: &AuditedStep<'_>, asked: NodeId, spare: NodeId) -> bool {
-        if !at.trusts(asked) {
+    /// Returns whether the read order ranks `contacted` behind `spare`.
+    fn ranks_behind(&self, step: &AuditedStep<'_>, contacted: NodeId, spare: NodeId) -> bool {
+        if !step.trusts(contacted) {
             return true;
         }
-        match at.protocol().reads.order {
+        match step.protocol().reads.order {
             ReadOrder::List => {
-                let [asked, spare] =
-                    [asked, spare].map(|node| self.targets.owners.iter().position(|owner| *owner == node));
-                asked.is_none() || asked > spare
+                let [contacted, spare] =
+                    [contacted, spare].map(|node| self.targets.owners.iter().position(|owner| *owner == node));
+                contacted.is_none() || contacted > spare
             }
             ReadOrder::Nearest => {
-                at.geography.proximity_key(at.node_id, self.op, asked)
-                    > at.geography.proximity_key(at.node_id, self.op, spare)
+                step.geography.proximity_key(step.node_id, self.op, contacted)
+                    > step.geography.proximity_key(step.node_id, self.op, spare)
             }
             _ => false,
         }
     }
 
-    /// `known`: the number of targets before the step.
-    pub(super) fn after_read_step(&self, at: &AuditedStep<'_>, known: usize, must_hedge: bool) {
-        let name = at.names().key(self.key);
-        let has_asked = self.targets.iter().len() > known;
-        require!(at, RequestsReachReplicas, has_asked || !must_hedge, "made no speculative retry of {name}");
-        let has_cause = matches!(at.background_timer, Some(BackgroundTimer::Hedge(_)))
+    /// Checks that the step contacted more replicas exactly when required.
+    pub(super) fn after_read_step(&self, step: &AuditedStep<'_>, previous_target_count: usize, must_hedge: bool) {
+        let name = step.names().key(self.key);
+        let has_new_target = self.targets.iter().len() > previous_target_count;
+        require!(step, RequestsReachReplicas, has_new_target || !must_hedge, "made no speculative retry of {name}");
+        let has_cause = matches!(step.background_timer, Some(BackgroundTimer::Hedge(_)))
             || self.partial.is_second_round
             || self.targets.iter().any(|target| !matches!(target.state, TargetState::Waiting | TargetState::Responded));
         require!(
-            at,
+            step,
             RequestsReachReplicas,
-            !has_asked || has_cause,
+            !has_new_target || has_cause,
             "asked another replica for {name} without a cause"
         );
         if !self.is_undecided() {
             return;
         }
-        let has_mismatch = self.targets.has_quorum(at) && self.values() > 0;
-        require!(at, RepliesFollowAnswers, !has_mismatch, "ignored that the digests of {name} differ");
-        let makes_do =
-            at.protocol().reads.on_error == ReadErrorPolicy::Fail && self.targets.count(TargetState::Failed) > 0;
-        let is_short = self.targets.quotas.len() == 1
-            && !makes_do
-            && !self.targets.satisfy_level(at, &[TargetState::Waiting, TargetState::Responded])
-            && self.spares().next().is_some();
-        require!(at, RequestsReachReplicas, !is_short, "did not ask a spare replica for {name}");
+        let has_mismatch = self.targets.has_quorum(step) && self.value_count() > 0;
+        require!(step, RepliesFollowAnswers, !has_mismatch, "ignored that the digests of {name} differ");
+        let skips_spares =
+            step.protocol().reads.on_error == ReadErrorPolicy::Fail && self.targets.count(TargetState::Failed) > 0;
+        let needs_spare = self.targets.quotas.len() == 1
+            && !skips_spares
+            && !self.targets.satisfy_level(step, &[TargetState::Waiting, TargetState::Responded])
+            && self.spare_replicas().next().is_some();
+        require!(step, RequestsReachReplicas, !needs_spare, "did not ask a spare replica for {name}");
     }
 }

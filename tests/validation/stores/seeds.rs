@@ -84,3 +84,20 @@ fn the_trace_names_a_replacement_that_is_announced_after_its_wait() {
     let news = announcement["news"][0].as_str().unwrap();
     assert!(seconds(announcement) == 70.0 && news.contains("n2") && news.contains("n5"), "{announcement}");
 }
+
+/// The retry at 20 s falls on the instant of the seed's restart, when the seed still suspects all members.
+#[test]
+fn a_seed_that_has_just_restarted_does_not_refuse_the_join() {
+    let crash = json!({ "at": "9s", "for": "11s", "crash": "n1" });
+    let announced = |store| announcements(&cluster_of(json!(store), &[crash.clone(), join_via("n5")]));
+    assert_eq!(["cassandra-4.1", "scylladb-6"].map(announced), [[25.0], [21.0]]);
+}
+
+#[test]
+fn a_joining_node_keeps_trying_after_a_pause_of_its_own() {
+    let cut = json!({ "at": "9s", "for": "3s", "cut": [["n1"], ["n5"]] });
+    let pause = json!({ "at": "11s", "for": "6s", "pause": "n5" });
+    let scenario = cluster_of(json!("cassandra-4.1"), &[cut, join_via("n5"), pause]);
+    assert_eq!(announcements(&scenario), [20.0]);
+    assert_eq!(run_text(&scenario.to_string(), &[]).metric("faults.unhit"), 0.0);
+}

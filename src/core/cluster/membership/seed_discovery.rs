@@ -28,13 +28,21 @@ pub(crate) enum Discovery {
 
 /// Attempts to discover the ring on behalf of `via`, which received a join command `elapsed` ago.
 pub(crate) fn discover(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Discovery {
-    // A node that is down does no discovery. The caller reports that the command was not received.
-    if knows_ring(env, via) || !env.processes.is_up(via) {
+    // If the node is down when the command is issued, the caller reports that it was not received.
+    let is_up = env.processes.is_up(via);
+    if knows_ring(env, via) || !is_up && elapsed == Span::ZERO {
         return Discovery::Found(via);
     }
     let membership = &env.config.node.membership;
-    if let Some(&seed) = membership.seeds.iter().find(|&&seed| can_introduce(env, seed, via)) {
-        return Discovery::Found(seed);
+    let is_last_attempt = match membership.commands {
+        AdminCommandPolicy::Forced => true,
+        AdminCommandPolicy::Checked => elapsed >= RING_DELAY * 2,
+        AdminCommandPolicy::Queued => false,
+    };
+    for &seed in &membership.seeds {
+        if is_up && can_introduce(env, seed, via) && (is_last_attempt || !has_outdated_suspicion(env, seed)) {
+            return Discovery::Found(seed);
+        }
     }
 
     let is_seed = membership.seeds.contains(&via);
@@ -45,8 +53,17 @@ pub(crate) fn discover(env: &Environment<'_>, via: NodeId, elapsed: Span) -> Dis
         AdminCommandPolicy::Forced => Discovery::SeparateRing,
         AdminCommandPolicy::Queued => Discovery::RetryAfter(SCYLLADB_RETRY_INTERVAL),
         AdminCommandPolicy::Checked if is_seed && elapsed >= RING_DELAY => Discovery::SeparateRing,
-        AdminCommandPolicy::Checked if elapsed >= RING_DELAY * 2 => Discovery::Failed,
+        AdminCommandPolicy::Checked if is_last_attempt => Discovery::Failed,
         AdminCommandPolicy::Checked => Discovery::RetryAfter(CASSANDRA_RETRY_INTERVAL),
+    }
+}
+
+/// Counts an unsuccessful attempt as a hit of the faults that stop `via` or separate it from the seeds.
+pub(crate) fn record_failed_attempt(env: &mut Environment<'_>, via: NodeId) {
+    env.processes.record_missed_message(via);
+    for &seed in &env.config.node.membership.seeds {
+        env.processes.record_missed_message(seed);
+        env.transport.network.record_cut_hits(Endpoint::node(via), Endpoint::node(seed), GroupId(0));
     }
 }
 
@@ -58,6 +75,15 @@ fn knows_ring(env: &Environment<'_>, node: NodeId) -> bool {
 fn can_introduce(env: &Environment<'_>, seed: NodeId, node: NodeId) -> bool {
     // Cassandra and ScyllaDB stop gossiping once they have left the ring.
     let is_gossiping = env.serving[seed.index()] || env.config.node.membership.commands == AdminCommandPolicy::Forced;
-    let is_reachable = env.transport.network.reachable(Endpoint::node(node), Endpoint::node(seed), GroupId(0));
-    env.processes.is_up(seed) && knows_ring(env, seed) && is_gossiping && is_reachable
+    is_reachable(env, node, seed) && knows_ring(env, seed) && is_gossiping
+}
+
+/// Returns whether `seed` suspects a member that it can reach, as it does just after an outage of its own. The seed
+/// would refuse the join, although the joining node would find that member alive.
+fn has_outdated_suspicion(env: &Environment<'_>, seed: NodeId) -> bool {
+    env.nodes[seed.index()].suspects().any(|peer| env.serving[peer.index()] && is_reachable(env, seed, peer))
+}
+
+fn is_reachable(env: &Environment<'_>, from: NodeId, to: NodeId) -> bool {
+    env.processes.is_up(to) && env.transport.network.reachable(Endpoint::node(from), Endpoint::node(to), GroupId(0))
 }

@@ -6,7 +6,7 @@
 use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
-use crate::cluster::membership::seed_discovery::{Discovery, discover};
+use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt};
 use crate::cluster::script::Script;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
@@ -65,6 +65,9 @@ impl Script {
         let PendingStep { step, round, .. } = pending;
         if delay == Span::ZERO {
             return false;
+        }
+        if let Action::Admin { command: Admin::Join(_), via } = env.config.steps[step as usize].action {
+            record_failed_attempt(env, via);
         }
         let draining = pending.nodes_to_drain(env.config);
         if draining.is_empty() {

@@ -26,7 +26,7 @@ use super::event::Event;
 use super::outcome::{MoveResult, StepResult};
 use super::transcript::Transcript;
 use crate::cluster::intervals::windows::WindowTracker;
-use crate::cluster::membership::seed_discovery::{Discovery, discover};
+use crate::cluster::membership::seed_discovery::{Discovery, discover, record_failed_attempt};
 use crate::cluster::script::recovery::RecoveryTracker;
 use crate::cluster::script::repairs::Repairs;
 use crate::cluster::script::step_expectations::check_operation_result;
@@ -349,7 +349,7 @@ impl Script {
     /// and adds a notice if a join fails for lack of a seed.
     fn find_announcer(
         &mut self,
-        env: &Environment<'_>,
+        env: &mut Environment<'_>,
         (step_index, started_at): (u32, SimTime),
         command: Admin,
         via: NodeId,
@@ -365,6 +365,7 @@ impl Script {
             Discovery::Failed => (None, "fails"),
             Discovery::RetryAfter(_) => unreachable!("the step is deferred until discovery ends"),
         };
+        record_failed_attempt(env, via);
         let names = &env.config.node_names;
         let cause = format!("{} reaches no seed in the ring (`cluster.membership.seeds`)", names[via.index()]);
         self.add_notice(env.config, step_index, &format!("{} {result}: {cause}", command.described(names)));

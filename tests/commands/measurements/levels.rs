@@ -57,3 +57,12 @@ fn a_serial_row_is_skipped_and_the_others_are_used() {
         assert_says(&fit["notes"], serial);
     }
 }
+
+#[test]
+fn a_table_with_only_serial_rows_is_refused() {
+    for text in ["level,read_p50_ms\nSERIAL,9\n", "R,W,read_p50_ms\nSERIAL,QUORUM,9\n"] {
+        let folder = super::inputs();
+        folder.write("m", text);
+        folder.refused("fit base.json --measured m --samples 4000", 2, "SERIAL");
+    }
+}

@@ -354,8 +354,9 @@ impl Columns {
                 .or(called("percentage_served"))
                 .or((headings.is_empty() && width == 2).then_some(0)),
             client: called("client"),
-            level: called("level consistency consistency_level cl")
-                .filter(|at| sheet.rows().any(|row| levels::is_level(row.cell(*at)))),
+            level: called("level consistency consistency_level cl").filter(|at| {
+                sheet.rows().any(|row| levels::is_level(row.cell(*at)) || levels::is_serial(row.cell(*at)))
+            }),
             outcome: called("expected_response outcome status result return success ok")
                 .or(having("response_code response_status status_code http_status http_code code", &is_status)),
             http_status: called(

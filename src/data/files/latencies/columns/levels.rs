@@ -42,7 +42,7 @@ impl Columns {
 
     /// Returns the cell with a level that cannot be simulated, if the row has one.
     pub(super) fn unsupported_level<'a>(&self, row: &'a TableLine<'_>) -> Option<&'a str> {
-        if let Some(serial) = cell(row, self.level).filter(|cell| is_one_of(cell, "serial local_serial localserial")) {
+        if let Some(serial) = cell(row, self.level).filter(|cell| is_serial(cell)) {
             return Some(serial);
         }
         let mut cells = [self.read_quorum, self.write_quorum].into_iter().filter_map(|column| cell(row, column));
@@ -69,6 +69,11 @@ pub(super) fn is_level(cell: &str) -> bool {
     is_one_of(cell.rsplit('_').next().unwrap_or(cell), "one two three quorum all any")
 }
 
+/// Returns whether a cell names a level of lightweight transactions, which are not simulated.
+pub(super) fn is_serial(cell: &str) -> bool {
+    is_one_of(cell, "serial local_serial localserial")
+}
+
 fn may_hold_latencies(heading: &Heading) -> bool {
     heading.is_quantity() || matches!(ColumnRole::from_heading(heading).content, ColumnContent::Percentile(_))
 }
@@ -78,7 +83,7 @@ fn quorum_column(sheet: &Sheet<'_>, names: &str) -> Option<usize> {
     let column = sheet.headings.iter().position(|heading| heading.unit.is_none() && is_one_of(&heading.name, names))?;
     let mut has_levels = false;
     for row in sheet.rows() {
-        if quorum(row.cell(column)).is_some() {
+        if quorum(row.cell(column)).is_some() || is_serial(row.cell(column)) {
             has_levels = true;
         } else if is_numeric(row.cell(column)) {
             return None;

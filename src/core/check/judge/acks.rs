@@ -1,4 +1,4 @@
-//! Whether a coordinator's acknowledgement is honest: it is the only one, and W nodes hold the write.
+//! Checks that a coordinator acknowledges a write only once, and only after W nodes have stored it.
 
 use super::Judge;
 use super::ground_truth::covers;
@@ -12,37 +12,37 @@ use crate::version::Version;
 use smallvec::SmallVec;
 
 impl Judge<'_> {
-    /// A coordinator answers `ok`.
+    /// Runs the checks for a coordinator's `ok` response.
     pub(super) fn on_ok_response(
         &mut self,
-        leader: NodeId,
+        coordinator: NodeId,
         (op, attempt): (OpId, u16),
         (key, profile): (KeyId, QuorumSettingsId),
         version: Option<&Version>,
         disks: DiskView<'_>,
     ) {
-        if self.conditions.has_active_faults()
-            && let Some(open) = self.sessions.in_flight.get(op.session(), op).copied()
+        if self.fault_state.has_active_faults()
+            && let Some(in_flight) = self.sessions.in_flight.get(op.session(), op).copied()
         {
-            self.check_quorum_was_reachable(open.started_at, (leader, op), key, (profile, version.is_some()));
+            self.check_quorum_was_reachable(in_flight.started_at, (coordinator, op), key, (profile, version.is_some()));
         }
         if let Some(version) = version {
             let truth = self.truth.key_mut(key);
             if let Some(write) = truth.find_mut(version) {
                 write.profile = Some(profile);
             }
-            if !truth.record_response(op, (leader, attempt)) {
-                let node = self.node_name(leader);
+            if !truth.record_response(op, (coordinator, attempt)) {
+                let node = self.node_name(coordinator);
                 self.violated(Property::OneReplyPerRequest, &[node], || {
                     format!("{node} answered the same request twice")
                 });
             }
-            self.is_honest(leader, key, version, profile, disks);
+            self.check_ack_is_durable(coordinator, key, version, profile, disks);
         }
     }
 
-    /// Whether only owners count for operations with these N, R and W; while nodes join or leave, nobody can say who
-    /// they are. An operation with a larger N of its own reaches beyond them.
+    /// Returns whether only owners count towards this quorum. False if membership changes, which makes ownership
+    /// ambiguous, or if the operation's larger N reaches beyond the owners.
     pub(super) fn only_owners_count(&self, profile: QuorumSettingsId) -> bool {
         let config = &self.config.node;
         self.is_strict(profile)
@@ -50,21 +50,21 @@ impl Judge<'_> {
             && config.profiles[usize::from(profile.0)].n <= config.n
     }
 
-    /// Whether answers of stand-ins do not count.
+    /// Returns whether the quorum ignores responses from stand-ins.
     pub(super) fn is_strict(&self, profile: QuorumSettingsId) -> bool {
         let quorum = self.config.node.profiles[usize::from(profile.0)].quorum;
         quorum == Quorum::Strict || self.config.node.stand_in_acks == Counting::Ignore
     }
 
-    /// Whether any operation counts the answers of stand-ins.
+    /// Returns whether any quorum counts responses from stand-ins.
     pub(super) fn hints_may_count(&self) -> bool {
-        !(0..self.config.node.profiles.len()).all(|number| self.is_strict(QuorumSettingsId(number as _)))
+        !(0..self.config.node.profiles.len()).all(|index| self.is_strict(QuorumSettingsId(index as _)))
     }
 
-    /// At an ack, W distinct nodes hold the write durably; in a strict quorum as owners.
-    fn is_honest(
+    /// Checks that W distinct nodes (owners, for a strict quorum) durably store an acknowledged write.
+    fn check_ack_is_durable(
         &mut self,
-        leader: NodeId,
+        coordinator: NodeId,
         key: KeyId,
         version: &Version,
         profile: QuorumSettingsId,
@@ -74,30 +74,31 @@ impl Judge<'_> {
         let only_owners = self.only_owners_count(profile);
         let profile = self.config.node.profiles[usize::from(profile.0)];
         if profile.copies_at_ack() == 0 {
-            return self.may_be_nowhere(key, version);
+            return self.flag_if_never_stored(key, version);
         }
         let Some(write) = self.truth.key_mut(key).find(version) else { return };
         let owners = if only_owners { self.replicas.owners(key) } else { &[] };
-        let counts = |holder: &NodeId| !only_owners || owners.contains(holder);
-        // Nearly always those that have stored this very version are enough.
-        if write.stored_by().filter(counts).count() >= usize::from(profile.w) {
+        let counts_towards_quorum = |holder: &NodeId| !only_owners || owners.contains(holder);
+        // Fast path: the nodes that stored this exact version nearly always suffice.
+        if write.stored_by().filter(counts_towards_quorum).count() >= usize::from(profile.w) {
             return;
         }
-        let in_tables = self.replicas.holders(key).map(|(node, held)| (node, disks.durable_versions(node, key, held)));
-        let mut held = SmallVec::<[_; 8]>::from_iter(in_tables);
+        let in_tables =
+            self.replicas.holders(key).map(|(node, stored)| (node, disks.durable_versions(node, key, stored)));
+        let mut versions_by_node = SmallVec::<[_; 8]>::from_iter(in_tables);
         let mut holders = SmallVec::<[NodeId; 8]>::from_iter(write.stored_by());
         if !strict {
-            held.extend(self.replicas.hints(key));
-            holders.extend(write.extras.iter().flat_map(|rare| rare.hint_holders.iter().copied()));
+            versions_by_node.extend(self.replicas.hints(key));
+            holders.extend(write.extras.iter().flat_map(|extras| extras.hint_holders.iter().copied()));
         }
-        for (node, versions) in held {
-            if versions.iter().any(|held| covers(held, version, self.scheme)) {
+        for (node, versions) in versions_by_node {
+            if versions.iter().any(|copy| covers(copy, version, self.scheme)) {
                 holders.push(node);
             }
         }
 
         let mut distinct = SmallVec::<[NodeId; 8]>::new();
-        for holder in holders.into_iter().filter(counts) {
+        for holder in holders.into_iter().filter(counts_towards_quorum) {
             if !distinct.contains(&holder) {
                 distinct.push(holder);
             }
@@ -106,7 +107,7 @@ impl Judge<'_> {
             }
         }
 
-        let node = self.node_name(leader);
+        let node = self.node_name(coordinator);
         let key = self.key_name(key);
         let write = self.write_name(crate::protocol::operation::operation_of(version.write()));
         self.violated(Property::AcksAreHonest, &[node, key, write], || {
@@ -115,9 +116,9 @@ impl Judge<'_> {
         });
     }
 
-    /// A write is acknowledged at a level that needs no copy. If it has none and is lost, that is why.
-    fn may_be_nowhere(&mut self, key: KeyId, version: &Version) {
-        if !self.replicas.all_versions(key, |_| true).any(|held| covers(held, version, self.scheme)) {
+    /// Records `NeverStored` as the potential loss cause if a write was acknowledged without any copy.
+    fn flag_if_never_stored(&mut self, key: KeyId, version: &Version) {
+        if !self.replicas.all_versions(key, |_| true).any(|stored| covers(stored, version, self.scheme)) {
             self.truth.key_mut(key).add_loss_cause(LossCause::NeverStored, version, &self.memo);
         }
     }

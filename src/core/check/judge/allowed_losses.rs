@@ -1,11 +1,11 @@
-//! The causes of lost writes that a configuration allows. Any other cause explains nothing.
+//! Decides which causes of write loss a configuration permits. `final_state` reports any other loss as unexplained.
 
 use crate::cluster::config::{Action, ContextSource, RunConfig, ScriptedKind, Step};
 use crate::measure::metrics::LossCause;
 use crate::protocol::config::{Flush, LeftoverPolicy, ReplacedNodePolicy};
 use crate::version::{NextCounter, Scheme};
 
-/// Whether a write may be lost for this cause. Causes that are faults are recorded only when the fault has happened.
+/// Returns whether `run` permits losses from `cause`. Fault causes are only recorded if the fault occurred.
 pub(super) fn is_allowed(cause: LossCause, run: &RunConfig) -> bool {
     let config = &run.node;
     let scheme = config.versioning.scheme;
@@ -33,7 +33,7 @@ pub(super) fn is_allowed(cause: LossCause, run: &RunConfig) -> bool {
     }
 }
 
-/// Whether the configuration lacks a mechanism that moves writes from some non-owners to the owners.
+/// Returns whether the configuration lacks a mechanism to move writes from some non-owners to the owners.
 fn may_strand_writes(run: &RunConfig) -> bool {
     let config = &run.node;
     let sends_all_hints = config.hints.is_some_and(|hints| hints.scan_every.is_some() && !hints.deliver.may_stall());
@@ -44,7 +44,7 @@ fn may_strand_writes(run: &RunConfig) -> bool {
         || run.steps.iter().any(|step| matches!(step.action, Action::Replicate { .. }))
 }
 
-/// Whether a scripted write carries the context of another key.
+/// Returns whether a scripted write carries another key's context.
 fn has_foreign_context(run: &RunConfig) -> bool {
     let key_of = |step: &Step| if let Action::Operation(operation) = &step.action { Some(operation.key) } else { None };
     run.steps.iter().any(|step| {

@@ -1,4 +1,4 @@
-//! Replaced nodes that the cluster bans. What only they hold can never be read again, so it is lost.
+//! Tracks banned (replaced) nodes. Versions that only they store can never be read again, so count as lost.
 
 use super::Judge;
 use crate::kernel::ids::{KeyId, NodeId};
@@ -9,27 +9,27 @@ use crate::version::Version;
 
 impl Judge<'_> {
     pub(super) fn on_members_changed(&mut self, command: Admin) {
-        command.change().nodes().into_iter().for_each(|node| _ = self.conditions.banned.remove(&node));
+        command.change().nodes().into_iter().for_each(|node| _ = self.fault_state.banned.remove(&node));
         if let (Admin::Replace { old, .. }, ReplacedNodePolicy::Banned) =
             (command, self.config.node.membership.replaced_nodes)
         {
-            self.conditions.banned.insert(old);
+            self.fault_state.banned.insert(old);
             self.mark_banned_copies_at_risk();
         }
     }
 
     pub(super) fn is_banned(&self, node: NodeId) -> bool {
-        self.conditions.banned.contains(&node)
+        self.fault_state.banned.contains(&node)
     }
 
-    /// The versions of a key that nodes hold which are not banned, hints included.
+    /// Returns the key's versions, including hints, on nodes that are not banned.
     pub(super) fn usable_copies(&self, key: KeyId) -> impl Iterator<Item = &Version> {
         self.replicas.all_versions(key, |node| !self.is_banned(node))
     }
 
-    /// Records the ban as the cause, should a version that a banned node holds turn out to be lost.
+    /// Records `Banned` as a potential loss cause of every version on a banned node.
     pub(super) fn mark_banned_copies_at_risk(&mut self) {
-        let banned = &self.conditions.banned;
+        let banned = &self.fault_state.banned;
         if banned.is_empty() {
             return;
         }

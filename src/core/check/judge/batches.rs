@@ -1,7 +1,7 @@
-//! Batches of hints (Dynamo §4.6) and of ranges that move (Dynamo §4.9). Once a batch is acknowledged, its sender
-//! deletes its copies: only those that the batch carried, and only because an owner has them.
+//! Checks hint delivery (Dynamo §4.6) and range transfer (§4.9). After a batch is acknowledged, its sender may delete
+//! only the copies that the batch carried, and only if an owner has them.
 //!
-//! The judge compares a deletion with the last batch that was sent.
+//! Each deletion is compared with the last batch sent.
 
 use smallvec::SmallVec;
 
@@ -14,30 +14,29 @@ use crate::store::merkle::entry_hash;
 use crate::version::siblings::versions_hash;
 use crate::version::{Dot, Version, WriteId};
 
-/// The number of states remembered for each key that a node has handed over. A range is handed over again at each
-/// membership change and after a late write, while its former owner may still delete the first state: an old hint can
-/// bring it back.
-const HASHES: usize = 32;
+/// Number of handed-over states remembered per node and key. A range is handed over again after each membership change
+/// or late write, yet an old hint can restore the first state, which the former owner then deletes.
+const MAX_HANDOVER_HASHES: usize = 32;
 
-/// The identity of a hint. The version itself would stay in memory for as long as the judge remembers it.
-type Hint = (KeyId, Dot, WriteId);
+/// Identifies a hint without keeping its version alive.
+type HintId = (KeyId, Dot, WriteId);
 
-fn name_of(key: KeyId, version: &Version) -> Hint {
+fn hint_id(key: KeyId, version: &Version) -> HintId {
     (key, version.dot(), version.write())
 }
 
-/// The last batches. Their size grows with the nodes and the keys that move, not with the length of the run.
+/// The most recent batches. Grows with the number of nodes and moved keys, not with run length.
 #[derive(Default)]
 pub(super) struct SentBatches {
     /// The batch in flight, by stand-in and owner.
-    hints: Map<(NodeId, NodeId), Vec<Hint>>,
-    /// By node and key: hashes of the versions that owners were last sent or shown.
+    hints: Map<(NodeId, NodeId), Vec<HintId>>,
+    /// Hashes of the version sets most recently sent or shown to owners, by node and key.
     handed_over: Map<(NodeId, KeyId), SmallVec<[u64; 4]>>,
 }
 
 impl SentBatches {
     pub fn record_hints_sent(&mut self, node: NodeId, owner: NodeId, hints: &[(KeyId, Version)]) {
-        self.hints.insert((node, owner), hints.iter().map(|(key, version)| name_of(*key, version)).collect());
+        self.hints.insert((node, owner), hints.iter().map(|(key, version)| hint_id(*key, version)).collect());
     }
 
     pub fn record_handover(&mut self, node: NodeId, keys: &[(KeyId, u64)]) {
@@ -46,7 +45,7 @@ impl SentBatches {
             if hashes.contains(&hash) {
                 continue;
             }
-            if hashes.len() == HASHES {
+            if hashes.len() == MAX_HANDOVER_HASHES {
                 hashes.remove(0);
             }
             hashes.push(hash);
@@ -59,7 +58,7 @@ impl SentBatches {
 }
 
 impl Judge<'_> {
-    /// A stand-in has deleted a hint as delivered.
+    /// Checks a hint that a stand-in has deleted as delivered.
     pub(super) fn on_hint_delivered(
         &mut self,
         node: NodeId,
@@ -70,53 +69,53 @@ impl Judge<'_> {
         if self.hints_may_count() {
             self.truth.key_mut(key).record_hint_holder(node, version, self.scheme);
         }
-        let has = |node: NodeId| {
-            let held = nodes.get(node).map_or(&[][..], |node| node.versions(key));
-            held.iter().any(|held| self.truth.subsumes(key, held, version, self.scheme))
+        let has_version = |node: NodeId| {
+            let stored = nodes.get(node).map_or(&[][..], |node| node.versions(key));
+            stored.iter().any(|copy| self.truth.subsumes(key, copy, version, self.scheme))
         };
         let owners = self.replicas.owners(key);
-        let is_there = if owners.contains(&owner) && self.replicas.has_static_membership {
-            has(owner)
+        let owner_has_version = if owners.contains(&owner) && self.replicas.has_static_membership {
+            has_version(owner)
         } else {
-            // Rings differ while a change spreads: a former owner hands over the writes that it still receives.
+            // Rings differ while a change propagates, and a former owner hands over any writes it still receives.
             let segment = nodes.keys.segment(key);
-            owners.iter().any(|&owner| has(owner))
-                || nodes.iter().any(|node| node.answers_for(segment) && has(node.id()))
+            owners.iter().any(|&owner| has_version(owner))
+                || nodes.iter().any(|node| node.answers_for(segment) && has_version(node.id()))
         };
-        // A hint that was redirected to several owners went to them in several batches.
-        let is_carried = redirected
-            || self.batches.hints.get(&(node, owner)).is_some_and(|sent| sent.contains(&name_of(key, version)));
-        if is_there && is_carried {
+        // A hint redirected to several owners was sent in several batches.
+        let was_in_batch = redirected
+            || self.batches.hints.get(&(node, owner)).is_some_and(|sent| sent.contains(&hint_id(key, version)));
+        if owner_has_version && was_in_batch {
             return;
         }
         let node = self.node_name(node);
         let owner = self.node_name(owner);
         let key = self.key_name(key);
         let dot = self.dot_name(version.dot());
-        let what = format!("{node} deleted its hint {dot} of {key} for {owner}");
-        if !is_carried {
+        let prefix = format!("{node} deleted its hint {dot} of {key} for {owner}");
+        if !was_in_batch {
             let property = Property::BatchesDeleteWhatTheyCarried;
             self.violated(property, &[node, key, owner], || {
-                format!("{what}, although it was not in the acknowledged batch")
+                format!("{prefix}, although it was not in the acknowledged batch")
             });
         }
-        if !is_there {
+        if !owner_has_version {
             self.violated(Property::HintsReachOwners, &[node, key, owner], || {
-                format!("{what} as delivered, but no owner has the write")
+                format!("{prefix} as delivered, but no owner has the write")
             });
         }
     }
 
-    /// A node has deleted a key that moved: the new owners must have received exactly the versions that it held.
+    /// Checks that the new owners received exactly the versions of a moved key that `node` deleted.
     pub(super) fn check_removal_was_transferred(&mut self, node: NodeId, key: KeyId) {
-        let held = self.replicas.versions_at(key, node);
-        // A version that returns after it was handed over is deleted again at once.
-        let is_handed_over = self.batches.has_handed_over(node, key, entry_hash(key, versions_hash(held)));
-        // Where tombstones expire, a key disappears with its last one.
-        if self.tombstones_go || held.is_empty() || is_handed_over {
+        let stored = self.replicas.versions_at(key, node);
+        // A version that reappears after its handover is deleted again immediately.
+        let is_handed_over = self.batches.has_handed_over(node, key, entry_hash(key, versions_hash(stored)));
+        // If tombstones expire, a key disappears with its last tombstone.
+        if self.tombstones_expire || stored.is_empty() || is_handed_over {
             return;
         }
-        let dots: Vec<String> = held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect();
+        let dots: Vec<String> = stored.iter().map(|version| self.dot_name(version.dot()).to_string()).collect();
         let node = self.node_name(node);
         let key = self.key_name(key);
         let dots = dots.join(", ");
@@ -131,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_state_counts_as_handed_over_after_many_later_ones() {
+    fn handover_is_remembered_after_later_handovers() {
         let (node, key) = (NodeId(1), KeyId(7));
         let mut batches = SentBatches::default();
         for hash in 1..=12 {

@@ -1,6 +1,5 @@
-//! Exchanges of anti-entropy (Dynamo §4.7): a finished exchange leaves both owners equal, so the next one sends only
-//! keys that have changed since. Without this check, a repair that is repeated, or that sends equal keys, would stay
-//! unnoticed, since the replicas converge nevertheless.
+//! Checks anti-entropy exchanges (Dynamo §4.7). A completed exchange leaves both owners equal, so the next may send
+//! only keys that have changed since. No other check notices redundant repairs, because the replicas still converge.
 
 use std::collections::BTreeMap;
 
@@ -14,61 +13,63 @@ use crate::kernel::time::SimTime;
 use crate::version::siblings::versions_hash;
 
 /// The keys that one node sent another in one exchange.
-struct Sent {
+struct Exchange {
     op: OpId,
-    over_at: Option<SimTime>,
-    /// The hashes of the versions that sender and receiver held when the key was sent.
+    finished_at: Option<SimTime>,
+    /// Hashes of the sender's and receiver's versions when each key was sent.
     keys: BTreeMap<KeyId, [u64; 2]>,
 }
 
-/// By sender and receiver: the last exchange in which keys were sent, and the one before it.
+/// The last two exchanges that sent keys, by sender and receiver.
 #[derive(Default)]
 pub(super) struct SentKeys {
-    sent: Map<(NodeId, NodeId), (Sent, Option<Sent>)>,
+    sent: Map<(NodeId, NodeId), (Exchange, Option<Exchange>)>,
 }
 
 impl SentKeys {
     #[inline(never)]
-    pub fn on_exchange_finished(&mut self, now: SimTime, node: NodeId, with: NodeId, op: OpId) {
-        for way in [(node, with), (with, node)] {
-            if let Some((last, _)) = self.sent.get_mut(&way).filter(|(last, _)| last.op == op) {
-                last.over_at = Some(now);
+    pub fn on_exchange_finished(&mut self, now: SimTime, node: NodeId, peer: NodeId, op: OpId) {
+        for direction in [(node, peer), (peer, node)] {
+            if let Some((last, _)) = self.sent.get_mut(&direction).filter(|(last, _)| last.op == op) {
+                last.finished_at = Some(now);
             }
         }
     }
 }
 
 impl Judge<'_> {
-    /// A node sends keys to another owner in an exchange, which began at this time.
+    /// Checks that `node` does not resend keys that are unchanged since the previous exchange.
     #[inline(never)]
     pub(super) fn on_keys_exchanged(
         &mut self,
         (node, to): (NodeId, NodeId),
-        (op, begun_at): (OpId, SimTime),
+        (op, started_at): (OpId, SimTime),
         keys: &[KeyId],
         nodes: Inspector<'_>,
     ) {
-        let new = || Sent { op, over_at: None, keys: BTreeMap::new() };
-        let (last, before) = self.sent_keys.sent.entry((node, to)).or_insert_with(|| (new(), None));
+        let new_exchange = || Exchange { op, finished_at: None, keys: BTreeMap::new() };
+        let (last, previous) = self.sent_keys.sent.entry((node, to)).or_insert_with(|| (new_exchange(), None));
         if last.op != op {
-            *before = Some(std::mem::replace(last, new()));
+            *previous = Some(std::mem::replace(last, new_exchange()));
         }
         // Two concurrent exchanges may send the same key.
-        let before = before.as_ref().filter(|before| before.over_at.is_some_and(|over_at| over_at <= begun_at));
+        let previous = previous
+            .as_ref()
+            .filter(|previous| previous.finished_at.is_some_and(|finished_at| finished_at <= started_at));
         let is_last_turn = nodes.node(node).sends_final_exchange_data(to, op);
-        let mut again = None;
+        let mut resent_key = None;
         for &key in keys {
-            let held = [node, to].map(|node| versions_hash(nodes.node(node).versions(key)));
-            if before.is_some_and(|before| before.keys.get(&key) == Some(&held)) {
-                again = Some(key);
+            let hashes = [node, to].map(|node| versions_hash(nodes.node(node).versions(key)));
+            if previous.is_some_and(|previous| previous.keys.get(&key) == Some(&hashes)) {
+                resent_key = Some(key);
             }
-            // What the receiver has got since the comparison is left to the next exchange, if it has no turn left.
-            let is_news = |version| !is_covered(nodes.node(node).versions(key), version, self.scheme, false);
-            if !(is_last_turn && nodes.node(to).versions(key).iter().any(is_news)) {
-                last.keys.insert(key, held);
+            // On the final turn, versions the receiver gained since the comparison are left to the next exchange.
+            let sender_lacks = |version| !is_covered(nodes.node(node).versions(key), version, self.scheme, false);
+            if !(is_last_turn && nodes.node(to).versions(key).iter().any(sender_lacks)) {
+                last.keys.insert(key, hashes);
             }
         }
-        if let Some(key) = again {
+        if let Some(key) = resent_key {
             let node = self.node_name(node);
             let to = self.node_name(to);
             let key = self.key_name(key);

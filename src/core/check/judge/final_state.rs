@@ -1,4 +1,4 @@
-//! The state at the end of a run: lost writes and their causes, replicas that differ, pending hints, leaks.
+//! End-of-run checks: lost writes and their causes, divergent replicas, pending hints and leaks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,20 +20,21 @@ use crate::ring::Placement;
 use crate::version::siblings::same_versions;
 use crate::version::{Dot, Scheme, Version};
 
-/// A suspicion that has lasted this long without a fault counts as permanent.
-const STUBBORN: Span = Span::from_secs(10);
+/// A suspicion that lasts this long without a fault counts as permanent.
+const PERMANENT_SUSPICION_AGE: Span = Span::from_secs(10);
 
 impl Judge<'_> {
-    /// Judges the final state of the nodes.
+    /// Runs all checks on the nodes' final state.
     pub(super) fn check_final_state(&mut self, ending: &Ending<'_>) {
         let Ending { nodes, up, .. } = *ending;
-        debug_assert!(!self.has_stale_vulnerable_write(nodes), "a write has become durable unnoticed");
-        // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
+        debug_assert!(!self.has_stale_vulnerable_write(nodes), "a durable write is still tracked as vulnerable");
+        // Unwritten keys need only the replica equality check.
         self.replicas.reload_from_nodes(nodes, &self.truth.keys);
-        self.found.backlog = ending.backlog.or(self.were_clients_late().then_some(BacklogKind::Clients));
-        self.numbers.has_backlog = self.found.backlog.is_some();
-        self.numbers.may_still_converge = self.may_still_converge(ending);
-        self.found.backlog = self.found.backlog.or(self.are_all_hints_new(nodes).then_some(BacklogKind::Hints));
+        self.violations.backlog = ending.backlog.or(self.were_clients_late().then_some(BacklogKind::Clients));
+        self.metrics.has_backlog = self.violations.backlog.is_some();
+        self.metrics.may_still_converge = self.may_still_converge(ending);
+        self.violations.backlog =
+            self.violations.backlog.or(self.are_all_hints_new(nodes).then_some(BacklogKind::Hints));
         self.check_operations(ending);
         self.check_messages(ending);
         self.check_hints(nodes);
@@ -49,72 +50,72 @@ impl Judge<'_> {
         self.count_final_copies();
         self.count_remaining_vulnerable();
         self.count_lagging_keys(ending);
-        self.measure_convergence(self.conditions.last_change);
+        self.measure_convergence(self.fault_state.last_change);
     }
 
-    /// Whether operations that waited in a queue have left the cluster less than half of its time to settle.
+    /// Returns whether queued operations used up more than half of the settle period.
     fn were_clients_late(&self) -> bool {
         let grace = Span(self.config.settle.0 / 2).max(Span::from_secs(1));
         !self.config.groups.is_empty()
             && self.config.duration.is_some_and(|end| self.sessions.last_active_at.0.saturating_sub(end.0) > grace.0)
     }
 
-    /// The checks that take long: linearizability and widening.
+    /// Runs the expensive history analyses: linearizability and widening.
     pub(super) fn finish_histories(&mut self) {
-        self.numbers.widening = self.widenings.take().map(WideningTracker::finish);
+        self.metrics.widening = self.widening_tracker.take().map(WideningTracker::finish);
         if let Some(linear) = self.linear.take() {
             let verdicts = linear.finish();
-            let of = |wanted: fn(&KeyVerdict) -> bool| -> u64 {
-                let keys = verdicts.iter().filter(|(_, verdict)| wanted(verdict));
+            let count_keys = |predicate: fn(&KeyVerdict) -> bool| -> u64 {
+                let keys = verdicts.iter().filter(|(_, verdict)| predicate(verdict));
                 keys.map(|(key, _)| self.config.keys.weight(*key)).sum()
             };
-            let undecided = of(|verdict| matches!(verdict, KeyVerdict::Undecided));
-            let illegal = of(|verdict| matches!(verdict, KeyVerdict::Illegal { .. }));
-            self.numbers.linearizable = Some([illegal, undecided]);
-            self.found.undecided = undecided;
+            let undecided = count_keys(|verdict| matches!(verdict, KeyVerdict::Undecided));
+            let illegal = count_keys(|verdict| matches!(verdict, KeyVerdict::Illegal { .. }));
+            self.metrics.linearizable = Some([illegal, undecided]);
+            self.violations.undecided = undecided;
             for (key, verdict) in verdicts {
                 let KeyVerdict::Illegal { witness, .. } = verdict else { continue };
                 let name = self.key_name(key);
                 let op = NameResolver::new(self.config).operation(OpId(witness));
-                self.found.add_at(Property::Linearizable, None, &[op, name], || {
+                self.violations.add_at(Property::Linearizable, None, &[op, name], || {
                     format!("operation {op} on {name} cannot be linearized")
                 });
             }
         }
     }
 
-    /// Whether there are hints, and all were stored in the second half of the cool-down, less than two scans ago.
+    /// Returns whether hints exist and all are younger than both two scan intervals and half the settle period.
     fn are_all_hints_new(&self, nodes: Inspector<'_>) -> bool {
-        let Some(every) = self.config.node.hints.and_then(|hints| hints.scan_every) else { return false };
-        let recently = Span(every.0.saturating_mul(2).min(self.config.settle.0 / 2));
+        let Some(scan_interval) = self.config.node.hints.and_then(|hints| hints.scan_every) else { return false };
+        let max_age = Span(scan_interval.0.saturating_mul(2).min(self.config.settle.0 / 2));
         let oldest = nodes.iter().filter_map(|node| node.hints().oldest_at()).min();
-        oldest.is_some_and(|oldest| self.now.since(oldest) < recently)
+        oldest.is_some_and(|oldest| self.now.since(oldest) < max_age)
     }
 
-    /// Whether the run ended so soon that replicas which differ say nothing about the cluster.
+    /// Returns whether the run ended too early for divergent replicas to be conclusive.
     fn may_still_converge(&self, ending: &Ending<'_>) -> bool {
-        let has_rounds = self.config.node.anti_entropy.is_some_and(|repair| repair.every.is_some());
-        let repairs = has_rounds || ending.nodes.iter().any(|node| !node.hints().owners().is_empty());
-        self.may_write_be_under_way(ending) || repairs && self.config.settle < REPAIR_SETTLE_TIME
+        let has_anti_entropy = self.config.node.anti_entropy.is_some_and(|repair| repair.every.is_some());
+        let has_repair = has_anti_entropy || ending.nodes.iter().any(|node| !node.hints().owners().is_empty());
+        self.may_have_in_flight_writes(ending) || has_repair && self.config.settle < REPAIR_SETTLE_TIME
     }
 
-    fn may_write_be_under_way(&self, ending: &Ending<'_>) -> bool {
-        if self.numbers.has_backlog {
+    fn may_have_in_flight_writes(&self, ending: &Ending<'_>) -> bool {
+        if self.metrics.has_backlog {
             return true;
         }
-        // A cool-down that is so short is not examined for a backlog.
+        // Backlog detection is skipped for such a short settle period.
         self.config.settle < MIN_SETTLE
             && (ending.under_way > 0
                 || ending.nodes.iter().any(|node| node.requests_open() > 0)
-                || self.conditions.has_active_faults())
+                || self.fault_state.has_active_faults())
     }
 
     fn check_operations(&mut self, ending: &Ending<'_>) {
         let unfinished = ending.unfinished.iter().filter(|op| op.has_started).count() as i64;
-        let open = self.sessions.in_flight_count();
-        if open != unfinished {
-            self.found.add(Property::OperationsConserved, || {
-                format!("operations do not add up: {open} still open, {unfinished} counted as unfinished")
+        let in_flight = self.sessions.in_flight_count();
+        if in_flight != unfinished {
+            self.violations.add(Property::OperationsConserved, || {
+                format!("operations do not add up: {in_flight} still open, {unfinished} counted as unfinished")
             });
         }
     }
@@ -122,12 +123,12 @@ impl Judge<'_> {
     fn check_messages(&mut self, ending: &Ending<'_>) {
         let traffic = ending.network.all();
         let arrived = ending.arrived;
-        let under_way = ending.under_way;
-        if traffic.messages + traffic.duplicated != arrived + traffic.lost() + under_way {
-            self.found.add(Property::MessagesConserved, || {
+        let in_flight = ending.under_way;
+        if traffic.messages + traffic.duplicated != arrived + traffic.lost() + in_flight {
+            self.violations.add(Property::MessagesConserved, || {
                 let sent = traffic.messages + traffic.duplicated;
                 format!(
-                    "messages do not add up: {sent} sent, {arrived} arrived, {} lost, {under_way} in flight",
+                    "messages do not add up: {sent} sent, {arrived} arrived, {} lost, {in_flight} in flight",
                     traffic.lost()
                 )
             });
@@ -135,85 +136,91 @@ impl Judge<'_> {
     }
 
     fn check_hints(&mut self, nodes: Inspector<'_>) {
-        let mut sums = Stats::default();
+        let mut totals = Stats::default();
         for node in nodes.iter() {
-            sums.add(node.stats());
+            totals.add(node.stats());
         }
         let pending: u64 = nodes.iter().map(|node| node.hints().weighted_len()).sum();
-        let gone = sums.hints_delivered + sums.hints_expired + sums.hints_lost + sums.hints_replaced;
-        if sums.hints_created != gone + pending {
-            self.found.add(Property::HintsConserved, || {
-                format!("hints do not add up: {} created, {gone} accounted for, {pending} pending", sums.hints_created)
+        let resolved = totals.hints_delivered + totals.hints_expired + totals.hints_lost + totals.hints_replaced;
+        if totals.hints_created != resolved + pending {
+            self.violations.add(Property::HintsConserved, || {
+                format!(
+                    "hints do not add up: {} created, {resolved} accounted for, {pending} pending",
+                    totals.hints_created
+                )
             });
         }
     }
 
-    /// Running nodes have received their hints, and hints for nodes that left have gone to the current owners.
+    /// Checks that hints have reached running owners, or were redirected if their owner left.
     fn check_waiting_hints(&mut self, nodes: Inspector<'_>, up: &[bool], placement: &Placement) {
-        if self.conditions.has_active_faults() {
+        if self.fault_state.has_active_faults() {
             return;
         }
-        // Nodes that are not members learn of changes late or never.
+        // Non-members learn of changes late or never.
         for node in nodes.iter().filter(|node| up[node.id().index()] && placement.ring.is_member(node.id())) {
             for owner in node.hints().owners() {
                 let has_left = !placement.ring.is_member(owner);
                 if has_left || up[owner.index()] {
-                    let why = if has_left { "has left" } else { "is up" };
+                    let reason = if has_left { "has left" } else { "is up" };
                     let count = node.hints().of_owner(owner).count();
                     let node = self.node_name(node.id());
                     let owner = self.node_name(owner);
-                    self.found.add_at(Property::HintsFindOwners, None, &[node, owner], || {
-                        format!("at the end {node} still holds {} for {owner}, which {why}", pluralize(count, "hint"))
+                    self.violations.add_at(Property::HintsFindOwners, None, &[node, owner], || {
+                        format!(
+                            "at the end {node} still holds {} for {owner}, which {reason}",
+                            pluralize(count, "hint")
+                        )
                     });
                 }
             }
         }
     }
 
-    /// The incrementally updated tree sums equal the sums over the stored keys.
+    /// Checks the incrementally maintained Merkle roots against the stored keys.
     fn check_trees(&mut self, nodes: Inspector<'_>) {
-        // By segment: the sum over a node's keys less its root. Each node leaves it at 0.
+        // Sum of key hashes minus root, per segment. Reset to 0 after each node.
         let mut errors: Vec<u64> = Vec::new();
-        for (node, kept) in nodes.iter().filter_map(|node| Some((node, node.roots()?))) {
+        for (node, roots) in nodes.iter().filter_map(|node| Some((node, node.roots()?))) {
             let keys = node.table().keys_sorted();
             let stored = keys.iter().map(|&key| (nodes.keys.segment(key), node.table().hash(key)));
             for (segment, hash) in
-                stored.chain(kept.segments().map(|segment| (segment, kept.root(segment).wrapping_neg())))
+                stored.chain(roots.segments().map(|segment| (segment, roots.root(segment).wrapping_neg())))
             {
                 let error = entry_of(&mut errors, segment.index());
                 *error = error.wrapping_add(hash);
             }
-            let segments = keys.iter().map(|&key| nodes.keys.segment(key)).chain(kept.segments());
-            let wrong = segments.filter(|segment| std::mem::take(&mut errors[segment.index()]) != 0).min();
-            if let Some(segment) = wrong {
+            let segments = keys.iter().map(|&key| nodes.keys.segment(key)).chain(roots.segments());
+            let mismatched = segments.filter(|segment| std::mem::take(&mut errors[segment.index()]) != 0).min();
+            if let Some(segment) = mismatched {
                 let name = self.node_name(node.id());
-                self.found.add_at(Property::TreesAgree, None, &[name], || {
+                self.violations.add_at(Property::TreesAgree, None, &[name], || {
                     format!("the Merkle tree of {name} for range {} does not match its keys", segment.0)
                 });
             }
         }
     }
 
-    /// Leaks, and suspicions that were never withdrawn.
+    /// Checks for divergent views, leaks, and suspicions that were never withdrawn.
     fn check_members(&mut self, nodes: Inspector<'_>, up: &[bool], placement: &Placement) {
-        // Nodes that are not members learn of changes late or never.
+        // Non-members learn of changes late or never.
         let members = nodes.iter().filter(|node| up[node.id().index()] && placement.ring.is_member(node.id()));
         let mut views: Vec<u128> = members.map(|node| node.view().hash()).collect();
         sort::ascending(&mut views);
         views.dedup();
         if views.len() > 1 {
-            self.found.add(Property::ViewsConverge, || {
+            self.violations.add(Property::ViewsConverge, || {
                 format!("at the end the running members have {} different membership views", views.len())
             });
         }
-        let is_fault_free = !self.conditions.has_active_faults();
-        let quiet_for = self.now.since(self.conditions.last_heal.unwrap_or(SimTime::ZERO));
+        let is_fault_free = !self.fault_state.has_active_faults();
+        let fault_free_for = self.now.since(self.fault_state.last_heal.unwrap_or(SimTime::ZERO));
         for node in nodes.iter().filter(|node| up[node.id().index()]) {
             let requests = node.requests_open();
             let exchanges = node.exchanges_open();
             if requests > 0 || exchanges > nodes.count() {
                 let name = self.node_name(node.id());
-                self.found.add_at(Property::NothingLeaks, None, &[name], || {
+                self.violations.add_at(Property::NothingLeaks, None, &[name], || {
                     let requests = pluralize(requests, "request");
                     let exchanges = pluralize(exchanges, "exchange");
                     format!("at the end {name} still has {requests} and {exchanges} open")
@@ -224,15 +231,15 @@ impl Judge<'_> {
             }
             for suspect in node.suspects() {
                 let since =
-                    self.conditions.suspected_since.get(&(node.id(), suspect)).copied().unwrap_or(SimTime::ZERO);
-                let age = self.now.since(since).min(quiet_for);
-                if self.conditions.is_up(suspect)
+                    self.fault_state.suspected_since.get(&(node.id(), suspect)).copied().unwrap_or(SimTime::ZERO);
+                let age = self.now.since(since).min(fault_free_for);
+                if self.fault_state.is_up(suspect)
                     && placement.ring.is_member(suspect)
-                    && age >= STUBBORN + self.config.node.detector.announces_within().unwrap_or_default()
+                    && age >= PERMANENT_SUSPICION_AGE + self.config.node.detector.announces_within().unwrap_or_default()
                 {
                     let node = self.node_name(node.id());
                     let suspect = self.node_name(suspect);
-                    self.found.add_at(Property::DetectorIsSound, None, &[node, suspect], || {
+                    self.violations.add_at(Property::DetectorIsSound, None, &[node, suspect], || {
                         format!("at the end {node} suspects {suspect}, which has been healthy for {}", span(age))
                     });
                 }
@@ -240,7 +247,7 @@ impl Judge<'_> {
         }
     }
 
-    /// All replicas of a key are equal, and none holds a version that was replaced.
+    /// Checks that each key's replicas are equal and store no superseded version.
     fn check_replicas(&mut self, ending: &Ending<'_>, placement: &Placement) {
         let Ending { nodes, up, .. } = *ending;
         let n = placement.ring.replicas();
@@ -248,61 +255,63 @@ impl Judge<'_> {
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), n);
             let mut live = owners.iter().filter(|owner| up[owner.index()]);
             let Some(first) = live.next() else { continue };
-            let mut held = nodes.node(*first).versions(key);
-            if let Some(other) = live.find(|other| !same_versions(held, nodes.node(**other).versions(key))) {
-                let is_first = self.found.of(Property::Convergence).is_none();
-                let why = if is_first { self.why_different(key, [*first, *other], nodes) } else { String::new() };
+            let mut stored = nodes.node(*first).versions(key);
+            if let Some(other) = live.find(|other| !same_versions(stored, nodes.node(**other).versions(key))) {
+                let is_first = self.violations.of(Property::Convergence).is_none();
+                let reason =
+                    if is_first { self.describe_divergence(key, [*first, *other], nodes) } else { String::new() };
                 let involved = [self.key_name(key), self.node_name(*first), self.node_name(*other)];
-                self.violated(Property::Convergence, &involved, || why);
-                // The next read or repair would spread a deleted value against which no tombstone is left.
+                self.violated(Property::Convergence, &involved, || reason);
+                // With its tombstone gone, a deleted value would spread on the next read or repair.
                 let mut copies =
                     owners.iter().filter(|owner| up[owner.index()]).map(|owner| nodes.node(*owner).versions(key));
-                match copies.find(|copy| self.has_returned_unread(key, copy)) {
-                    Some(copy) if !self.may_write_be_under_way(ending) => held = copy,
+                match copies.find(|copy| self.has_unread_resurrection(key, copy)) {
+                    Some(copy) if !self.may_have_in_flight_writes(ending) => stored = copy,
                     _ => continue,
                 }
             }
             let Some(truth) = self.truth.key(key) else { continue };
-            let mut writes = held.iter().filter_map(|version| Some((version, truth.find(version)?.event)));
-            let has_returned = |(version, event): &(&Version, _)| {
+            let mut writes = stored.iter().filter_map(|version| Some((version, truth.find(version)?.event)));
+            let is_resurrected = |(version, event): &(&Version, _)| {
                 truth.replaced.contains(*event) && !(version.is_tombstone() && truth.is_deleted(*event))
             };
-            if let Some((old, event)) = writes.find(has_returned) {
-                if self.has_returned_unread(key, held) {
-                    self.numbers.resurrected += 1;
-                    self.numbers.resurrected_lasting += 1;
+            if let Some((old, event)) = writes.find(is_resurrected) {
+                if self.has_unread_resurrection(key, stored) {
+                    self.metrics.resurrected += 1;
+                    self.metrics.resurrected_lasting += 1;
                 }
-                let (property, by) = if truth.is_deleted(event) {
+                let (property, replaced_by) = if truth.is_deleted(event) {
                     (Property::NoResurrectedDeletes, "delete")
                 } else {
                     (Property::NoResurrectedSiblings, "write")
                 };
                 let key = self.key_name(key);
                 let old = self.dot_name(old.dot());
-                let example = || format!("at the end {key} holds {old}, which an acknowledged {by} had replaced");
-                self.found.add_at(property, None, &[key], example);
+                let example =
+                    || format!("at the end {key} holds {old}, which an acknowledged {replaced_by} had replaced");
+                self.violations.add_at(property, None, &[key], example);
             }
         }
     }
 
-    /// Whether a deleted value is among these versions for good, and no read has counted its return.
-    fn has_returned_unread(&self, key: KeyId, held: &[Version]) -> bool {
+    /// Returns whether `stored` contains a permanently resurrected value that no read has counted.
+    fn has_unread_resurrection(&self, key: KeyId, stored: &[Version]) -> bool {
         let Some(truth) = self.truth.key(key) else { return false };
         let is_stored = |delete: &AckedDelete| {
             self.replicas.all_versions(key, |_| true).any(|version| truth.includes(version, delete.put))
         };
-        let values = held.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
+        let values = stored.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
         values.filter(|write| truth.is_deleted(write.event)).any(|write| {
             let mut deletes = truth.deletes().iter().filter(|delete| delete.past.contains(write.event));
             deletes.all(|delete| !delete.resurrected && !is_stored(delete))
         })
     }
 
-    /// Why two replicas of a key differ.
-    fn why_different(&self, key: KeyId, pair: [NodeId; 2], nodes: Inspector<'_>) -> String {
+    /// Describes how two replicas of a key differ.
+    fn describe_divergence(&self, key: KeyId, pair: [NodeId; 2], nodes: Inspector<'_>) -> String {
         let dots = |node: NodeId| -> Vec<String> {
-            let held = nodes.node(node).versions(key);
-            held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect()
+            let stored = nodes.node(node).versions(key);
+            stored.iter().map(|version| self.dot_name(version.dot()).to_string()).collect()
         };
         let [left, right] = pair.map(|node| format!("{} has [{}]", self.node_name(node), dots(node).join(", ")));
         let waiting = nodes.iter().flat_map(|node| {
@@ -314,30 +323,31 @@ impl Judge<'_> {
                 format!("{} holds {hints} for {}", self.node_name(node.id()), self.node_name(owner))
             })
             .collect();
-        if self.conditions.has_active_faults() {
+        if self.fault_state.has_active_faults() {
             hints.push("a fault is still active".into());
         }
         let hints = if hints.is_empty() { String::new() } else { format!("; {}", hints.join(", ")) };
         format!("key {}: {left}, {right}{hints}", self.key_name(key))
     }
 
-    /// Acknowledged writes that no node has, directly or in a version that stands for them. What is on the disk of a
-    /// crashed or paused node is out of reach, and not lost, unless the node is banned. Stranded writes are lost too.
+    /// Finds acknowledged writes that no stored version covers, and stranded writes. Data on a crashed or paused node
+    /// is unreachable rather than lost, unless the node is banned.
     fn check_for_lost_writes(&mut self, ending: &Ending<'_>) {
         let up = ending.up;
         self.mark_banned_copies_at_risk();
         let mut lost = BTreeMap::new();
         let mut masked = BTreeMap::new();
         for (key, truth) in self.truth.touched_keys() {
-            let there = truth.covered_puts(self.usable_copies(key), self.tombstones_go, &self.memo);
+            let present = truth.covered_puts(self.usable_copies(key), self.tombstones_expire, &self.memo);
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
-            // A tombstone may be discarded on arrival, unseen. Under last write wins that is assumed if nothing befell it.
-            let is_kept = |write: &&WriteRecord| {
+            // A tombstone may be discarded on arrival, unobserved. Under last-write-wins, assume so unless it has a
+            // loss cause.
+            let must_survive = |write: &&WriteRecord| {
                 let is_redundant = is_deleted || write.early_loss == Some(EarlyLoss::Redundant);
-                if write.content == ContentKind::Tombstone && is_redundant && !there.contains(write.put) {
+                if write.content == ContentKind::Tombstone && is_redundant && !present.contains(write.put) {
                     return false;
                 }
-                !(self.tombstones_go && truth.is_deleted(write.put))
+                !(self.tombstones_expire && truth.is_deleted(write.put))
                     || self.scheme == Scheme::LastWriteWins && truth.loss_cause(write.put) != LossCause::Unexplained
             };
             let mut stranded = BTreeSet::new();
@@ -349,49 +359,50 @@ impl Judge<'_> {
                 }
             }
             if up.contains(&false) {
-                let held = self.replicas.all_versions(key, |node| up[node.index()] && !self.is_banned(node));
-                let in_reach = truth.covered_puts(held, self.tombstones_go, &self.memo);
-                let is_away = |write: &&WriteRecord| {
-                    there.contains(write.put) && !in_reach.contains(write.put) && !stranded.contains(&write.put)
+                let live_copies = self.replicas.all_versions(key, |node| up[node.index()] && !self.is_banned(node));
+                let reachable = truth.covered_puts(live_copies, self.tombstones_expire, &self.memo);
+                let is_unreachable = |write: &&WriteRecord| {
+                    present.contains(write.put) && !reachable.contains(write.put) && !stranded.contains(&write.put)
                 };
-                let away = truth.acked_writes_not_in(&in_reach.seen).filter(is_kept).filter(is_away);
-                self.numbers.unreachable += away.map(|write| u64::from(write.acked_count)).sum::<u64>();
+                let unreachable_writes =
+                    truth.acked_writes_not_in(&reachable.seen).filter(must_survive).filter(is_unreachable);
+                self.metrics.unreachable += unreachable_writes.map(|write| u64::from(write.acked_count)).sum::<u64>();
             }
-            if let Some(lost) = &mut self.numbers.lost_initial_values {
-                *lost += u64::from(truth.is_initial_value_lost(&there.seen, self.tombstones_go))
+            if let Some(lost) = &mut self.metrics.lost_initial_values {
+                *lost += u64::from(truth.is_initial_value_lost(&present.seen, self.tombstones_expire))
                     * self.config.keys.weight(key);
             }
-            for put in truth.acked_writes_not_in(&there.seen).filter(is_kept) {
+            for put in truth.acked_writes_not_in(&present.seen).filter(must_survive) {
                 if stranded.contains(&put.put) {
                     continue;
                 }
-                if there.contains(put.put) {
-                    self.numbers.overwritten += u64::from(put.acked_count);
+                if present.contains(put.put) {
+                    self.metrics.overwritten += u64::from(put.acked_count);
                     continue;
                 }
                 let cause = truth.loss_cause(put.put);
-                let is_buried = cause == LossCause::Tombstone
+                let is_hidden_by_tombstone = cause == LossCause::Tombstone
                     || cause == LossCause::LastWriteWins
                         && self.replicas.stored_versions(key).all(Version::is_tombstone);
                 let (count, ..) = lost
-                    .entry((key, cause, is_buried && put.content == ContentKind::Recreation))
+                    .entry((key, cause, is_hidden_by_tombstone && put.content == ContentKind::Recreation))
                     .or_insert((0, put.dot, put.op));
                 *count += put.acked_count;
             }
-            let masked_before = (self.numbers.masked_writes, masked.len());
-            for (put, how) in truth.early_losses() {
-                match (how, is_kept(&put) && !there.contains(put.put) || stranded.contains(&put.put)) {
-                    (EarlyLoss::Shadowed, true) => self.numbers.shadowed_and_lost += u64::from(put.acked_count),
-                    // `shadowed.writes` lacks them, and they have violated the property already.
-                    (EarlyLoss::ShadowedUnmeasured, false) => self.numbers.masked_writes += u64::from(put.acked_count),
+            let masked_before = (self.metrics.masked_writes, masked.len());
+            for (put, early_loss) in truth.early_losses() {
+                match (early_loss, must_survive(&put) && !present.contains(put.put) || stranded.contains(&put.put)) {
+                    (EarlyLoss::Shadowed, true) => self.metrics.shadowed_and_lost += u64::from(put.acked_count),
+                    // These are not in `shadowed.writes`, and their violation is already reported.
+                    (EarlyLoss::ShadowedUnmeasured, false) => self.metrics.masked_writes += u64::from(put.acked_count),
                     (EarlyLoss::Missing(cause), false) => {
                         masked.entry((key, cause)).or_insert((0, put.op)).0 += put.acked_count
                     }
                     _ => {}
                 }
             }
-            self.numbers.masked_keys += u64::from((self.numbers.masked_writes, masked.len()) != masked_before);
-            // A write that failed but is stored in the end has taken effect.
+            self.metrics.masked_keys += u64::from((self.metrics.masked_writes, masked.len()) != masked_before);
+            // A failed write that ends up stored has taken effect.
             if !truth.has_writes() {
                 continue;
             }
@@ -399,8 +410,8 @@ impl Judge<'_> {
             for write in stored.filter(|write| {
                 matches!(write.status, WriteStatus::Unknown | WriteStatus::Refused) && !write.read_before_ack
             }) {
-                if let Some(place) = self.sessions.count_phantom(write) {
-                    self.numbers.each_open(place, |tally| tally.phantoms += 1);
+                if let Some(scope) = self.sessions.count_phantom(write) {
+                    self.metrics.each_open(scope, |tally| tally.phantoms += 1);
                 }
             }
         }
@@ -408,53 +419,54 @@ impl Judge<'_> {
         self.report_masked(masked);
     }
 
-    /// Takes the number of lost writes by key, cause and whether the tombstone of an earlier delete hides them, with the first of them.
+    /// Reports lost writes. `lost` maps (key, cause, hidden by an earlier delete's tombstone) to a count and the first
+    /// write.
     fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
-        for ((key, cause, recreates), (count, dot, op)) in lost {
-            self.numbers.record_lost(cause, count.into());
+        for ((key, cause, is_recreation), (count, dot, op)) in lost {
+            self.metrics.record_lost(cause, count.into());
             let key = self.key_name(key);
             let dot = self.dot_name(dot);
             let session = self.session_name(op.session());
             let example = || {
-                let more = if count > 1 {
+                let others = if count > 1 {
                     format!(", nor {}", pluralize(u64::from(count - 1), "other write"))
                 } else {
                     String::new()
                 };
                 let holder = if cause == LossCause::Stranded { "owner" } else { "node" };
                 format!(
-                    "no {holder} holds write {dot} of {key}, acknowledged to {session}{more} (cause: {})",
+                    "no {holder} holds write {dot} of {key}, acknowledged to {session}{others} (cause: {})",
                     cause.word()
                 )
             };
             let involved = [key, self.write_name(op)];
-            self.found.add_at(Property::NoLostAcknowledgedWrites, None, &involved, example);
+            self.violations.add_at(Property::NoLostAcknowledgedWrites, None, &involved, example);
             if !super::allowed_losses::is_allowed(cause, self.config) {
-                self.found.add_at(Property::LossesAreExplained, None, &involved, example);
+                self.violations.add_at(Property::LossesAreExplained, None, &involved, example);
             }
             if cause == LossCause::Truncation {
-                self.found.add_at(Property::PruningIsSafe, None, &involved, example);
+                self.violations.add_at(Property::PruningIsSafe, None, &involved, example);
             }
-            if recreates {
-                self.found.add_at(Property::RecreatedKeysSurvive, None, &involved, example);
+            if is_recreation {
+                self.violations.add_at(Property::RecreatedKeysSurvive, None, &involved, example);
             }
         }
     }
 
-    /// Under last write wins all running owners hold the greatest version that any replica has ever stored.
+    /// Checks that under last-write-wins every running owner has the greatest version ever stored.
     fn check_newest_survives(&mut self, nodes: Inspector<'_>, up: &[bool], placement: &Placement) {
-        for (key, newest) in self.conditions.newest_versions.iter() {
+        for (key, newest) in self.fault_state.newest_versions.iter() {
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), placement.ring.replicas());
-            let lacks = |owner: &&NodeId| {
-                up[owner.index()] && !nodes.node(**owner).versions(key).iter().any(|held| held.same(newest))
+            let lacks_newest = |owner: &&NodeId| {
+                up[owner.index()] && !nodes.node(**owner).versions(key).iter().any(|stored| stored.same(newest))
             };
-            if let Some(owner) = owners.iter().find(lacks).copied()
-                && !self.tombstones_go
+            if let Some(owner) = owners.iter().find(lacks_newest).copied()
+                && !self.tombstones_expire
             {
                 let owner = self.node_name(owner);
                 let key = self.key_name(key);
                 let dot = self.dot_name(newest.dot());
-                self.found.add_at(Property::NewestWriteWins, None, &[owner, key], || {
+                self.violations.add_at(Property::NewestWriteWins, None, &[owner, key], || {
                     format!("at the end {owner} lacks the newest write of {key}, {dot}")
                 });
             }

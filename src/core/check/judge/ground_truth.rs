@@ -1,12 +1,12 @@
-//! Ground truth: which write had seen which, told by the contexts that clients sent and not by clocks.
+//! The true causal history of writes, derived from client contexts rather than from clocks.
 //!
-//! A write has seen the versions in its context and all that those had seen; nothing else. The clocks of versions are
-//! judged against this.
+//! A write has *seen* exactly the versions in its context and, transitively, everything they had seen. Version clocks
+//! are checked against this history.
 //!
-//! What is kept is bounded, and what is said does not depend on what was forgotten. There are two kinds of questions.
-//! Those about one version are asked by showing it, so what is known of it may go when nobody has it any more. Those about
-//! all writes of a key are answered from sets and sums, in which writes become one record once nobody can tell them
-//! apart: their versions are gone, and whoever had seen one of them had seen all.
+//! Memory is bounded, and compaction never changes a query's result. A query about one version takes that version as
+//! its argument, so its record can go once the version is dropped. Queries about all of a key's writes use sets and
+//! counts, in which indistinguishable writes are merged: those whose versions are dropped and that were always seen
+//! together.
 
 mod compaction;
 mod early_losses;
@@ -37,8 +37,8 @@ use loss_causes::LossCauses;
 use overwrites::{CoveredPuts, OPEN_BOUND};
 pub(super) use write::{ContentKind, EarlyLoss, WriteRecord, WriteStatus};
 
-/// Deletes of a key that are remembered one by one.
-const DELETES: usize = 8;
+/// Number of deletes remembered individually per key.
+const MAX_RECENT_DELETES: usize = 8;
 
 /// An acknowledged delete.
 #[derive(Clone, Debug)]
@@ -46,58 +46,59 @@ pub(super) struct AckedDelete {
     pub put: EventIndex,
     pub past: EventSet,
     pub acked_at: SimTime,
-    /// What it had deleted was read again.
+    /// Whether a deleted value was read again.
     pub resurrected: bool,
 }
 
 /// The acknowledged deletes of a key.
 #[derive(Default, Debug)]
 struct Deletes {
-    /// What they had seen, and they themselves.
+    /// The deletes and everything they had seen.
     all: EventSet,
     last: Vec<AckedDelete>,
-    /// What the tombstones had seen that a replica has dropped.
+    /// Tombstones that a replica has dropped, and everything they had seen.
     erased: EventSet,
-    /// Under last write wins: what the tombstones stand for that were discarded, acknowledged or not.
+    /// Puts covered by discarded tombstones, acknowledged or not. Last-write-wins only.
     discarded: CoveredPuts,
 }
 
-/// The writes of one key.
+/// The causal history of one key.
 #[derive(Default, Debug)]
 #[repr(align(64))]
 pub(super) struct KeyGroundTruth {
     log: WriteLog,
-    /// What acknowledged writes had seen.
+    /// Events seen by acknowledged writes.
     pub replaced: EventSet,
-    /// The acknowledged writes themselves, together with everything in `replaced`.
-    done: EventSet,
+    /// The acknowledged writes plus everything in `replaced`.
+    acked_or_replaced: EventSet,
     deletes: Option<Box<Deletes>>,
     loss_causes: Option<Box<LossCauses>>,
-    /// Acknowledged writes that no acknowledged one has seen and that no clock has hidden, the first value among them.
+    /// Acknowledged writes, including the initial value, neither seen by another acknowledged write nor hidden by a
+    /// clock.
     pub live_versions: SmallVec<[Version; 2]>,
-    /// Versions of operations under way.
-    open: SmallVec<[(OpId, Version); 1]>,
-    /// The greatest counter that each actor has given.
-    dots: SmallVec<[(ActorId, u32); 5]>,
-    /// Writes that had not seen the last one of their own session: so many versions can at most be concurrent.
+    /// Versions of in-flight operations.
+    in_flight: SmallVec<[(OpId, Version); 1]>,
+    /// The highest counter each actor has issued.
+    max_counters: SmallVec<[(ActorId, u32); 5]>,
+    /// Number of writes that had not seen their session's previous write. Bounds the number of concurrent versions.
     pub chain_count: u32,
-    /// The number of the last new version that was compared with the others.
-    compared: u16,
+    /// Sequence number of the latest clock comparison.
+    comparison_count: u16,
 }
 
 const _: () = assert!(size_of::<KeyGroundTruth>() <= 192, "three cache lines");
 
 impl KeyGroundTruth {
-    /// A key that holds this version before the run begins.
-    fn of(first: Version) -> KeyGroundTruth {
+    /// Creates the history of a preloaded key.
+    fn with_initial_value(initial: Version) -> KeyGroundTruth {
         let mut truth = KeyGroundTruth { chain_count: 1, ..KeyGroundTruth::default() };
-        truth.take_dot(first.dot());
+        truth.record_dot(initial.dot());
         truth.log.writes.reserve_exact(2);
-        let at = truth.log.push(operation_of(first.write()));
-        let write = truth.log.set_version(at, &first);
+        let index = truth.log.push(operation_of(initial.write()));
+        let write = truth.log.set_version(index, &initial);
         write.status = WriteStatus::Acked;
-        truth.done.insert_pair(write.event);
-        truth.live_versions.push(first);
+        truth.acked_or_replaced.insert_pair(write.event);
+        truth.live_versions.push(initial);
         truth
     }
 
@@ -111,14 +112,14 @@ impl KeyGroundTruth {
         self.log.find_mut(version)
     }
 
-    /// Prefetches what [`KeyGroundTruth::find`] will look at.
+    /// Prefetches the record that [`KeyGroundTruth::find`] will read.
     #[inline(always)]
     pub fn prefetch_record(&self, version: &Version) {
         prefetch_entry(&self.log.writes, version.index_hint());
     }
 
-    /// A handle to keep for long, for which questions have the same answers as for the version. It keeps no set or counter alive,
-    /// except under last write wins, where values break ties.
+    /// Returns a handle for long-term storage that is equivalent to `version` in queries. It keeps no set or counter
+    /// value alive, except under last-write-wins, where values break ties.
     #[inline(always)]
     pub fn lightweight_handle(&mut self, version: &Version, scheme: Scheme) -> Version {
         if matches!(version.value(), Value::Set(_) | Value::Counter(_))
@@ -130,17 +131,16 @@ impl KeyGroundTruth {
         version.clone()
     }
 
-    /// Whether it has more than its initial value.
+    /// Returns whether the key has any write besides its initial value.
     pub fn has_writes(&self) -> bool {
         self.log.writes.len() > 1 || self.live_initial_value().is_none()
     }
 
-    /// Whether any write of the key was acknowledged.
     pub fn has_acked_write(&self) -> bool {
         self.log.writes.iter().any(|write| write.acked_count > 0)
     }
 
-    /// The last acknowledged deletes.
+    /// Returns the most recent acknowledged deletes.
     pub fn deletes(&self) -> &[AckedDelete] {
         self.deletes.as_ref().map_or(&[], |deletes| &deletes.last)
     }
@@ -149,22 +149,22 @@ impl KeyGroundTruth {
         self.deletes.as_mut().map_or(&mut [], |deletes| &mut deletes.last)
     }
 
-    /// Whether an event is a delete that was acknowledged or whose tombstone is gone, or was seen by one.
+    /// Returns whether `event` is, or was seen by, a delete that was acknowledged or whose tombstone was dropped.
     pub fn is_deleted(&self, event: EventIndex) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.all.contains(event))
     }
 
-    /// Whether a replica has dropped a tombstone that stood for this put.
+    /// Returns whether a replica has dropped a tombstone covering `put`.
     pub fn was_purged(&self, put: EventIndex) -> bool {
         self.deletes.as_ref().is_some_and(|deletes| deletes.erased.contains(put) || deletes.discarded.contains(put))
     }
 
-    /// Whether a version is one of the put, or had seen one.
+    /// Returns whether `version` was created by `put` or had seen it.
     pub fn includes(&self, version: &Version, put: EventIndex) -> bool {
         self.find(version).is_some_and(|write| write.includes(put))
     }
 
-    /// Whether one of some versions had seen one of others.
+    /// Returns whether any of `versions` had seen any of `others`.
     pub fn any_descends_from<'a>(
         &self,
         versions: impl Iterator<Item = &'a Version>,
@@ -178,7 +178,7 @@ impl KeyGroundTruth {
         !seen.is_empty() && others.iter().filter_map(|other| self.find(other)).any(|other| seen.contains(other.event))
     }
 
-    /// In how many pairs of these versions one had seen the other.
+    /// Counts the causally ordered pairs among `versions`.
     pub fn count_ordered_pairs(&self, versions: &[Version], memo: &SetOpCache) -> u64 {
         if !self.any_descends_from(versions.iter(), versions, memo) {
             return 0;
@@ -187,61 +187,66 @@ impl KeyGroundTruth {
         writes.iter().map(|write| writes.iter().filter(|other| write.past.contains(other.event)).count() as u64).sum()
     }
 
-    /// Whether one of these versions is of the same put as another, or had seen it.
-    pub fn is_included_in(&self, held: &[Version], version: &Version) -> bool {
-        self.find(version).is_some_and(|write| held.iter().any(|held| self.includes(held, write.put)))
+    /// Returns whether any of `stored` includes the put that created `version`.
+    pub fn is_included_in(&self, stored: &[Version], version: &Version) -> bool {
+        self.find(version).is_some_and(|write| stored.iter().any(|copy| self.includes(copy, write.put)))
     }
 
-    /// Whether a read shows a version or something newer. Where the last write wins, what the store counts as newer is, if
-    /// it can have come later.
-    /// A read of many siblings comes with the puts that they stand for.
+    /// Returns whether `read` contains `version` or a successor. Under last-write-wins, a greater version counts unless
+    /// it happened before `version`.
+    ///
+    /// For reads with many siblings, `puts` holds their precomputed included puts.
     pub fn is_visible_in_read(
         &self,
         (read, puts): (&[Version], Option<&EventSet>),
         version: &Version,
         scheme: Scheme,
-        tombstones_go: bool,
+        tombstones_expire: bool,
     ) -> bool {
-        if puts.map_or_else(|| read.iter().any(|shown| shown.same(version)), |puts| self.is_put_in_set(puts, version)) {
+        if puts
+            .map_or_else(|| read.iter().any(|sibling| sibling.same(version)), |puts| self.is_put_in_set(puts, version))
+        {
             return true;
         }
         let Some(write) = self.find(version) else { return true };
-        // Clients see a delete only in this: nothing that it had seen is left. That also goes for somebody else's delete
-        // of this version, once its tombstone is gone.
-        let had_seen = |shown: &Version| {
-            !shown.is_tombstone() && self.find(shown).is_some_and(|shown| write.past.contains(shown.put))
+        // A delete is visible if nothing it had seen remains. This also applies to another client's delete of this
+        // version, once that tombstone is purged.
+        let had_seen = |sibling: &Version| {
+            !sibling.is_tombstone() && self.find(sibling).is_some_and(|sibling| write.past.contains(sibling.put))
         };
         let is_delete = version.is_tombstone()
-            && (tombstones_go || scheme != Scheme::LastWriteWins || read.iter().all(Version::is_tombstone));
-        if (is_delete || tombstones_go && self.was_purged(write.put)) && !read.iter().any(had_seen) {
+            && (tombstones_expire || scheme != Scheme::LastWriteWins || read.iter().all(Version::is_tombstone));
+        if (is_delete || tombstones_expire && self.was_purged(write.put)) && !read.iter().any(had_seen) {
             return true;
         }
-        let comes_later = |shown: &Version| {
+        let comes_later = |sibling: &Version| {
             matches!(scheme, Scheme::LastWriteWins)
-                && covers(shown, version, scheme)
-                && self.find(shown).is_none_or(|shown| !shown.happens_before(write))
+                && covers(sibling, version, scheme)
+                && self.find(sibling).is_none_or(|sibling| !sibling.happens_before(write))
         };
-        puts.is_none() && read.iter().any(|shown| self.includes(shown, write.put) || comes_later(shown))
+        puts.is_none() && read.iter().any(|sibling| self.includes(sibling, write.put) || comes_later(sibling))
     }
 
-    /// Standing writes without the first value.
+    /// Returns the live versions, excluding the initial value.
     pub fn live_writes(&self) -> impl Iterator<Item = &Version> {
         self.live_versions.iter().filter(|version| !version.is_initial() && self.find(version).is_some())
     }
 
-    /// The initial value, unless a write has replaced it.
+    /// Returns the initial value, unless a write has replaced it.
     pub fn live_initial_value(&self) -> Option<&Version> {
         self.live_versions.iter().find(|version| version.is_initial())
     }
 
-    /// Whether the initial value is not among the puts that are there, though nothing has replaced or deleted it.
-    pub fn is_initial_value_lost(&self, there: &EventSet, tombstones_go: bool) -> bool {
-        let first = self.live_initial_value().and_then(|version| self.find(version));
-        first.is_some_and(|first| !(there.contains(first.put) || tombstones_go && self.is_deleted(first.put)))
+    /// Returns whether the initial value is missing from `present` without having been replaced or deleted.
+    pub fn is_initial_value_lost(&self, present: &EventSet, tombstones_expire: bool) -> bool {
+        let initial = self.live_initial_value().and_then(|version| self.find(version));
+        initial.is_some_and(|initial| {
+            !(present.contains(initial.put) || tombstones_expire && self.is_deleted(initial.put))
+        })
     }
 
-    /// A replica has dropped a tombstone. The delete has taken effect on all that it had seen, whether or not its client
-    /// was told.
+    /// Records that a replica dropped a tombstone. The delete now applies to everything it had seen, even if
+    /// unacknowledged.
     pub fn on_tombstone_dropped(&mut self, tombstone: &Version, memo: &SetOpCache) {
         if let Some(write) = self.log.find(tombstone) {
             let deletes = self.deletes.get_or_insert_default();
@@ -250,27 +255,27 @@ impl KeyGroundTruth {
         }
     }
 
-    /// Whether a version's put is in a set.
     pub fn is_put_in_set(&self, puts: &EventSet, version: &Version) -> bool {
         self.find(version).is_some_and(|write| puts.contains(write.put))
     }
 
-    /// The puts that some of these versions stand for.
-    pub fn included_puts<'a>(&self, held: impl Iterator<Item = &'a Version>, memo: &SetOpCache) -> EventSet {
-        self.covered_puts(held, false, memo).seen
+    /// Returns the puts that created, or were seen by, any of `stored`.
+    pub fn included_puts<'a>(&self, stored: impl Iterator<Item = &'a Version>, memo: &SetOpCache) -> EventSet {
+        self.covered_puts(stored, false, memo).seen
     }
 
-    /// Acknowledged puts that are not among these.
-    pub fn acked_writes_not_in<'a>(&'a self, there: &EventSet) -> impl Iterator<Item = &'a WriteRecord> {
-        self.log.writes.iter().filter(|write| write.acked_count > 0 && !there.contains(write.put))
+    /// Returns the acknowledged puts missing from `present`.
+    pub fn acked_writes_not_in<'a>(&'a self, present: &EventSet) -> impl Iterator<Item = &'a WriteRecord> {
+        self.log.writes.iter().filter(|write| write.acked_count > 0 && !present.contains(write.put))
     }
 
-    /// Under last write wins a version is greater than all before it: it hides the acknowledged writes that it had not seen.
+    /// Records the acknowledged writes that a new greatest version hides without having seen them. Last-write-wins
+    /// only.
     pub fn on_newest_version(&mut self, newest: &Version, scheme: Scheme, memo: &SetOpCache) {
         let older: SmallVec<[Version; 1]> = self
             .live_versions
             .iter()
-            .filter(|held| !held.same(newest) && covers(newest, held, scheme))
+            .filter(|live| !live.same(newest) && covers(newest, live, scheme))
             .cloned()
             .collect();
         for older in &older {
@@ -278,18 +283,18 @@ impl KeyGroundTruth {
         }
     }
 
-    /// A replica stores a version that writes made since have not been compared with: it lay in a hint or a message, or it
-    /// was a tombstone that is gone. Its clock may cover them, although it cannot have seen them.
+    /// Handles a stored version that later writes were not compared with, because it was in a hint or message, or was a
+    /// purged tombstone. Its clock may cover those writes although it cannot have seen them.
     pub fn on_late_arrival(&mut self, version: &Version, replaced: &[Version], scheme: Scheme, memo: &SetOpCache) {
-        let others = self.live_versions.iter().chain(self.open.iter().map(|(_, open)| open)).chain(replaced);
+        let others = self.live_versions.iter().chain(self.in_flight.iter().map(|(_, pending)| pending)).chain(replaced);
         let covered: SmallVec<[Version; 2]> =
             others.filter(|other| !other.same(version) && covers(version, other, scheme)).cloned().collect();
         for older in &covered {
-            self.record_hidden(version, older, why_hidden(version, older, scheme), memo);
+            self.record_hidden(version, older, classify_hiding(version, older, scheme), memo);
         }
     }
 
-    /// A node has had a version, and so all that it covers.
+    /// Records `node` as a holder of every write that `newer` covers.
     pub fn record_holder(&mut self, node: NodeId, newer: &Version, scheme: Scheme) {
         for write in &mut self.log.writes {
             if write.version.as_ref().and_then(WeakVersion::get).is_some_and(|older| covers(newer, &older, scheme)) {
@@ -298,10 +303,10 @@ impl KeyGroundTruth {
         }
     }
 
-    /// A node has had a hint, for which it may have acknowledged any write that the hint covers.
+    /// Records `node` as a hint holder of every write that `hint` covers, since it may have acknowledged any of them.
     pub fn record_hint_holder(&mut self, node: NodeId, hint: &Version, scheme: Scheme) {
         for write in &mut self.log.writes {
-            let is_known = write.extras.as_ref().is_some_and(|rare| rare.hint_holders.contains(&node));
+            let is_known = write.extras.as_ref().is_some_and(|extras| extras.hint_holders.contains(&node));
             let version = if is_known { None } else { write.version.as_ref().and_then(WeakVersion::get) };
             if version.is_some_and(|older| covers(hint, &older, scheme)) {
                 write.extras_mut().hint_holders.push(node);
@@ -309,102 +314,108 @@ impl KeyGroundTruth {
         }
     }
 
-    /// A client sends a write. A blind one replaces what is there without having read it.
-    pub fn on_write_started(&mut self, op: OpId, is_blind: bool, spent: &mut DeferredFrees, memo: &SetOpCache) {
-        self.reserve_record(spent, memo);
+    /// Records a client's write request. A blind write replaces existing data without reading it.
+    pub fn on_write_started(
+        &mut self,
+        op: OpId,
+        is_blind: bool,
+        deferred_frees: &mut DeferredFrees,
+        memo: &SetOpCache,
+    ) {
+        self.reserve_record(deferred_frees, memo);
         let request = self.log.begin_request(op);
         if is_blind {
             let timing = request.timing.get_or_insert_default();
-            timing.replaces = self.done.clone();
+            timing.replaces = self.acked_or_replaced.clone();
             timing.overwrite_bound = OPEN_BOUND;
         }
     }
 
-    /// A coordinator answers a try of a write. Returns whether that is its first answer. Reads may come to it twice over a
-    /// link that doubles messages.
-    pub fn record_response(&mut self, op: OpId, answer: (NodeId, u16)) -> bool {
-        self.log.find_request(op).is_none_or(|at| self.log.writes[at].record_response(answer))
+    /// Records a coordinator's response to a write attempt, and returns whether it is the first. Reads are exempt,
+    /// since a duplicating link may deliver them twice.
+    pub fn record_response(&mut self, op: OpId, response: (NodeId, u16)) -> bool {
+        self.log.find_request(op).is_none_or(|index| self.log.writes[index].record_response(response))
     }
 
-    /// The client of an operation has heard how it ended: `settle` gives each of its versions a fate.
+    /// Records that a write ended for its client. `set_status` is called for each of its versions.
     #[inline]
-    pub fn on_write_ended(&mut self, op: OpId, now: SimTime, mut settle: impl FnMut(&Version, &mut WriteRecord)) {
+    pub fn on_write_ended(&mut self, op: OpId, now: SimTime, mut set_status: impl FnMut(&Version, &mut WriteRecord)) {
         let record_time = |write: &mut WriteRecord| write.timing.iter_mut().for_each(|timing| timing.acked_at = now);
-        let mut ended_well = false;
-        while let Some(at) = self.open.iter().position(|(of, _)| *of == op) {
-            let version = take_out(&mut self.open, at).1;
+        let mut is_acked = false;
+        while let Some(index) = self.in_flight.iter().position(|(pending_op, _)| *pending_op == op) {
+            let version = remove_at(&mut self.in_flight, index).1;
             if let Some(write) = self.log.find_mut(&version) {
-                settle(&version, write);
+                set_status(&version, write);
                 record_time(write);
-                ended_well = write.status == WriteStatus::Acked;
+                is_acked = write.status == WriteStatus::Acked;
             }
         }
         if let Some(request) = self.log.end_request(op) {
-            request.request_acked = ended_well;
+            request.request_acked = is_acked;
             record_time(request);
         }
     }
 
-    /// Takes a dot. Returns whether its actor had given it or a later one before.
-    fn take_dot(&mut self, dot: Dot) -> bool {
-        let Some((_, last)) = self.dots.iter_mut().find(|(actor, _)| *actor == dot.actor) else {
-            self.dots.push((dot.actor, dot.counter));
+    /// Records a dot, and returns whether its actor had already issued it or a later one.
+    fn record_dot(&mut self, dot: Dot) -> bool {
+        let Some((_, max_counter)) = self.max_counters.iter_mut().find(|(actor, _)| *actor == dot.actor) else {
+            self.max_counters.push((dot.actor, dot.counter));
             return false;
         };
-        let was_given = *last >= dot.counter;
-        *last = dot.counter.max(*last);
-        was_given
+        let was_issued = *max_counter >= dot.counter;
+        *max_counter = dot.counter.max(*max_counter);
+        was_issued
     }
 }
 
-/// Removes an entry of a list. One that becomes empty is inline again, which saves a cache miss.
+/// Removes an element. An emptied list returns to inline storage, which saves a cache miss.
 #[inline(always)]
-fn take_out<A: smallvec::Array>(list: &mut SmallVec<A>, at: usize) -> A::Item {
+fn remove_at<A: smallvec::Array>(list: &mut SmallVec<A>, index: usize) -> A::Item {
     if list.len() > 1 {
-        return list.remove(at);
+        return list.remove(index);
     }
-    let only = list.pop().expect("there is an entry");
+    let only = list.pop().expect("the list is not empty");
     if list.spilled() {
         *list = SmallVec::new();
     }
     only
 }
 
-/// Whether one version is another or replaces it, by the order of the store. A truncated one still stands for the
-/// entries that did not fit into it.
+/// Returns whether `newer` equals or supersedes `older` in the store's order. A truncated clock still covers its
+/// evicted entries.
 #[inline(always)]
 pub(in crate::check) fn covers(newer: &Version, older: &Version, scheme: Scheme) -> bool {
-    // Nearly always it is the very same.
-    newer.same(older) || covers_other(newer, older, scheme)
+    // Fast path: the versions are nearly always identical.
+    newer.same(older) || covers_distinct(newer, older, scheme)
 }
 
 #[inline(never)]
-fn covers_other(newer: &Version, older: &Version, scheme: Scheme) -> bool {
+fn covers_distinct(newer: &Version, older: &Version, scheme: Scheme) -> bool {
     equals_or_supersedes(newer, older, scheme)
         || (!newer.evicted().is_empty() && newer.whole_clock_covers(older.clock()) && !newer.keeps(older))
 }
 
-/// Whether the store would say that some of these versions are another or newer.
-pub(super) fn is_covered(held: &[Version], version: &Version, scheme: Scheme, tombstones_go: bool) -> bool {
-    if held.is_empty() && tombstones_go {
+/// Returns whether any of `stored` covers `version`. If tombstones expire, an empty key covers any tombstone.
+pub(super) fn is_covered(stored: &[Version], version: &Version, scheme: Scheme, tombstones_expire: bool) -> bool {
+    if stored.is_empty() && tombstones_expire {
         return version.is_tombstone();
     }
-    any_covers(held, version, scheme)
+    any_covers(stored, version, scheme)
 }
 
 #[inline(always)]
-pub(super) fn any_covers(held: &[Version], version: &Version, scheme: Scheme) -> bool {
-    // A key can have thousands of dotted siblings. Their clocks evict nothing, so one side of the comparison decides.
+pub(super) fn any_covers(stored: &[Version], version: &Version, scheme: Scheme) -> bool {
+    // A key can have thousands of dotted siblings. Their clocks are never truncated, so a one-way comparison suffices.
     if matches!(scheme, Scheme::Dotted) {
         let dot = version.dot();
-        let is_among_many = || held.len() > 8 && held.binary_search_by_key(&dot, Version::dot).is_ok();
-        return is_among_many() || held.iter().any(|held| held.dot() == dot || held.has_seen(dot));
+        let found_by_search = || stored.len() > 8 && stored.binary_search_by_key(&dot, Version::dot).is_ok();
+        return found_by_search() || stored.iter().any(|copy| copy.dot() == dot || copy.has_seen(dot));
     }
-    held.iter().any(|held| covers(held, version, scheme))
+    stored.iter().any(|copy| covers(copy, version, scheme))
 }
 
-/// Why a version replaces one that it had not seen.
-fn why_hidden(newer: &Version, older: &Version, scheme: Scheme) -> LossCause {
+/// Classifies why `newer` supersedes a version that it had not seen.
+fn classify_hiding(newer: &Version, older: &Version, scheme: Scheme) -> LossCause {
     let dot = older.dot();
     let is_evicted = newer.evicted().iter().any(|entry| entry.actor == dot.actor && entry.counter >= dot.counter);
     if matches!(scheme, Scheme::LastWriteWins) {
@@ -412,53 +423,53 @@ fn why_hidden(newer: &Version, older: &Version, scheme: Scheme) -> LossCause {
     } else if newer.is_tombstone() {
         LossCause::Tombstone
     } else if !(is_evicted || newer.dot() == dot || newer.has_seen(dot)) {
-        // The clock does not count the write, and counts as newer all the same: an entry is missing in the other.
+        // `newer` dominates without containing the write's dot, so the older clock must have lost an entry.
         LossCause::Truncation
     } else {
         LossCause::ClockCollision
     }
 }
 
-/// What the judge must know of a write that a coordinator has just made.
+/// A version that a coordinator has just created, with its context.
 pub(super) struct CoordinatedWrite<'a> {
     pub op: OpId,
     pub version: &'a Version,
     pub context: &'a Siblings,
-    pub fate: WriteStatus,
-    /// Whether its client has given up, and nobody has read it.
+    pub status: WriteStatus,
+    /// Whether the client has given up and the write has not been read.
     pub is_unsettled: bool,
-    /// Whether puts outside updates are meant to replace what they have not seen.
+    /// Whether puts outside updates are meant to replace unseen versions.
     pub may_overwrite: bool,
     pub started_at: SimTime,
-    /// The windows that were open then, and the group of the client.
+    /// The windows open at `started_at`, and the client's group.
     pub stats_scope: (u64, GroupId),
     /// The session's last write of the key, acknowledged or not.
     pub last_session_write: Option<&'a Version>,
-    /// The session's last acknowledged write of the key, and what it had read of it last.
+    /// The session's last acknowledged write and last read of the key.
     pub session_dependencies: [&'a [Version]; 2],
 }
 
-/// What was wrong with a write from its beginning.
+/// Clock anomalies detected when a version is created.
 #[derive(Default)]
 pub(super) struct VersionAnomalies {
-    /// Its dot had been given before.
+    /// Whether the dot had already been issued.
     pub reused_dot: bool,
-    /// Its clock says something else than the truth about this one.
+    /// A version whose clock order with the new one contradicts the ground truth.
     pub misordered_with: Option<Version>,
-    /// Writes that its clock covers although it had not seen them; each counts with the first that covers it.
+    /// Number of unseen writes that the clock covers. Each is counted only once.
     pub falsely_dominated: u32,
 }
 
-/// The true causal history of the writes of all keys.
+/// The true causal history of all keys.
 #[derive(Default)]
 pub(super) struct GroundTruth {
     pub keys: KeyMap<KeyGroundTruth>,
-    /// What keys held before the run began.
+    /// The preloaded values.
     pub initial: Option<Rc<InitialValues>>,
 }
 
 impl GroundTruth {
-    /// A key that anything has happened to.
+    /// Returns the key's history, or `None` if the key is untouched.
     #[inline(always)]
     pub fn key(&self, key: KeyId) -> Option<&KeyGroundTruth> {
         self.keys.get(key)
@@ -472,7 +483,7 @@ impl GroundTruth {
                 .as_ref()
                 .and_then(|values| values.get(key))
                 .cloned()
-                .map_or_else(KeyGroundTruth::default, KeyGroundTruth::of)
+                .map_or_else(KeyGroundTruth::default, KeyGroundTruth::with_initial_value)
         })
     }
 
@@ -483,38 +494,37 @@ impl GroundTruth {
         }
     }
 
-    /// Whether a version of a key is another, or newer by its clock or in truth.
-    pub fn subsumes(&self, key: KeyId, held: &Version, version: &Version, scheme: Scheme) -> bool {
-        covers(held, version, scheme)
-            || self.key(key).is_some_and(|truth| truth.is_included_in(slice::from_ref(held), version))
+    /// Returns whether `stored` equals or succeeds `version`, by clock or by ground truth.
+    pub fn subsumes(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
+        covers(stored, version, scheme)
+            || self.key(key).is_some_and(|truth| truth.is_included_in(slice::from_ref(stored), version))
     }
 
-    /// Keys that anything has happened to.
     pub fn touched_keys(&self) -> impl Iterator<Item = (KeyId, &KeyGroundTruth)> {
         self.keys.iter()
     }
 }
 
 impl KeyGroundTruth {
-    /// A coordinator has made a version. `stored` is what replicas hold of the key.
+    /// Records a new version and checks its clock. `stored` yields each replica's versions of the key.
     pub fn on_version_created<'a>(
         &mut self,
-        made: &CoordinatedWrite<'a>,
+        coordinated: &CoordinatedWrite<'a>,
         stored: impl Iterator<Item = &'a [Version]>,
         scheme: Scheme,
         memo: &SetOpCache,
     ) -> VersionAnomalies {
-        let at = match self.log.find_request(made.op) {
-            Some(at) if !self.log.writes[at].was_coordinated() => at,
-            _ => self.add_further(made.op, memo),
+        let index = match self.log.find_request(coordinated.op) {
+            Some(index) if !self.log.writes[index].was_coordinated() => index,
+            _ => self.add_extra_record(coordinated.op, memo),
         };
         let mut past = EventSet::default();
-        for write in made.context.iter().filter_map(|version| self.find(version)) {
+        for write in coordinated.context.iter().filter_map(|version| self.find(version)) {
             write.add_to(&mut past, memo);
         }
-        let request = &self.log.writes[record_index(self.log.writes[at].put)];
-        // Another coordinator may have made a version of the same put, even one that its client has long heard of.
-        let fate = if request.request_acked { WriteStatus::Acked } else { made.fate };
+        let request = &self.log.writes[record_index(self.log.writes[index].put)];
+        // Another coordinator may already have handled this put, and even acknowledged it long ago.
+        let status = if request.request_acked { WriteStatus::Acked } else { coordinated.status };
         if matches!(scheme, Scheme::LastWriteWins) {
             let replaces =
                 request.timing.as_ref().map(|timing| &timing.replaces).filter(|replaces| !replaces.is_empty());
@@ -523,153 +533,157 @@ impl KeyGroundTruth {
             if let Some(replaces) = replaces {
                 past.union_with(replaces, memo);
             }
-            let overwrites = self.initial_overwrite_bound(made, request);
-            let timing = self.log.writes[at].timing.get_or_insert_default();
+            let overwrite_bound = self.initial_overwrite_bound(coordinated, request);
+            let timing = self.log.writes[index].timing.get_or_insert_default();
             timing.context = context;
-            timing.started_at = made.started_at;
+            timing.started_at = coordinated.started_at;
             timing.acked_at = acked_at;
-            timing.overwrite_bound = overwrites;
+            timing.overwrite_bound = overwrite_bound;
         }
-        if made.last_session_write.and_then(|last| self.find(last)).is_none_or(|last| !past.contains(last.event)) {
+        if coordinated.last_session_write.and_then(|last| self.find(last)).is_none_or(|last| !past.contains(last.event))
+        {
             self.chain_count += 1;
         }
-        for (which, versions) in made.session_dependencies.iter().enumerate() {
+        for (kind, versions) in coordinated.session_dependencies.iter().enumerate() {
             for version in *versions {
                 if !self.is_put_in_set(&past, version) {
-                    self.log.writes[at].extras_mut().session_dependencies[which].push(version.copy());
+                    self.log.writes[index].extras_mut().session_dependencies[kind].push(version.copy());
                 }
             }
         }
-        let write = self.log.set_version(at, made.version);
-        write.content = if made.version.is_tombstone() {
+        let write = self.log.set_version(index, coordinated.version);
+        write.content = if coordinated.version.is_tombstone() {
             ContentKind::Tombstone
-        } else if self.deletes.is_some() || made.context.iter().any(Version::is_tombstone) {
+        } else if self.deletes.is_some() || coordinated.context.iter().any(Version::is_tombstone) {
             ContentKind::Recreation
         } else {
             ContentKind::Value
         };
-        write.status = fate;
-        if fate != WriteStatus::Pending {
-            write.extras_mut().stats_scope = Some(made.stats_scope);
+        write.status = status;
+        if status != WriteStatus::Pending {
+            write.extras_mut().stats_scope = Some(coordinated.stats_scope);
         }
-        let mut flaws =
-            VersionAnomalies { reused_dot: self.take_dot(made.version.dot()), ..VersionAnomalies::default() };
+        let mut anomalies =
+            VersionAnomalies { reused_dot: self.record_dot(coordinated.version.dot()), ..VersionAnomalies::default() };
         let unseen = match scheme {
             Scheme::LastWriteWins => Vec::new(),
-            _ => self.compare(made, &past, stored, scheme, &mut flaws),
+            _ => self.compare_clocks(coordinated, &past, stored, scheme, &mut anomalies),
         };
-        self.log.writes[at].past = past;
-        for (newer, older) in unseen.iter().flat_map(|other| [(made.version, other), (other, made.version)]) {
+        self.log.writes[index].past = past;
+        for (newer, older) in
+            unseen.iter().flat_map(|other| [(coordinated.version, other), (other, coordinated.version)])
+        {
             if covers(newer, older, scheme) {
-                self.record_hidden(newer, older, why_hidden(newer, older, scheme), memo);
+                self.record_hidden(newer, older, classify_hiding(newer, older, scheme), memo);
             }
         }
-        if fate == WriteStatus::Pending {
-            self.open.push((made.op, made.version.clone()));
+        if status == WriteStatus::Pending {
+            self.in_flight.push((coordinated.op, coordinated.version.clone()));
         }
-        flaws
+        anomalies
     }
 
-    /// Adds the record for a further version of a request, or for one whose request is not known. Returns its index.
+    /// Adds a record for an additional version of a request, or for an unknown request, and returns its index.
     #[cold]
-    fn add_further(&mut self, op: OpId, memo: &SetOpCache) -> usize {
+    fn add_extra_record(&mut self, op: OpId, memo: &SetOpCache) -> usize {
         self.reserve_record(&mut DeferredFrees::default(), memo);
-        let at = self.log.push(op);
+        let index = self.log.push(op);
         if let Some(request) = self.log.find_request(op) {
-            self.log.writes[at].put = self.log.writes[request].put;
+            self.log.writes[index].put = self.log.writes[request].put;
         }
-        at
+        index
     }
 
-    /// Compares the clock of a version that has just been made with those that it may meet. Returns those that it had not
-    /// seen, and that its clock may cover or be covered by.
+    /// Compares a new version's clock with every version it may encounter. Returns the unseen versions that it may
+    /// cover or be covered by.
     #[inline(always)]
-    fn compare<'a>(
+    fn compare_clocks<'a>(
         &mut self,
-        made: &CoordinatedWrite<'a>,
+        coordinated: &CoordinatedWrite<'a>,
         past: &EventSet,
         stored: impl Iterator<Item = &'a [Version]>,
         scheme: Scheme,
-        flaws: &mut VersionAnomalies,
+        anomalies: &mut VersionAnomalies,
     ) -> Vec<Version> {
         let mut unseen = Vec::new();
-        self.compared = self.compared.checked_add(1).unwrap_or_else(|| {
+        self.comparison_count = self.comparison_count.checked_add(1).unwrap_or_else(|| {
             for write in &mut self.log.writes {
                 write.last_comparison = 0;
             }
             1
         });
-        let number = self.compared;
-        let mut meets = |other: &Version| {
+        let comparison = self.comparison_count;
+        let mut compare_with = |other: &Version| {
             let Some(write) = self.log.find_mut(other) else { return };
-            if std::mem::replace(&mut write.last_comparison, number) == number {
+            if std::mem::replace(&mut write.last_comparison, comparison) == comparison {
                 return;
             }
             let is_seen = past.contains(write.event);
             let was_seen = write.seen;
             write.seen |= is_seen;
-            let order = order(made.version, other, scheme);
-            // Whatever comes after what a clock has hidden hides it too: that is the same mistake. The new write may
-            // still be lost to it.
+            let order = order(coordinated.version, other, scheme);
+            // Successors of a clock that hides a write hide it too, so don't count the anomaly again. The new write may
+            // still lose to the hidden one.
             if !is_seen && write.dominated {
                 if order != Order::Concurrent {
                     unseen.push(other.clone());
                 }
                 return;
             }
-            let is_right = if is_seen { order == Order::After } else { order == Order::Concurrent };
+            let is_consistent = if is_seen { order == Order::After } else { order == Order::Concurrent };
             let is_hidden = !is_seen && order != Order::Concurrent;
             write.dominated |= is_hidden;
-            flaws.falsely_dominated += u32::from(is_hidden && !was_seen);
-            if !is_right && flaws.misordered_with.is_none() {
-                flaws.misordered_with = Some(other.clone());
+            anomalies.falsely_dominated += u32::from(is_hidden && !was_seen);
+            if !is_consistent && anomalies.misordered_with.is_none() {
+                anomalies.misordered_with = Some(other.clone());
             }
-            if is_hidden || !is_seen && [made.version, other].iter().any(|version| !version.evicted().is_empty()) {
+            if is_hidden || !is_seen && [coordinated.version, other].iter().any(|version| !version.evicted().is_empty())
+            {
                 unseen.push(other.clone());
             }
         };
-        let context = made.context.versions();
-        context.iter().for_each(&mut meets);
-        // Nearly always they are all the version that the client has read.
+        let context = coordinated.context.versions();
+        context.iter().for_each(&mut compare_with);
+        // Replicas nearly always store just the version the client read.
         let is_other = |other: &&Version| context.first().is_none_or(|read| !read.same(other));
-        for held in stored {
-            held.iter().filter(is_other).for_each(&mut meets);
+        for siblings in stored {
+            siblings.iter().filter(is_other).for_each(&mut compare_with);
         }
-        self.live_versions.iter().filter(is_other).for_each(&mut meets);
-        for (_, version) in &self.open {
-            meets(version);
+        self.live_versions.iter().filter(is_other).for_each(&mut compare_with);
+        for (_, version) in &self.in_flight {
+            compare_with(version);
         }
         unseen
     }
 
-    /// A client has heard that its write is done: it stands, and what it had seen does not any more. `newest` is the
-    /// version with the highest timestamp, under last write wins.
+    /// Marks a write as acknowledged: it becomes live and replaces everything it had seen. Under last-write-wins,
+    /// `newest` is the version with the highest timestamp.
     pub fn on_write_acked(&mut self, version: &Version, newest: Option<&Version>, now: SimTime, memo: &SetOpCache) {
-        let Some(at) = self.log.position(version) else { return };
-        let WriteRecord { put, event, .. } = self.log.writes[at];
+        let Some(index) = self.log.position(version) else { return };
+        let WriteRecord { put, event, .. } = self.log.writes[index];
         self.log.writes[record_index(put)].acked_count = 1;
         if self.loss_causes.is_some() {
             let winner = newest.filter(|newest| !covers(version, newest, Scheme::LastWriteWins));
             self.propagate_loss_causes(event, winner, memo);
         }
         let is_hidden = self.is_hidden(put);
-        let KeyGroundTruth { log, live_versions: standing, .. } = self;
-        let write = &log.writes[at];
+        let KeyGroundTruth { log, live_versions, .. } = self;
+        let write = &log.writes[index];
         let is_replaced = |version: &Version| log.find(version).is_none_or(|other| write.past.contains(other.event));
-        for at in (0..standing.len()).rev() {
-            if is_replaced(&standing[at]) {
-                take_out(standing, at);
+        for position in (0..live_versions.len()).rev() {
+            if is_replaced(&live_versions[position]) {
+                remove_at(live_versions, position);
             }
         }
         if !self.replaced.contains(write.event) && !is_hidden {
-            standing.push(version.clone());
+            live_versions.push(version.clone());
         }
         self.replaced.union_with(&write.past, memo);
-        write.add_to(&mut self.done, memo);
+        write.add_to(&mut self.acked_or_replaced, memo);
         if version.is_tombstone() {
             let deletes = self.deletes.get_or_insert_default();
             write.add_to(&mut deletes.all, memo);
-            if deletes.last.len() == DELETES {
+            if deletes.last.len() == MAX_RECENT_DELETES {
                 deletes.last.remove(0);
             }
             deletes.last.push(AckedDelete {

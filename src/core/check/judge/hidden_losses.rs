@@ -1,6 +1,7 @@
-//! Losses that the final state does not show, because a later write stands for what was lost.
+//! Detects losses that the final state hides because a later write covers the lost one.
 //!
-//! A shadowed write is dead on arrival. A masked one was held for a while, and was gone when the next write began.
+//! A *shadowed* write loses by timestamp on arrival. A *masked* write was stored, but lost before the next write
+//! started.
 
 use std::collections::BTreeMap;
 
@@ -14,59 +15,66 @@ use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
 use crate::version::{Scheme, Version};
 
-/// Under last write wins: what each write must beat.
+/// The versions that writes must beat under last-write-wins.
 #[derive(Default)]
 pub(super) struct CompetingWrites {
-    /// The version with the greatest timestamp that was acknowledged, or stored although its write has failed.
-    of_keys: KeyMap<Version>,
-    /// That of its key when each write in progress began.
-    of_writes: SessionMap<OpId, Version>,
+    /// Each key's greatest version that was acknowledged, or stored despite failing.
+    greatest_by_key: KeyMap<Version>,
+    /// The key's greatest version when each in-flight write started.
+    rival_by_write: SessionMap<OpId, Version>,
 }
 
 impl CompetingWrites {
-    /// A version of a failed write is stored.
+    /// Records a stored version of a failed write.
     pub fn record_failed_write(&mut self, key: KeyId, version: &Version) {
-        if self.of_keys.get(key).is_none_or(|greatest| covers(version, greatest, Scheme::LastWriteWins)) {
-            self.of_keys.set(key, version.clone());
+        if self.greatest_by_key.get(key).is_none_or(|greatest| covers(version, greatest, Scheme::LastWriteWins)) {
+            self.greatest_by_key.set(key, version.clone());
         }
     }
 }
 
 impl Judge<'_> {
-    /// Notes the rival of a write that begins.
+    /// Remembers the version that a starting write must beat.
     pub(super) fn record_competing_write(&mut self, op: OpId, key: KeyId) {
-        if let Some(rival) = self.rivals.of_keys.get(key) {
-            self.rivals.of_writes.insert(op.session(), op, rival.clone());
+        if let Some(rival) = self.competing_writes.greatest_by_key.get(key) {
+            self.competing_writes.rival_by_write.insert(op.session(), op, rival.clone());
         }
     }
 
-    /// A write has ended under last write wins, with this version if it was acknowledged.
-    pub(super) fn check_shadowed(&mut self, op: OpId, key: KeyId, place: (u64, GroupId), acked: Option<&Version>) {
-        let rival = self.rivals.of_writes.remove(op.session(), op);
+    /// Checks whether a completed write was shadowed under last-write-wins. `acked` is its version, if acknowledged.
+    pub(super) fn check_shadowed(&mut self, op: OpId, key: KeyId, scope: (u64, GroupId), acked: Option<&Version>) {
+        let rival = self.competing_writes.rival_by_write.remove(op.session(), op);
         let Some(version) = acked else {
-            let stored = self.replicas.all_versions(key, |_| true).filter(|held| operation_of(held.write()) == op);
-            return stored.for_each(|version| self.rivals.record_failed_write(key, version));
+            let stored = self.replicas.all_versions(key, |_| true).filter(|copy| operation_of(copy.write()) == op);
+            return stored.for_each(|version| self.competing_writes.record_failed_write(key, version));
         };
-        let greatest = self.rivals.of_keys.get_or_insert_with(key, || version.clone());
+        let greatest = self.competing_writes.greatest_by_key.get_or_insert_with(key, || version.clone());
         if covers(version, greatest, Scheme::LastWriteWins) {
             *greatest = version.clone();
         } else if let Some(rival) = rival.filter(|rival| !covers(version, rival, Scheme::LastWriteWins)) {
-            self.is_shadowed_by(&rival, (op, key), place, version);
+            self.report_if_shadowed(&rival, (op, key), scope, version);
         }
     }
 
     #[cold]
-    fn is_shadowed_by(&mut self, rival: &Version, (op, key): (OpId, KeyId), place: (u64, GroupId), version: &Version) {
-        let winners = || self.replicas.all_versions(key, |_| true).filter(|held| covers(held, rival, self.scheme));
-        // The rival may be lost or purged, and another try of the same write may have a timestamp that beats it.
-        if winners().next().is_none() || winners().any(|held| operation_of(held.write()) == op) {
+    fn report_if_shadowed(
+        &mut self,
+        rival: &Version,
+        (op, key): (OpId, KeyId),
+        scope: (u64, GroupId),
+        version: &Version,
+    ) {
+        let winners = || self.replicas.all_versions(key, |_| true).filter(|stored| covers(stored, rival, self.scheme));
+        // The rival may have been lost or purged, or beaten by another attempt of this write.
+        if winners().next().is_none() || winners().any(|stored| operation_of(stored.write()) == op) {
             return;
         }
         if version.is_tombstone() && self.is_deleted(key) {
             return self.truth.key_mut(key).record_early_loss(version, EarlyLoss::Redundant);
         }
-        let how = if self.numbers.record_shadowed(place) { EarlyLoss::Shadowed } else { EarlyLoss::ShadowedUnmeasured };
-        self.truth.key_mut(key).record_early_loss(version, how);
+        let early_loss =
+            if self.metrics.record_shadowed(scope) { EarlyLoss::Shadowed } else { EarlyLoss::ShadowedUnmeasured };
+        self.truth.key_mut(key).record_early_loss(version, early_loss);
         let name = self.key_name(key);
         let session = self.session_name(op.session());
         let other = self.session_name(operation_of(rival.write()).session());
@@ -75,33 +83,33 @@ impl Judge<'_> {
         });
     }
 
-    /// A write begins after something has befallen earlier ones. It may come to stand for those that no node holds now.
+    /// Records at-risk writes that no node stores, before a newly started write can cover them.
     #[cold]
     pub(super) fn detect_early_losses(&mut self, key: KeyId) {
         let Some(truth) = self.truth.key(key) else { return };
-        let there = truth.covered_puts(self.usable_copies(key), self.tombstones_go, &self.memo);
-        // Without timestamps, a delete whose tombstone is gone has left nothing, and rightly so.
-        let deleted_are_gone = self.tombstones_go && self.scheme != Scheme::LastWriteWins;
+        let present = truth.covered_puts(self.usable_copies(key), self.tombstones_expire, &self.memo);
+        // Without timestamps, a purged delete correctly leaves nothing behind.
+        let ignore_deleted = self.tombstones_expire && self.scheme != Scheme::LastWriteWins;
         let is_deleted = self.is_deleted(key);
-        self.truth.key_mut(key).record_missing_writes(&there, deleted_are_gone, is_deleted, &self.memo);
+        self.truth.key_mut(key).record_missing_writes(&present, ignore_deleted, is_deleted, &self.memo);
     }
 
-    /// Whether a key has a tombstone, unless that may have expired, and no value that outlasts it.
+    /// Returns whether the key has a tombstone (unless tombstones expire) and no value that survives it.
     pub(super) fn is_deleted(&self, key: KeyId) -> bool {
-        let held = |wanted: bool| {
-            self.replicas.all_versions(key, |_| true).filter(move |version| version.is_tombstone() == wanted)
+        let versions = |is_tombstone: bool| {
+            self.replicas.all_versions(key, |_| true).filter(move |version| version.is_tombstone() == is_tombstone)
         };
-        (self.tombstones_go || held(true).next().is_some())
-            && held(false).all(|value| held(true).any(|tombstone| covers(tombstone, value, self.scheme)))
+        (self.tombstones_expire || versions(true).next().is_some())
+            && versions(false).all(|value| versions(true).any(|tombstone| covers(tombstone, value, self.scheme)))
     }
 
-    /// Takes the number of masked writes of each key and cause, with the first of them.
+    /// Reports masked writes. `masked` maps (key, cause) to a count and the first write.
     pub(super) fn report_masked(&mut self, masked: BTreeMap<(KeyId, LossCause), (u32, OpId)>) {
         for ((key, cause), (count, op)) in masked {
-            self.numbers.masked_writes += u64::from(count);
+            self.metrics.masked_writes += u64::from(count);
             let key = self.key_name(key);
             let session = self.session_name(op.session());
-            self.found.add_at(Property::NoLostAcknowledgedWrites, None, &[key, self.write_name(op)], || {
+            self.violations.add_at(Property::NoLostAcknowledgedWrites, None, &[key, self.write_name(op)], || {
                 format!(
                     "a write of {key}, acknowledged to {session}, was lost until a later one replaced it (cause: {})",
                     cause.word()

@@ -1,4 +1,4 @@
-//! Passes the operations of each key to the linearizability checker during the run.
+//! Feeds each key's operations to the online linearizability checker.
 
 use crate::check::linear::models::{MultiValueCall, MultiValueRegister};
 use crate::check::linear::online::{Ended, KeyHistories, Limits};
@@ -10,43 +10,42 @@ use crate::protocol::operation::Outcome;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
-/// The write number of a key's initial value.
-const FIRST: u64 = u64::MAX;
+/// The operation ID of a key's initial value.
+const INITIAL_VALUE_OP: u64 = u64::MAX;
 
-/// The histories of a run's keys.
 pub(super) type LinearizabilityChecker = KeyHistories<MultiValueRegister>;
 
-/// The tries of writes that were coordinated lately. A client cannot know that two nodes coordinated one try, so in its
-/// history that try takes effect once.
+/// Recently coordinated write attempts. A client cannot tell that two nodes coordinated one attempt, so its history
+/// records the attempt once.
 #[derive(Default)]
 pub(super) struct CoordinatedAttempts([Map<u64, ()>; 2]);
 
 impl CoordinatedAttempts {
-    /// At least so many are remembered, and at most twice as many.
-    const REMEMBERED: usize = 1 << 16;
+    /// Entries per generation; two generations are kept.
+    const GENERATION_CAPACITY: usize = 1 << 16;
 
     pub fn insert(&mut self, version: &Version) -> bool {
         let [recent, older] = &mut self.0;
-        if recent.len() >= Self::REMEMBERED {
+        if recent.len() >= Self::GENERATION_CAPACITY {
             *older = std::mem::take(recent);
         }
         !older.contains_key(&version.write().0) && recent.insert(version.write().0, ()).is_none()
     }
 }
 
-fn numbers(versions: &[Version], with_tombstones: bool) -> Vec<u64> {
-    let shown = versions.iter().filter(|version| with_tombstones || !version.is_tombstone());
-    let mut numbers: Vec<u64> = shown.map(|version| version.write().0).collect();
-    numbers.sort_unstable();
-    numbers.dedup();
-    numbers
+fn write_ids(versions: &[Version], with_tombstones: bool) -> Vec<u64> {
+    let included = versions.iter().filter(|version| with_tombstones || !version.is_tombstone());
+    let mut ids: Vec<u64> = included.map(|version| version.write().0).collect();
+    ids.sort_unstable();
+    ids.dedup();
+    ids
 }
 
-/// The write that has made a version.
+/// Returns the register call that created `version`.
 pub(super) fn write_call(version: &Version, context: &[Version]) -> MultiValueCall {
     let id = version.write().0;
     let deletes = version.is_tombstone();
-    MultiValueCall::Write { id, replaces: numbers(context, true), deletes }
+    MultiValueCall::Write { id, replaces: write_ids(context, true), deletes }
 }
 
 impl LinearizabilityChecker {
@@ -57,19 +56,19 @@ impl LinearizabilityChecker {
     }
 
     pub(super) fn record_initial_value(&mut self, key: KeyId, version: &Version) {
-        self.began(key, FIRST);
-        self.ended(key, FIRST, Ended::Ok(write_call(version, &[])));
+        self.began(key, INITIAL_VALUE_OP);
+        self.ended(key, INITIAL_VALUE_OP, Ended::Ok(write_call(version, &[])));
     }
 
     pub(super) fn on_finished(&mut self, finished: &Finished<'_>) {
-        let reads = finished.kind == OpKind::Get;
-        let end = match (finished.outcome, finished.written) {
-            (Outcome::Ok, _) if reads => Ended::Ok(MultiValueCall::Read(numbers(finished.read, false))),
+        let is_read = finished.kind == OpKind::Get;
+        let result = match (finished.outcome, finished.written) {
+            (Outcome::Ok, _) if is_read => Ended::Ok(MultiValueCall::Read(write_ids(finished.read, false))),
             (Outcome::Ok, Some(version)) => Ended::Ok(write_call(version, finished.context)),
-            _ if reads => Ended::NeverHappened,
-            // The versions that coordinators made for it are known already, and their outcome stays unknown.
+            _ if is_read => Ended::NeverHappened,
+            // Any versions created for this write are already recorded, and their outcome stays unknown.
             _ => Ended::Unknown,
         };
-        self.ended(finished.key, finished.op.0, end);
+        self.ended(finished.key, finished.op.0, result);
     }
 }

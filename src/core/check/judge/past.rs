@@ -1,7 +1,7 @@
-//! Sets of events. The latest 64, which are all that most keys have at a time, are one word.
+//! Sets of events, used for causal pasts. The latest 64 events, which suffice for most keys, fit in one word.
 //!
-//! A log of hints keeps every version of an outage alive, each with the set of what it had seen. These sets have a gap for
-//! every failed or overwritten write, but differ only near their ends, so they share their earlier words.
+//! A hint log keeps every version from an outage alive, each with its own past. These sets have a gap for every failed
+//! or overwritten write, but differ only near the end, so they share their earlier words.
 
 mod sweep;
 #[cfg(test)]
@@ -15,104 +15,105 @@ pub(super) use sweep::{Renumbering, WeightAccumulator};
 pub(super) use tree::SetOpCache;
 use tree::{BitTree, SetOp, TreePosition};
 
-/// A put or a version, by its index among those of its key.
+/// The index of a put or version among its key's events.
 pub(super) type EventIndex = u32;
 
-/// The events of a word.
-const BITS: EventIndex = u64::BITS;
+/// Number of events per word.
+const WORD_BITS: EventIndex = u64::BITS;
 
-/// A set of events.
+/// A bit set of events with structural sharing.
 #[derive(Clone, Default, Debug)]
 pub(super) struct EventSet {
     latest: u64,
-    earlier: Option<Rc<Earlier>>,
+    earlier: Option<Rc<EarlierWords>>,
 }
 
-/// The words before the latest.
+/// All words before the latest.
 #[derive(Clone, Debug)]
-struct Earlier {
+struct EarlierWords {
     words: u32,
     tree: BitTree,
 }
 
-/// The height of the lowest tree with room for so many words.
+/// Returns the minimum tree height that holds `words` words.
 fn height_for(words: u32) -> u32 {
     u32::BITS - words.saturating_sub(1).leading_zeros()
 }
 
-impl Earlier {
-    fn place(&self) -> TreePosition {
+impl EarlierWords {
+    fn position(&self) -> TreePosition {
         TreePosition { height: height_for(self.words), first_word: 0 }
     }
 }
 
-/// Visits the intervals of a [`Tree::Word`], in order.
+/// Visits the runs of set bits in a [`BitTree::Word`], in order.
 #[inline(always)]
-fn each_run(mut word: u64, place: TreePosition, mut visit: impl FnMut(Range<EventIndex>)) {
-    let offset = place.first_word * BITS;
+fn for_each_run(mut word: u64, position: TreePosition, mut visit: impl FnMut(Range<EventIndex>)) {
+    let offset = position.first_word * WORD_BITS;
     while word != 0 {
         let first = word.trailing_zeros();
-        // The carry runs through the interval.
-        let behind = word.wrapping_add(1 << first);
-        word &= behind;
-        visit(offset + first..offset + (behind.trailing_zeros() << place.height));
+        // The carry propagates through the run.
+        let carried = word.wrapping_add(1 << first);
+        word &= carried;
+        visit(offset + first..offset + (carried.trailing_zeros() << position.height));
     }
 }
 
 impl EventSet {
-    /// All events before one.
+    /// Returns the set `0..event`.
     pub fn all_below(event: EventIndex) -> EventSet {
         let Some(last) = event.checked_sub(1) else { return EventSet::default() };
-        let words = last / BITS;
+        let words = last / WORD_BITS;
         let earlier = if words > 0 {
-            Some(Rc::new(Earlier { words, tree: BitTree::filled(height_for(words), words) }))
+            Some(Rc::new(EarlierWords { words, tree: BitTree::filled(height_for(words), words) }))
         } else {
             None
         };
-        EventSet { latest: u64::MAX >> (BITS - 1 - last % BITS), earlier }
+        EventSet { latest: u64::MAX >> (WORD_BITS - 1 - last % WORD_BITS), earlier }
     }
 
     pub fn is_empty(&self) -> bool {
         self.latest == 0 && self.earlier.is_none()
     }
 
-    /// The index of the latest word.
+    /// Returns the latest word's index.
     #[inline(always)]
-    fn words(&self) -> u32 {
+    fn latest_index(&self) -> u32 {
         self.earlier.as_ref().map_or(0, |earlier| earlier.words)
     }
 
     #[inline(always)]
-    fn place_of_latest(&self) -> TreePosition {
-        TreePosition { height: 0, first_word: self.words() }
+    fn latest_position(&self) -> TreePosition {
+        TreePosition { height: 0, first_word: self.latest_index() }
     }
 
     #[inline(always)]
     pub fn contains(&self, event: EventIndex) -> bool {
-        let word = if event / BITS == self.words() { self.latest } else { self.other_word(event / BITS) };
-        word >> (event % BITS) & 1 == 1
+        let word =
+            if event / WORD_BITS == self.latest_index() { self.latest } else { self.other_word(event / WORD_BITS) };
+        word >> (event % WORD_BITS) & 1 == 1
     }
 
     #[inline(never)]
     fn other_word(&self, index: u32) -> u64 {
         let earlier = self.earlier.as_ref().filter(|earlier| index < earlier.words);
-        earlier.map_or(0, |earlier| earlier.tree.word(earlier.place().height, index))
+        earlier.map_or(0, |earlier| earlier.tree.word(earlier.position().height, index))
     }
 
     #[inline(always)]
     pub fn insert(&mut self, event: EventIndex) {
-        self.add_word(event / BITS, 1 << (event % BITS));
+        self.add_word(event / WORD_BITS, 1 << (event % WORD_BITS));
     }
 
-    /// Adds an odd event and the one before it.
+    /// Inserts the odd event `second` and its predecessor.
     #[inline(always)]
     pub fn insert_pair(&mut self, second: EventIndex) {
-        self.add_word(second / BITS, 0b11 << ((second % BITS) & !1));
+        self.add_word(second / WORD_BITS, 0b11 << ((second % WORD_BITS) & !1));
     }
 
     #[inline(always)]
     fn add_word(&mut self, index: u32, word: u64) {
-        if index == self.words() { self.latest |= word } else { self.change_word(SetOp::Union, index, word) }
+        if index == self.latest_index() { self.latest |= word } else { self.apply_word(SetOp::Union, index, word) }
     }
 
     #[inline(always)]
@@ -126,15 +127,15 @@ impl EventSet {
 
     #[inline(never)]
     fn merge_earlier(&mut self, other: &EventSet, memo: &SetOpCache) {
-        if other.words() > self.words() {
+        if other.latest_index() > self.latest_index() {
             let shorter = std::mem::replace(self, other.clone());
-            self.change(SetOp::Union, &shorter, memo);
+            self.apply(SetOp::Union, &shorter, memo);
         } else {
-            self.change(SetOp::Union, other, memo);
+            self.apply(SetOp::Union, other, memo);
         }
     }
 
-    /// The events that another set lacks.
+    /// Returns the events not in `other`.
     #[inline]
     pub fn difference(&self, other: &EventSet, memo: &SetOpCache) -> EventSet {
         if self.earlier.is_none() {
@@ -142,14 +143,14 @@ impl EventSet {
             return EventSet { latest: self.latest & !first, earlier: None };
         }
         let mut rest = self.clone();
-        rest.change(SetOp::Difference, other, memo);
+        rest.apply(SetOp::Difference, other, memo);
         let is_empty = rest.latest == 0 && rest.earlier.as_ref().is_some_and(|earlier| earlier.tree.is_empty());
         if is_empty { EventSet::default() } else { rest }
     }
 
-    /// The events from one on.
+    /// Returns the events from `first` onwards.
     pub fn at_or_after(&self, first: EventIndex, memo: &SetOpCache) -> EventSet {
-        if first / BITS > self.words() {
+        if first / WORD_BITS > self.latest_index() {
             EventSet::default()
         } else {
             self.difference(&EventSet::all_below(first), memo)
@@ -157,36 +158,36 @@ impl EventSet {
     }
 
     #[inline(never)]
-    fn change(&mut self, operation: SetOp, other: &EventSet, memo: &SetOpCache) {
+    fn apply(&mut self, operation: SetOp, other: &EventSet, memo: &SetOpCache) {
         if let Some(earlier) = &other.earlier {
             self.extend_to(earlier.words);
-            self.change_earlier(operation, &earlier.tree, earlier.place(), memo);
+            self.apply_earlier(operation, &earlier.tree, earlier.position(), memo);
             if self
                 .earlier
                 .as_ref()
-                .is_some_and(|known| (known.words, known.tree.hash()) == (earlier.words, earlier.tree.hash()))
+                .is_some_and(|current| (current.words, current.tree.hash()) == (earlier.words, earlier.tree.hash()))
             {
                 self.earlier = Some(Rc::clone(earlier));
             }
         }
         if other.latest != 0 {
-            self.change_word(operation, other.words(), other.latest);
+            self.apply_word(operation, other.latest_index(), other.latest);
         }
     }
 
     #[inline(never)]
-    fn change_word(&mut self, operation: SetOp, index: u32, word: u64) {
+    fn apply_word(&mut self, operation: SetOp, index: u32, word: u64) {
         self.extend_to(index);
-        if index == self.words() {
+        if index == self.latest_index() {
             self.latest = operation.apply(self.latest, word);
         } else {
-            self.change_earlier_word(operation, index, word);
+            self.apply_earlier_word(operation, index, word);
         }
     }
 
-    fn change_earlier_word(&mut self, operation: SetOp, first_word: u32, word: u64) {
-        // No result for a single word is worth remembering.
-        self.change_earlier(
+    fn apply_earlier_word(&mut self, operation: SetOp, first_word: u32, word: u64) {
+        // Single-word results are not worth caching.
+        self.apply_earlier(
             operation,
             &BitTree::Word(word),
             TreePosition { height: 0, first_word },
@@ -194,34 +195,34 @@ impl EventSet {
         );
     }
 
-    fn change_earlier(&mut self, operation: SetOp, part: &BitTree, place: TreePosition, memo: &SetOpCache) {
+    fn apply_earlier(&mut self, operation: SetOp, subtree: &BitTree, position: TreePosition, memo: &SetOpCache) {
         let earlier = self.earlier.as_mut().expect("the set was extended");
-        if let Some(tree) = earlier.tree.apply_at(earlier.place().height, operation, part, place, memo) {
+        if let Some(tree) = earlier.tree.apply_at(earlier.position().height, operation, subtree, position, memo) {
             Rc::make_mut(earlier).tree = tree;
         }
     }
 
-    /// Makes the word with this index the latest, unless a later one is.
+    /// Extends the set so that its latest word's index is at least `words`.
     fn extend_to(&mut self, words: u32) {
-        let place = self.place_of_latest();
-        if words <= place.first_word {
+        let position = self.latest_position();
+        if words <= position.first_word {
             return;
         }
         let mut tree = self.earlier.as_ref().map_or(BitTree::EMPTY, |earlier| earlier.tree.clone());
-        for _ in height_for(place.first_word)..height_for(words) {
+        for _ in height_for(position.first_word)..height_for(words) {
             tree = BitTree::from_halves([tree, BitTree::EMPTY]);
         }
-        self.earlier = Some(Rc::new(Earlier { words, tree }));
+        self.earlier = Some(Rc::new(EarlierWords { words, tree }));
         let latest = std::mem::take(&mut self.latest);
-        self.change_earlier_word(SetOp::Union, place.first_word, latest);
+        self.apply_earlier_word(SetOp::Union, position.first_word, latest);
     }
 
-    /// Its events, in any order.
+    /// Returns the events in arbitrary order.
     pub fn events(&self) -> Vec<EventIndex> {
         let mut events = Vec::new();
-        let mut weighing = WeightAccumulator::default();
-        weighing.add_set(self, 0, |run, _| events.extend(run));
-        weighing.finish(|run, _| events.extend(run));
+        let mut accumulator = WeightAccumulator::default();
+        accumulator.add_set(self, 0, |run, _| events.extend(run));
+        accumulator.finish(|run, _| events.extend(run));
         events
     }
 }

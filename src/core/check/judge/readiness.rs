@@ -1,6 +1,6 @@
-//! Readiness (Dynamo §4.9): a node that receives ranges announces when it has them all, and from then on counts as
-//! their owner. By then it must have every write that all former owners had when the change became known. Later writes
-//! are sent to it as well, but may still be in flight.
+//! Checks readiness announcements (Dynamo §4.9). A node becomes an owner by announcing that it has received its new
+//! ranges. By then it must have every write that all former owners had when the change became known. Later writes may
+//! still be in flight to it.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -16,77 +16,81 @@ use crate::measure::humanize::pluralize;
 use crate::ring::Placement;
 use crate::version::Version;
 
-/// Changes that are remembered: one is in progress at a time, but views may differ for a while.
-const CHANGES_MAX: usize = 16;
+/// Number of changes remembered. Only one is in progress at a time, but views may lag.
+const MAX_CHANGES: usize = 16;
 
 /// An acknowledged write that all former owners had, and the nodes that must receive it.
-struct Owed {
+struct RequiredWrite {
     key: KeyId,
     version: Version,
     pending_replicas: SmallVec<[NodeId; 2]>,
-    /// Whether all former owners are being removed. A receiver stops waiting for them if a fault keeps them silent.
-    has_only_leavers: bool,
+    /// Whether all former owners are being removed. If so, receivers stop waiting when a fault silences them.
+    all_owners_leaving: bool,
 }
 
-/// By change: the writes that the receivers of its ranges must have.
+/// The writes that receivers must have, per membership change.
 #[derive(Default)]
 pub(super) struct ReadinessTracker {
-    changes: VecDeque<(u128, Vec<Owed>)>,
+    changes: VecDeque<(u128, Vec<RequiredWrite>)>,
 }
 
 impl Judge<'_> {
-    /// A node has learnt of a change that moves ranges.
+    /// Records the writes that receivers need when a change that moves ranges first becomes known.
     pub(super) fn on_range_move_started(&mut self, placement: &Rc<Placement>, nodes: Inspector<'_>) {
         let Some(step) = &placement.step else { return };
         let Some(before) = &step.before else { return };
         if self.readiness.changes.iter().any(|(to, _)| *to == step.to) {
             return;
         }
-        let mut due = Vec::new();
+        let mut required = Vec::new();
         for moved in step.moves.iter().filter(|moved| !moved.gainers.is_empty()) {
             let owners = before.replicas_of(moved.segment, before.replicas());
             let is_leaving = |owner: &NodeId| placement.leaving.contains(owner);
-            let has_only_leavers = owners.iter().all(is_leaving);
+            let all_owners_leaving = owners.iter().all(is_leaving);
             for &key in nodes.keys.keys_of(moved.segment) {
                 if self.replicas.stored_versions(key).next().is_none() {
                     continue;
                 }
                 let truth = &*self.truth.key_mut(key);
-                let all_have = |version: &&Version| {
+                let all_owners_have = |version: &&Version| {
                     owners.iter().all(|&owner| truth.is_included_in(nodes.node(owner).versions(key), version))
                 };
-                due.extend(truth.live_versions.iter().filter(all_have).map(|version| Owed {
+                required.extend(truth.live_versions.iter().filter(all_owners_have).map(|version| RequiredWrite {
                     key,
                     version: version.clone(),
                     pending_replicas: moved.gainers.iter().copied().collect(),
-                    has_only_leavers,
+                    all_owners_leaving,
                 }));
             }
         }
-        if self.readiness.changes.len() == CHANGES_MAX {
+        if self.readiness.changes.len() == MAX_CHANGES {
             self.readiness.changes.pop_front();
         }
-        self.readiness.changes.push_back((step.to, due));
+        self.readiness.changes.push_back((step.to, required));
     }
 
-    /// A node announces that it has received all its new ranges.
+    /// Checks that a node announcing readiness has all required writes.
     pub(super) fn on_ready(&mut self, node: NodeId, to: u128, nodes: Inspector<'_>) {
-        let Some(here) = nodes.get(node) else { return };
-        let Some((_, due)) = self.readiness.changes.iter().find(|(change, _)| *change == to) else { return };
-        let lacks = |due: &&Owed| {
-            let Some(truth) = self.truth.key(due.key) else { return false };
-            let held = here.versions(due.key);
-            let is_here = truth.find(&due.version).is_none_or(|write| truth.replaced.contains(write.event))
-                || truth.is_included_in(held, &due.version)
-                || is_covered(held, &due.version, self.scheme, self.tombstones_go);
-            !(is_here || due.has_only_leavers && self.conditions.has_had_faults())
+        let Some(receiver) = nodes.get(node) else { return };
+        let Some((_, required)) = self.readiness.changes.iter().find(|(change, _)| *change == to) else { return };
+        let is_missing = |entry: &&RequiredWrite| {
+            let Some(truth) = self.truth.key(entry.key) else { return false };
+            let stored = receiver.versions(entry.key);
+            let is_present = truth.find(&entry.version).is_none_or(|write| truth.replaced.contains(write.event))
+                || truth.is_included_in(stored, &entry.version)
+                || is_covered(stored, &entry.version, self.scheme, self.tombstones_expire);
+            !(is_present || entry.all_owners_leaving && self.fault_state.has_had_faults())
         };
-        let lacking: Vec<KeyId> =
-            due.iter().filter(|due| due.pending_replicas.contains(&node)).filter(lacks).map(|due| due.key).collect();
-        if let Some(&key) = lacking.first() {
+        let missing_keys: Vec<KeyId> = required
+            .iter()
+            .filter(|entry| entry.pending_replicas.contains(&node))
+            .filter(is_missing)
+            .map(|entry| entry.key)
+            .collect();
+        if let Some(&key) = missing_keys.first() {
             let node = self.node_name(node);
             let key = self.key_name(key);
-            let count = lacking.len();
+            let count = missing_keys.len();
             self.violated(Property::ReadyNodesAreWhole, &[node, key], || {
                 let writes = pluralize(count, "write");
                 format!("{node} reports ready but lacks {writes} that all owners had, first on key {key}")

@@ -1,4 +1,4 @@
-//! What each node was last known to hold of each key.
+//! The checker's mirror of each node's versions and hints. `replicas` updates and checks it.
 
 use std::rc::Rc;
 
@@ -15,19 +15,19 @@ use crate::version::siblings::reconcile;
 use crate::version::siblings::same_versions;
 use crate::version::{Scheme, Siblings, Version};
 
-/// The nodes, to ask what is durable; `None` while all that they hold is.
+/// Access to the nodes' durable state; `None` while all stored data is durable.
 #[derive(Clone, Copy)]
 pub(super) struct DiskView<'a>(pub Option<Inspector<'a>>);
 
 impl<'a> DiskView<'a> {
-    /// What a crash leaves of a key at a node that holds these versions.
+    /// Returns the versions that would survive a crash of `node`.
     #[inline(always)]
-    pub fn durable_versions(self, node: NodeId, key: KeyId, held: &'a [Version]) -> &'a [Version] {
-        self.0.and_then(|nodes| nodes.node(node).undone_by_crash(key)).unwrap_or(held)
+    pub fn durable_versions(self, node: NodeId, key: KeyId, stored: &'a [Version]) -> &'a [Version] {
+        self.0.and_then(|nodes| nodes.node(node).undone_by_crash(key)).unwrap_or(stored)
     }
 }
 
-/// A node that owns a key or holds versions of it.
+/// A node that owns or stores a key.
 pub(super) struct Holder {
     pub node: NodeId,
     is_owner: bool,
@@ -46,25 +46,25 @@ pub(super) struct KeyReplicas {
 }
 
 impl KeyReplicas {
-    /// The versions of each node.
+    /// Returns each holder's versions.
     #[inline(always)]
     pub fn version_sets(&self) -> impl Iterator<Item = &[Version]> {
         self.holders.iter().map(|holder| holder.siblings.versions())
     }
 
-    /// The first N of the preference list, in any order.
+    /// Returns the first N nodes of the preference list, unordered.
     #[inline(always)]
     pub fn owners(&self) -> impl Iterator<Item = &Holder> {
         self.holders.iter().filter(|holder| holder.is_owner)
     }
 
-    /// Replaces the versions of a node, and returns the former ones.
+    /// Replaces a node's versions and returns the previous ones.
     #[inline(always)]
-    pub fn replace_versions(&mut self, node: NodeId, now: Siblings) -> Siblings {
+    pub fn replace_versions(&mut self, node: NodeId, siblings: Siblings) -> Siblings {
         match self.holders.iter_mut().find(|holder| holder.node == node) {
-            Some(holder) => std::mem::replace(&mut holder.siblings, now),
+            Some(holder) => std::mem::replace(&mut holder.siblings, siblings),
             None => {
-                self.holders.push(Holder { node, is_owner: false, siblings: now });
+                self.holders.push(Holder { node, is_owner: false, siblings });
                 Siblings::new()
             }
         }
@@ -83,9 +83,9 @@ impl KeyReplicas {
     }
 }
 
-/// Where keys lie, and what they held before the run began.
+/// Key placement and preloaded values.
 #[derive(Default)]
-struct Origins {
+struct KeyLayout {
     placement: Option<Rc<Placement>>,
     initial: Option<Rc<InitialValues>>,
     segments: Vec<SegmentId>,
@@ -95,47 +95,51 @@ fn owners_in(placement: &Option<Rc<Placement>>, segment: SegmentId) -> &[NodeId]
     placement.as_ref().map_or(&[], |placement| placement.ring.replicas_of(segment, placement.ring.replicas()))
 }
 
-impl Origins {
+impl KeyLayout {
     fn owners(&self, key: KeyId) -> &[NodeId] {
         owners_in(&self.placement, self.segments[key.index()])
     }
 
-    /// The first value of a key, and the nodes that held it.
-    fn first(&self, key: KeyId) -> (&[Version], &[NodeId]) {
-        let first = self.initial.as_ref().and_then(|values| Some((values.get(key)?, values.holders(key))));
-        first.map_or((&[], &[]), |(version, nodes)| (std::slice::from_ref(version), nodes))
+    /// Returns a key's initial value and the nodes preloaded with it.
+    fn initial_value(&self, key: KeyId) -> (&[Version], &[NodeId]) {
+        let initial_value = self.initial.as_ref().and_then(|values| Some((values.get(key)?, values.holders(key))));
+        initial_value.map_or((&[], &[]), |(version, nodes)| (std::slice::from_ref(version), nodes))
     }
 
-    /// The replicas of a key that nothing has happened to.
-    fn replicated(&self, key: KeyId) -> KeyReplicas {
-        let (first, nodes) = self.first(key);
-        let mut replicated = KeyReplicas::default();
-        let have_moved = self.owners(key) != nodes;
-        replicated.holders.reserve_exact(nodes.len() + usize::from(have_moved));
-        replicated.holders.extend(nodes.iter().map(|&node| Holder { node, is_owner: true, siblings: first.into() }));
-        replicated.holders.sort_unstable_by_key(|holder| holder.node);
-        if have_moved {
-            replicated.set_owners(self.owners(key));
+    /// Builds the replica state of an untouched key.
+    fn initial_replicas(&self, key: KeyId) -> KeyReplicas {
+        let (initial_value, nodes) = self.initial_value(key);
+        let mut key_replicas = KeyReplicas::default();
+        let has_moved = self.owners(key) != nodes;
+        key_replicas.holders.reserve_exact(nodes.len() + usize::from(has_moved));
+        key_replicas.holders.extend(nodes.iter().map(|&node| Holder {
+            node,
+            is_owner: true,
+            siblings: initial_value.into(),
+        }));
+        key_replicas.holders.sort_unstable_by_key(|holder| holder.node);
+        if has_moved {
+            key_replicas.set_owners(self.owners(key));
         }
-        replicated
+        key_replicas
     }
 }
 
 /// The hints of a key at one stand-in.
-type Hinted = SmallVec<[Version; 2]>;
+type HintedVersions = SmallVec<[Version; 2]>;
 
-/// The state of all replicas.
+/// The last known state of all replicas.
 #[derive(Default)]
 pub(super) struct ReplicaTracker {
-    origins: Origins,
+    layout: KeyLayout,
     /// Whether no node joins or leaves.
     pub has_static_membership: bool,
-    /// Segments with an owner that did not begin with their initial values.
+    /// Segments with an owner that was not preloaded with their values.
     moved: Vec<SegmentId>,
-    /// Keys that anything has happened to.
+    /// Touched keys only.
     pub keys: KeyMap<KeyReplicas>,
     /// Pending hints by key and stand-in.
-    hints: KeyMap<SmallVec<[(NodeId, Hinted); 2]>>,
+    hints: KeyMap<SmallVec<[(NodeId, HintedVersions); 2]>>,
 }
 
 impl ReplicaTracker {
@@ -143,20 +147,19 @@ impl ReplicaTracker {
         ReplicaTracker { has_static_membership: config.has_static_placement(), ..ReplicaTracker::default() }
     }
 
-    /// The run begins with these values.
     pub fn set_initial_values(&mut self, initial: Option<Rc<InitialValues>>) {
-        self.origins.initial = initial;
+        self.layout.initial = initial;
     }
 
     pub fn initial_values(&self) -> Option<&Rc<InitialValues>> {
-        self.origins.initial.as_ref()
+        self.layout.initial.as_ref()
     }
 
     pub fn key_count(&self) -> u32 {
-        self.origins.segments.len() as u32
+        self.layout.segments.len() as u32
     }
 
-    /// Learns of the keys that are new.
+    /// Registers keys created since the last call.
     #[inline(always)]
     pub fn register_new_keys(&mut self, keys: &Directory) {
         if self.key_count() < keys.len() {
@@ -166,47 +169,47 @@ impl ReplicaTracker {
 
     #[cold]
     fn add_keys(&mut self, keys: &Directory) {
-        self.origins.segments.extend((self.key_count()..keys.len()).map(|key| keys.segment(KeyId(key))));
+        self.layout.segments.extend((self.key_count()..keys.len()).map(|key| keys.segment(KeyId(key))));
     }
 
-    /// The first N of the preference list.
+    /// Returns the first N nodes of the preference list.
     pub fn owners(&self, key: KeyId) -> &[NodeId] {
-        self.origins.owners(key)
+        self.layout.owners(key)
     }
 
     pub fn placement(&self) -> Option<&Rc<Placement>> {
-        self.origins.placement.as_ref()
+        self.layout.placement.as_ref()
     }
 
-    /// Keys have the owners of this placement from now on. Returns those that had others, in order.
+    /// Switches to `placement`, and returns the keys whose owners changed, sorted.
     pub fn set_placement(&mut self, placement: &Rc<Placement>, keys: &Directory) -> Vec<KeyId> {
-        let former = self.origins.placement.replace(Rc::clone(placement));
-        if former.as_ref().is_none_or(|former| Rc::ptr_eq(&former.ring, &placement.ring)) {
+        let previous = self.layout.placement.replace(Rc::clone(placement));
+        if previous.as_ref().is_none_or(|previous| Rc::ptr_eq(&previous.ring, &placement.ring)) {
             return Vec::new();
         }
-        let origins = &self.origins;
-        let owners = |segment| owners_in(&origins.placement, segment);
-        self.moved = origins.initial.iter().flat_map(|values| values.moved_segments(&placement.ring)).collect();
+        let layout = &self.layout;
+        let owners = |segment| owners_in(&layout.placement, segment);
+        self.moved = layout.initial.iter().flat_map(|values| values.moved_segments(&placement.ring)).collect();
         let segments = (0..placement.ring.segments()).map(SegmentId);
-        let changed = segments.filter(|&segment| owners_in(&former, segment) != owners(segment));
-        let changed = in_order(changed.flat_map(|segment| keys.keys_of(segment)).copied().collect());
+        let changed = segments.filter(|&segment| owners_in(&previous, segment) != owners(segment));
+        let changed = sorted_unique(changed.flat_map(|segment| keys.keys_of(segment)).copied().collect());
         for &key in &changed {
-            if let Some(replicated) = self.keys.get_mut(key) {
-                replicated.set_owners(origins.owners(key));
+            if let Some(key_replicas) = self.keys.get_mut(key) {
+                key_replicas.set_owners(layout.owners(key));
             }
         }
         changed
     }
 
-    /// The keys that may differ among their owners, of which this node is one, in order.
+    /// Returns the sorted keys owned by `node` whose replicas may differ.
     pub fn possibly_divergent_keys_at(&self, node: NodeId, keys: &Directory) -> Vec<KeyId> {
-        let mut found = self.keys.keys_where(|_, replicated| replicated.owners().any(|owner| owner.node == node));
-        let moved = self.moved.iter().filter(|&&segment| owners_in(&self.origins.placement, segment).contains(&node));
-        found.extend(moved.flat_map(|&segment| keys.keys_of(segment)));
-        in_order(found)
+        let mut result = self.keys.keys_where(|_, key_replicas| key_replicas.owners().any(|owner| owner.node == node));
+        let moved = self.moved.iter().filter(|&&segment| owners_in(&self.layout.placement, segment).contains(&node));
+        result.extend(moved.flat_map(|&segment| keys.keys_of(segment)));
+        sorted_unique(result)
     }
 
-    /// The keys that may differ among their owners on a ring, whatever the judge has been told, in order.
+    /// Returns the sorted keys whose owners on `ring` may differ, regardless of the tracked state.
     pub fn possibly_divergent_keys(&self, nodes: Inspector<'_>, ring: &Ring) -> Vec<KeyId> {
         let tables = nodes.iter().map(|node| (node.id(), node.table()));
         match self.initial_values() {
@@ -217,130 +220,137 @@ impl ReplicaTracker {
 
     #[inline(always)]
     pub fn key_mut(&mut self, key: KeyId) -> &mut KeyReplicas {
-        let origins = &self.origins;
-        self.keys.get_or_insert_with(key, move || origins.replicated(key))
+        let layout = &self.layout;
+        self.keys.get_or_insert_with(key, move || layout.initial_replicas(key))
     }
 
-    /// The keys that have exposed writes, in order.
+    /// Returns the sorted keys with vulnerable writes.
     pub fn vulnerable_keys(&self) -> Vec<KeyId> {
-        self.keys.keys_where(|_, replicated| !replicated.vulnerable_chains.is_empty())
+        self.keys.keys_where(|_, key_replicas| !key_replicas.vulnerable_chains.is_empty())
     }
 
-    /// The keys of which a node no longer has the versions that it was known to have, in order.
+    /// Returns the sorted keys whose versions on `node` differ from the tracked state.
     pub fn changed_keys(&self, node: Inspected<'_>) -> Vec<KeyId> {
-        let holds = |holder: &Holder| holder.node == node.id();
-        let mut keys = self.keys.keys_where(|_, replicated| replicated.holders.iter().any(holds));
-        let share =
+        let is_this_node = |holder: &Holder| holder.node == node.id();
+        let mut keys = self.keys.keys_where(|_, key_replicas| key_replicas.holders.iter().any(is_this_node));
+        let preloaded =
             self.initial_values().map(|values| NodeInitialValues { values: Rc::clone(values), node: node.id() });
-        keys.extend(node.table().keys_changed_since(share.as_ref()));
+        keys.extend(node.table().keys_changed_since(preloaded.as_ref()));
         keys.retain(|&key| !same_versions(self.versions_at(key, node.id()), node.versions(key)));
-        in_order(keys)
+        sorted_unique(keys)
     }
 
-    /// The versions of a key by node. This takes no memory for keys that nothing has happened to.
+    /// Returns each node's versions of a key, without allocating state for untouched keys.
     pub fn holders(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
-        let (known, (first, nodes)) = match self.keys.get(key) {
-            Some(replicated) => (&replicated.holders[..], Default::default()),
-            None => (&[][..], self.origins.first(key)),
+        let (tracked, (initial_value, nodes)) = match self.keys.get(key) {
+            Some(key_replicas) => (&key_replicas.holders[..], Default::default()),
+            None => (&[][..], self.layout.initial_value(key)),
         };
-        known
+        tracked
             .iter()
             .map(|holder| (holder.node, holder.siblings.versions()))
-            .chain(nodes.iter().map(move |&node| (node, first)))
+            .chain(nodes.iter().map(move |&node| (node, initial_value)))
     }
 
-    /// Whether any node other than an owner may hold a copy of a key, or any node a hint.
+    /// Returns whether a non-owner may store the key, or any node a hint for it.
     pub fn has_non_owner_copies(&self, key: KeyId) -> bool {
-        let holders = self.keys.get(key).map_or(&[][..], |replicated| &replicated.holders);
+        let holders = self.keys.get(key).map_or(&[][..], |key_replicas| &key_replicas.holders);
         holders.iter().any(|holder| !holder.is_owner) || self.hints.get(key).is_some()
     }
 
-    /// All versions of a key at any replica.
+    /// Returns the key's versions on all replicas, excluding hints.
     pub fn stored_versions(&self, key: KeyId) -> impl Iterator<Item = &Version> {
-        self.holders(key).flat_map(|(_, held)| held)
+        self.holders(key).flat_map(|(_, stored)| stored)
     }
 
     pub fn versions_at(&self, key: KeyId, node: NodeId) -> &[Version] {
-        self.holders(key).find(|(holder, _)| *holder == node).map_or(&[], |(_, held)| held)
+        self.holders(key).find(|(holder, _)| *holder == node).map_or(&[], |(_, stored)| stored)
     }
 
-    /// Updates the pending hints of a key at a stand-in, and returns the former ones.
-    pub fn set_hints(&mut self, key: KeyId, stand_in: Inspected<'_>) -> Hinted {
+    /// Refreshes a stand-in's hints for a key, and returns the previous ones.
+    pub fn set_hints(&mut self, key: KeyId, stand_in: Inspected<'_>) -> HintedVersions {
         std::mem::replace(self.hints_at(key, stand_in.id()), stand_in.hints().of_key(key).cloned().collect())
     }
 
-    fn hints_at(&mut self, key: KeyId, stand_in: NodeId) -> &mut Hinted {
-        let all = self.hints.get_or_insert_with(key, SmallVec::new);
-        let place = all.binary_search_by_key(&stand_in, |(node, _)| *node).unwrap_or_else(|place| {
-            all.insert(place, (stand_in, Hinted::new()));
-            place
+    fn hints_at(&mut self, key: KeyId, stand_in: NodeId) -> &mut HintedVersions {
+        let by_stand_in = self.hints.get_or_insert_with(key, SmallVec::new);
+        let index = by_stand_in.binary_search_by_key(&stand_in, |(node, _)| *node).unwrap_or_else(|index| {
+            by_stand_in.insert(index, (stand_in, HintedVersions::new()));
+            index
         });
-        &mut all[place].1
+        &mut by_stand_in[index].1
     }
 
-    /// The pending hints of a key by stand-in.
+    /// Returns the key's pending hints by stand-in.
     pub fn hints(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
-        self.hints.get(key).map_or(&[][..], |all| all).iter().map(|(node, hints)| (*node, &hints[..]))
+        self.hints.get(key).map_or(&[][..], |by_stand_in| by_stand_in).iter().map(|(node, hints)| (*node, &hints[..]))
     }
 
-    /// The keys of the hints that a stand-in holds.
+    /// Returns the keys that `stand_in` has hints for.
     pub fn hinted_keys(&self, stand_in: NodeId) -> Vec<KeyId> {
-        self.hints.keys_where(|_, all| all.iter().any(|(node, hints)| *node == stand_in && !hints.is_empty()))
+        self.hints
+            .keys_where(|_, by_stand_in| by_stand_in.iter().any(|(node, hints)| *node == stand_in && !hints.is_empty()))
     }
 
-    /// All versions of a key that any of these nodes holds, hints included.
-    pub fn all_versions(&self, key: KeyId, of: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Version> {
-        self.holders(key).chain(self.hints(key)).filter(move |(node, _)| of(*node)).flat_map(|(_, held)| held)
+    /// Returns the key's versions, including hints, on nodes matching `include_node`.
+    pub fn all_versions(&self, key: KeyId, include_node: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Version> {
+        self.holders(key)
+            .chain(self.hints(key))
+            .filter(move |(node, _)| include_node(*node))
+            .flat_map(|(_, stored)| stored)
     }
 
-    /// The siblings that would remain if all copies and hints of a key met.
+    /// Returns the result of reconciling all the key's replicas and hints.
     pub fn reconciled(&self, key: KeyId, scheme: Scheme) -> Siblings {
         reconcile(scheme, self.all_versions(key, |_| true).map(std::slice::from_ref))
     }
 
-    /// All versions of a key that any node holds. A node in the middle of a step may have changed more than it has said so
-    /// far, and is asked itself.
+    /// Returns the key's versions on all nodes. Reads `active_node` directly, since mid-step it may have unreported
+    /// changes.
     pub fn all_current_versions<'v>(
         &'v self,
         key: KeyId,
-        here: Option<Inspected<'v>>,
+        active_node: Option<Inspected<'v>>,
     ) -> impl Iterator<Item = &'v Version> {
-        let held_here =
-            here.into_iter().flat_map(move |here| here.versions(key).iter().chain(here.hints().of_key(key)));
-        held_here.chain(self.all_versions(key, move |node| here.is_none_or(|here| here.id() != node)))
+        let active_versions = active_node
+            .into_iter()
+            .flat_map(move |active_node| active_node.versions(key).iter().chain(active_node.hints().of_key(key)));
+        active_versions
+            .chain(self.all_versions(key, move |node| active_node.is_none_or(|active_node| active_node.id() != node)))
     }
 
-    /// Inspects every copy that nodes hold of the given keys.
-    pub fn reload_from_nodes(&mut self, nodes: Inspector<'_>, asked_for: &KeyMap<impl Sized>) {
-        asked_for.iter().for_each(|(key, _)| _ = self.key_mut(key));
-        for replicated in self.keys.values_mut() {
-            for holder in &mut replicated.holders {
+    /// Rebuilds the tracked state of `tracked_keys` from the nodes.
+    pub fn reload_from_nodes(&mut self, nodes: Inspector<'_>, tracked_keys: &KeyMap<impl Sized>) {
+        tracked_keys.iter().for_each(|(key, _)| _ = self.key_mut(key));
+        for key_replicas in self.keys.values_mut() {
+            for holder in &mut key_replicas.holders {
                 holder.siblings = Siblings::new();
             }
         }
-        // A table has its initial values unless it was wiped, or names their keys as changed.
+        // A table has its initial values unless it was wiped or lists their keys as changed.
         let is_preloaded: Vec<bool> = nodes.iter().map(|node| node.table().initial().is_some()).collect();
-        for (key, _) in asked_for.iter() {
-            let (first, holders) = self.origins.first(key);
-            let replicated = self.keys.get_mut(key).expect("it was added");
+        for (key, _) in tracked_keys.iter() {
+            let (initial_value, holders) = self.layout.initial_value(key);
+            let key_replicas = self.keys.get_mut(key).expect("the key was inserted above");
             holders
                 .iter()
                 .filter(|node| is_preloaded[node.index()])
-                .for_each(|&node| _ = replicated.replace_versions(node, first.into()));
+                .for_each(|&node| _ = key_replicas.replace_versions(node, initial_value.into()));
         }
         self.hints = KeyMap::default();
         for node in nodes.iter() {
-            for key in node.table().keys_changed_since(None).into_iter().filter(|&key| asked_for.get(key).is_some()) {
+            for key in node.table().keys_changed_since(None).into_iter().filter(|&key| tracked_keys.get(key).is_some())
+            {
                 self.key_mut(key).replace_versions(node.id(), node.table().siblings(key));
             }
-            for (hint, kept) in node.hints().iter() {
-                self.hints_at(hint.key, node.id()).push(kept.version.clone());
+            for (hint, entry) in node.hints().iter() {
+                self.hints_at(hint.key, node.id()).push(entry.version.clone());
             }
         }
     }
 }
 
-fn in_order(mut keys: Vec<KeyId>) -> Vec<KeyId> {
+fn sorted_unique(mut keys: Vec<KeyId>) -> Vec<KeyId> {
     keys.sort_unstable();
     keys.dedup();
     keys

@@ -1,7 +1,7 @@
-//! Answers of replicas (Dynamo §4.5): R or W of them make a quorum. A coordinator counts only answers to its current
-//! request for this attempt of the operation, since its last restart, and each replica once.
+//! Checks how coordinators count replica responses towards R or W (Dynamo §4.5). Each replica counts once, and only if
+//! it responded to the current request for this attempt, sent since the coordinator last restarted.
 //!
-//! The content of an answer does not matter here.
+//! Response contents are not checked here.
 
 use smallvec::SmallVec;
 
@@ -11,69 +11,72 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::measure::humanize::pluralize;
 use crate::protocol::operation::RequestId;
 
-/// A request: the operation, the attempt of the client, and the coordinator's number.
+/// Identifies a request by operation, client attempt and the coordinator's request ID.
 type RequestKey = (OpId, u16, RequestId);
 
-/// Answers that were given: replica, coordinator and request.
-type Counted = SmallVec<[(NodeId, NodeId, RequestKey); 4]>;
+/// Sent responses, as (replica, coordinator, request).
+type SentResponses = SmallVec<[(NodeId, NodeId, RequestKey); 4]>;
 
-/// The answers to the last operation of each session.
+/// The responses to each session's latest operation.
 #[derive(Default)]
 pub(super) struct ReplicaResponses {
-    last: Vec<Option<(OpId, Counted)>>,
+    last: Vec<Option<(OpId, SentResponses)>>,
 }
 
 impl ReplicaResponses {
-    pub fn record(&mut self, replica: NodeId, to: NodeId, request_key: RequestKey) {
+    pub fn record(&mut self, replica: NodeId, coordinator: NodeId, request_key: RequestKey) {
         let op = request_key.0;
-        let (last, answers) =
+        let (last, responses) =
             entry_of(&mut self.last, op.session().index()).get_or_insert_with(|| (op, SmallVec::new()));
         if op.number() > last.number() {
             *last = op;
-            answers.clear();
+            responses.clear();
         }
-        if op == *last && !answers.contains(&(replica, to, request_key)) {
-            answers.push((replica, to, request_key));
+        if op == *last && !responses.contains(&(replica, coordinator, request_key)) {
+            responses.push((replica, coordinator, request_key));
         }
     }
 
-    /// Whether the replica has given this answer; `None` if the session has begun a later operation.
-    fn has_given(&self, replica: NodeId, to: NodeId, request_key: RequestKey) -> Option<bool> {
+    /// Returns whether the replica sent this response, or `None` if the session has started a later operation.
+    fn has_responded(&self, replica: NodeId, coordinator: NodeId, request_key: RequestKey) -> Option<bool> {
         match self.last.get(request_key.0.session().index()).and_then(Option::as_ref) {
             Some((last, _)) if last.number() > request_key.0.number() => None,
-            Some((last, answers)) => Some(*last == request_key.0 && answers.contains(&(replica, to, request_key))),
+            Some((last, responses)) => {
+                Some(*last == request_key.0 && responses.contains(&(replica, coordinator, request_key)))
+            }
             None => Some(false),
         }
     }
 }
 
 impl Judge<'_> {
-    /// A coordinator has counted enough answers.
-    pub(super) fn on_quorum_reached(&mut self, node: NodeId, request_key: RequestKey, from: &[NodeId], need: u8) {
+    /// Checks the responses that a coordinator counted towards a quorum.
+    pub(super) fn on_quorum_reached(&mut self, node: NodeId, request_key: RequestKey, from: &[NodeId], required: u8) {
         let mut replicas: SmallVec<[NodeId; 4]> = from.iter().copied().collect();
         replicas.sort_unstable();
-        // The auditor tells the vnodes of one node apart.
+        // The auditor distinguishes a node's vnodes.
         if !self.config.ring.has_vnodes() {
             replicas.dedup();
         }
-        let stray = replicas.iter().find(|&&replica| self.answers.has_given(replica, node, request_key) == Some(false));
-        let is_short = replicas.len() < usize::from(need);
+        let stray =
+            replicas.iter().find(|&&replica| self.responses.has_responded(replica, node, request_key) == Some(false));
+        let has_too_few = replicas.len() < usize::from(required);
         let stray = stray.map(|&replica| self.node_name(replica));
-        if !is_short && stray.is_none() {
+        if !has_too_few && stray.is_none() {
             return;
         }
         let node = self.node_name(node);
         let session = self.session_name(request_key.0.session());
-        let what = format!("for operation {} of {session}, {node} counts", request_key.0.number());
-        if is_short {
+        let prefix = format!("for operation {} of {session}, {node} counts", request_key.0.number());
+        if has_too_few {
             let replicas = pluralize(replicas.len(), "replica");
             self.violated(Property::AnswersCountOnce, &[node], || {
-                format!("{what} the responses of {replicas} as {need}")
+                format!("{prefix} the responses of {replicas} as {required}")
             });
         }
         if let Some(replica) = stray {
             self.violated(Property::AnswersCountOnce, &[node, replica], || {
-                format!("{what} a response of {replica} to another request")
+                format!("{prefix} a response of {replica} to another request")
             });
         }
     }

@@ -1,4 +1,4 @@
-//! What the judge remembers of clients: their operations under way, and the writes that they gave up or were refused.
+//! Client-side state shared by the checks: in-flight operations, and abandoned or refused writes.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -10,83 +10,82 @@ use crate::kernel::map::Map;
 use crate::kernel::session_map::SessionMap;
 use crate::kernel::time::SimTime;
 
-/// Writes of clients that gave up which are remembered: at least so many, and at most twice as many.
-const GIVEN_UP: usize = 1 << 16;
+/// Abandoned writes per generation; two generations are kept.
+const MAX_ABANDONED: usize = 1 << 16;
 
-/// Operations that were refused and are remembered, in case they appear after all.
-const REFUSALS: usize = 1 << 12;
+/// Number of refused attempts remembered, in case they take effect anyway.
+const MAX_REFUSALS: usize = 1 << 12;
 
-/// An operation under way.
 #[derive(Clone, Copy)]
 pub(super) struct InFlightOp {
-    /// The windows that were open when it began, and the group of its client.
+    /// The windows open at its start, and its client's group.
     pub stats_scope: (u64, GroupId),
     pub started_at: SimTime,
-    /// What had ended by this turn had ended when the operation was sent. Nothing else binds it.
+    /// The turn at which the operation was sent. Only operations completed by then constrain it.
     pub turn: Turn,
     /// For the put of an update, the `turn` at which the whole update began.
     pub first_turn: Turn,
 }
 
-/// Everything about clients.
+/// The state of all client sessions.
 #[derive(Default)]
 pub(super) struct Sessions {
     pub history: HistoryCache,
     pub in_flight: SessionMap<OpId, InFlightOp>,
     pub turn: Turn,
-    /// When an operation last began, or stored its write.
+    /// When an operation last started or stored its write.
     pub last_active_at: SimTime,
-    /// That of the read that ended last. The put of an update begins directly after its get has ended.
+    /// The start turn of the last completed read. An update's put starts immediately after its get ends.
     pub last_read_turn: Turn,
-    /// Whole updates that have begun, less those that have ended.
+    /// Updates started minus updates completed.
     pub updates_in_flight: i64,
-    /// Writes of the last while whose clients gave up: a coordinator may hear of one later.
+    /// Recent writes whose clients gave up. A coordinator may still receive them.
     pub abandoned: [Map<OpId, InFlightOp>; 2],
-    /// Those of them that are counted as having taken effect. A write may have a version for each of its tries.
+    /// Abandoned writes already counted as having taken effect. Each attempt may have its own version.
     phantoms: [Map<OpId, ()>; 2],
-    /// Tries that a coordinator has refused.
+    /// Attempts that a coordinator has refused.
     pub refused: BTreeSet<(OpId, u16)>,
-    refused_in_order: VecDeque<(OpId, u16)>,
+    refusal_queue: VecDeque<(OpId, u16)>,
     pub irregular_keys: BTreeSet<KeyId>,
     pub removed_items: RemovedItems,
 }
 
 impl Sessions {
-    /// The operations that have begun and not ended, updates and their parts alike.
+    /// Counts in-flight operations, including both updates and their parts.
     pub fn in_flight_count(&self) -> i64 {
         self.in_flight.count() as i64 + self.updates_in_flight
     }
 
-    /// A version of a failed write has appeared. Returns the windows and the group that count it, unless they have.
+    /// Records that a failed write became visible. Returns its stats scope, unless already counted.
     pub fn count_phantom(&mut self, write: &WriteRecord) -> Option<(u64, GroupId)> {
-        let place = write.extras.as_ref()?.stats_scope?;
+        let scope = write.extras.as_ref()?.stats_scope?;
         let is_new = self.phantoms.iter().all(|counted| counted.get(&write.op).is_none());
         self.phantoms[0].insert(write.op, ());
-        is_new.then_some(place)
+        is_new.then_some(scope)
     }
 
-    /// Whether the client of a write has given up, and the write has not appeared.
+    /// Returns whether a write was abandoned and has not become visible.
     pub fn is_unsettled(&self, op: OpId) -> bool {
-        self.abandoned.iter().any(|ended| ended.get(&op).is_some())
+        self.abandoned.iter().any(|generation| generation.get(&op).is_some())
             && self.phantoms.iter().all(|counted| counted.get(&op).is_none())
     }
 
-    pub fn record_abandoned(&mut self, op: OpId, open: InFlightOp) {
-        if self.abandoned[0].len() >= GIVEN_UP {
+    pub fn record_abandoned(&mut self, op: OpId, operation: InFlightOp) {
+        if self.abandoned[0].len() >= MAX_ABANDONED {
             self.abandoned.swap(0, 1);
             self.abandoned[0].clear();
             self.phantoms.swap(0, 1);
             self.phantoms[0].clear();
         }
-        self.abandoned[0].insert(op, open);
+        self.abandoned[0].insert(op, operation);
     }
 
-    /// A coordinator has told a client that a try had no effect.
+    /// Records that a client was told an attempt had no effect.
     pub fn record_refusal(&mut self, op: OpId, attempt: u16) {
         if self.refused.insert((op, attempt)) {
-            self.refused_in_order.push_back((op, attempt));
-            if self.refused_in_order.len() > REFUSALS
-                && let Some(oldest) = self.refused_in_order.pop_front()
+            self.refusal_queue.push_back((op, attempt));
+            if self.refusal_queue.len() > MAX_REFUSALS
+                && let Some(oldest) = self.refusal_queue.pop_front()
             {
                 self.refused.remove(&oldest);
             }

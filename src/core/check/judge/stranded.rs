@@ -9,7 +9,7 @@ use crate::protocol::config::HintRetention;
 use crate::version::Version;
 
 impl Judge<'_> {
-    /// Returns the stranded writes of a key. A write that no node holds is lost for another cause, and is not included.
+    /// Returns the key's stranded writes, excluding those that no node stores, which are lost for another cause.
     #[inline(never)]
     pub(super) fn stranded_writes<'t>(
         &self,
@@ -37,7 +37,7 @@ impl Judge<'_> {
             }
         }
 
-        let mut readable = truth.covered_puts(delivered.iter().copied(), self.tombstones_go, &self.memo);
+        let mut readable = truth.covered_puts(delivered.iter().copied(), self.tombstones_expire, &self.memo);
         if truth.acked_writes_not_in(&readable.seen).all(|write| readable.contains(write.put)) {
             return Vec::new();
         }
@@ -46,36 +46,39 @@ impl Judge<'_> {
             for (newest, pending) in delivered_hints {
                 delivered.extend(pending.iter().filter(|older| covers(newest, older, self.scheme)));
             }
-            readable = truth.covered_puts(delivered.iter().copied(), self.tombstones_go, &self.memo);
+            readable = truth.covered_puts(delivered.iter().copied(), self.tombstones_expire, &self.memo);
         }
-        let held = truth.covered_puts(self.usable_copies(key), self.tombstones_go, &self.memo);
+        let stored_anywhere = truth.covered_puts(self.usable_copies(key), self.tombstones_expire, &self.memo);
         let mut stranded = Vec::new();
         for write in truth.acked_writes_not_in(&readable.seen) {
-            if held.contains(write.put) && !readable.contains(write.put) && self.is_missed(write, truth, &delivered) {
+            if stored_anywhere.contains(write.put)
+                && !readable.contains(write.put)
+                && self.is_loss_observable(write, truth, &delivered)
+            {
                 stranded.push(write);
             }
         }
         stranded
     }
 
-    /// A shortcut for the common case after a join: former owners hold nothing that an owner lacks.
+    /// Fast path for the common case after a join: former owners store nothing that an owner lacks.
     fn owners_hold_all_copies(&self, key: KeyId, forecast: DeliveryForecast<'_>) -> bool {
         let Some(&owner) = self.replicas.owners(key).first() else { return false };
-        let held = self.replicas.versions_at(key, owner);
-        let is_held = |version: &Version| version.is_initial() || held.iter().any(|own| own.same(version));
-        self.replicas.all_versions(key, |_| true).all(is_held)
+        let stored = self.replicas.versions_at(key, owner);
+        let owner_has = |version: &Version| version.is_initial() || stored.iter().any(|copy| copy.same(version));
+        self.replicas.all_versions(key, |_| true).all(owner_has)
             && !self.is_banned(owner)
             && forecast.will_deliver_copy(owner, key)
     }
 
-    /// Whether readers can tell that a write is not among the `delivered` versions.
-    fn is_missed(&self, write: &WriteRecord, truth: &KeyGroundTruth, delivered: &[&Version]) -> bool {
+    /// Returns whether readers could notice that `write` is missing from `delivered`.
+    fn is_loss_observable(&self, write: &WriteRecord, truth: &KeyGroundTruth, delivered: &[&Version]) -> bool {
         if write.content != ContentKind::Tombstone {
             // A deleted value leaves no successor once its tombstone has been purged.
-            return !(self.tombstones_go && truth.is_deleted(write.put));
+            return !(self.tombstones_expire && truth.is_deleted(write.put));
         }
         // The delete took effect and was purged. A leftover copy on a stand-in does not turn that into a loss.
-        if self.tombstones_go && truth.was_purged(write.put) {
+        if self.tombstones_expire && truth.was_purged(write.put) {
             return false;
         }
         // A delete is missed only if a value survives.

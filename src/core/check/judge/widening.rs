@@ -1,4 +1,5 @@
-//! How far each key is from an atomic register, in time: collects its history and computes the least widening.
+//! Measures each key's distance from an atomic register: the least widening of operation intervals that makes its
+//! history linearizable.
 
 use std::collections::BTreeMap;
 
@@ -14,59 +15,59 @@ use crate::protocol::operation::Outcome;
 use crate::version::{Siblings, Version, WriteId};
 use crate::workload::OpKind;
 
-/// The history of a key. Writes are numbered in the order in which coordinators made them; 0 is the initial value.
+/// One key's history. Writes are numbered in coordination order; 0 is the initial value.
 #[derive(Default)]
 struct RegisterHistory {
-    holds_first: bool,
+    has_initial_value: bool,
     was_deleted: bool,
-    numbers: Map<WriteId, i64>,
-    /// Instants in nanoseconds.
+    write_numbers: Map<WriteId, i64>,
+    /// Times are in nanoseconds.
     history: Vec<Operation<RegisterCall>>,
-    /// The index in `history` of each write, by its number less one.
-    places: Vec<usize>,
+    /// Each write's index in `history`, by write number minus one.
+    write_indices: Vec<usize>,
 }
 
-/// The histories of all keys, as registers of write numbers.
+/// The histories of all keys, modelled as registers of write numbers.
 ///
-/// A read of several siblings counts as a read of the newest of them, in the order in which coordinators made them.
-/// Every attempt of a write counts as a write that began when the client first asked; one of unknown outcome is open
-/// until the end. A key that was ever deleted is left out, since a register has no deletes.
+/// A read of several siblings counts as reading the last one coordinated. Each write attempt counts as a write that
+/// began with the client's first request, and stays open if its outcome is unknown. Keys that were ever deleted are
+/// excluded, since registers have no deletes.
 #[derive(Default)]
 pub(super) struct WideningTracker {
     keys: BTreeMap<KeyId, RegisterHistory>,
-    /// When operations began: reads until they end, writes permanently, since an attempt may be coordinated late.
-    began: Map<OpId, SimTime>,
+    /// Operation start times. Writes are kept permanently, since an attempt may be coordinated late.
+    started_at: Map<OpId, SimTime>,
 }
 
 impl WideningTracker {
     pub fn record_initial_value(&mut self, key: KeyId, version: &Version) {
         let key = self.keys.entry(key).or_default();
-        key.holds_first = true;
-        key.numbers.insert(version.write(), 0);
+        key.has_initial_value = true;
+        key.write_numbers.insert(version.write(), 0);
     }
 
     pub fn on_started(&mut self, now: SimTime, op: OpId) {
-        self.began.insert(op, now);
+        self.started_at.insert(op, now);
     }
 
-    /// A coordinator has made a version.
+    /// Adds a newly coordinated write to the history.
     pub fn on_version_created(&mut self, now: SimTime, key: KeyId, op: OpId, version: &Version) {
-        let began = self.began.get(&op).copied().unwrap_or(now);
+        let started_at = self.started_at.get(&op).copied().unwrap_or(now);
         let key = self.keys.entry(key).or_default();
         key.was_deleted |= version.is_tombstone();
         if key.was_deleted {
             *key = RegisterHistory { was_deleted: true, ..RegisterHistory::default() };
             return;
         }
-        key.places.push(key.history.len());
-        let number = key.places.len() as i64;
-        key.numbers.insert(version.write(), number);
-        key.history.push(Operation::open(began.0, RegisterCall::Write(Some(number))));
+        key.write_indices.push(key.history.len());
+        let number = key.write_indices.len() as i64;
+        key.write_numbers.insert(version.write(), number);
+        key.history.push(Operation::open(started_at.0, RegisterCall::Write(Some(number))));
     }
 
     pub fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
         let is_read = finished.kind == OpKind::Get;
-        let began = if is_read { self.began.remove(&finished.op) } else { None };
+        let started_at = if is_read { self.started_at.remove(&finished.op) } else { None };
         if finished.outcome != Outcome::Ok {
             return;
         }
@@ -75,32 +76,32 @@ impl WideningTracker {
             return;
         }
         if is_read {
-            let began = began.unwrap_or(finished.sent_at);
+            let started_at = started_at.unwrap_or(finished.sent_at);
             let call = RegisterCall::Read(key.newest(finished.read));
-            key.history.push(Operation::new(began.0, now.0, call));
-        } else if let Some(number) = finished.written.and_then(|version| key.numbers.get(&version.write()))
-            && let Some(&place) = key.places.get((number - 1) as usize)
+            key.history.push(Operation::new(started_at.0, now.0, call));
+        } else if let Some(number) = finished.written.and_then(|version| key.write_numbers.get(&version.write()))
+            && let Some(&index) = key.write_indices.get((number - 1) as usize)
         {
-            key.history[place].returned = Some(now.0);
+            key.history[index].returned = Some(now.0);
         }
     }
 
-    /// The least widening of each key that was read or written, in nanoseconds. A key with a read of a value that was
-    /// never written has none; another property reports it.
+    /// Returns the least widening of each accessed key, in nanoseconds. Skips keys with a read of a never-written
+    /// value, which another property reports.
     pub fn finish(self) -> DurationStats<9> {
-        let mut all = DurationStats::default();
+        let mut stats = DurationStats::default();
         for key in self.keys.into_values().filter(|key| !key.history.is_empty()) {
-            if let Widening::Enough(least) = least_widening(key.holds_first.then_some(0), &key.history) {
-                all.record(least);
+            if let Widening::Enough(least) = least_widening(key.has_initial_value.then_some(0), &key.history) {
+                stats.record(least);
             }
         }
-        all
+        stats
     }
 }
 
 impl RegisterHistory {
-    /// The number of the newest version that was read; `None` if the read was empty.
+    /// Returns the number of the newest version read, or `None` for an empty read.
     fn newest(&self, read: &Siblings) -> Option<i64> {
-        read.iter().map(|version| self.numbers.get(&version.write()).copied().unwrap_or(i64::MAX)).max()
+        read.iter().map(|version| self.write_numbers.get(&version.write()).copied().unwrap_or(i64::MAX)).max()
     }
 }

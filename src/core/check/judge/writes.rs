@@ -1,4 +1,4 @@
-//! Follows each write from its client to its end, and judges its version: monotonic writes and writes follow reads
+//! Tracks each write from request to completion, and checks its versions: monotonic writes and writes-follow-reads
 //! (Terry et al. 1994), unique dots, and refused writes.
 
 use super::Judge;
@@ -15,11 +15,11 @@ use crate::protocol::operation::{Outcome, attempt_of};
 use crate::version::{Scheme, Siblings, Version};
 
 impl Judge<'_> {
-    pub(super) fn on_write_started(&mut self, op: OpId, key: KeyId, part: bool) {
-        // The write of an update builds on what that has read.
-        let is_blind = self.config.node.versioning.puts_overwrite() && !part;
+    pub(super) fn on_write_started(&mut self, op: OpId, key: KeyId, is_update: bool) {
+        // An update's write builds on its read.
+        let is_blind = self.config.node.versioning.puts_overwrite() && !is_update;
         let truth = self.truth.key_mut(key);
-        truth.on_write_started(op, is_blind, &mut self.spent, &self.memo);
+        truth.on_write_started(op, is_blind, &mut self.deferred_frees, &self.memo);
         if truth.may_have_lost_writes() {
             self.detect_early_losses(key);
         }
@@ -28,70 +28,73 @@ impl Judge<'_> {
         }
     }
 
-    /// A coordinator has made a version.
+    /// Records and checks a version that a coordinator has created.
     pub(super) fn on_coordinated(
         &mut self,
-        leader: NodeId,
+        coordinator: NodeId,
         (op, key): (OpId, KeyId),
         version: &Version,
         context: &Siblings,
     ) {
         let session = op.session();
         let attempt = attempt_of(version.write());
-        let open = self.sessions.in_flight.get(op.session(), op).copied();
-        let fate = match open {
+        let in_flight = self.sessions.in_flight.get(op.session(), op).copied();
+        let status = match in_flight {
             _ if self.sessions.refused.contains(&(op, attempt)) => WriteStatus::Refused,
             Some(_) => WriteStatus::Pending,
-            // Its client has given up meanwhile.
+            // The client has already given up.
             None => WriteStatus::Unknown,
         };
-        self.found.has_late_write |= fate != WriteStatus::Pending;
-        let began = open.map_or(SimTime::ZERO, |open| open.started_at);
-        let place = open.as_ref().or_else(|| self.sessions.abandoned.iter().find_map(|ended| ended.get(&op)));
-        let place = place.map_or((0, GroupId(0)), |open| open.stats_scope);
-        let is_unsettled = open.is_none() && self.sessions.is_unsettled(op);
-        let known = self.sessions.history.get_or_default(session, key);
+        self.violations.has_late_write |= status != WriteStatus::Pending;
+        let started_at = in_flight.map_or(SimTime::ZERO, |in_flight| in_flight.started_at);
+        let origin =
+            in_flight.as_ref().or_else(|| self.sessions.abandoned.iter().find_map(|generation| generation.get(&op)));
+        let stats_scope = origin.map_or((0, GroupId(0)), |in_flight| in_flight.stats_scope);
+        let is_unsettled = in_flight.is_none() && self.sessions.is_unsettled(op);
+        let history = self.sessions.history.get_or_default(session, key);
 
-        // A write does not follow what its session did while it was under way, or after its client gave up.
-        let before = open.map_or([&[][..]; 2], |open| {
-            let acked = if known.acked_at <= open.first_turn { known.last_acked.as_slice() } else { &[] };
-            [acked, if known.read_at <= open.turn { known.last_read.versions() } else { &[] }]
+        // A write does not depend on session activity while it was in flight or after it was abandoned.
+        let session_dependencies = in_flight.map_or([&[][..]; 2], |in_flight| {
+            let acked = if history.acked_at <= in_flight.first_turn { history.last_acked.as_slice() } else { &[] };
+            [acked, if history.read_at <= in_flight.turn { history.last_read.versions() } else { &[] }]
         });
-        for (guarantee, earlier) in
-            [SessionGuarantee::MonotonicWrites, SessionGuarantee::WritesFollowReads].into_iter().zip(before)
+        for (guarantee, earlier) in [SessionGuarantee::MonotonicWrites, SessionGuarantee::WritesFollowReads]
+            .into_iter()
+            .zip(session_dependencies)
         {
-            if let Some(open) = open
+            if let Some(in_flight) = in_flight
                 && !earlier.is_empty()
             {
-                self.numbers.each_open(open.stats_scope, |tally| tally.guarantees[guarantee as usize][0] += 1);
+                self.metrics.each_open(in_flight.stats_scope, |tally| tally.guarantees[guarantee as usize][0] += 1);
             }
         }
-        self.opportunities.record_if(Opportunity::WriteAfterOwnWrite, !before[0].is_empty());
-        self.opportunities.record_if(Opportunity::WriteAfterOwnRead, !before[1].is_empty());
+        self.opportunities.record_if(Opportunity::WriteAfterOwnWrite, !session_dependencies[0].is_empty());
+        self.opportunities.record_if(Opportunity::WriteAfterOwnRead, !session_dependencies[1].is_empty());
         let may_overwrite = self.config.node.versioning.puts_overwrite();
-        let made = CoordinatedWrite {
+        let coordinated = CoordinatedWrite {
             op,
             version,
             context,
-            fate,
+            status,
             is_unsettled,
             may_overwrite,
-            started_at: began,
-            stats_scope: place,
-            last_session_write: known.last_write.as_ref(),
-            session_dependencies: before,
+            started_at,
+            stats_scope,
+            last_session_write: history.last_write.as_ref(),
+            session_dependencies,
         };
         let truth = self.truth.key_mut(key);
-        let flaws = truth.on_version_created(&made, self.replicas.key_mut(key).version_sets(), self.scheme, &self.memo);
-        known.last_write = Some(truth.lightweight_handle(version, self.scheme));
-        self.sessions.removed_items.on_version_created(key, open.map(|_| op), version, context);
-        if flaws.reused_dot && self.scheme != Scheme::LastWriteWins {
-            let node = self.node_name(leader);
+        let anomalies =
+            truth.on_version_created(&coordinated, self.replicas.key_mut(key).version_sets(), self.scheme, &self.memo);
+        history.last_write = Some(truth.lightweight_handle(version, self.scheme));
+        self.sessions.removed_items.on_version_created(key, in_flight.map(|_| op), version, context);
+        if anomalies.reused_dot && self.scheme != Scheme::LastWriteWins {
+            let node = self.node_name(coordinator);
             let key = self.key_name(key);
             let dot = self.dot_name(version.dot());
             self.violated(Property::DotsUnique, &[node, key], || format!("{node} reused the dot {dot} for {key}"));
         }
-        if let Some(other) = flaws.misordered_with {
+        if let Some(other) = anomalies.misordered_with {
             let name = self.key_name(key);
             let this_write = self.dot_name(version.dot());
             let other = self.dot_name(other.dot());
@@ -99,14 +102,15 @@ impl Judge<'_> {
                 format!("{name}: the clocks of {this_write} and {other} contradict their contexts")
             });
         }
-        if flaws.falsely_dominated > 0
-            && let Some(open) = open
+        if anomalies.falsely_dominated > 0
+            && let Some(in_flight) = in_flight
         {
-            self.numbers
-                .each_open(open.stats_scope, |tally| tally.false_dominance += u64::from(flaws.falsely_dominated));
+            self.metrics.each_open(in_flight.stats_scope, |tally| {
+                tally.false_dominance += u64::from(anomalies.falsely_dominated)
+            });
         }
-        // A version that came of a refused try is already a fault once somebody could read it; here it is remembered.
-        if fate == WriteStatus::Refused
+        // A version from a refused attempt is a violation as soon as it could be read.
+        if status == WriteStatus::Refused
             && self.truth.key_mut(key).find(version).is_some_and(|write| write.status == WriteStatus::Refused)
         {
             let name = self.key_name(key);
@@ -116,68 +120,68 @@ impl Judge<'_> {
         }
     }
 
-    /// A write has ended for its client.
-    pub(super) fn on_write_ended(&mut self, ended: &CompletedOp, version: Option<&Version>, disks: DiskView<'_>) {
-        if let Some(open) = self.close_operation(ended)
-            && ended.outcome != Outcome::Ok
+    /// Records and checks a write's outcome at its client.
+    pub(super) fn on_write_ended(&mut self, completed: &CompletedOp, version: Option<&Version>, disks: DiskView<'_>) {
+        if let Some(in_flight) = self.close_operation(completed)
+            && completed.outcome != Outcome::Ok
         {
-            self.sessions.record_abandoned(ended.op, open);
+            self.sessions.record_abandoned(completed.op, in_flight);
         }
-        let key = ended.key;
-        let definite = is_definite_failure(ended.outcome);
+        let key = completed.key;
+        let failed_definitely = is_definite_failure(completed.outcome);
         let sessions = &mut self.sessions;
-        let numbers = &mut self.numbers;
-        let mut refused_led = false;
-        let mut versions = 0;
-        self.truth.key_mut(key).on_write_ended(ended.op, self.now, |version, write| {
-            versions += 1;
-            write.status = match ended.outcome {
+        let metrics = &mut self.metrics;
+        let mut refused_but_coordinated = false;
+        let mut version_count = 0;
+        self.truth.key_mut(key).on_write_ended(completed.op, self.now, |version, write| {
+            version_count += 1;
+            write.status = match completed.outcome {
                 Outcome::Ok => WriteStatus::Acked,
-                _ if definite && sessions.refused.contains(&(ended.op, attempt_of(version.write()))) => {
+                _ if failed_definitely && sessions.refused.contains(&(completed.op, attempt_of(version.write()))) => {
                     WriteStatus::Refused
                 }
                 _ => WriteStatus::Unknown,
             };
             if write.status != WriteStatus::Acked {
-                refused_led |= write.status == WriteStatus::Refused;
-                write.extras_mut().stats_scope = Some((ended.windows, ended.group));
+                refused_but_coordinated |= write.status == WriteStatus::Refused;
+                write.extras_mut().stats_scope = Some((completed.windows, completed.group));
                 if write.read_before_ack
-                    && let Some(place) = sessions.count_phantom(write)
+                    && let Some(stats_scope) = sessions.count_phantom(write)
                 {
-                    numbers.each_open(place, |tally| tally.phantoms += 1);
+                    metrics.each_open(stats_scope, |tally| tally.phantoms += 1);
                 }
             }
         });
-        self.found.has_late_write |= versions > u32::from(ended.outcome == Outcome::Ok);
-        let removed = self.sessions.removed_items.take_pending_removals(ended.op);
-        if refused_led {
-            let name = self.session_name(ended.op.session());
+        self.violations.has_late_write |= version_count > u32::from(completed.outcome == Outcome::Ok);
+        let removed = self.sessions.removed_items.take_pending_removals(completed.op);
+        if refused_but_coordinated {
+            let name = self.session_name(completed.op.session());
             let key = self.key_name(key);
             self.violated(Property::RefusedWritesNeverAppear, &[key], || {
                 format!("{name} was told that its write of {key} was not applied, but it had been coordinated")
             });
         }
-        let version = if ended.outcome == Outcome::Ok { version } else { None };
+        let version = if completed.outcome == Outcome::Ok { version } else { None };
         if matches!(self.scheme, Scheme::LastWriteWins) {
-            self.check_shadowed(ended.op, key, (ended.windows, ended.group), version);
+            self.check_shadowed(completed.op, key, (completed.windows, completed.group), version);
         }
         let Some(version) = version else { return };
-        self.numbers.acked += 1;
-        self.conditions.last_change = self.now;
+        self.metrics.acked += 1;
+        self.fault_state.last_change = self.now;
         let has_timestamps = matches!(self.scheme, Scheme::LastWriteWins);
-        let newest = if has_timestamps { self.conditions.newest_versions.get(key) } else { None };
+        let newest = if has_timestamps { self.fault_state.newest_versions.get(key) } else { None };
         self.truth.key_mut(key).on_write_acked(version, newest, self.now, &self.memo);
         if has_timestamps {
             self.truth.key_mut(key).close_overwrite_bound(version);
             self.check_whether_hidden(key, version);
         }
         self.sessions.removed_items.on_removals_acked(self.now, key, removed);
-        let known = self.sessions.history.get_or_default(ended.op.session(), key);
-        known.last_acked = Some(self.truth.key_mut(key).lightweight_handle(version, self.scheme));
-        known.acked_at = self.sessions.turn;
+        let history = self.sessions.history.get_or_default(completed.op.session(), key);
+        history.last_acked = Some(self.truth.key_mut(key).lightweight_handle(version, self.scheme));
+        history.acked_at = self.sessions.turn;
         self.count_copies_at_ack(key, version, disks);
-        if version.is_tombstone() && self.tombstones_go {
-            // It may have gone before its client heard of it.
+        if version.is_tombstone() && self.tombstones_expire {
+            // The tombstone may have expired before the acknowledgement arrived.
             self.prune_expired_tombstones(key, None, disks);
         }
     }

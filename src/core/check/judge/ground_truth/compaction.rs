@@ -1,4 +1,4 @@
-//! Forgetting: what nobody can ask about any more goes, and puts that no question can tell apart become one record.
+//! Bounds a key's write log by dropping unreferenced records and merging puts that no query can distinguish.
 
 use std::ops::Range;
 
@@ -13,28 +13,28 @@ use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::rng::derive;
 use crate::version::WeakVersion;
 
-/// Fewer records are not worth a sweep.
-const SWEPT_FROM: usize = 16;
+/// Smaller logs are not worth sweeping.
+const MIN_SWEEP_LEN: usize = 16;
 
-/// A value for each record of a key.
-type ByRecord<T> = SmallVec<[T; 32]>;
+/// One value per write record.
+type PerRecord<T> = SmallVec<[T; 32]>;
 
-/// The most versions whose memory waits to be freed.
-const SPENT_MAX: usize = 4096;
+/// Maximum number of versions awaiting deallocation.
+const MAX_DEFERRED_FREES: usize = 4096;
 
-/// The last handles of versions that are gone, which keep their memory. Allocators are fastest where freeing and allocating
-/// alternate, so one is freed for each new version.
+/// Weak handles that pin the memory of dropped versions. Allocators are fastest when frees and allocations alternate,
+/// so one handle is freed per new version.
 #[derive(Default)]
 pub struct DeferredFrees(Vec<WeakVersion>);
 
 impl DeferredFrees {
-    fn add(&mut self, gone: WeakVersion) {
-        if self.0.len() < SPENT_MAX {
-            self.0.push(gone);
+    fn add(&mut self, dropped: WeakVersion) {
+        if self.0.len() < MAX_DEFERRED_FREES {
+            self.0.push(dropped);
         }
     }
 
-    /// Frees one, and prefetches the next: a new version is likely to get its memory.
+    /// Frees one handle and prefetches the next, whose memory a new version will probably reuse.
     #[inline]
     pub fn free_one(&mut self) {
         self.0.pop();
@@ -45,90 +45,90 @@ impl DeferredFrees {
 }
 
 impl KeyGroundTruth {
-    /// Makes room for another record. Events may be numbered anew.
+    /// Makes room for another record. May renumber events.
     #[inline(always)]
-    pub(super) fn reserve_record(&mut self, spent: &mut DeferredFrees, memo: &SetOpCache) {
+    pub(super) fn reserve_record(&mut self, deferred_frees: &mut DeferredFrees, memo: &SetOpCache) {
         if self.log.writes.len() == self.log.writes.capacity() {
-            self.sweep_or_grow(spent, memo);
+            self.sweep_or_grow(deferred_frees, memo);
         }
     }
 
     #[inline(never)]
-    fn sweep_or_grow(&mut self, spent: &mut DeferredFrees, memo: &SetOpCache) {
-        let room = self.log.writes.len();
-        if room >= SWEPT_FROM {
-            self.sweep(spent, memo);
+    fn sweep_or_grow(&mut self, deferred_frees: &mut DeferredFrees, memo: &SetOpCache) {
+        let capacity = self.log.writes.len();
+        if capacity >= MIN_SWEEP_LEN {
+            self.sweep(deferred_frees, memo);
         }
         let writes = &mut self.log.writes;
-        if 4 * (room - writes.len()) < room.max(1) {
+        if 4 * (capacity - writes.len()) < capacity.max(1) {
             writes.reserve_exact((2 * writes.len()).max(2) - writes.len());
-        } else if 8 * writes.len().max(SWEPT_FROM) < room {
-            writes.shrink_to(room / 4);
+        } else if 8 * writes.len().max(MIN_SWEEP_LEN) < capacity {
+            writes.shrink_to(capacity / 4);
         }
     }
 
-    fn sweep(&mut self, spent: &mut DeferredFrees, memo: &SetOpCache) {
-        let is_asked_for = self.forget_versions(spent);
-        if 4 * is_asked_for.iter().filter(|is_asked_for| !**is_asked_for).count() < is_asked_for.len() {
+    fn sweep(&mut self, deferred_frees: &mut DeferredFrees, memo: &SetOpCache) {
+        let is_referenced = self.release_dropped_versions(deferred_frees);
+        if 4 * is_referenced.iter().filter(|is_referenced| !**is_referenced).count() < is_referenced.len() {
             // The log has to grow anyway.
             return;
         }
-        let in_sets = self.sets_of_each();
-        let kept_before = self.log.unite(&is_asked_for, &in_sets);
+        let fingerprints = self.membership_fingerprints();
+        let kept_before = self.log.merge_records(&is_referenced, &fingerprints);
         let renumber = |event: &mut EventIndex| *event = kept_before[*event as usize];
         for delete in self.deletes.iter_mut().flat_map(|deletes| &mut deletes.last) {
             renumber(&mut delete.put);
         }
         let mut renumbering = Renumbering::new(&kept_before, memo);
-        self.each_set(|past| renumbering.renumber(past));
-        self.each_bound(renumber);
+        self.for_each_set(|past| renumbering.renumber(past));
+        self.for_each_bound(renumber);
         if let Some(causes) = &mut self.loss_causes {
             causes.found_missing = EventSet::default();
         }
-        for (at, write) in self.log.writes.iter_mut().enumerate() {
-            write.event = 2 * at as EventIndex + 1;
+        for (index, write) in self.log.writes.iter_mut().enumerate() {
+            write.event = 2 * index as EventIndex + 1;
             renumber(&mut write.put);
             if let Some(version) = write.version.as_ref().and_then(WeakVersion::get) {
-                version.set_index_hint(at);
-                if let Some(outline) = &write.stub {
-                    outline.set_index_hint(at);
+                version.set_index_hint(index);
+                if let Some(stub) = &write.stub {
+                    stub.set_index_hint(index);
                 }
             }
         }
     }
 
-    /// Forgets the versions that no longer exist. Returns for each record whether a question may still name its events.
-    fn forget_versions(&mut self, spent: &mut DeferredFrees) -> ByRecord<bool> {
-        let WriteLog { writes, ended_count: ended, .. } = &mut self.log;
-        for at in 0..writes.len() {
-            prefetch_entry(writes, at);
+    /// Releases dropped versions. Returns, per record, whether a query may still refer to its events.
+    fn release_dropped_versions(&mut self, deferred_frees: &mut DeferredFrees) -> PerRecord<bool> {
+        let WriteLog { writes, ended_count, .. } = &mut self.log;
+        for index in 0..writes.len() {
+            prefetch_entry(writes, index);
         }
         writes.iter().filter_map(|write| write.version.as_ref()).for_each(WeakVersion::prefetch);
-        let mut is_asked_for: ByRecord<bool> = smallvec![false; writes.len()];
-        for (at, write) in writes.iter_mut().enumerate() {
-            if let Some(gone) = write.version.take_if(|version| version.is_gone()) {
-                spent.add(gone);
-                write.version = write.stub.take().map(|outline| outline.weak()).filter(|outline| !outline.is_gone());
+        let mut is_referenced: PerRecord<bool> = smallvec![false; writes.len()];
+        for (index, write) in writes.iter_mut().enumerate() {
+            if let Some(dropped) = write.version.take_if(|version| version.is_gone()) {
+                deferred_frees.add(dropped);
+                write.version = write.stub.take().map(|stub| stub.weak()).filter(|stub| !stub.is_gone());
                 if write.version.is_none() {
                     write.past = EventSet::default();
                 }
             }
-            if write.version.is_some() || write.retained_until > *ended {
-                is_asked_for[at] = true;
-                is_asked_for[record_index(write.put)] = true;
+            if write.version.is_some() || write.retained_until > *ended_count {
+                is_referenced[index] = true;
+                is_referenced[record_index(write.put)] = true;
             } else {
                 write.timing = None;
                 write.extras = None;
             }
         }
         for delete in self.deletes() {
-            is_asked_for[record_index(delete.put)] = true;
+            is_referenced[record_index(delete.put)] = true;
         }
-        is_asked_for
+        is_referenced
     }
 
-    /// Visits all sets of events that questions are answered from.
-    fn each_set(&mut self, mut visit: impl FnMut(&mut EventSet)) {
+    /// Visits every event set that queries use.
+    fn for_each_set(&mut self, mut visit: impl FnMut(&mut EventSet)) {
         for write in &mut self.log.writes {
             if write.version.is_some() {
                 visit(&mut write.past);
@@ -150,77 +150,77 @@ impl KeyGroundTruth {
             causes.sets_mut().for_each(&mut visit);
         }
         visit(&mut self.replaced);
-        visit(&mut self.done);
+        visit(&mut self.acked_or_replaced);
     }
 
-    /// Visits the events below which a version stands for all puts.
-    fn each_bound(&mut self, visit: impl FnMut(&mut EventIndex)) {
-        let of_writes =
+    /// Visits every closed overwrite bound.
+    fn for_each_bound(&mut self, visit: impl FnMut(&mut EventIndex)) {
+        let write_bounds =
             self.log.writes.iter_mut().filter_map(|write| Some(&mut write.timing.as_mut()?.overwrite_bound));
-        let of_discarded = self.deletes.iter_mut().map(|deletes| &mut deletes.discarded.overwrite_bound);
-        of_writes.chain(of_discarded).filter(|bound| **bound != OPEN_BOUND).for_each(visit);
+        let discarded_bounds = self.deletes.iter_mut().map(|deletes| &mut deletes.discarded.overwrite_bound);
+        write_bounds.chain(discarded_bounds).filter(|bound| **bound != OPEN_BOUND).for_each(visit);
     }
 
-    /// For each put a number that says in which sets it is: the sum of fair bits of each.
-    fn sets_of_each(&mut self) -> ByRecord<u64> {
-        let mut sums: ByRecord<u64> = smallvec![0; self.log.writes.len() + 1];
-        let changes = &mut sums[..];
-        let mut number = 0;
-        let mut weighing = WeightAccumulator::default();
-        let mut add = |run: Range<EventIndex>, bits: u64| {
+    /// Fingerprints each put by the sets containing it, as the sum of one pseudorandom value per set.
+    fn membership_fingerprints(&mut self) -> PerRecord<u64> {
+        let mut sums: PerRecord<u64> = smallvec![0; self.log.writes.len() + 1];
+        let deltas = &mut sums[..];
+        let mut set_count = 0;
+        let mut accumulator = WeightAccumulator::default();
+        let mut add = |run: Range<EventIndex>, weight: u64| {
             let first = record_index(run.start + 1);
-            let behind = record_index(run.end + 1);
-            changes[first] = changes[first].wrapping_add(bits);
-            changes[behind] = changes[behind].wrapping_sub(bits);
+            let end = record_index(run.end + 1);
+            deltas[first] = deltas[first].wrapping_add(weight);
+            deltas[end] = deltas[end].wrapping_sub(weight);
         };
-        self.each_set(|past| {
-            number += 1;
-            weighing.add_set(past, derive(0, number), &mut add);
+        self.for_each_set(|past| {
+            set_count += 1;
+            accumulator.add_set(past, derive(0, set_count), &mut add);
         });
-        weighing.finish(add);
-        self.each_bound(|bound| {
-            number += 1;
-            changes[record_index(*bound)] = changes[record_index(*bound)].wrapping_add(derive(0, number));
+        accumulator.finish(add);
+        self.for_each_bound(|bound| {
+            set_count += 1;
+            deltas[record_index(*bound)] = deltas[record_index(*bound)].wrapping_add(derive(0, set_count));
         });
         let mut sum = 0u64;
-        for change in changes {
-            sum = sum.wrapping_add(*change);
-            *change = sum;
+        for delta in deltas {
+            sum = sum.wrapping_add(*delta);
+            *delta = sum;
         }
         sums
     }
 }
 
 impl WriteLog {
-    /// Makes one record of puts that no question can tell apart any more. Returns for each event, and for the end, how many
-    /// events come before it now.
-    fn unite(&mut self, is_asked_for: &[bool], in_sets: &[u64]) -> Vec<EventIndex> {
+    /// Merges indistinguishable puts into one record. Returns the number of surviving events before each old event, and
+    /// before the end.
+    fn merge_records(&mut self, is_referenced: &[bool], fingerprints: &[u64]) -> Vec<EventIndex> {
         self.old_requests = None;
         let writes = &mut self.writes;
-        let mut united = Map::default();
+        let mut merged = Map::default();
         let mut kept = 0;
         let mut kept_before = Vec::with_capacity(2 * writes.len() + 1);
-        for at in 0..writes.len() {
-            let write = &writes[at];
+        for index in 0..writes.len() {
+            let write = &writes[index];
             let before = 2 * kept as EventIndex;
             let acked = write.acked_count;
             let has_version = write.version.is_some();
-            let first = if is_asked_for[at] {
+            let target = if is_referenced[index] {
                 Some(kept)
             } else if acked == 0 {
                 None
             } else {
-                Some(*united.entry((in_sets[at], write.content, write.early_loss)).or_insert(kept))
+                Some(*merged.entry((fingerprints[index], write.content, write.early_loss)).or_insert(kept))
             };
-            match first {
-                Some(first) if first < kept => writes[first].acked_count += acked,
+            match target {
+                Some(target) if target < kept => writes[target].acked_count += acked,
                 Some(_) => {
-                    writes.swap(kept, at);
+                    writes.swap(kept, index);
                     kept += 1;
                 }
                 None => {}
             }
-            // The put takes over the event of a version that is gone, which would be a gap in some sets.
+            // The put absorbs its dropped version's event, which would otherwise leave gaps in some sets.
             kept_before.extend([before, 2 * kept as EventIndex - EventIndex::from(has_version)]);
         }
         kept_before.push(2 * kept as EventIndex);

@@ -1,4 +1,4 @@
-//! The writes of a key that were lost before the end of the run.
+//! Records which writes of a key were lost before the run ended, for `hidden_losses`.
 
 use super::log::record_index;
 use super::overwrites::CoveredPuts;
@@ -13,17 +13,17 @@ impl KeyGroundTruth {
         self.log.may_have_lost_writes
     }
 
-    pub fn record_early_loss(&mut self, version: &Version, how: EarlyLoss) {
+    pub fn record_early_loss(&mut self, version: &Version, early_loss: EarlyLoss) {
         if let Some(put) = self.find(version).map(|write| write.put) {
-            self.log.writes[record_index(put)].early_loss = Some(how);
+            self.log.writes[record_index(put)].early_loss = Some(early_loss);
         }
     }
 
-    /// Notes the acknowledged writes that something has befallen, and that are not among those that are `there`.
+    /// Marks acknowledged writes that have a loss cause and are not in `present` as lost early.
     pub fn record_missing_writes(
         &mut self,
-        there: &CoveredPuts,
-        deleted_are_gone: bool,
+        present: &CoveredPuts,
+        ignore_deleted: bool,
         is_key_deleted: bool,
         memo: &SetOpCache,
     ) {
@@ -31,14 +31,14 @@ impl KeyGroundTruth {
         let Some(causes) = &mut self.loss_causes else { return };
         let mut at_risk = causes.at_risk(memo).difference(&causes.found_missing, memo);
         if let Some(deletes) = self.deletes.as_ref()
-            && deleted_are_gone
+            && ignore_deleted
         {
             at_risk = at_risk.difference(&deletes.all, memo);
         }
-        let gone = at_risk.at_or_after(there.overwrite_bound, memo).difference(&there.seen, memo);
-        self.log.may_have_lost_writes = !at_risk.difference(&gone, memo).is_empty();
-        causes.found_missing.union_with(&gone, memo);
-        for put in gone.events().into_iter().filter(|event| event.is_multiple_of(2)) {
+        let missing = at_risk.at_or_after(present.overwrite_bound, memo).difference(&present.seen, memo);
+        self.log.may_have_lost_writes = !at_risk.difference(&missing, memo).is_empty();
+        causes.found_missing.union_with(&missing, memo);
+        for put in missing.events().into_iter().filter(|event| event.is_multiple_of(2)) {
             let cause = self.loss_cause(put);
             let write = &mut self.log.writes[record_index(put)];
             if write.acked_count > 0 {
@@ -52,7 +52,7 @@ impl KeyGroundTruth {
         }
     }
 
-    /// The acknowledged puts that were lost early, and how.
+    /// Returns the acknowledged puts that were lost early, and how.
     pub fn early_losses(&self) -> impl Iterator<Item = (&WriteRecord, EarlyLoss)> {
         self.log
             .writes

@@ -1,5 +1,4 @@
-//! The records of a key's writes, in the order in which they began. Record i has two events: 2i is its put, 2i + 1 its
-//! version.
+//! A key's write records, in start order. Record `i` has two events: `2i` is its put and `2i + 1` its version.
 
 use super::WriteRecord;
 
@@ -8,11 +7,10 @@ use crate::kernel::ids::OpId;
 use crate::kernel::prefetch::prefetch;
 use crate::version::Version;
 
-/// Requests of a key that are remembered after their clients have heard how they ended: another coordinator may still be
-/// asked for them.
+/// Number of completed requests retained per key, since another coordinator may still receive them.
 pub(super) const RETAINED_REQUESTS: u32 = 6;
 
-/// The index of an event's record.
+/// Returns the index of an event's record.
 pub(super) fn record_index(event: EventIndex) -> usize {
     event as usize / 2
 }
@@ -20,31 +18,32 @@ pub(super) fn record_index(event: EventIndex) -> usize {
 #[derive(Default, Debug)]
 pub(super) struct WriteLog {
     pub writes: Vec<WriteRecord>,
-    /// How many requests have ended.
+    /// Number of completed requests.
     pub ended_count: u32,
-    /// Whether a write may have been lost since that was last looked for.
+    /// Whether a write may have been lost since the last check.
     pub may_have_lost_writes: bool,
     pub old_requests: Option<Box<OldRequestIndex>>,
 }
 
-/// The remembered requests among the older records of a long log. A node that wakes up asks for thousands that are not.
+/// Indexes the retained requests among a long log's older records. A resuming node looks up thousands of expired
+/// requests.
 #[derive(Default, Debug)]
 pub(super) struct OldRequestIndex {
-    /// The number of records that have been searched.
-    searched: usize,
-    found: Vec<usize>,
+    /// Number of records scanned so far.
+    scanned: usize,
+    indices: Vec<usize>,
 }
 
-/// The newest records, which are searched directly.
-const RECENT: usize = 64;
+/// Number of newest records that are searched linearly.
+const RECENT_RECORDS: usize = 64;
 
 impl WriteLog {
-    /// The index of a version's record.
+    /// Returns the index of a version's record.
     #[inline(always)]
     pub fn position(&self, version: &Version) -> Option<usize> {
-        let at = version.index_hint();
-        if self.writes.get(at).is_some_and(|write| write.matches_version(version)) {
-            Some(at)
+        let index = version.index_hint();
+        if self.writes.get(index).is_some_and(|write| write.matches_version(version)) {
+            Some(index)
         } else {
             self.search(version)
         }
@@ -52,7 +51,10 @@ impl WriteLog {
 
     #[cold]
     fn search(&self, version: &Version) -> Option<usize> {
-        self.writes.iter().rposition(|write| write.matches_version(version)).inspect(|&at| version.set_index_hint(at))
+        self.writes
+            .iter()
+            .rposition(|write| write.matches_version(version))
+            .inspect(|&index| version.set_index_hint(index))
     }
 
     #[inline(always)]
@@ -62,10 +64,10 @@ impl WriteLog {
 
     #[inline(always)]
     pub fn find_mut(&mut self, version: &Version) -> Option<&mut WriteRecord> {
-        self.position(version).and_then(|at| self.writes.get_mut(at))
+        self.position(version).and_then(|index| self.writes.get_mut(index))
     }
 
-    /// The event of the put that begins next.
+    /// Returns the next put's event index.
     pub fn next_event(&self) -> EventIndex {
         2 * self.writes.len() as EventIndex
     }
@@ -73,55 +75,60 @@ impl WriteLog {
     /// Adds a record without a version, and returns its index.
     #[inline]
     pub fn push(&mut self, op: OpId) -> usize {
-        let at = self.writes.len();
-        self.writes.push(WriteRecord::new(op, 2 * at as EventIndex));
-        at
+        let index = self.writes.len();
+        self.writes.push(WriteRecord::new(op, 2 * index as EventIndex));
+        index
     }
 
     #[inline(always)]
-    pub fn set_version(&mut self, at: usize, version: &Version) -> &mut WriteRecord {
-        let write = &mut self.writes[at];
+    pub fn set_version(&mut self, index: usize, version: &Version) -> &mut WriteRecord {
+        let write = &mut self.writes[index];
         write.version = Some(version.weak());
         write.dot = version.dot();
-        version.set_index_hint(at);
+        version.set_index_hint(index);
         write
     }
 
-    /// A client sends a request.
+    /// Adds a record for an in-flight request.
     #[inline]
     pub fn begin_request(&mut self, op: OpId) -> &mut WriteRecord {
-        let at = self.push(op);
-        self.writes[at].retained_until = u32::MAX;
-        &mut self.writes[at]
+        let index = self.push(op);
+        self.writes[index].retained_until = u32::MAX;
+        &mut self.writes[index]
     }
 
-    /// The index of a request that is under way, or among the last that ended.
+    /// Returns the index of an in-flight or recently completed request.
     #[inline(always)]
     pub fn find_request(&mut self, op: OpId) -> Option<usize> {
-        let old = self.writes.len().saturating_sub(RECENT);
-        let recent =
-            self.writes[old..].iter().rposition(|write| write.op == op && write.retained_until > self.ended_count);
-        if recent.is_some() || old == 0 { recent.map(|at| old + at) } else { self.old_request(op, old) }
+        let recent_start = self.writes.len().saturating_sub(RECENT_RECORDS);
+        let recent = self.writes[recent_start..]
+            .iter()
+            .rposition(|write| write.op == op && write.retained_until > self.ended_count);
+        if recent.is_some() || recent_start == 0 {
+            recent.map(|index| recent_start + index)
+        } else {
+            self.find_old_request(op, recent_start)
+        }
     }
 
     #[cold]
-    fn old_request(&mut self, op: OpId, below: usize) -> Option<usize> {
-        let OldRequestIndex { searched, found } = &mut **self.old_requests.get_or_insert_default();
-        found.extend(std::mem::replace(searched, below)..below);
-        found.retain(|&at| self.writes[at].retained_until > self.ended_count);
-        found.iter().copied().rfind(|&at| self.writes[at].op == op)
+    fn find_old_request(&mut self, op: OpId, end: usize) -> Option<usize> {
+        let OldRequestIndex { scanned, indices } = &mut **self.old_requests.get_or_insert_default();
+        indices.extend(std::mem::replace(scanned, end)..end);
+        indices.retain(|&index| self.writes[index].retained_until > self.ended_count);
+        indices.iter().copied().rfind(|&index| self.writes[index].op == op)
     }
 
     pub fn oldest_request(&self) -> Option<&WriteRecord> {
-        let (found, searched) = self.old_requests.as_ref().map_or((&[][..], 0), |old| (&old.found[..], old.searched));
-        found
+        let (indices, scanned) = self.old_requests.as_ref().map_or((&[][..], 0), |old| (&old.indices[..], old.scanned));
+        indices
             .iter()
-            .map(|&at| &self.writes[at])
-            .chain(&self.writes[searched..])
+            .map(|&index| &self.writes[index])
+            .chain(&self.writes[scanned..])
             .find(|write| write.retained_until > self.ended_count)
     }
 
-    /// The client of a request that was under way has heard how it ended.
+    /// Marks an in-flight request as completed.
     #[inline]
     pub fn end_request(&mut self, op: OpId) -> Option<&mut WriteRecord> {
         let request = self.writes.iter_mut().rfind(|write| write.op == op && write.retained_until == u32::MAX)?;
@@ -130,7 +137,7 @@ impl WriteLog {
         Some(request)
     }
 
-    /// Prefetches the newest record and the place of the next.
+    /// Prefetches the newest record and the next slot.
     #[inline(always)]
     pub fn prefetch(&self) {
         prefetch(self.writes.as_ptr_range().end.wrapping_sub(1).cast::<[WriteRecord; 2]>());

@@ -1,5 +1,5 @@
-//! What has befallen the writes of a key, and would explain their loss. A cause befalls a version with all that it had
-//! seen, so each cause has a set of puts.
+//! Tracks the incidents that would explain a write's loss. An incident affects a version and everything it had seen, so
+//! each cause maps to a set of puts.
 
 use super::log::record_index;
 use super::{KeyGroundTruth, WriteRecord};
@@ -7,9 +7,8 @@ use crate::check::judge::past::{EventIndex, EventSet, SetOpCache};
 use crate::measure::metrics::LossCause;
 use crate::version::Version;
 
-/// The order in which causes are reported. Being hidden by a newer version comes first, because such a write would be lost
-/// without any fault.
-const CAUSES: [LossCause; 11] = [
+/// Reporting priority. Hiding by a newer version comes first, because such a write is lost even without faults.
+const CAUSE_PRIORITY: [LossCause; 11] = [
     LossCause::LastWriteWins,
     LossCause::Tombstone,
     LossCause::Truncation,
@@ -23,13 +22,13 @@ const CAUSES: [LossCause; 11] = [
     LossCause::Banned,
 ];
 
-/// Only the events of puts have a meaning in these sets.
+/// The affected puts per cause. Only put events are meaningful in these sets.
 #[derive(Default, Debug)]
 pub(super) struct LossCauses {
     by_cause: Vec<(LossCause, EventSet)>,
-    /// An overlapping overwrite has replaced these. That alone is no loss.
+    /// Puts replaced by a concurrent overwrite, which alone is not a loss.
     overwritten: EventSet,
-    /// Those that were found gone since the last sweep, and have not been acknowledged since.
+    /// Puts found missing since the last sweep and not acknowledged since.
     pub found_missing: EventSet,
 }
 
@@ -38,7 +37,7 @@ impl LossCauses {
         self.by_cause.iter_mut().map(|(_, puts)| puts).chain([&mut self.overwritten])
     }
 
-    /// The puts that have any cause.
+    /// Returns the puts with any loss cause.
     pub fn at_risk(&self, memo: &SetOpCache) -> EventSet {
         let mut all = EventSet::default();
         for (_, puts) in &self.by_cause {
@@ -47,78 +46,79 @@ impl LossCauses {
         all
     }
 
-    fn first_of(&self, put: EventIndex) -> Option<LossCause> {
+    fn primary_cause(&self, put: EventIndex) -> Option<LossCause> {
         let causes = self.by_cause.iter().filter(|(_, puts)| puts.contains(put)).map(|(cause, _)| *cause);
-        causes.min_by_key(|cause| CAUSES.iter().position(|other| other == cause))
+        causes.min_by_key(|cause| CAUSE_PRIORITY.iter().position(|other| other == cause))
     }
 }
 
 impl KeyGroundTruth {
-    /// The cause to report if a put is lost.
+    /// Returns the cause to report if `put` is lost.
     pub fn loss_cause(&self, put: EventIndex) -> LossCause {
-        // Replicas may have rejected it for an older version than the one that was seen to overwrite it.
-        let of =
-            |all: &LossCauses| all.first_of(put).or(all.overwritten.contains(put).then_some(LossCause::LastWriteWins));
-        self.loss_causes.as_deref().and_then(of).unwrap_or(LossCause::Unexplained)
+        // Replicas may have rejected the put in favour of a version older than its observed overwriter.
+        let cause_in = |causes: &LossCauses| {
+            causes.primary_cause(put).or(causes.overwritten.contains(put).then_some(LossCause::LastWriteWins))
+        };
+        self.loss_causes.as_deref().and_then(cause_in).unwrap_or(LossCause::Unexplained)
     }
 
-    /// Whether a newer version by the clock, which had not seen it, has replaced a put.
+    /// Returns whether `put` was superseded by a version that had not seen it.
     #[inline]
     pub fn is_hidden(&self, put: EventIndex) -> bool {
         use LossCause::{ClockCollision, LastWriteWins, Tombstone, Truncation};
-        self.loss_causes.as_ref().is_some_and(|all| {
-            all.overwritten.contains(put)
-                || matches!(all.first_of(put), Some(LastWriteWins | Tombstone | Truncation | ClockCollision))
+        self.loss_causes.as_ref().is_some_and(|causes| {
+            causes.overwritten.contains(put)
+                || matches!(causes.primary_cause(put), Some(LastWriteWins | Tombstone | Truncation | ClockCollision))
         })
     }
 
-    fn befalls(&mut self, cause: LossCause, puts: EventSet, memo: &SetOpCache) {
+    fn add_cause_to_puts(&mut self, cause: LossCause, puts: EventSet, memo: &SetOpCache) {
         if puts.is_empty() {
             return;
         }
         self.log.may_have_lost_writes = true;
         let by_cause = &mut self.loss_causes.get_or_insert_default().by_cause;
-        match by_cause.iter_mut().find(|(known, _)| *known == cause) {
-            Some((_, known)) => known.union_with(&puts, memo),
+        match by_cause.iter_mut().find(|(existing, _)| *existing == cause) {
+            Some((_, existing)) => existing.union_with(&puts, memo),
             None => by_cause.push((cause, puts)),
         }
     }
 
-    /// Records a possible loss cause of a version, and of all writes that it stands for.
+    /// Records a potential loss cause for `version` and every write it covers.
     pub fn add_loss_cause(&mut self, cause: LossCause, version: &Version, memo: &SetOpCache) {
         let Some(write) = self.find(version) else { return };
         let mut puts = write.included_puts();
         puts.union_with(&EventSet::all_below(write.overwrite_bound().min(self.log.next_event())), memo);
-        self.befalls(cause, puts, memo);
+        self.add_cause_to_puts(cause, puts, memo);
     }
 
-    /// A version has replaced another that it had not seen.
+    /// Records that `newer` superseded `older` without having seen it.
     pub fn record_hidden(&mut self, newer: &Version, older: &Version, cause: LossCause, memo: &SetOpCache) {
-        let (Some(by), Some(write)) = (self.log.find(newer), self.log.find(older)) else { return };
-        if by.includes(write.put) {
+        let (Some(newer_write), Some(write)) = (self.log.find(newer), self.log.find(older)) else { return };
+        if newer_write.includes(write.put) {
             return;
         }
-        let included = by.included_puts();
+        let included = newer_write.included_puts();
         let unseen = write.included_puts().difference(&included, memo);
-        let mut hidden = unseen.at_or_after(by.overwrite_bound(), memo);
+        let mut hidden = unseen.at_or_after(newer_write.overwrite_bound(), memo);
         let overwritten = &mut self.loss_causes.get_or_insert_default().overwritten;
         overwritten.union_with(&unseen.difference(&hidden, memo), memo);
-        // What the older one had overwritten shares its fate.
-        if by.overwrite_bound() < write.overwrite_bound() {
-            let beyond = overwritten.at_or_after(by.overwrite_bound(), memo);
+        // Puts that `older` had overwritten are hidden with it.
+        if newer_write.overwrite_bound() < write.overwrite_bound() {
+            let above_bound = overwritten.at_or_after(newer_write.overwrite_bound(), memo);
             hidden.union_with(
-                &beyond
-                    .difference(&beyond.at_or_after(write.overwrite_bound(), memo), memo)
+                &above_bound
+                    .difference(&above_bound.at_or_after(write.overwrite_bound(), memo), memo)
                     .difference(&included, memo),
                 memo,
             );
         }
-        self.befalls(cause, hidden, memo);
-        self.live_versions.retain(|standing| !standing.same(older));
+        self.add_cause_to_puts(cause, hidden, memo);
+        self.live_versions.retain(|live| !live.same(older));
     }
 
-    /// A write is acknowledged. Those that it had seen survive only through it, so they share its loss causes.
-    /// If it has lost to a `winner` with a higher timestamp, the puts of that one keep their own.
+    /// Makes the puts seen by a newly acknowledged write share its loss causes, since they survive only through it.
+    /// Puts included in a `winner` with a higher timestamp keep their own causes.
     #[inline(never)]
     pub(super) fn propagate_loss_causes(&mut self, version: EventIndex, winner: Option<&Version>, memo: &SetOpCache) {
         let Some(causes) = &mut self.loss_causes else { return };
@@ -135,7 +135,7 @@ impl KeyGroundTruth {
             };
         }
         causes.by_cause.retain(|(_, puts)| !puts.is_empty());
-        self.log.may_have_lost_writes |= causes.first_of(*put).is_some();
+        self.log.may_have_lost_writes |= causes.primary_cause(*put).is_some();
         if causes.by_cause.is_empty() && causes.overwritten.is_empty() {
             self.loss_causes = None;
         } else if causes.found_missing.contains(*put) {

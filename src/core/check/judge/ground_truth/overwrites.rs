@@ -1,8 +1,8 @@
-//! What a version stands for under last write wins, beyond what it had seen.
+//! Tracks the unseen writes that a version legitimately covers under last-write-wins.
 //!
-//! A put or delete outside an update is an overwrite. It may take effect at any moment until it is acknowledged or first
-//! read, so it stands for every write that began before then. The write of an update stands for what the version that it
-//! read stands for. Records are in the order in which writes began, so in both cases one event bounds these writes.
+//! A put or delete outside an update is an *overwrite*. It may take effect at any time until it is acknowledged or
+//! first read, so it covers every write that started before then. An update's write covers whatever the version it read
+//! covers. Records are in start order, so in both cases a single event index bounds the covered writes.
 
 use super::log::record_index;
 use super::{CoordinatedWrite, KeyGroundTruth, WriteRecord};
@@ -12,12 +12,12 @@ use crate::version::Version;
 /// The bound of an overwrite that has been neither acknowledged nor read.
 pub(super) const OPEN_BOUND: EventIndex = EventIndex::MAX;
 
-/// The puts that some versions stand for.
+/// The puts covered by a set of versions.
 #[derive(Clone, Default, Debug)]
 pub struct CoveredPuts {
-    /// Their own, and those that they had seen.
+    /// The versions' own puts and those they had seen.
     pub seen: EventSet,
-    /// All puts below this event.
+    /// All puts below this event are covered.
     pub(super) overwrite_bound: EventIndex,
 }
 
@@ -26,79 +26,84 @@ impl CoveredPuts {
         put < self.overwrite_bound || self.seen.contains(put)
     }
 
-    fn add(&mut self, write: &WriteRecord, overwrites: EventIndex, memo: &SetOpCache) {
+    fn add(&mut self, write: &WriteRecord, overwrite_bound: EventIndex, memo: &SetOpCache) {
         self.seen.insert(write.put);
         self.seen.union_with(&write.past, memo);
-        self.overwrite_bound = self.overwrite_bound.max(overwrites);
+        self.overwrite_bound = self.overwrite_bound.max(overwrite_bound);
     }
 }
 
 impl KeyGroundTruth {
-    /// What these versions stand for, and with `tombstones_go` the tombstones that were discarded.
+    /// Returns the puts covered by `stored` and, if `tombstones_expire`, by discarded tombstones.
     pub fn covered_puts<'a>(
         &self,
-        held: impl Iterator<Item = &'a Version>,
-        tombstones_go: bool,
+        stored: impl Iterator<Item = &'a Version>,
+        tombstones_expire: bool,
         memo: &SetOpCache,
     ) -> CoveredPuts {
-        let deletes = if tombstones_go { self.deletes.as_ref() } else { None };
-        let mut effects = deletes.map_or_else(CoveredPuts::default, |deletes| deletes.discarded.clone());
-        // Replicas mostly hold the very same version.
+        let deletes = if tombstones_expire { self.deletes.as_ref() } else { None };
+        let mut covered = deletes.map_or_else(CoveredPuts::default, |deletes| deletes.discarded.clone());
+        // Replicas usually store the identical version.
         let mut last: Option<&Version> = None;
-        for version in held {
+        for version in stored {
             if !last.replace(version).is_some_and(|last| last.same(version))
                 && let Some(write) = self.find(version)
             {
-                effects.add(write, write.overwrite_bound(), memo);
+                covered.add(write, write.overwrite_bound(), memo);
             };
         }
-        effects
+        covered
     }
 
-    /// A version is acknowledged or read: writes that begin from now on come after its put.
+    /// Closes the bound once `version` is acknowledged or read: writes that start later follow its put.
     pub fn close_overwrite_bound(&mut self, version: &Version) {
         let Some(put) = self.find(version).filter(|write| write.overwrite_bound() == OPEN_BOUND).map(|write| write.put)
         else {
             return;
         };
-        let now = self.log.next_event();
+        let next_event = self.log.next_event();
         for write in self.log.writes[record_index(put)..].iter_mut().filter(|write| write.put == put) {
             let Some(timing) = &mut write.timing else { continue };
-            timing.overwrite_bound = now;
+            timing.overwrite_bound = next_event;
             if timing.is_discarded {
-                self.deletes.get_or_insert_default().discarded.overwrite_bound = now;
+                self.deletes.get_or_insert_default().discarded.overwrite_bound = next_event;
             }
         }
     }
 
-    /// A replica has discarded a tombstone, which counts as held from now on. It hides no write that has yet to begin.
+    /// Records a discarded tombstone, which still counts as stored but hides no write that starts later.
     pub fn on_tombstone_discarded(&mut self, tombstone: &Version, memo: &SetOpCache) {
-        let now = self.log.next_event();
+        let next_event = self.log.next_event();
         let Some(write) = self.log.find_mut(tombstone) else { return };
         let Some(timing) = &mut write.timing else { return };
         timing.is_discarded = true;
-        self.deletes.get_or_insert_default().discarded.add(write, write.overwrite_bound().min(now), memo);
+        self.deletes.get_or_insert_default().discarded.add(write, write.overwrite_bound().min(next_event), memo);
     }
 
-    /// The bound of a version that has just been made of a request.
-    pub(super) fn initial_overwrite_bound(&self, made: &CoordinatedWrite<'_>, request: &WriteRecord) -> EventIndex {
-        let read = made.context.iter().filter_map(|version| self.find(version)).map(WriteRecord::overwrite_bound);
+    /// Returns the overwrite bound of a newly created version.
+    pub(super) fn initial_overwrite_bound(
+        &self,
+        coordinated: &CoordinatedWrite<'_>,
+        request: &WriteRecord,
+    ) -> EventIndex {
+        let context_bounds =
+            coordinated.context.iter().filter_map(|version| self.find(version)).map(WriteRecord::overwrite_bound);
         let overwritten = if request.retained_until > self.log.ended_count {
             request.overwrite_bound()
         } else {
-            self.of_forgotten(made)
+            self.bound_for_expired_request(coordinated)
         };
-        read.max().unwrap_or(0).min(self.log.next_event()).max(overwritten)
+        context_bounds.max().unwrap_or(0).min(self.log.next_event()).max(overwritten)
     }
 
-    /// A coordinator is very late. If the put was settled meanwhile, that was before the remembered requests ended.
+    /// Handles a very late coordinator. If the put has settled, it did so before the retained requests ended.
     #[cold]
-    fn of_forgotten(&self, made: &CoordinatedWrite<'_>) -> EventIndex {
-        let is_of_update = !made.op.number().is_multiple_of(2);
+    fn bound_for_expired_request(&self, coordinated: &CoordinatedWrite<'_>) -> EventIndex {
+        let is_update = !coordinated.op.number().is_multiple_of(2);
         let oldest = self.log.oldest_request();
-        if is_of_update || !made.may_overwrite {
+        if is_update || !coordinated.may_overwrite {
             0
-        } else if made.is_unsettled {
+        } else if coordinated.is_unsettled {
             OPEN_BOUND
         } else {
             oldest.map_or(self.log.next_event(), |write| write.put)

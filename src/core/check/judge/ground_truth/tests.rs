@@ -1,34 +1,34 @@
-//! The truth about one key, told in short stories.
+//! Tests the ground truth on short single-key histories.
 
 use super::log::RETAINED_REQUESTS;
 use super::*;
 use crate::kernel::ids::SessionId;
 use crate::protocol::operation::write_id;
-use crate::version::{Value, Write as Coordinated, coordinate};
+use crate::version::{Value, Write as WriteInput, coordinate};
 
 const KEY: KeyId = KeyId(0);
 
-/// The truth about one key, and the counter of each of its nodes.
-struct Story {
+/// One key's ground truth and each node's dot counter.
+struct Fixture {
     scheme: Scheme,
     truth: GroundTruth,
     issued: [u32; 3],
     writes: u32,
 }
 
-impl Story {
-    fn new(scheme: Scheme) -> Story {
-        Story { scheme, truth: GroundTruth::default(), issued: [0; 3], writes: 0 }
+impl Fixture {
+    fn new(scheme: Scheme) -> Fixture {
+        Fixture { scheme, truth: GroundTruth::default(), issued: [0; 3], writes: 0 }
     }
 
-    /// A node coordinates a write from a context.
-    fn made(&mut self, node: u32, context: &[&Version]) -> (Version, VersionAnomalies) {
+    /// Coordinates a new write on `node`.
+    fn coordinate(&mut self, node: u32, context: &[&Version]) -> (Version, VersionAnomalies) {
         self.writes += 1;
-        self.made_again(node, context)
+        self.coordinate_again(node, context)
     }
 
-    /// A node coordinates the previous write once more, under the same write id.
-    fn made_again(&mut self, node: u32, context: &[&Version]) -> (Version, VersionAnomalies) {
+    /// Coordinates the previous write again, under the same write ID.
+    fn coordinate_again(&mut self, node: u32, context: &[&Version]) -> (Version, VersionAnomalies) {
         let context: Vec<Version> = context.iter().map(|version| (*version).clone()).collect();
         let op = OpId::of_session(SessionId(0), self.writes);
         let key = self.truth.key_mut(KEY);
@@ -36,7 +36,7 @@ impl Story {
             key.on_write_started(op, false, &mut DeferredFrees::default(), &SetOpCache::default());
         }
         let issued = &mut self.issued[node as usize];
-        let made = Coordinated {
+        let write = WriteInput {
             actor: ActorId(node),
             now_ms: 0,
             stamp: u64::from(self.writes),
@@ -45,161 +45,160 @@ impl Story {
             write: write_id(op, 0),
             issued: *issued,
         };
-        let version = coordinate(self.scheme, &[], &context, made);
+        let version = coordinate(self.scheme, &[], &context, write);
         *issued = version.dot().counter;
         let mut seen = Siblings::new();
         for version in &context {
             seen.apply(version, self.scheme, crate::version::siblings::ClockScope::Stored);
         }
-        let made = CoordinatedWrite {
+        let write = CoordinatedWrite {
             may_overwrite: true,
             op,
             version: &version,
             context: &seen,
-            fate: WriteStatus::Pending,
+            status: WriteStatus::Pending,
             is_unsettled: false,
             started_at: SimTime::ZERO,
             stats_scope: (0, GroupId(0)),
             last_session_write: None,
             session_dependencies: [&[], &[]],
         };
-        let flaws =
-            self.truth.key_mut(KEY).on_version_created(&made, [].into_iter(), self.scheme, &SetOpCache::default());
-        (version, flaws)
+        let anomalies =
+            self.truth.key_mut(KEY).on_version_created(&write, [].into_iter(), self.scheme, &SetOpCache::default());
+        (version, anomalies)
     }
 
     fn ack(&mut self, version: &Version) {
-        let op = self.key().find(version).expect("it was made").op;
+        let op = self.key().find(version).expect("the version has a record").op;
         self.truth.key_mut(KEY).on_write_ended(op, SimTime(1), |_, write| write.status = WriteStatus::Acked);
         self.truth.key_mut(KEY).on_write_acked(version, None, SimTime(1), &SetOpCache::default());
     }
 
-    fn acked(&mut self, node: u32, context: &[&Version]) -> Version {
-        let (version, _) = self.made(node, context);
+    fn write_and_ack(&mut self, node: u32, context: &[&Version]) -> Version {
+        let (version, _) = self.coordinate(node, context);
         self.ack(&version);
         version
     }
 
     fn key(&self) -> &KeyGroundTruth {
-        self.truth.key(KEY).expect("it was written")
+        self.truth.key(KEY).expect("the key was written")
     }
 
-    fn put(&self, version: &Version) -> EventIndex {
-        self.key().find(version).expect("it was made").put
+    fn put_of(&self, version: &Version) -> EventIndex {
+        self.key().find(version).expect("the version has a record").put
     }
 
-    fn stands(&self, version: &Version) -> bool {
-        self.key().live_versions.iter().any(|standing| standing.same(version))
+    fn is_live(&self, version: &Version) -> bool {
+        self.key().live_versions.iter().any(|live| live.same(version))
     }
 
-    /// How many acknowledged writes are lost if only these versions are left.
-    fn lost_without(&self, left: &[&Version]) -> u64 {
-        let there = self.key().included_puts(left.iter().copied(), &SetOpCache::default());
-        self.key().acked_writes_not_in(&there).map(|put| u64::from(put.acked_count)).sum()
+    /// Counts the acknowledged writes lost if only `remaining` survives.
+    fn lost_given(&self, remaining: &[&Version]) -> u64 {
+        let present = self.key().included_puts(remaining.iter().copied(), &SetOpCache::default());
+        self.key().acked_writes_not_in(&present).map(|put| u64::from(put.acked_count)).sum()
     }
 }
 
 #[test]
-fn an_acknowledged_write_replaces_what_it_had_seen_and_no_more() {
-    let mut story = Story::new(Scheme::Dotted);
-    let first = story.acked(0, &[]);
-    let sibling = story.acked(1, &[]);
-    assert!(story.stands(&first) && story.stands(&sibling), "neither has seen the other");
-    let (newer, flaws) = story.made(0, &[&first]);
-    assert!(story.stands(&first), "its client has not heard of the newer one");
-    assert!(!flaws.reused_dot && flaws.misordered_with.is_none() && flaws.falsely_dominated == 0);
-    assert!(story.key().is_included_in(std::slice::from_ref(&newer), &first));
-    assert!(!story.key().is_included_in(std::slice::from_ref(&newer), &sibling));
-    story.ack(&newer);
-    assert_eq!([&first, &sibling, &newer].map(|version| story.stands(version)), [false, true, true]);
+fn acked_write_replaces_only_versions_it_saw() {
+    let mut fixture = Fixture::new(Scheme::Dotted);
+    let first = fixture.write_and_ack(0, &[]);
+    let sibling = fixture.write_and_ack(1, &[]);
+    assert!(fixture.is_live(&first) && fixture.is_live(&sibling), "neither has seen the other");
+    let (newer, anomalies) = fixture.coordinate(0, &[&first]);
+    assert!(fixture.is_live(&first), "the newer write is not acknowledged yet");
+    assert!(!anomalies.reused_dot && anomalies.misordered_with.is_none() && anomalies.falsely_dominated == 0);
+    assert!(fixture.key().is_included_in(std::slice::from_ref(&newer), &first));
+    assert!(!fixture.key().is_included_in(std::slice::from_ref(&newer), &sibling));
+    fixture.ack(&newer);
+    assert_eq!([&first, &sibling, &newer].map(|version| fixture.is_live(version)), [false, true, true]);
 }
 
 #[test]
-fn a_write_whose_ack_comes_after_that_of_its_successor_does_not_stand() {
-    let mut story = Story::new(Scheme::Dotted);
-    let (first, _) = story.made(0, &[]);
-    let newer = story.acked(1, &[&first]);
-    story.ack(&first);
-    assert_eq!([&first, &newer].map(|version| story.stands(version)), [false, true]);
+fn write_acked_after_its_successor_is_not_live() {
+    let mut fixture = Fixture::new(Scheme::Dotted);
+    let (first, _) = fixture.coordinate(0, &[]);
+    let newer = fixture.write_and_ack(1, &[&first]);
+    fixture.ack(&first);
+    assert_eq!([&first, &newer].map(|version| fixture.is_live(version)), [false, true]);
 }
 
 #[test]
-fn with_a_version_goes_all_that_only_it_had_seen() {
-    let mut story = Story::new(Scheme::Dotted);
-    let first = story.acked(0, &[]);
-    let sibling = story.acked(1, &[]);
-    let failed = story.made(2, &[]).0;
-    let merged = story.acked(0, &[&first, &sibling, &failed]);
-    assert_eq!(story.lost_without(&[]), 3, "the write that was not acknowledged does not count");
-    assert_eq!(story.lost_without(&[&sibling]), 2);
-    assert_eq!(story.lost_without(&[&first, &sibling]), 1);
-    assert_eq!(story.lost_without(&[&merged]), 0);
+fn losing_a_version_loses_writes_only_it_saw() {
+    let mut fixture = Fixture::new(Scheme::Dotted);
+    let first = fixture.write_and_ack(0, &[]);
+    let sibling = fixture.write_and_ack(1, &[]);
+    let failed = fixture.coordinate(2, &[]).0;
+    let merged = fixture.write_and_ack(0, &[&first, &sibling, &failed]);
+    assert_eq!(fixture.lost_given(&[]), 3, "the write that was not acknowledged does not count");
+    assert_eq!(fixture.lost_given(&[&sibling]), 2);
+    assert_eq!(fixture.lost_given(&[&first, &sibling]), 1);
+    assert_eq!(fixture.lost_given(&[&merged]), 0);
 }
 
 #[test]
-fn two_versions_of_one_put_stand_for_each_other_and_have_not_seen_each_other() {
-    let mut story = Story::new(Scheme::Dotted);
-    let (first, _) = story.made(0, &[]);
-    let (other, flaws) = story.made_again(1, &[]);
-    assert!(flaws.misordered_with.is_none());
-    story.ack(&other);
-    assert_eq!([story.lost_without(&[&first]), story.lost_without(&[&other]), story.lost_without(&[])], [0, 0, 1]);
-    let (left, right) = (story.key().find(&first), story.key().find(&other));
-    let (left, right) = (left.expect("it is held"), right.expect("it is held"));
+fn versions_of_one_put_are_equivalent_but_concurrent() {
+    let mut fixture = Fixture::new(Scheme::Dotted);
+    let (first, _) = fixture.coordinate(0, &[]);
+    let (other, anomalies) = fixture.coordinate_again(1, &[]);
+    assert!(anomalies.misordered_with.is_none());
+    fixture.ack(&other);
+    assert_eq!([fixture.lost_given(&[&first]), fixture.lost_given(&[&other]), fixture.lost_given(&[])], [0, 0, 1]);
+    let (left, right) = (fixture.key().find(&first), fixture.key().find(&other));
+    let (left, right) = (left.expect("the version has a record"), right.expect("the version has a record"));
     assert!(!left.past.contains(right.event) && !right.past.contains(left.event));
-    assert!(!story.key().replaced.contains(left.event));
+    assert!(!fixture.key().replaced.contains(left.event));
 }
 
 #[test]
-fn a_blind_write_replaces_what_was_acknowledged_when_it_began() {
-    let mut story = Story::new(Scheme::LastWriteWins);
-    let before = story.acked(0, &[]);
-    story.truth.key_mut(KEY).on_write_started(
-        OpId::of_session(SessionId(0), story.writes + 2),
+fn blind_write_replaces_writes_acked_before_it_started() {
+    let mut fixture = Fixture::new(Scheme::LastWriteWins);
+    let before = fixture.write_and_ack(0, &[]);
+    fixture.truth.key_mut(KEY).on_write_started(
+        OpId::of_session(SessionId(0), fixture.writes + 2),
         true,
         &mut DeferredFrees::default(),
         &SetOpCache::default(),
     );
-    let meanwhile = story.acked(1, &[]);
-    let (blind, _) = story.made(2, &[]);
-    story.ack(&blind);
-    assert_eq!([&before, &meanwhile].map(|older| story.key().includes(&blind, story.put(older))), [true, false]);
-    assert_eq!(story.lost_without(&[&blind]), 1);
+    let meanwhile = fixture.write_and_ack(1, &[]);
+    let (blind, _) = fixture.coordinate(2, &[]);
+    fixture.ack(&blind);
+    assert_eq!([&before, &meanwhile].map(|older| fixture.key().includes(&blind, fixture.put_of(older))), [true, false]);
+    assert_eq!(fixture.lost_given(&[&blind]), 1);
 }
 
 #[test]
-fn a_put_that_is_coordinated_again_long_after_its_ack_is_still_the_same() {
-    let mut story = Story::new(Scheme::LastWriteWins);
-    let first = story.acked(0, &[]);
-    let op = story.writes;
+fn put_recoordinated_after_ack_keeps_its_identity() {
+    let mut fixture = Fixture::new(Scheme::LastWriteWins);
+    let first = fixture.write_and_ack(0, &[]);
+    let op = fixture.writes;
     for _ in 0..RETAINED_REQUESTS - 1 {
-        story.acked(0, &[]);
+        fixture.write_and_ack(0, &[]);
     }
-    let writes = std::mem::replace(&mut story.writes, op);
-    let (late, _) = story.made_again(1, &[]);
-    story.writes = writes;
-    assert_eq!(story.put(&late), story.put(&first));
-    assert_eq!(story.lost_without(&[&late]), u64::from(RETAINED_REQUESTS) - 1);
+    let writes = std::mem::replace(&mut fixture.writes, op);
+    let (late, _) = fixture.coordinate_again(1, &[]);
+    fixture.writes = writes;
+    assert_eq!(fixture.put_of(&late), fixture.put_of(&first));
+    assert_eq!(fixture.lost_given(&[&late]), u64::from(RETAINED_REQUESTS) - 1);
 }
 
-/// Ten thousand writes, each from the last but now and then from an old one, or lost; with and without somebody who
-/// keeps every version.
+/// Runs 3,000 chained writes, some with a stale context or lost, with and without keeping every version alive.
 #[test]
-fn what_is_kept_does_not_grow_and_what_is_said_does_not_depend_on_it() {
+fn compaction_bounds_log_without_changing_results() {
     for scheme in [Scheme::Dotted, Scheme::LastWriteWins] {
-        let said = [0, usize::MAX].map(|kept| {
-            let mut story = Story::new(scheme);
-            let mut all = Vec::new();
-            let (mut last, mut old) = (story.acked(0, &[]), story.acked(1, &[]));
-            let mut most = 0;
+        let results = [0, usize::MAX].map(|max_retained| {
+            let mut fixture = Fixture::new(scheme);
+            let mut retained = Vec::new();
+            let (mut last, mut old) = (fixture.write_and_ack(0, &[]), fixture.write_and_ack(1, &[]));
+            let mut max_log_len = 0;
             for number in 0..3_000u32 {
                 let context = if number % 100 == 7 { &old } else { &last };
-                let (version, _) = story.made(number % 3, &[context]);
+                let (version, _) = fixture.coordinate(number % 3, &[context]);
                 if number % 7 != 0 {
-                    story.ack(&version);
+                    fixture.ack(&version);
                 } else {
-                    let op = OpId::of_session(SessionId(0), story.writes);
-                    story
+                    let op = OpId::of_session(SessionId(0), fixture.writes);
+                    fixture
                         .truth
                         .key_mut(KEY)
                         .on_write_ended(op, SimTime(1), |_, write| write.status = WriteStatus::Unknown);
@@ -207,30 +206,36 @@ fn what_is_kept_does_not_grow_and_what_is_said_does_not_depend_on_it() {
                 if number % 11 != 0 {
                     old = std::mem::replace(&mut last, version.clone());
                 } else {
-                    // A sibling that stands would be kept for good reason.
-                    story.truth.key_mut(KEY).record_hidden(
+                    // A live sibling would legitimately be retained.
+                    fixture.truth.key_mut(KEY).record_hidden(
                         &last,
                         &version,
                         LossCause::ClockCollision,
                         &SetOpCache::default(),
                     );
                 }
-                if all.len() < kept {
-                    all.push(version);
+                if retained.len() < max_retained {
+                    retained.push(version);
                 }
-                let key = story.key();
-                most = most.max(key.log.writes.len());
+                let key = fixture.key();
+                max_log_len = max_log_len.max(key.log.writes.len());
             }
-            (story.lost_without(&[&last]), story.lost_without(&[&old]), story.lost_without(&[]), most, all.len())
+            (
+                fixture.lost_given(&[&last]),
+                fixture.lost_given(&[&old]),
+                fixture.lost_given(&[]),
+                max_log_len,
+                retained.len(),
+            )
         });
-        assert_eq!((said[0].0, said[0].1, said[0].2), (said[1].0, said[1].1, said[1].2));
-        assert!(said[0].0 > 150 && said[0].3 < 500, "{said:?}");
-        assert!(said[1].3 > 3_000);
+        assert_eq!((results[0].0, results[0].1, results[0].2), (results[1].0, results[1].1, results[1].2));
+        assert!(results[0].0 > 150 && results[0].3 < 500, "{results:?}");
+        assert!(results[1].3 > 3_000);
     }
 }
 
 #[test]
-fn the_last_requests_that_ended_are_remembered_beside_those_under_way() {
+fn log_retains_recent_and_in_flight_requests() {
     let op = |number| OpId::of_session(SessionId(1), number);
     let mut key = KeyGroundTruth::default();
     let late = op(1_000);
@@ -238,26 +243,26 @@ fn the_last_requests_that_ended_are_remembered_beside_those_under_way() {
     for number in 0..40 {
         key.on_write_started(op(number), false, &mut DeferredFrees::default(), &SetOpCache::default());
         key.log.end_request(op(number));
-        let known: Vec<u32> = (0..40).filter(|&other| key.log.find_request(op(other)).is_some()).collect();
-        assert_eq!(known, ((number + 1).saturating_sub(6)..=number).collect::<Vec<_>>());
+        let retained: Vec<u32> = (0..40).filter(|&other| key.log.find_request(op(other)).is_some()).collect();
+        assert_eq!(retained, ((number + 1).saturating_sub(6)..=number).collect::<Vec<_>>());
     }
     assert!(key.log.end_request(late).is_some() && key.log.end_request(late).is_none());
     assert!(key.log.find_request(op(34)).is_none() && key.log.find_request(op(35)).is_some());
 }
 
 #[test]
-fn a_version_is_found_whatever_its_bookmark_says() {
-    let mut story = Story::new(Scheme::Dotted);
-    let versions = [0, 1, 2].map(|node| story.acked(node, &[]));
-    for (version, wrong) in versions.iter().zip([1, 0, 99]) {
-        version.set_index_hint(wrong);
-        assert_eq!(story.key().find(version).map(|write| write.dot), Some(version.dot()));
-        assert!(story.key().find(&version.copy()).is_none());
+fn find_ignores_wrong_index_hint() {
+    let mut fixture = Fixture::new(Scheme::Dotted);
+    let versions = [0, 1, 2].map(|node| fixture.write_and_ack(node, &[]));
+    for (version, wrong_hint) in versions.iter().zip([1, 0, 99]) {
+        version.set_index_hint(wrong_hint);
+        assert_eq!(fixture.key().find(version).map(|write| write.dot), Some(version.dot()));
+        assert!(fixture.key().find(&version.copy()).is_none());
     }
 }
 
 #[test]
-fn a_record_has_room_for_any_number_of_holders_and_answers() {
+fn record_stores_unlimited_holders_and_responses() {
     let mut write = WriteRecord::new(OpId(0), 0);
     for node in [4, 4, 0, 1, 2, 3, 2, 0] {
         write.add_holder(NodeId(node));
@@ -268,34 +273,37 @@ fn a_record_has_room_for_any_number_of_holders_and_answers() {
     assert_eq!(is_first, [true, true, true, false, false]);
 }
 
-/// So many writes from each other that the log is swept. Returns the last.
-fn many_more(story: &mut Story) -> Version {
-    let first = story.acked(2, &[]);
-    (0..50).fold(first, |last, _| story.acked(2, &[&last]))
+/// Chains enough writes to trigger a sweep, and returns the last.
+fn force_sweep(fixture: &mut Fixture) -> Version {
+    let first = fixture.write_and_ack(2, &[]);
+    (0..50).fold(first, |last, _| fixture.write_and_ack(2, &[&last]))
 }
 
 #[test]
-fn a_put_outlives_its_first_version_while_a_further_one_exists() {
-    let mut story = Story::new(Scheme::Dotted);
-    story.made(0, &[]);
-    let (other, _) = story.made_again(1, &[]);
-    story
+fn put_record_is_kept_while_any_of_its_versions_exists() {
+    let mut fixture = Fixture::new(Scheme::Dotted);
+    fixture.coordinate(0, &[]);
+    let (other, _) = fixture.coordinate_again(1, &[]);
+    fixture
         .truth
         .key_mut(KEY)
         .on_write_ended(operation_of(other.write()), SimTime(1), |_, write| write.status = WriteStatus::Unknown);
-    let (third, _) = story.made_again(1, &[]);
-    many_more(&mut story);
-    assert_eq!(story.put(&other), story.put(&third));
-    assert_eq!(story.key().log.writes[record_index(story.put(&other))].dot, Dot { actor: ActorId(0), counter: 1 });
+    let (third, _) = fixture.coordinate_again(1, &[]);
+    force_sweep(&mut fixture);
+    assert_eq!(fixture.put_of(&other), fixture.put_of(&third));
+    assert_eq!(
+        fixture.key().log.writes[record_index(fixture.put_of(&other))].dot,
+        Dot { actor: ActorId(0), counter: 1 }
+    );
 }
 
 #[test]
-fn a_successor_clears_the_loss_causes_of_a_write_also_after_a_sweep() {
-    let mut story = Story::new(Scheme::Dotted);
-    let first = story.acked(0, &[]);
-    story.truth.key_mut(KEY).add_loss_cause(LossCause::DiskLoss, &first, &SetOpCache::default());
-    let last = many_more(&mut story);
-    assert_eq!(story.key().loss_cause(story.put(&first)), LossCause::DiskLoss);
-    story.acked(1, &[&first, &last]);
-    assert_eq!(story.key().loss_cause(story.put(&first)), LossCause::Unexplained);
+fn successor_clears_loss_causes_after_sweep() {
+    let mut fixture = Fixture::new(Scheme::Dotted);
+    let first = fixture.write_and_ack(0, &[]);
+    fixture.truth.key_mut(KEY).add_loss_cause(LossCause::DiskLoss, &first, &SetOpCache::default());
+    let last = force_sweep(&mut fixture);
+    assert_eq!(fixture.key().loss_cause(fixture.put_of(&first)), LossCause::DiskLoss);
+    fixture.write_and_ack(1, &[&first, &last]);
+    assert_eq!(fixture.key().loss_cause(fixture.put_of(&first)), LossCause::Unexplained);
 }

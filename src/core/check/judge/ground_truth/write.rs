@@ -1,4 +1,4 @@
-//! The record of one write: its client's request, the version made of it, and what has befallen it.
+//! The ground-truth record of one write: its request, its version and its outcome.
 
 use crate::check::judge::past::{EventIndex, EventSet, SetOpCache};
 use smallvec::SmallVec;
@@ -9,19 +9,18 @@ use crate::measure::metrics::LossCause;
 use crate::protocol::config::QuorumSettingsId;
 use crate::version::{Dot, Version, WeakVersion};
 
-/// An empty place in a list of nodes.
-const NOBODY: NodeId = NodeId(u32::MAX);
+/// Marks an empty slot in a node list.
+const NO_NODE: NodeId = NodeId(u32::MAX);
 
-/// What its client has heard of a write.
+/// A write's outcome as its client knows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WriteStatus {
-    /// Nothing yet.
+    /// No response yet.
     Pending,
-    /// That it is done.
     Acked,
-    /// Nothing certain: it may have happened.
+    /// The write may or may not have taken effect.
     Unknown,
-    /// That it did not happen.
+    /// The write definitely had no effect.
     Refused,
 }
 
@@ -36,102 +35,102 @@ pub enum ContentKind {
 /// How a write was lost before the end of the run.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum EarlyLoss {
-    /// It lost to the timestamp of a write that was stored and had ended before it began.
+    /// Lost by timestamp to a stored write that had ended before this one started.
     Shadowed,
-    /// It was shadowed outside the window `all`, as in the warm-up.
+    /// Shadowed outside the `all` window, such as during warm-up.
     ShadowedUnmeasured,
-    /// No node held it when a later write began.
+    /// Stored on no node when a later write started.
     Missing(LossCause),
-    /// It is a delete in whose place the key has had another tombstone, which no client can tell from it.
+    /// A delete replaced by another tombstone, which clients cannot distinguish from it.
     Redundant,
 }
 
-/// A put and the first version made of it. Each further version of the same put has a record of its own. Once its
-/// version is gone, a record may stand for several puts that nobody can tell apart any more.
+/// A put and its first version. Each additional version of the put has its own record. After compaction, one record may
+/// represent several indistinguishable puts.
 #[derive(Debug)]
 pub struct WriteRecord {
-    /// `None` until a coordinator has made it, and after it was forgotten.
+    /// `None` before the version is created and after it is released.
     pub(super) version: Option<WeakVersion>,
-    /// What sessions remember in its place, see [`super::KeyGroundTruth::lightweight_handle`]. It succeeds the version when that is gone.
+    /// The valueless copy from [`super::KeyGroundTruth::lightweight_handle`]. Replaces `version` once that is dropped.
     pub(super) stub: Option<Version>,
-    /// The event of the version.
+    /// The version's event.
     pub event: EventIndex,
-    /// The event of the put that made it. If two coordinators handled one put, two versions share it.
+    /// The put's event. Shared by two versions if two coordinators handled the put.
     pub put: EventIndex,
-    /// What it had seen, itself not included.
+    /// The events this write had seen, excluding itself.
     pub past: EventSet,
     pub op: OpId,
-    /// Its counter is 0 until the version is made.
+    /// The counter is 0 until the version is created.
     pub dot: Dot,
     pub status: WriteStatus,
     pub profile: Option<QuorumSettingsId>,
-    /// Fewest copies since the acknowledgement; nothing before it.
+    /// Minimum replica count since the acknowledgement; `None` before it.
     pub min_copies: Option<u8>,
-    /// Some write has seen it.
+    /// Whether another write has seen this one.
     pub(super) seen: bool,
-    /// A write that had not seen it counts as newer by its clock.
+    /// Whether the clock of a write that had not seen this one dominates it.
     pub(super) dominated: bool,
-    /// It was read before it was acknowledged, if it ever was.
+    /// Whether the write was read while unacknowledged.
     pub read_before_ack: bool,
-    /// The first nodes that have held it durably as owners.
+    /// The first nodes to store the version durably as owners.
     stored_by: [NodeId; 3],
 
-    /// The request is remembered until so many requests of the key have ended.
+    /// The request is retained until the key's `ended_count` reaches this value.
     pub(super) retained_until: u32,
-    /// Whether the request has ended with the acknowledgement of a version.
+    /// Whether the request ended with an acknowledgement.
     pub(super) request_acked: bool,
-    /// The first coordinator that has answered the request with `ok`, and which attempt.
-    answered_by: NodeId,
-    answered_attempt: u8,
+    /// The first coordinator to respond `ok`, and the attempt it responded to.
+    first_responder: NodeId,
+    first_response_attempt: u8,
 
-    /// How many of the puts were acknowledged.
+    /// Number of acknowledged puts this record represents.
     pub acked_count: u32,
-    /// The number of the last new version that it was compared with.
+    /// Sequence number of the last clock comparison involving this write.
     pub(super) last_comparison: u16,
     pub content: ContentKind,
-    /// Unlike their loss causes, a later write does not clear it.
+    /// Unlike loss causes, this is not cleared by a later write.
     pub early_loss: Option<EarlyLoss>,
     pub(super) timing: Option<Box<LwwTiming>>,
     pub extras: Option<Box<WriteExtras>>,
 }
 
-const _: () = assert!(size_of::<WriteRecord>() <= 112, "there are several for each key");
+const _: () = assert!(size_of::<WriteRecord>() <= 112, "each key has several records");
 
-/// What few writes have, kept apart so that the others take less memory.
+/// Rarely needed fields, boxed to keep [`WriteRecord`] small.
 #[derive(Default, Debug)]
 pub struct WriteExtras {
-    /// Copies of the session's last acknowledged write of the key before, and of what it had read of it last, other than
-    /// what this write had seen. Handles would keep their records, and so on back to the first write of the run.
+    /// The session's previous acknowledged write and last read of the key, excluding versions this write had seen.
+    /// These are copies, since handles would transitively keep all earlier records alive.
     pub session_dependencies: [Vec<Version>; 2],
-    /// Applied somewhere without what its session had written, or read, before.
+    /// Whether a replica applied the write without each kind of session dependency.
     pub out_of_order: [bool; 2],
     /// Nodes that have ever held the version durably as stand-ins.
     pub hint_holders: SmallVec<[NodeId; 4]>,
     stored_by: SmallVec<[NodeId; 4]>,
-    answered: Vec<(NodeId, u16)>,
-    /// Of a write that has failed: the windows that were open when it began, and the group of its client.
+    responses: Vec<(NodeId, u16)>,
+    /// For a failed write, the windows open at its start and its client's group.
     pub stats_scope: Option<(u64, GroupId)>,
 }
 
-/// What says under last write wins which of two writes came first.
+/// Data that orders two writes under last-write-wins.
 #[derive(Default, Debug)]
 pub(super) struct LwwTiming {
-    /// When the client sent it.
+    /// When the client sent the write.
     pub started_at: SimTime,
-    /// When the client heard that it is done.
+    /// When the client received the acknowledgement.
     pub acked_at: SimTime,
-    /// What a blind put is to replace, seen or not: all that was acknowledged when it began.
+    /// For a blind put, everything acknowledged when it started, seen or not.
     pub replaces: EventSet,
-    /// What the client of such a put had seen.
+    /// For a blind put, the events its client had actually seen.
     pub context: Option<EventSet>,
-    /// It stands for all puts below this event, seen or not.
+    /// The write covers all puts below this event, seen or not.
     pub overwrite_bound: EventIndex,
-    /// It is a tombstone that a replica has discarded.
+    /// Whether this is a tombstone that a replica has discarded.
     pub is_discarded: bool,
 }
 
 impl WriteRecord {
-    /// A put of which no version has been made.
+    /// Creates the record of a put without a version.
     #[inline(always)]
     pub(super) fn new(op: OpId, put: EventIndex) -> WriteRecord {
         WriteRecord {
@@ -148,11 +147,11 @@ impl WriteRecord {
             seen: false,
             dominated: false,
             read_before_ack: false,
-            stored_by: [NOBODY; 3],
+            stored_by: [NO_NODE; 3],
             retained_until: 0,
             request_acked: false,
-            answered_by: NOBODY,
-            answered_attempt: 0,
+            first_responder: NO_NODE,
+            first_response_attempt: 0,
             acked_count: 0,
             last_comparison: 0,
             content: ContentKind::Value,
@@ -169,38 +168,38 @@ impl WriteRecord {
 
     #[inline(always)]
     pub(super) fn matches_version(&self, version: &Version) -> bool {
-        self.version.as_ref().is_some_and(|made| made.is(version))
-            || self.stub.as_ref().is_some_and(|outline| outline.same(version))
+        self.version.as_ref().is_some_and(|weak| weak.is(version))
+            || self.stub.as_ref().is_some_and(|stub| stub.same(version))
     }
 
     pub(super) fn was_coordinated(&self) -> bool {
         self.dot.counter > 0
     }
 
-    /// Whether it is a version of the put, or had seen one.
+    /// Returns whether this write belongs to `put` or had seen it.
     pub(super) fn includes(&self, put: EventIndex) -> bool {
         self.put == put || self.past.contains(put)
     }
 
-    /// Adds this write and all that it had seen to a set.
+    /// Adds this write and its causal past to `set`.
     #[inline(always)]
     pub(super) fn add_to(&self, set: &mut EventSet, memo: &SetOpCache) {
         set.union_with(&self.past, memo);
-        // A further version of a put has no use for the event before its own, which would be a gap.
+        // An additional version's preceding event is unused; include it to avoid a gap.
         set.insert_pair(self.event);
         if self.put + 1 != self.event {
             set.insert(self.put);
         }
     }
 
-    /// Its put, and what it had seen.
+    /// Returns this write's put and causal past.
     pub(super) fn included_puts(&self) -> EventSet {
         let mut puts = self.past.clone();
         puts.insert(self.put);
         puts
     }
 
-    /// The event below which it stands for all puts.
+    /// Returns the event below which this write covers all puts.
     #[inline]
     pub(super) fn overwrite_bound(&self) -> EventIndex {
         self.timing.as_ref().map_or(0, |timing| timing.overwrite_bound)
@@ -210,8 +209,8 @@ impl WriteRecord {
         self.timing.as_ref().map_or(SimTime::ZERO, |timing| timing.acked_at)
     }
 
-    /// Under last write wins: whether this write was complete, or known to the client, before the other one was sent. Then
-    /// it is the older one, even if its clock says otherwise.
+    /// Returns whether this write was acknowledged, or known to `other`'s client, before `other` was sent. If so it is
+    /// older, regardless of timestamps. Last-write-wins only.
     pub(super) fn happens_before(&self, other: &WriteRecord) -> bool {
         let timing = other.timing.as_deref();
         timing.and_then(|timing| timing.context.as_ref()).unwrap_or(&other.past).contains(self.event)
@@ -219,35 +218,35 @@ impl WriteRecord {
                 && self.acked_at() <= timing.map_or(SimTime::ZERO, |timing| timing.started_at)
     }
 
-    /// Nodes that have ever held the version durably as owners.
+    /// Returns the nodes that have ever stored the version durably as owners.
     #[inline(always)]
     pub fn stored_by(&self) -> impl Iterator<Item = NodeId> {
-        let more = self.extras.as_ref().map_or(&[][..], |rare| &rare.stored_by);
-        self.stored_by.iter().filter(|node| **node != NOBODY).chain(more).copied()
+        let overflow = self.extras.as_ref().map_or(&[][..], |extras| &extras.stored_by);
+        self.stored_by.iter().filter(|node| **node != NO_NODE).chain(overflow).copied()
     }
 
     #[inline(always)]
     pub fn add_holder(&mut self, node: NodeId) {
-        if let Some(place) = self.stored_by.iter_mut().find(|place| **place == node || **place == NOBODY) {
-            *place = node;
+        if let Some(slot) = self.stored_by.iter_mut().find(|slot| **slot == node || **slot == NO_NODE) {
+            *slot = node;
         } else if !self.extras_mut().stored_by.contains(&node) {
             self.extras_mut().stored_by.push(node);
         }
     }
 
-    /// A coordinator answers an attempt of the request. Returns whether that is its first answer.
+    /// Records a coordinator's response to an attempt, and returns whether it is the first.
     #[inline]
-    pub(super) fn record_response(&mut self, answer: (NodeId, u16)) -> bool {
-        if self.answered_by == NOBODY
-            && let Ok(attempt) = u8::try_from(answer.1)
+    pub(super) fn record_response(&mut self, response: (NodeId, u16)) -> bool {
+        if self.first_responder == NO_NODE
+            && let Ok(attempt) = u8::try_from(response.1)
         {
-            self.answered_by = answer.0;
-            self.answered_attempt = attempt;
+            self.first_responder = response.0;
+            self.first_response_attempt = attempt;
             return true;
         }
-        let is_first =
-            (self.answered_by, self.answered_attempt.into()) != answer && !self.extras_mut().answered.contains(&answer);
-        self.extras_mut().answered.push(answer);
+        let is_first = (self.first_responder, self.first_response_attempt.into()) != response
+            && !self.extras_mut().responses.contains(&response);
+        self.extras_mut().responses.push(response);
         is_first
     }
 }

@@ -1,90 +1,90 @@
-//! The sets against those of the standard library.
+//! Compares `EventSet` with `BTreeSet`.
 
 use std::collections::BTreeSet;
 
 use super::*;
 use crate::kernel::rng::derive;
 
-fn assert_same(set: &EventSet, plain: &BTreeSet<EventIndex>, end: EventIndex) {
+fn assert_same(set: &EventSet, model: &BTreeSet<EventIndex>, end: EventIndex) {
     let mut events = set.events();
     events.sort_unstable();
-    assert!(events.iter().eq(plain), "{events:?} is not {plain:?}");
+    assert!(events.iter().eq(model), "{events:?} is not {model:?}");
     assert!((0..end + 200).filter(|event| set.contains(*event)).eq(events));
-    assert_eq!(set.is_empty(), plain.is_empty());
+    assert_eq!(set.is_empty(), model.is_empty());
 }
 
-/// Sets of events before `end` that were made of each other.
-fn drawn(seed: u64, end: EventIndex) -> Vec<(EventSet, BTreeSet<EventIndex>)> {
+/// Generates random sets of events below `end`, each derived from earlier ones.
+fn random_sets(seed: u64, end: EventIndex) -> Vec<(EventSet, BTreeSet<EventIndex>)> {
     let (mut sets, memo) = (vec![(EventSet::default(), BTreeSet::new())], &SetOpCache::default());
     for step in 0..150 {
-        let draw = |which, count: usize| derive(derive(seed, step), which) as usize % count;
-        let ((mut set, mut plain), other) = (sets[draw(0, sets.len())].clone(), &sets[draw(1, sets.len())]);
-        let event = draw(2, end as usize) as EventIndex;
-        match draw(3, 8) {
-            0 => (set, plain) = (EventSet::all_below(event), (0..event).collect()),
-            1 => (set, plain) = (set.at_or_after(event, memo), plain.split_off(&event)),
-            2 | 3 => (set, plain) = (set.difference(&other.0, memo), &plain - &other.1),
+        let sample = |stream, count: usize| derive(derive(seed, step), stream) as usize % count;
+        let ((mut set, mut model), other) = (sets[sample(0, sets.len())].clone(), &sets[sample(1, sets.len())]);
+        let event = sample(2, end as usize) as EventIndex;
+        match sample(3, 8) {
+            0 => (set, model) = (EventSet::all_below(event), (0..event).collect()),
+            1 => (set, model) = (set.at_or_after(event, memo), model.split_off(&event)),
+            2 | 3 => (set, model) = (set.difference(&other.0, memo), &model - &other.1),
             4 | 5 => {
                 set.union_with(&other.0, memo);
-                plain.extend(&other.1);
+                model.extend(&other.1);
             }
             6 => {
                 set.insert_pair(event | 1);
-                plain.extend([event & !1, event | 1]);
+                model.extend([event & !1, event | 1]);
             }
-            _ => (0..event).rev().step_by(1 + draw(4, 90)).for_each(|event| {
+            _ => (0..event).rev().step_by(1 + sample(4, 90)).for_each(|event| {
                 set.insert(event);
-                plain.insert(event);
+                model.insert(event);
             }),
         }
-        sets.push((set, plain));
+        sets.push((set, model));
     }
     sets
 }
 
-/// Within one word, at its end, and in trees whose results are remembered.
-const ENDS: [EventIndex; 6] = [10, 64, 66, 130, 600, 5000];
+/// Sizes within one word, at its boundary, and large enough for cached tree operations.
+const SIZES: [EventIndex; 6] = [10, 64, 66, 130, 600, 5000];
 
 #[test]
-fn unions_and_differences_are_those_of_plain_sets() {
-    for (seed, end) in (0..60).zip(ENDS.into_iter().cycle()) {
-        for (set, plain) in drawn(seed, end).iter() {
-            assert_same(set, plain, end);
+fn set_operations_match_btree_set() {
+    for (seed, end) in (0..60).zip(SIZES.into_iter().cycle()) {
+        for (set, model) in random_sets(seed, end).iter() {
+            assert_same(set, model, end);
         }
     }
 }
 
 #[test]
-fn an_event_weighs_what_the_sets_weigh_that_have_it() {
-    for end in ENDS {
+fn event_weight_is_sum_of_containing_set_weights() {
+    for end in SIZES {
         let (mut sums, mut expected) = (vec![0; end as usize], vec![0; end as usize]);
         let mut add = |run: Range<EventIndex>, weight| run.for_each(|event| sums[event as usize] += weight);
-        let mut weighing = WeightAccumulator::default();
-        for ((set, plain), weight) in drawn(1, end).iter().zip(1..) {
-            weighing.add_set(set, weight, &mut add);
-            for &event in plain.iter() {
+        let mut accumulator = WeightAccumulator::default();
+        for ((set, model), weight) in random_sets(1, end).iter().zip(1..) {
+            accumulator.add_set(set, weight, &mut add);
+            for &event in model.iter() {
                 expected[event as usize] += weight;
             }
         }
-        weighing.finish(add);
+        accumulator.finish(add);
         assert_eq!(sums, expected);
     }
 }
 
 #[test]
-fn numbers_are_given_anew_without_those_that_went() {
-    for (seed, end) in (0..18).zip(ENDS.into_iter().cycle()) {
-        // An event goes, stays, or takes over the number of its neighbour as well.
+fn renumbering_skips_dropped_events() {
+    for (seed, end) in (0..18).zip(SIZES.into_iter().cycle()) {
+        // Each event is dropped, kept, or also absorbs its neighbour's index.
         let mut kept_before = vec![0];
-        for at in 0..end {
-            kept_before.push(kept_before[at as usize] + (derive(seed, at.into()) % 3) as EventIndex);
+        for index in 0..end {
+            kept_before.push(kept_before[index as usize] + (derive(seed, index.into()) % 3) as EventIndex);
         }
         let memo = SetOpCache::default();
         let mut renumbering = Renumbering::new(&kept_before, &memo);
-        for (mut set, plain) in drawn(seed, end) {
+        for (mut set, model) in random_sets(seed, end) {
             renumbering.renumber(&mut set);
-            let new = |event: EventIndex| kept_before[event as usize]..kept_before[event as usize + 1];
-            assert_same(&set, &plain.into_iter().flat_map(new).collect(), 2 * end);
+            let new_range = |event: EventIndex| kept_before[event as usize]..kept_before[event as usize + 1];
+            assert_same(&set, &model.into_iter().flat_map(new_range).collect(), 2 * end);
         }
     }
 }

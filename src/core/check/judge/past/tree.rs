@@ -1,17 +1,17 @@
-//! Immutable bit sets as binary trees, which share the parts in which they agree.
+//! Immutable bit sets stored as binary trees with structural sharing.
 //!
-//! An operation skips equal parts, and remembers its results for large ones, as with binary decision diagrams (Bryant
-//! 1986). It therefore costs what has changed since a similar operation, however many gaps the sets have.
+//! Operations skip equal subtrees and cache results for large ones, as with binary decision diagrams (Bryant 1986).
+//! Their cost is proportional to the change since a similar operation, regardless of gaps in the sets.
 
 use std::cell::RefCell;
 use std::rc::Rc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The words of a set. A tree of height h has 2^h words, and its user knows h.
+/// A tree of 2^h words. The caller tracks the height h.
 #[derive(Clone, Debug)]
 pub(super) enum BitTree {
-    /// One word or, if its bits are all equal, any number of such words.
+    /// A single word, or any number of all-zero or all-one words.
     Word(u64),
     Split(Rc<Split>),
 }
@@ -34,7 +34,7 @@ impl SetOp {
     }
 }
 
-/// Where a tree lies within a set.
+/// The position of a subtree within a set.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct TreePosition {
     pub height: u32,
@@ -48,20 +48,20 @@ impl TreePosition {
     }
 }
 
-/// Lower trees are combined faster than they are looked up.
-const REMEMBERED_FROM: u32 = 3;
+/// Shorter trees are faster to combine than to look up.
+const MIN_CACHED_HEIGHT: u32 = 3;
 
-/// The results remembered for each height. With one table for all, the many cheap ones would displace the few dear ones.
-const REMEMBERED: usize = 1024;
+/// Cache slots per height. In one shared table, the many cheap results would evict the few expensive ones.
+const SLOTS_PER_HEIGHT: usize = 1024;
 
-/// An operation, the hashes of its operands, and its result.
-type Remembered = Option<((SetOp, u64, u64), BitTree)>;
+/// An operation, its operands' hashes, and its result.
+type CacheSlot = Option<((SetOp, u64, u64), BitTree)>;
 
-/// The results of recent operations on large trees. They depend on the operands alone, so all keys of a run share them.
+/// Caches recent operations on large trees. Results depend only on the operands, so all keys share one cache.
 #[derive(Default)]
-pub struct SetOpCache(RefCell<Vec<Remembered>>);
+pub struct SetOpCache(RefCell<Vec<CacheSlot>>);
 
-fn hash_of(left: u64, right: u64) -> u64 {
+fn hash_pair(left: u64, right: u64) -> u64 {
     xxh3_64([left, right].map(u64::to_le_bytes).as_flattened())
 }
 
@@ -73,11 +73,11 @@ impl BitTree {
         match halves {
             [BitTree::Word(0), BitTree::Word(0)] => BitTree::EMPTY,
             [BitTree::Word(u64::MAX), BitTree::Word(u64::MAX)] => BitTree::FULL,
-            _ => BitTree::Split(Rc::new(Split { hash: hash_of(halves[0].hash(), halves[1].hash()), halves })),
+            _ => BitTree::Split(Rc::new(Split { hash: hash_pair(halves[0].hash(), halves[1].hash()), halves })),
         }
     }
 
-    /// A tree whose first `words` words are full.
+    /// Returns a tree whose first `words` words are all ones.
     pub fn filled(height: u32, words: u32) -> BitTree {
         match words {
             0 => BitTree::EMPTY,
@@ -88,7 +88,7 @@ impl BitTree {
         }
     }
 
-    /// Trees with the same hash count as equal.
+    /// Returns the hash. Trees with equal hashes are treated as equal.
     pub fn hash(&self) -> u64 {
         match self {
             BitTree::Word(word) => *word,
@@ -111,26 +111,26 @@ impl BitTree {
         }
     }
 
-    /// Adds or removes a tree that may be lower. Returns `None` if that changes nothing.
+    /// Applies `operation` with a possibly shorter tree at `position`. Returns `None` if nothing changes.
     pub fn apply_at(
         &self,
         height: u32,
         operation: SetOp,
-        part: &BitTree,
-        place: TreePosition,
+        subtree: &BitTree,
+        position: TreePosition,
         memo: &SetOpCache,
     ) -> Option<BitTree> {
-        if height == place.height {
-            return Some(self.combined(height, operation, part, memo)).filter(|tree| tree.hash() != self.hash());
+        if height == position.height {
+            return Some(self.combine(height, operation, subtree, memo)).filter(|tree| tree.hash() != self.hash());
         }
-        let side = (place.first_word >> (height - 1) & 1) as usize;
+        let side = (position.first_word >> (height - 1) & 1) as usize;
         let mut halves =
-            [self.half(side).apply_at(height - 1, operation, part, place, memo)?, self.half(1 - side).clone()];
+            [self.half(side).apply_at(height - 1, operation, subtree, position, memo)?, self.half(1 - side).clone()];
         halves.swap(0, side);
         Some(BitTree::from_halves(halves))
     }
 
-    fn combined(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
+    fn combine(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
         use SetOp::{Difference, Union};
         match (operation, self, other) {
             (_, BitTree::Word(word), BitTree::Word(other)) => BitTree::Word(operation.apply(*word, *other)),
@@ -139,33 +139,33 @@ impl BitTree {
             (Difference, BitTree::Word(0), _) | (Difference, _, BitTree::Word(u64::MAX)) => BitTree::EMPTY,
             (Union, ..) if self.hash() == other.hash() => self.clone(),
             (Difference, ..) if self.hash() == other.hash() => BitTree::EMPTY,
-            _ if height < REMEMBERED_FROM => self.combined_by_halves(height, operation, other, memo),
-            _ => self.remembered(height, operation, other, memo),
+            _ if height < MIN_CACHED_HEIGHT => self.combine_halves(height, operation, other, memo),
+            _ => self.combine_cached(height, operation, other, memo),
         }
     }
 
-    fn remembered(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
-        let question = (operation, self.hash(), other.hash());
-        let hash = (question.1 ^ question.2.rotate_left(32) ^ operation as u64) as usize;
-        let slot = (height - REMEMBERED_FROM) as usize * REMEMBERED + hash % REMEMBERED;
-        if let Some(Some((asked, tree))) = memo.0.borrow().get(slot)
-            && *asked == question
+    fn combine_cached(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
+        let cache_key = (operation, self.hash(), other.hash());
+        let hash = (cache_key.1 ^ cache_key.2.rotate_left(32) ^ operation as u64) as usize;
+        let slot = (height - MIN_CACHED_HEIGHT) as usize * SLOTS_PER_HEIGHT + hash % SLOTS_PER_HEIGHT;
+        if let Some(Some((cached_key, tree))) = memo.0.borrow().get(slot)
+            && *cached_key == cache_key
         {
             return tree.clone();
         }
-        let tree = self.combined_by_halves(height, operation, other, memo);
+        let tree = self.combine_halves(height, operation, other, memo);
         let mut results = memo.0.borrow_mut();
         if results.len() <= slot {
             results.resize(slot + 1, None);
         }
-        results[slot] = Some((question, tree.clone()));
+        results[slot] = Some((cache_key, tree.clone()));
         tree
     }
 
-    fn combined_by_halves(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
-        let half = |side| self.half(side).combined(height - 1, operation, other.half(side), memo);
+    fn combine_halves(&self, height: u32, operation: SetOp, other: &BitTree, memo: &SetOpCache) -> BitTree {
+        let half = |side| self.half(side).combine(height - 1, operation, other.half(side), memo);
         let halves = [half(0), half(1)];
-        let has_them = |tree: &&BitTree| (0..2).all(|side| tree.half(side).hash() == halves[side].hash());
-        [self, other].into_iter().find(has_them).cloned().unwrap_or_else(|| BitTree::from_halves(halves))
+        let has_same_halves = |tree: &&BitTree| (0..2).all(|side| tree.half(side).hash() == halves[side].hash());
+        [self, other].into_iter().find(has_same_halves).cloned().unwrap_or_else(|| BitTree::from_halves(halves))
     }
 }

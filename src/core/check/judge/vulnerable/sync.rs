@@ -20,16 +20,16 @@ impl WriteChain {
     fn get(&self, index: u32) -> Option<&VulnerableWrite> {
         match index {
             0 => Some(&self.first),
-            _ => self.later.get(index as usize - 1),
+            _ => self.rest.get(index as usize - 1),
         }
     }
 }
 
 impl Judge<'_> {
-    /// Checks the write that was tracked last, which may lack only a flush.
+    /// Checks the most recently tracked write, which may lack only a flush.
     pub(super) fn update_sync_for_new_write(&mut self, key: KeyId) {
-        let number = self.vulnerable.numbered - 1;
-        self.sync_chains(key, |next, _| next.number == number);
+        let sequence = self.vulnerable.next_sequence - 1;
+        self.sync_chains(key, |next, _| next.sequence == sequence);
     }
 
     /// Checks the writes that may have waited for `node` to receive `version`.
@@ -46,84 +46,84 @@ impl Judge<'_> {
         self.sync_chains(key, |_, _| true);
     }
 
-    /// Advances the chains that `is_affected` selects by their first unsynced write and the owner that it waits for.
+    /// Advances the chains for which `is_affected` holds, given their first unsynced write and the owner it awaits.
     fn sync_chains(&mut self, key: KeyId, is_affected: impl Fn(&VulnerableWrite, Option<NodeId>) -> bool) {
-        let replicated = self.replicas.key_mut(key);
-        let mut chains = std::mem::take(&mut replicated.vulnerable_chains);
+        let key_replicas = self.replicas.key_mut(key);
+        let mut chains = std::mem::take(&mut key_replicas.vulnerable_chains);
         for chain in &mut chains {
             let Some(mut write) = chain.get(chain.synced) else { continue };
             if !is_affected(write, chain.sync_waits_for) {
                 continue;
             }
             chain.sync_waits_for = loop {
-                if let Some(owner) = replicated.find_owner_missing(key, &write.version, self.scheme, IN_MEMORY) {
+                if let Some(owner) = key_replicas.find_owner_missing(key, &write.version, self.scheme, IN_MEMORY) {
                     break Some(owner);
                 }
-                self.vulnerable.unsynced.complete(write, self.now, &mut self.numbers.sync_recoveries);
+                self.vulnerable.unsynced.complete(write, self.now, &mut self.metrics.sync_recoveries);
                 chain.synced += 1;
                 let Some(next) = chain.get(chain.synced) else { break None };
                 write = next;
             };
         }
-        replicated.vulnerable_chains = chains;
+        key_replicas.vulnerable_chains = chains;
     }
 
     /// Marks writes as unsynced again if an owner has lost them before its flush.
     pub(super) fn recheck_synced(&mut self, key: KeyId) {
-        let replicated = self.replicas.key_mut(key);
-        let mut chains = std::mem::take(&mut replicated.vulnerable_chains);
+        let key_replicas = self.replicas.key_mut(key);
+        let mut chains = std::mem::take(&mut key_replicas.vulnerable_chains);
         for chain in &mut chains {
             while chain.synced > 0 {
                 let write = chain.get(chain.synced - 1).expect("synced writes are part of the chain");
-                let Some(owner) = replicated.find_owner_missing(key, &write.version, self.scheme, IN_MEMORY) else {
+                let Some(owner) = key_replicas.find_owner_missing(key, &write.version, self.scheme, IN_MEMORY) else {
                     break;
                 };
                 self.vulnerable.unsynced.count += 1;
                 for fault in self.vulnerable.unsynced.faults_waiting_for(write) {
-                    fault.left += 1;
+                    fault.remaining += 1;
                 }
                 chain.synced -= 1;
                 chain.sync_waits_for = Some(owner);
             }
         }
-        replicated.vulnerable_chains = chains;
+        key_replicas.vulnerable_chains = chains;
     }
 
-    /// Counts the keys of which an owner lacks an acknowledged write, and decides whether background repair can finish
-    /// the sync after the faults.
+    /// Counts keys for which an owner lacks an acknowledged write, and decides whether background repair can finish the
+    /// post-fault sync.
     pub(in crate::check::judge) fn count_lagging_keys(&mut self, ending: &Ending<'_>) {
-        if self.numbers.sync_recoveries.is_empty() || self.vulnerable.unsynced.count == 0 {
+        if self.metrics.sync_recoveries.is_empty() || self.vulnerable.unsynced.count == 0 {
             return;
         }
-        let awaited_below = self.vulnerable.unsynced.recovering.back().map_or(0, |fault| fault.below);
+        let awaited_limit = self.vulnerable.unsynced.recovering.back().map_or(0, |fault| fault.sequence_limit);
         let has_anti_entropy = self.config.node.anti_entropy.is_some_and(|repair| repair.every.is_some())
             || ending.nodes.iter().any(|node| node.exchanges_open() > 0);
 
         let mut lacks_source = false;
-        for (key, replicated) in self.replicas.keys.iter() {
+        for (key, key_replicas) in self.replicas.keys.iter() {
             let mut is_behind = false;
-            for chain in &replicated.vulnerable_chains {
+            for chain in &key_replicas.vulnerable_chains {
                 let Some(oldest) = chain.get(chain.synced) else { continue };
-                is_behind = is_behind || oldest.number < awaited_below || !self.may_be_in_flight(key, oldest);
+                is_behind = is_behind || oldest.sequence < awaited_limit || !self.may_be_in_flight(key, oldest);
 
                 // The newest awaited write covers the earlier ones of its chain.
                 let unsynced = chain.iter().skip(chain.synced as usize);
-                let Some(write) = unsynced.take_while(|write| write.number < awaited_below).last() else { continue };
-                let can_be_copied = has_anti_entropy && replicated.count_copies(&write.version, self.scheme) > 0;
+                let Some(write) = unsynced.take_while(|write| write.sequence < awaited_limit).last() else { continue };
+                let can_be_copied = has_anti_entropy && key_replicas.count_copies(&write.version, self.scheme) > 0;
                 lacks_source = lacks_source || !can_be_copied && !self.will_be_handed_off(key, &write.version, ending);
             }
             if is_behind {
-                self.numbers.keys_behind += self.config.keys.weight(key);
+                self.metrics.keys_behind += self.config.keys.weight(key);
             }
         }
-        self.numbers.is_sync_stalled = lacks_source && !self.may_writes_still_arrive();
+        self.metrics.is_sync_stalled = lacks_source && !self.may_writes_still_arrive();
     }
 
     fn may_be_in_flight(&self, key: KeyId, write: &VulnerableWrite) -> bool {
-        !write.again && self.now.since(write.since) < MIN_SETTLE && !self.has_hint_of(key, &write.version)
+        !write.was_durable && self.now.since(write.since) < MIN_SETTLE && !self.has_covering_hint(key, &write.version)
     }
 
-    /// Whether a hint, or the copy of a former owner, will bring a write to an owner.
+    /// Returns whether a hint or a former owner's copy will deliver `version` to an owner.
     fn will_be_handed_off(&self, key: KeyId, version: &Version, ending: &Ending<'_>) -> bool {
         let Some(forecast) = DeliveryForecast::new(&self.config.node, ending) else { return false };
         for (holder, _) in self.replicas.hints(key) {
@@ -136,19 +136,20 @@ impl Judge<'_> {
             }
         }
         let mut others = self.replicas.holders(key).filter(|(holder, _)| !self.replicas.owners(key).contains(holder));
-        others.any(|(holder, held)| any_covers(held, version, self.scheme) && forecast.will_deliver_copy(holder, key))
+        others
+            .any(|(holder, stored)| any_covers(stored, version, self.scheme) && forecast.will_deliver_copy(holder, key))
     }
 
-    fn has_hint_of(&self, key: KeyId, version: &Version) -> bool {
+    fn has_covering_hint(&self, key: KeyId, version: &Version) -> bool {
         self.replicas.hints(key).any(|(_, hints)| any_covers(hints, version, self.scheme))
     }
 
-    /// Whether a write that a fault has delayed may still be in flight, or become a hint when it times out.
+    /// Returns whether a write delayed by a fault may still be in flight, or become a hint on timeout.
     fn may_writes_still_arrive(&self) -> bool {
-        let healed_at = self.conditions.last_heal.max(self.conditions.stalled_until).unwrap_or(self.now);
+        let healed_at = self.fault_state.last_heal.max(self.fault_state.stalled_until).unwrap_or(self.now);
         let delay = MIN_SETTLE + self.config.longest_hint_delay();
-        self.conditions.has_active_faults()
-            || self.numbers.has_backlog
+        self.fault_state.has_active_faults()
+            || self.metrics.has_backlog
             || self.now.0.saturating_sub(healed_at.0) < delay.0
     }
 }

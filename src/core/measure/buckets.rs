@@ -1,80 +1,84 @@
-//! A histogram of durations that keeps only its filled buckets, so that it is cheap to store and to merge.
+//! A sparse histogram of durations, which is cheap to store and merge. Used to pool runs.
 
 use crate::measure::histogram::{self, Histogram, LARGEST};
 use crate::measure::tally::DurationStats;
 
-/// A distribution of durations in nanoseconds, as the cells of its histogram.
+/// A distribution of durations in nanoseconds, stored as non-empty histogram cells.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct SparseHistogram {
-    /// Number of a cell and how many values it holds, in rising order.
+    /// Cell index and value count, sorted by index.
     pub cells: Vec<(usize, u64)>,
-    /// How many values there are.
+    /// The total number of values.
     pub count: u64,
-    /// The exact least value; 0 of nothing.
+    /// The exact minimum; 0 if empty.
     pub min: u64,
-    /// The exact greatest value; 0 of nothing.
+    /// The exact maximum; 0 if empty.
     pub max: u64,
 }
 
 impl SparseHistogram {
-    /// The cells of a histogram.
-    pub fn of(spread: &DurationStats) -> SparseHistogram {
-        let cells = spread.histogram().filled();
-        let min = spread.histogram().range().map_or(0, |(least, _)| least);
-        SparseHistogram { cells, count: spread.count(), min, max: spread.max() }
+    /// Copies the non-empty cells of `stats`.
+    pub fn of(stats: &DurationStats) -> SparseHistogram {
+        let cells = stats.histogram().filled();
+        let min = stats.histogram().range().map_or(0, |(min, _)| min);
+        SparseHistogram { cells, count: stats.count(), min, max: stats.max() }
     }
 
-    /// The cells of a histogram of any precision. The values of a coarser cell are spread evenly over its finer ones,
-    /// unless it is a spike.
-    pub(super) fn resample<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>) -> SparseHistogram {
+    /// Converts a histogram of any precision. A coarse cell's values are spread evenly over the finer cells, unless it
+    /// is a spike.
+    pub(super) fn resample<const B: u32, const MOST: u64>(stats: &DurationStats<B, MOST>) -> SparseHistogram {
         let mut cells = Vec::new();
-        for (least, greatest, count) in spread.histogram().cells() {
-            let spike = if count > 1 && least < greatest {
-                Some(spread.histogram().spike_value(Histogram::<B>::cell(least)))
+        for (low, high, count) in stats.histogram().cells() {
+            let spike = if count > 1 && low < high {
+                Some(stats.histogram().spike_value(Histogram::<B>::cell(low)))
             } else {
                 None
             };
-            let ends = spike.flatten().map_or([least, greatest.min(LARGEST)], |value| [value; 2]);
-            let [first, last] = ends.map(Histogram::<11>::cell);
-            let parts = (last + 1 - first) as u64;
-            let before = |cell: usize| ((cell - first) as u64 * count + parts / 2) / parts;
-            cells
-                .extend((first..=last).map(|cell| (cell, before(cell + 1) - before(cell))).filter(|entry| entry.1 > 0));
+            let bounds = spike.flatten().map_or([low, high.min(LARGEST)], |value| [value; 2]);
+            let [first, last] = bounds.map(Histogram::<11>::cell);
+            let cell_count = (last + 1 - first) as u64;
+            let count_before = |cell: usize| ((cell - first) as u64 * count + cell_count / 2) / cell_count;
+            cells.extend(
+                (first..=last)
+                    .map(|cell| (cell, count_before(cell + 1) - count_before(cell)))
+                    .filter(|entry| entry.1 > 0),
+            );
         }
-        let min = spread.histogram().range().map_or(0, |(least, _)| least);
-        SparseHistogram { cells, count: spread.count(), min, max: spread.max() }
+        let min = stats.histogram().range().map_or(0, |(min, _)| min);
+        SparseHistogram { cells, count: stats.count(), min, max: stats.max() }
     }
 
-    /// The value at or below which this share of all lies, in nanoseconds; 0 of nothing.
+    /// Returns the `q`-quantile in nanoseconds, or 0 if empty.
     pub fn quantile(&self, q: f64) -> u64 {
         histogram::sparse_quantile::<11>(&self.cells, q, self.count).unwrap_or(0).clamp(self.min, self.max)
     }
 
-    /// The one value that a cell stands for, if it is a spike.
+    /// Returns the cell's constant value if the cell is a spike.
     fn spike_in(&self, cell: usize) -> Option<u64> {
-        let count = |cell| self.cells.binary_search_by_key(&cell, |entry| entry.0).map_or(0, |at| self.cells[at].1);
+        let count =
+            |cell| self.cells.binary_search_by_key(&cell, |entry| entry.0).map_or(0, |index| self.cells[index].1);
         let bucket = (Histogram::<11>::least(cell), Histogram::<11>::least(cell + 1) - 1, count(cell));
         histogram::detect_spike(bucket, count(cell.wrapping_sub(1)).max(count(cell + 1)))
             .map(|value| value.clamp(self.min, self.max))
     }
 
-    /// These values without some of them. Their range still bounds the rest.
-    pub(super) fn subtract(mut self, some: &SparseHistogram) -> SparseHistogram {
+    /// Removes the values in `subset`. `min` and `max` remain valid bounds.
+    pub(super) fn subtract(mut self, subset: &SparseHistogram) -> SparseHistogram {
         for (cell, count) in &mut self.cells {
-            *count -= some.cells.binary_search_by_key(cell, |entry| entry.0).map_or(0, |at| some.cells[at].1);
+            *count -= subset.cells.binary_search_by_key(cell, |entry| entry.0).map_or(0, |index| subset.cells[index].1);
         }
         self.cells.retain(|(_, count)| *count > 0);
-        SparseHistogram { count: self.count - some.count, ..self }
+        SparseHistogram { count: self.count - subset.count, ..self }
     }
 
-    /// Adds all values of another.
+    /// Adds all values from `other`.
     pub fn add(&mut self, other: &SparseHistogram) {
-        // After a few runs nearly all cells are there.
+        // After a few runs, nearly all cells already exist.
         let mut new_cells = Vec::new();
         for &(cell, count) in &other.cells {
             match self.cells.binary_search_by_key(&cell, |(cell, _)| *cell) {
-                Ok(at) => self.cells[at].1 += count,
-                Err(at) => new_cells.push((at, (cell, count))),
+                Ok(index) => self.cells[index].1 += count,
+                Err(index) => new_cells.push((index, (cell, count))),
             }
         }
         new_cells.sort_unstable();
@@ -82,11 +86,11 @@ impl SparseHistogram {
         // Inserting from the back moves each old cell only once.
         let mut unmoved = self.cells.len();
         self.cells.resize(unmoved + new_cells.len(), (0, 0));
-        while let Some((at, cell)) = new_cells.pop() {
-            let place = at + new_cells.len();
-            self.cells.copy_within(at..unmoved, place + 1);
-            self.cells[place] = cell;
-            unmoved = at;
+        while let Some((index, cell)) = new_cells.pop() {
+            let destination = index + new_cells.len();
+            self.cells.copy_within(index..unmoved, destination + 1);
+            self.cells[destination] = cell;
+            unmoved = index;
         }
 
         self.min = match (self.count, other.count) {
@@ -99,34 +103,36 @@ impl SparseHistogram {
     }
 }
 
-/// The latencies of some operations, with failures ranked last.
+/// Operation latencies, with failures ranked last.
 #[derive(Clone, Copy, Debug)]
 pub struct RankedLatencies<'a> {
-    /// The latencies of the successes.
+    /// The latencies of successful operations.
     pub ok: &'a SparseHistogram,
-    /// How many failed or never ended.
+    /// The number of failed or unfinished operations.
     pub failed: u64,
 }
 
 impl RankedLatencies<'_> {
-    /// Successes and failures together.
+    /// Returns the number of successes plus failures.
     pub fn total_count(self) -> u64 {
         self.ok.count + self.failed
     }
 
-    /// The latency at or below which this share of all operations lies, in nanoseconds; `None` if failures reach it.
+    /// Returns the `q`-quantile over all operations in nanoseconds, or `None` if it falls among the failures.
     pub fn quantile(self, q: f64) -> Option<u64> {
-        let found = histogram::sparse_quantile::<11>(&self.ok.cells, q, self.total_count());
-        let found = found.or((self.failed == 0).then_some(0))?;
-        Some(if q < 1.0 { found.clamp(self.ok.min, self.ok.max) } else { self.ok.max })
+        let latency = histogram::sparse_quantile::<11>(&self.ok.cells, q, self.total_count());
+        let latency = latency.or((self.failed == 0).then_some(0))?;
+        Some(if q < 1.0 { latency.clamp(self.ok.min, self.ok.max) } else { self.ok.max })
     }
 
-    /// How many failed or took at least so many nanoseconds. A cell is a thousandth wide, and the one that this time cuts
-    /// counts whole or not at all: a spike by its value, and any other as `counts_cut_cell` says.
-    pub fn count_at_least(self, ns: u64, counts_cut_cell: bool) -> u64 {
-        let cut = Histogram::<11>::cell(ns.min(LARGEST));
-        let counts_cut_cell = self.ok.spike_in(cut).map_or(counts_cut_cell, |value| value >= ns);
-        let first = cut + usize::from(!counts_cut_cell && Histogram::<11>::least(cut) < ns);
+    /// Counts operations that failed or took at least `ns` nanoseconds.
+    ///
+    /// The cell containing `ns` (0.1 % wide) counts entirely or not at all: a spike according to its value, any other
+    /// cell according to `include_boundary`.
+    pub fn count_at_least(self, ns: u64, include_boundary: bool) -> u64 {
+        let boundary = Histogram::<11>::cell(ns.min(LARGEST));
+        let include_boundary = self.ok.spike_in(boundary).map_or(include_boundary, |value| value >= ns);
+        let first = boundary + usize::from(!include_boundary && Histogram::<11>::least(boundary) < ns);
         let slow = if ns <= self.ok.min {
             self.ok.count
         } else if ns > self.ok.max {
@@ -137,10 +143,10 @@ impl RankedLatencies<'_> {
         slow + self.failed
     }
 
-    /// How many failed or were slower than halfway between the median and a time in nanoseconds.
+    /// Counts operations that failed or were slower than the midpoint between the median and `ns` nanoseconds.
     ///
-    /// Under queueing the few operations beyond a high percentile come in rare bursts, and runs that miss those seem to
-    /// agree. Halfway there bursts are common, so the spread between runs shows them.
+    /// Under queueing, operations beyond a high percentile come in rare bursts, and runs that miss the bursts appear to
+    /// agree. At the midpoint bursts are common, so they show up as variance between runs.
     pub fn count_above_midpoint(self, ns: u64) -> u64 {
         self.count_at_least(self.quantile(0.5).map_or(ns, |median| median.min(ns).midpoint(ns)), true)
     }
@@ -150,24 +156,24 @@ impl RankedLatencies<'_> {
 mod tests {
     use super::*;
 
-    fn cells(values: &[u64]) -> SparseHistogram {
-        let mut spread = DurationStats::<11>::default();
+    fn histogram_from(values: &[u64]) -> SparseHistogram {
+        let mut stats = DurationStats::<11>::default();
         for value in values.iter() {
-            spread.record(*value);
+            stats.record(*value);
         }
-        SparseHistogram::of(&spread)
+        SparseHistogram::of(&stats)
     }
 
     #[test]
-    fn merged_cells_are_those_of_all_values_together() {
-        let (first, two) = ([5u64, 9_000, 70_000, 70_000], [5u64, 8, 80_000_000]);
-        let mut merged = cells(&first);
-        merged.add(&cells(&two));
-        let all: Vec<u64> = first.iter().chain(&two).copied().collect();
-        assert_eq!(merged, cells(&all));
-        let mut other_way = cells(&two);
-        other_way.add(&cells(&first));
-        assert_eq!(other_way, merged, "the order does not matter");
+    fn merging_equals_recording_all_values() {
+        let (first, second) = ([5u64, 9_000, 70_000, 70_000], [5u64, 8, 80_000_000]);
+        let mut merged = histogram_from(&first);
+        merged.add(&histogram_from(&second));
+        let all: Vec<u64> = first.iter().chain(&second).copied().collect();
+        assert_eq!(merged, histogram_from(&all));
+        let mut reversed = histogram_from(&second);
+        reversed.add(&histogram_from(&first));
+        assert_eq!(reversed, merged, "the order does not matter");
         assert_eq!((merged.count, merged.max, merged.quantile(0.5)), (7, 80_000_000, 9_004));
     }
 }

@@ -1,53 +1,53 @@
-//! Numbers the combinations of windows, bucket and region in which operations were due.
+//! Interns cohorts: the combinations of windows, bucket and region in which operations were due.
 //!
-//! Whoever counts an operation long after its end keeps one word for it: the mask of its windows. With series or regions, that word
-//! is the number of a cohort instead, so a run without them needs no more memory.
+//! Code that counts an operation long after it ends stores one word for it, normally its window mask. With series or
+//! regions, that word holds a cohort ID instead, so other runs need no extra memory.
 
 use std::collections::BTreeMap;
 
 use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
 
-/// The windows, the bucket, and the region as the clients of a scope.
+/// A window mask, a bucket index, and a region encoded as in `Scope::client`.
 pub(super) type Cohort = (u64, u32, Option<GroupId>);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Cohorts {
-    length: Span,
-    /// The bucket of the operation that is being observed.
+    bucket_length: Span,
+    /// The bucket of the operation being observed.
     bucket: u32,
-    all: Vec<Cohort>,
-    numbers: BTreeMap<Cohort, u64>,
+    cohorts: Vec<Cohort>,
+    ids: BTreeMap<Cohort, u64>,
 }
 
 impl Cohorts {
-    /// Like the empty mask, the number 0 counts nowhere.
-    pub fn new(length: Span) -> Cohorts {
-        Cohorts { length, bucket: 0, all: vec![(0, u32::MAX, None)], numbers: BTreeMap::new() }
+    /// Creates the table. ID 0, like the empty mask, counts nowhere.
+    pub fn new(bucket_length: Span) -> Cohorts {
+        Cohorts { bucket_length, bucket: 0, cohorts: vec![(0, u32::MAX, None)], ids: BTreeMap::new() }
     }
 
-    pub fn on_due(&mut self, at: SimTime) {
-        self.bucket = u32::try_from(at.0 / self.length.0).unwrap_or(u32::MAX);
+    pub fn on_due(&mut self, due_at: SimTime) {
+        self.bucket = u32::try_from(due_at.0 / self.bucket_length.0).unwrap_or(u32::MAX);
     }
 
     pub fn bucket(&self) -> u32 {
         self.bucket
     }
 
-    /// The cohort of the operation that is being observed.
+    /// Returns the cohort ID of the operation being observed.
     #[inline(never)]
     pub fn intern(&mut self, windows: u64, region: Option<GroupId>) -> u64 {
         let cohort = (windows, self.bucket, region);
-        if self.all.last() == Some(&cohort) {
-            return self.all.len() as u64 - 1;
+        if self.cohorts.last() == Some(&cohort) {
+            return self.cohorts.len() as u64 - 1;
         }
-        *self.numbers.entry(cohort).or_insert_with(|| {
-            self.all.push(cohort);
-            self.all.len() as u64 - 1
+        *self.ids.entry(cohort).or_insert_with(|| {
+            self.cohorts.push(cohort);
+            self.cohorts.len() as u64 - 1
         })
     }
 
-    pub fn get(&self, number: u64) -> Cohort {
-        self.all[number as usize]
+    pub fn get(&self, id: u64) -> Cohort {
+        self.cohorts[id as usize]
     }
 }

@@ -1,7 +1,7 @@
-//! Holds back the entries of the window `before` until it is certain that the window keeps them.
+//! Buffers the recorder's tally events for the `before` window until they are known to belong there.
 //!
-//! The window ends where an operation began that is still open at the first fault. So an operation that has ended may
-//! yet drop out of it, as long as an earlier one is open.
+//! The window ends at the start of an operation still in flight at the first fault. A completed operation can therefore
+//! still drop out while an earlier one is in flight.
 
 use crate::kernel::ids::SessionId;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use super::tally_slots::TallySlot;
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::time::SimTime;
 
-/// An entry of the operation that was due at this time in this session.
+/// A buffered event. `due_at` and `session` identify its operation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct DeferredEntry {
     pub due_at: SimTime,
@@ -22,11 +22,11 @@ pub(super) struct DeferredEntry {
 
 #[derive(Clone, Debug)]
 pub(super) struct DeferredEntries {
-    /// The bit of `before` until the first fault; otherwise 0.
+    /// The `before` window's bit until the first fault, then 0.
     pub undecided_mask: u64,
     pub before_mask: u64,
     pub during_mask: u64,
-    /// When the operation was due that is being observed.
+    /// The due time of the operation being observed.
     pub current_due_at: SimTime,
     /// When the first fault began; zero until then.
     pub first_fault_at: SimTime,
@@ -46,20 +46,20 @@ impl DeferredEntries {
         }
     }
 
-    /// Keeps an entry of the operation that is being observed.
+    /// Buffers an event of the operation being observed.
     #[inline(never)]
     pub fn defer(&mut self, slot: TallySlot, session: SessionId, entry: TallyEvent) {
         self.entries.push(DeferredEntry { due_at: self.current_due_at, session, slot, entry });
     }
 
-    /// Gives up the entries that are left at the first fault, each with whether its operation is still open. The parts of an
-    /// update and the gets of a multi-get go together.
+    /// Drains the remaining entries, each with whether its operation is still in flight. An update's parts, or a
+    /// multi-get's gets, count as one operation.
     pub fn drain_at_first_fault(&mut self, now: SimTime) -> Vec<(DeferredEntry, bool)> {
         self.undecided_mask = 0;
         self.first_fault_at = now;
-        let mut open: BTreeMap<_, i64> = BTreeMap::new();
-        for held in &self.entries {
-            *open.entry((held.due_at, held.session)).or_default() += match held.entry {
+        let mut in_flight: BTreeMap<_, i64> = BTreeMap::new();
+        for deferred in &self.entries {
+            *in_flight.entry((deferred.due_at, deferred.session)).or_default() += match deferred.entry {
                 TallyEvent::Started { .. } => 1,
                 TallyEvent::Ended(_) => -1,
                 _ => 0,
@@ -67,11 +67,11 @@ impl DeferredEntries {
         }
         std::mem::take(&mut self.entries)
             .into_iter()
-            .map(|held| (held, open[&(held.due_at, held.session)] > 0))
+            .map(|deferred| (deferred, in_flight[&(deferred.due_at, deferred.session)] > 0))
             .collect()
     }
 
-    /// The windows of something that began in these windows and ends now.
+    /// Moves `windows` from `before` to `during` if the first fault has begun.
     pub fn final_windows(&self, windows: u64) -> u64 {
         if self.undecided_mask == 0 && windows & self.before_mask != 0 {
             windows & !self.before_mask | self.during_mask

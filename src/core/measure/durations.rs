@@ -1,11 +1,13 @@
-//! Distributions of durations, with their exact mean and maximum.
+//! Histogram-backed duration distributions with exact mean and maximum.
 
 #![allow(missing_docs, reason = "a method whose name says it has no comment")]
 
 use super::histogram::{Histogram, LARGEST};
 
-/// A distribution of durations in nanoseconds, or of other whole numbers. Quantiles are as fine as the cells of
-/// `Histogram`; mean and maximum are exact. `MOST` limits nothing: it is part of the names of released types.
+/// A distribution of durations in nanoseconds, or of other integers.
+///
+/// Quantiles have the precision of `Histogram`; mean and maximum are exact. `MOST` has no effect and only keeps
+/// released type names valid.
 #[derive(Clone, Debug, Default)]
 pub struct DurationStats<const B: u32 = 11, const MOST: u64 = LARGEST> {
     histogram: Histogram<B>,
@@ -15,6 +17,7 @@ pub struct DurationStats<const B: u32 = 11, const MOST: u64 = LARGEST> {
 }
 
 /// A distribution of counts, exact up to 2047 and to three digits beyond.
+#[doc(alias = "CountStats")]
 pub type Small = DurationStats<11, 1023>;
 
 impl<const B: u32, const MOST: u64> DurationStats<B, MOST> {
@@ -26,7 +29,7 @@ impl<const B: u32, const MOST: u64> DurationStats<B, MOST> {
         self.histogram.record(value);
     }
 
-    /// Adds all values of another.
+    /// Adds all values from `other`.
     pub fn add(&mut self, other: &DurationStats<B, MOST>) {
         self.sum += other.sum;
         self.max = self.max.max(other.max);
@@ -49,37 +52,37 @@ impl<const B: u32, const MOST: u64> DurationStats<B, MOST> {
         self.sum
     }
 
-    /// The exact mean; 0 without values.
+    /// Returns the exact mean, or 0 if empty.
     pub fn mean(&self) -> f64 {
         if self.count == 0 { 0.0 } else { self.sum as f64 / self.count as f64 }
     }
 
-    /// The exact maximum; 0 without values.
+    /// Returns the exact maximum, or 0 if empty.
     pub fn max(&self) -> u64 {
         self.max
     }
 
-    /// The quantile `q`; 0 without values.
+    /// Returns the `q`-quantile, or 0 if empty.
     pub fn quantile(&self, q: f64) -> u64 {
         self.histogram.quantile(q, self.count).min(self.max)
     }
 
-    /// How many values are at or above this one.
+    /// Counts the values that are at least `value`.
     pub fn count_from(&self, value: u64) -> u64 {
         self.histogram.count_from(value)
     }
 
-    /// The cells, to be written to a file.
+    /// Returns the underlying histogram, for serialisation.
     pub fn histogram(&self) -> &Histogram<B> {
         &self.histogram
     }
 }
 
-/// Times that the end of a run can cut off, in nanoseconds.
+/// Durations in nanoseconds that may be censored by the end of the run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CensoredDurations<const B: u32> {
     pub completed: DurationStats<B>,
-    /// How long the others had lasted when the run ended.
+    /// The elapsed time of those still ongoing when the run ended.
     pub unfinished: DurationStats<B>,
 }
 

@@ -1,4 +1,6 @@
-//! The formula of each metric. The match has no wildcard: a metric that nobody computes does not compile.
+//! Computes each metric's value for `Measured` and for time series.
+//!
+//! The match has no wildcard, so a metric without a formula does not compile.
 
 use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
@@ -20,28 +22,28 @@ use crate::network::TrafficClass;
 use crate::protocol::stats::Stats;
 use crate::ring;
 
-/// A window or a bucket of a run, seen through a scope.
+/// The inputs for evaluating metrics over one window or bucket, restricted to a scope.
 pub(super) struct MetricContext<'a> {
-    /// `None` while the run goes on.
+    /// `None` while the run is in progress.
     pub run: Option<&'a Measured>,
-    pub setup: &'a MetricConfig,
-    /// The operations of the clients in scope, and those of all clients.
+    pub config: &'a MetricConfig,
+    /// Operations of the clients in scope.
     pub tally: &'a Tally,
     pub all_clients_tally: &'a Tally,
     pub window: &'a WindowTotals,
-    /// The sum over the nodes in scope, if it is known already.
+    /// The precomputed sum over the nodes in scope, if available.
     pub stats: Option<&'a Stats>,
-    /// By node.
+    /// Indexed by node.
     pub queue_waits: &'a [DurationStats<9>],
-    /// Those of a bucket, by kind. The run has those of its windows.
+    /// A bucket's loads, indexed by kind. Window loads come from `run`.
     pub loads: &'a [NodeLoads],
-    /// The bucket of a series that stands in the place of the scope's window.
+    /// The series bucket that replaces the scope's window, if any.
     pub bucket: Option<u32>,
     pub scope: &'a Scope,
     pub latency_cache: &'a LatencyCache<'a>,
 }
 
-/// The latencies that were asked for last: many metrics are about the same.
+/// Caches the most recently requested latency distribution, which many metrics share.
 pub(super) type LatencyCache<'a> = RefCell<Option<(MetricOp, LatencyKind, Cow<'a, DurationStats>)>>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,17 +54,17 @@ pub(super) enum LatencyKind {
 }
 
 impl<'a> MetricContext<'a> {
-    /// With what is known as soon as the operations of an interval have ended.
+    /// Creates a context from the data available once an interval's operations have ended.
     pub fn new(
-        setup: &'a MetricConfig,
+        config: &'a MetricConfig,
         tally: &'a Tally,
         window: &'a WindowTotals,
         scope: &'a Scope,
-        latencies: &'a LatencyCache<'a>,
+        latency_cache: &'a LatencyCache<'a>,
     ) -> MetricContext<'a> {
         MetricContext {
             run: None,
-            setup,
+            config,
             tally,
             all_clients_tally: tally,
             window,
@@ -71,19 +73,19 @@ impl<'a> MetricContext<'a> {
             loads: &[],
             bucket: None,
             scope,
-            latency_cache: latencies,
+            latency_cache,
         }
     }
 
     pub fn run(&self) -> &'a Measured {
-        self.run.expect("a metric that needs the end of the run is not asked for before it")
+        self.run.expect("this metric is only evaluated after the run ends")
     }
 
     pub fn stats(&self) -> Cow<'a, Stats> {
         self.stats.map_or_else(|| Cow::Owned(self.window.stats(self.scope.nodes.as_deref())), Cow::Borrowed)
     }
 
-    /// The operations that a rate counts; `None` for other metrics.
+    /// Returns the numerator of a rate metric, or `None` for other metrics.
     pub fn rate_event_count(&self, metric: &Metric) -> Option<u64> {
         Some(match *metric {
             Metric::Rate(op) => {
@@ -108,16 +110,17 @@ impl<'a> MetricContext<'a> {
         ratio(events as f64, seconds)
     }
 
-    /// The size of the distribution, if the metric is one of its statistics and has windows; otherwise 0.
+    /// Returns the sample count behind a windowed distribution statistic, or 0 for other metrics.
     pub fn sample_count(&self, metric: &Metric) -> u64 {
         let tally = self.tally;
         match metric.row() {
             Metric::CopiesAtAck(_)
             | Metric::Vulnerability(_)
             | Metric::DetectionLatency(_)
-            | Metric::DetectionMistake(_) => {
-                metric.distribution().and_then(|of| Some(self.distribution_samples(of)?.count(of))).unwrap_or(0)
-            }
+            | Metric::DetectionMistake(_) => metric
+                .distribution()
+                .and_then(|distribution| Some(self.distribution_samples(distribution)?.count(distribution)))
+                .unwrap_or(0),
             Metric::Latency(op, _) | Metric::LatencySent(op, _) => tally.started_and_ok(op as usize)[0],
             Metric::LatencyOk(op, _) => tally.started_and_ok(op as usize)[1],
             Metric::MultiGetLatency(_) => tally.started_and_ok(MULTI_GET)[0],
@@ -132,23 +135,25 @@ impl<'a> MetricContext<'a> {
 
     #[expect(clippy::too_many_lines, reason = "a table with a row for each metric")]
     pub fn value(&self, metric: &Metric) -> WeightedValue {
-        let &MetricContext { setup, tally, all_clients_tally: all, window, scope, .. } = self;
+        let &MetricContext { config, tally, all_clients_tally, window, scope, .. } = self;
         let run = || self.run();
         let end = || &self.run().end;
         let detection = || self.detection();
         let seconds = window.length.as_secs();
 
         let reads = tally.missed.count() as f64;
-        let per_op = |work: u64| per_operation(work, all.started_and_ok(KINDS)[0], all.crossings.reassigned[0]);
+        let per_op = |work: u64| {
+            per_operation(work, all_clients_tally.started_and_ok(KINDS)[0], all_clients_tally.crossings.reassigned[0])
+        };
         let stats = || self.stats();
         let traffic = |class: TrafficClass| window.traffic[class.index()];
-        let moves = |number: fn(&MoveResult) -> u64| end().moves.iter().map(number).sum::<u64>() as f64;
+        let moves = |field: fn(&MoveResult) -> u64| end().moves.iter().map(field).sum::<u64>() as f64;
         let moved = || end().nodes.iter().map(|stats| stats.moved_keys).sum::<u64>() as f64;
         match metric.row() {
-            Metric::Percentile(..) => unreachable!("it has the row of its distribution"),
+            Metric::Percentile(..) => unreachable!("percentiles map to their distribution's row"),
             Metric::Count(op) => count(tally.started_and_ok(op as usize)[0]),
             Metric::Rate(_) | Metric::Goodput(_) | Metric::Throughput(_) => {
-                self.rate(metric, self.rate_event_count(metric).expect("it is a rate"))
+                self.rate(metric, self.rate_event_count(metric).expect("the metric is a rate"))
             }
             Metric::Success(op) => {
                 let [started, ok] = tally.started_and_ok(op as usize);
@@ -160,28 +165,28 @@ impl<'a> MetricContext<'a> {
                 ratio((started + tally.resends.further[op as usize]) as f64, started as f64)
             }
             Metric::LevelShare(side, level) => {
-                let [chosen, all] = tally.levels.count_and_total(side, level);
-                ratio(chosen as f64, all as f64)
+                let [chosen, total] = tally.levels.count_and_total(side, level);
+                ratio(chosen as f64, total as f64)
             }
             Metric::HedgesSent => count(tally.resends.hedges),
             Metric::HedgesWon => count(tally.resends.hedges_won),
             Metric::RetriesDenied => count(tally.resends.denied),
-            Metric::SuccessWorst(op) => option(tally.worst_session(op as usize)),
+            Metric::SuccessWorst(op) => optional_number(tally.worst_session(op as usize)),
             Metric::Failures(op, reason) => {
                 let kinds =
                     tally.kinds.iter().enumerate().filter(|(kind, _)| op == MetricOp::Ops || op as usize == *kind);
-                // The parts of an update are inside it, so `ops` has them once.
-                let inside =
+                // `ops` counts an update once, so exclude its parts.
+                let part_failures =
                     |kind: usize| if op == MetricOp::Ops { tally.part_failures[kind][reason as usize] } else { 0 };
-                count(kinds.map(|(kind, all)| all.failed[reason as usize] - inside(kind)).sum())
+                count(kinds.map(|(kind, operations)| operations.failed[reason as usize] - part_failures(kind)).sum())
             }
             Metric::Latency(op, _) => {
-                of_latencies(&self.latency(op, LatencyKind::FromIntended), tally.unfinished(op as usize), metric)
+                latency_statistic(&self.latency(op, LatencyKind::FromIntended), tally.unfinished(op as usize), metric)
             }
             Metric::LatencySent(op, _) => {
-                of_latencies(&self.latency(op, LatencyKind::FromSent), tally.unfinished(op as usize), metric)
+                latency_statistic(&self.latency(op, LatencyKind::FromSent), tally.unfinished(op as usize), metric)
             }
-            Metric::LatencyOk(op, _) => of_spread(&self.latency(op, LatencyKind::SuccessesOnly), metric, 1e-6),
+            Metric::LatencyOk(op, _) => statistic(&self.latency(op, LatencyKind::SuccessesOnly), metric, 1e-6),
 
             Metric::MultiGetCount => count(tally.started_and_ok(MULTI_GET)[0]),
             Metric::MultiGetSuccess => {
@@ -189,23 +194,23 @@ impl<'a> MetricContext<'a> {
                 ratio(ok as f64, started as f64)
             }
             Metric::MultiGetLatency(_) => {
-                of_latencies(&tally.latency(MULTI_GET, None, false), tally.unfinished(MULTI_GET), metric)
+                latency_statistic(&tally.latency(MULTI_GET, None, false), tally.unfinished(MULTI_GET), metric)
             }
             Metric::MultiGetUnfinished => count(tally.unfinished(MULTI_GET)),
-            Metric::StaleReads => when(reads > 0.0, count(tally.stale)),
+            Metric::StaleReads => value_if(reads > 0.0, count(tally.stale)),
             Metric::StaleFraction => ratio(tally.stale as f64, reads),
-            Metric::StaleVersions(_) => self.unless_cut(metric, of_spread(&tally.missed, metric, 1.0)),
-            Metric::StaleAge(_) => self.unless_cut(metric, of_spread(&tally.stale_age, metric, 1e-6)),
+            Metric::StaleVersions(_) => self.lower_bound_if_truncated(metric, statistic(&tally.missed, metric, 1.0)),
+            Metric::StaleAge(_) => self.lower_bound_if_truncated(metric, statistic(&tally.stale_age, metric, 1e-6)),
             Metric::FreshAt(after) => {
                 let [fresh, reads] = tally.freshness.around(after.0);
-                let is_short =
-                    (1..metric.samples_needed()).contains(&reads) && !setup.is_guaranteed_fresh(&tally.freshness);
-                // An estimate takes reads from a little before its time, too.
-                let is_hiding =
-                    || self.last_seen_stale(0.99).is_some_and(|ns| after.0.0 as f64 > (1.2 * ns).max(ns + 5e4));
-                if is_short {
-                    TOO_FEW
-                } else if reads > 0 && is_hiding() {
+                let has_too_few_reads =
+                    (1..metric.samples_needed()).contains(&reads) && !config.is_guaranteed_fresh(&tally.freshness);
+                // The estimate also uses slightly earlier reads, so allow a margin.
+                let hides_stale_group =
+                    || self.earliest_stale_cutoff(0.99).is_some_and(|ns| after.0.0 as f64 > (1.2 * ns).max(ns + 5e4));
+                if has_too_few_reads {
+                    TOO_FEW_SAMPLES
+                } else if reads > 0 && hides_stale_group() {
                     NOT_JUDGED
                 } else {
                     ratio(fresh as f64, reads as f64)
@@ -213,20 +218,20 @@ impl<'a> MetricContext<'a> {
             }
             Metric::Visibility(_) => self.visibility(metric),
             Metric::WithinVersions(versions) => {
-                share_within(tally, &|reads| Some(reads.missed.count_from(u64::from(versions.0) + 1)))
+                fraction_within(tally, &|reads| Some(reads.missed.count_from(u64::from(versions.0) + 1)))
             }
-            // The read misses more than K if the one after the K oldest had been acknowledged long enough.
+            // A read misses more than K versions if its (K+1)-th oldest missed write is old enough.
             Metric::WithinVersionsAt(versions, after) => {
-                share_within(tally, &|reads| Some(reads.missed_age.get(versions.0 as usize)?.count_from(after.0.0)))
+                fraction_within(tally, &|reads| Some(reads.missed_age.get(versions.0 as usize)?.count_from(after.0.0)))
             }
-            Metric::Siblings(_) => of_spread(&tally.siblings, metric, 1.0),
+            Metric::Siblings(_) => statistic(&tally.siblings, metric, 1.0),
             Metric::SiblingsWhenFound => ratio(tally.siblings.sum() as f64, tally.siblings.count_from(1) as f64),
             Metric::SiblingsShare(versions) => {
-                let [these, more] = [0, 1].map(|more| tally.siblings.count_from(u64::from(versions.0) + more));
-                ratio((these - more) as f64, tally.siblings.count() as f64)
+                let [at_least, above] = [0, 1].map(|offset| tally.siblings.count_from(u64::from(versions.0) + offset));
+                ratio((at_least - above) as f64, tally.siblings.count() as f64)
             }
-            Metric::SiblingsBytes(_) => of_spread(&tally.sibling_bytes, metric, 1.0),
-            Metric::ClockEntries(_) => of_spread(&tally.clock_entries, metric, 1.0),
+            Metric::SiblingsBytes(_) => statistic(&tally.sibling_bytes, metric, 1.0),
+            Metric::ClockEntries(_) => statistic(&tally.clock_entries, metric, 1.0),
 
             Metric::Efficiency(kind) => self.balance(kind, ring::efficiency),
             Metric::MaxOverMean(kind) => self.balance(kind, ring::max_over_mean),
@@ -234,7 +239,7 @@ impl<'a> MetricContext<'a> {
             Metric::RequestImbalanceByCapacity => self.request_imbalance(LoadKind::LoadPerCapacity).into(),
             Metric::LoadCv(kind) => self.balance(kind, ring::cv),
             Metric::LoadJain(kind) => self.balance(kind, ring::jain_index),
-            Metric::LoadShare(_) if scope.nodes.is_none() => NOTHING,
+            Metric::LoadShare(_) if scope.nodes.is_none() => NO_DATA,
             Metric::LoadShare(kind) => {
                 let (chosen, total) = self.loads(kind);
                 ratio(chosen.iter().fold(0.0, |sum, load| sum + load), total)
@@ -242,12 +247,12 @@ impl<'a> MetricContext<'a> {
             Metric::LoadImbalanced(kind) => self.balance(kind, |loads| self.imbalanced(kind, loads)),
 
             Metric::ClockTruncated => {
-                count(stats().clock_truncated + self.within_clients(stats().client_clock_truncated))
+                count(stats().clock_truncated + self.client_side_work(stats().client_clock_truncated))
             }
-            Metric::Hints(what) => count(hints(&stats(), what)),
+            Metric::Hints(kind) => count(hints(&stats(), kind)),
             Metric::HintsForWrites => count(stats().hints_created - stats().hints_by_read_repair),
             Metric::HintsByReadRepair => count(stats().hints_by_read_repair),
-            Metric::StandInsFraction => stand_in_share(&stats()),
+            Metric::StandInsFraction => stand_in_fraction(&stats()),
             Metric::PeerTimeoutReads => count(stats().reads_past_peer_timeout),
             Metric::PeerTimeoutWrites => count(stats().writes_past_peer_timeout),
             Metric::HintsReplaced => count(stats().hints_replaced),
@@ -258,14 +263,14 @@ impl<'a> MetricContext<'a> {
             Metric::HintsBytesMax => count(self.peak(|stats| stats.hints_bytes, |stats| stats.hints_bytes_max)),
             Metric::HintsAgeMax => {
                 let age = self.final_stats().map(|stat| stat.hints_age_max).max().unwrap_or(0) as f64 / 1e6;
-                let is_over = self.final_stats().all(|stat| stat.hints_held == 0);
-                when(age > 0.0, if is_over { number(age) } else { MetricValue::AtLeast(age).into() })
+                let is_drained = self.final_stats().all(|stat| stat.hints_held == 0);
+                value_if(age > 0.0, if is_drained { number(age) } else { MetricValue::AtLeast(age).into() })
             }
             Metric::HintsDrainTime => run().recorder.hint_drain.max_drain_time().into(),
             Metric::ReadRepairWrites => count(self.read_repairs()),
             Metric::ReadRepairToStandIns => {
                 let stats = stats();
-                count(stats.stand_in_repairs + self.within_clients(stats.client_stand_in_repairs))
+                count(stats.stand_in_repairs + self.client_side_work(stats.client_stand_in_repairs))
             }
             Metric::HintsTotal(_)
             | Metric::AntiEntropyTotal(_)
@@ -275,9 +280,13 @@ impl<'a> MetricContext<'a> {
             Metric::HintsFromWarmup => count(self.hints_from_warmup()),
             Metric::HintsPendingEnd => count(self.final_stats().map(|stats| stats.hints_held).sum()),
             Metric::AntiEntropyUnneeded => count(stats().exchange_unneeded),
-            Metric::ReadRepairWritesPerRead => when(
-                setup.has_read_repair,
-                per_operation(self.read_repairs(), all.kinds[0].ok, all.crossings.reassigned[1]),
+            Metric::ReadRepairWritesPerRead => value_if(
+                config.has_read_repair,
+                per_operation(
+                    self.read_repairs(),
+                    all_clients_tally.kinds[0].ok,
+                    all_clients_tally.crossings.reassigned[1],
+                ),
             ),
             Metric::AntiEntropy(AntiEntropyCount::Rounds) => count(stats().exchanges),
             Metric::AntiEntropy(AntiEntropyCount::Hashes) => count(stats().hashes),
@@ -285,7 +294,7 @@ impl<'a> MetricContext<'a> {
             Metric::AntiEntropy(AntiEntropyCount::TreesRebuilt) => count(stats().trees_rebuilt),
             Metric::AntiEntropySkipped => count(stats().rounds_skipped),
             Metric::AntiEntropyBytes => count(traffic(TrafficClass::AntiEntropy)[1]),
-            // The keys that differ travel in any case.
+            // Differing keys are transferred either way.
             Metric::AntiEntropyFullScan => count(
                 (traffic(TrafficClass::AntiEntropy)[1] + stats().full_scan_bytes).saturating_sub(stats().tree_bytes),
             ),
@@ -300,34 +309,34 @@ impl<'a> MetricContext<'a> {
             Metric::MovementScanned => count(stats().scanned_keys),
             Metric::MovementDuplicates => count(stats().duplicate_keys),
             Metric::MovementBytes => count(stats().moved_bytes),
-            Metric::GossipMessages => when(setup.has_gossip, count(traffic(TrafficClass::Gossip)[0])),
-            Metric::GossipBytes => when(setup.has_gossip, count(traffic(TrafficClass::Gossip)[1])),
+            Metric::GossipMessages => value_if(config.has_gossip, count(traffic(TrafficClass::Gossip)[0])),
+            Metric::GossipBytes => value_if(config.has_gossip, count(traffic(TrafficClass::Gossip)[1])),
             Metric::RoutingExtraHops | Metric::RoutingMisrouted if scope.client.is_some() => NOT_JUDGED,
             Metric::RoutingExtraHops => per_op(stats().forwarded),
             Metric::RoutingMisrouted => per_op(stats().misrouted),
-            // Clients do not say when they asked anew, and which.
+            // Redirects are not recorded per window or client.
             Metric::RoutingRedirects if scope.window > 0 || scope.client.is_some() => NOT_JUDGED,
             Metric::RoutingRedirects => count(end().redirects),
-            Metric::Messages(class) => per_op(per_class(window, class, 0)),
-            Metric::Bytes(class) => per_op(per_class(window, class, 1)),
+            Metric::Messages(class) => per_op(class_traffic(window, class, 0)),
+            Metric::Bytes(class) => per_op(class_traffic(window, class, 1)),
             Metric::QueueWait(_) => self.queue_wait(&stats(), metric),
             Metric::QueueLengthMax => {
                 let has_queues = end().nodes.iter().any(|node| node.queue_tasks > 0);
-                when(has_queues, count(self.peak(|stats| stats.queue_length, |stats| stats.queue_length_max)))
+                value_if(has_queues, count(self.peak(|stats| stats.queue_length, |stats| stats.queue_length_max)))
             }
             Metric::QueueRefused => count(stats().queue_refused),
             Metric::QueueExpired => count(stats().queue_expired),
             Metric::AdmissionWaited => count(stats().admission_waited),
             Metric::AdmissionWaitMean => ratio(stats().admission_wait as f64 / 1e3, stats().admission_dequeued as f64),
             Metric::AdmissionRefused => count(stats().admission_refused),
-            Metric::AdmissionUtilization => option(setup.admission_utilization(window, scope)),
-            Metric::StorageUtilization => option(setup.storage_utilization(window, scope)),
-            Metric::CpuUtilization => option(setup.cpu_utilization(window, scope)),
+            Metric::AdmissionUtilization => optional_number(config.admission_utilization(window, scope)),
+            Metric::StorageUtilization => optional_number(config.storage_utilization(window, scope)),
+            Metric::CpuUtilization => optional_number(config.cpu_utilization(window, scope)),
             Metric::BytesAcrossRacks => per_op(stats().bytes_across_racks),
             Metric::BytesAcrossRegions => per_op(stats().bytes_across_regions),
             Metric::NetworkUtilization => {
                 let busiest = window.link_busy_time.iter().max().map_or(0.0, |busy| busy.as_secs());
-                when(!window.link_busy_time.is_empty(), ratio(busiest, seconds))
+                value_if(!window.link_busy_time.is_empty(), ratio(busiest, seconds))
             }
             Metric::BackgroundRate => ratio(stats().background_done as f64, seconds),
             Metric::BackgroundSlices => {
@@ -339,27 +348,31 @@ impl<'a> MetricContext<'a> {
             Metric::MovementNodesAffected => number(moves(|m| m.nodes_affected)),
             Metric::MovementCopies => number(moves(|m| m.had_to_move)),
             Metric::MovementTotalKeys => count(self.final_stats().map(|stats| stats.moved_keys).sum()),
-            Metric::MovementShare => ratio(moved(), self.all_copies()),
-            Metric::MovementReassigned if end().moves.iter().any(|m| m.to.is_none()) => NOTHING,
-            Metric::MovementReassigned => ratio(moves(|m| m.had_to_move), self.all_copies()),
+            Metric::MovementShare => ratio(moved(), self.total_replicas()),
+            Metric::MovementReassigned if end().moves.iter().any(|m| m.to.is_none()) => NO_DATA,
+            Metric::MovementReassigned => ratio(moves(|m| m.had_to_move), self.total_replicas()),
             Metric::MovementRatio => ratio(moved(), moves(|m| m.had_to_move)),
             Metric::MovementTime if end().moves.iter().any(|m| m.to.is_none()) => NEVER,
             Metric::MovementTime => {
-                let took = end().moves.iter().filter_map(|m| m.to.map(|to| to.since(m.from).as_ms()));
-                option(took.reduce(f64::max))
+                let elapsed = end().moves.iter().filter_map(|m| m.to.map(|to| to.since(m.from).as_ms()));
+                optional_number(elapsed.reduce(f64::max))
             }
             Metric::GossipConvergenceRounds | Metric::GossipConvergenceTime
                 if run().has_membership_changes() && end().gossip_convergence.is_none() =>
             {
                 NEVER
             }
-            Metric::GossipConvergenceRounds => option(end().gossip_convergence.map(|(rounds, _)| rounds as f64)),
-            Metric::GossipConvergenceTime => option(end().gossip_convergence.map(|(_, took)| took.as_ms())),
-            Metric::GossipAgreementMin => when(run().has_view_metrics(), number(self.views().agreement_min)),
-            Metric::GossipAgreementEnd => when(run().has_view_metrics(), number(self.views().agreement)),
-            Metric::GossipSplitRings => when(run().has_view_metrics(), count(self.views().distinct_views)),
-            Metric::GossipInformed => when(run().has_view_metrics(), number(self.views().informed_fraction)),
-            // What was detected is known of all nodes together.
+            Metric::GossipConvergenceRounds => {
+                optional_number(end().gossip_convergence.map(|(rounds, _)| rounds as f64))
+            }
+            Metric::GossipConvergenceTime => {
+                optional_number(end().gossip_convergence.map(|(_, elapsed)| elapsed.as_ms()))
+            }
+            Metric::GossipAgreementMin => value_if(run().has_view_metrics(), number(self.views().agreement_min)),
+            Metric::GossipAgreementEnd => value_if(run().has_view_metrics(), number(self.views().agreement)),
+            Metric::GossipSplitRings => value_if(run().has_view_metrics(), count(self.views().distinct_views)),
+            Metric::GossipInformed => value_if(run().has_view_metrics(), number(self.views().informed_fraction)),
+            // Detection is only tracked cluster-wide.
             Metric::DetectionLatency(_)
             | Metric::DetectionMistake(_)
             | Metric::DetectionFalsePositive
@@ -369,14 +382,14 @@ impl<'a> MetricContext<'a> {
             {
                 NOT_JUDGED
             }
-            Metric::DetectionLatency(_) => of_times(detection().detection_latency.as_pair(), metric),
-            Metric::DetectionMistake(_) => of_times(detection().false_suspicion_duration.as_pair(), metric),
-            Metric::DetectionFalsePositive => option(detection().false_positive_time_fraction()),
+            Metric::DetectionLatency(_) => censored_statistic(detection().detection_latency.as_pair(), metric),
+            Metric::DetectionMistake(_) => censored_statistic(detection().false_suspicion_duration.as_pair(), metric),
+            Metric::DetectionFalsePositive => optional_number(detection().false_positive_time_fraction()),
             Metric::DetectionFalseShare => WeightedValue {
                 weight: detection().suspicions[0] as f64,
-                ..option(detection().false_suspicion_fraction())
+                ..optional_number(detection().false_suspicion_fraction())
             },
-            Metric::DetectionDisagreement => option(detection().disagreement_fraction()),
+            Metric::DetectionDisagreement => optional_number(detection().disagreement_fraction()),
             Metric::DetectionNoticed => {
                 let detection = &run().recorder.detection;
                 ratio(detection.detected as f64, (detection.detected + detection.missed) as f64)
@@ -388,33 +401,33 @@ impl<'a> MetricContext<'a> {
             Metric::SuspicionsDegraded => count(run().recorder.suspicions.count(SuspectCondition::Degraded)),
             Metric::SuspicionsHealthy => count(run().recorder.suspicions.count(SuspectCondition::Healthy)),
             Metric::FaultsHits => {
-                let faults = end().faults.iter().filter(|fault| self.covers(fault.step));
-                option(faults.map(|fault| fault.hits).reduce(|sum, hits| sum + hits).map(|hits| hits as f64))
+                let faults = end().faults.iter().filter(|fault| self.includes_step(fault.step));
+                optional_number(faults.map(|fault| fault.hits).reduce(|sum, hits| sum + hits).map(|hits| hits as f64))
             }
             Metric::FaultsFailures => {
-                option(run().recorder.fault_failures.failures_for_step(scope.step).map(|failed| failed as f64))
+                optional_number(run().recorder.fault_failures.failures_for_step(scope.step).map(|failed| failed as f64))
             }
             Metric::RecoveredAfter => self.recovered_after().into(),
             Metric::FaultsUnhit => {
                 let unhit = end().faults.iter().filter(|fault| fault.hits == 0).count();
-                when(!end().faults.is_empty(), count(unhit as u64))
+                value_if(!end().faults.is_empty(), count(unhit as u64))
             }
             Metric::Marks(mark) => run().coverage.as_ref().map_or(NOT_JUDGED, |marks| count(marks.count(mark))),
             Metric::RunSample => count(run().sample()),
             Metric::RunEvents => count(end().events),
-            Metric::Nines(_) => NOTHING,
+            Metric::Nines(_) => NO_DATA,
 
             Metric::SessionViolations(guarantee) => self.judged(|judged| {
-                let [opportunities, violations] = self.of_sessions(judged).guarantees[guarantee as usize];
-                when(opportunities > 0, count(violations))
+                let [opportunities, violations] = self.session_tally(judged).guarantees[guarantee as usize];
+                value_if(opportunities > 0, count(violations))
             }),
             Metric::SessionPerMillion(guarantee) => self.judged(|judged| {
-                let [opportunities, violations] = self.of_sessions(judged).guarantees[guarantee as usize];
+                let [opportunities, violations] = self.session_tally(judged).guarantees[guarantee as usize];
                 ratio(1e6 * violations as f64, opportunities as f64)
             }),
-            Metric::SiblingsFalse => self.judged(|judged| count(self.of_sessions(judged).false_siblings)),
-            Metric::SiblingsFalseDominance => self.judged(|judged| count(self.of_sessions(judged).false_dominance)),
-            Metric::PhantomWrites => self.judged(|judged| count(self.of_sessions(judged).phantoms)),
+            Metric::SiblingsFalse => self.judged(|judged| count(self.session_tally(judged).false_siblings)),
+            Metric::SiblingsFalseDominance => self.judged(|judged| count(self.session_tally(judged).false_dominance)),
+            Metric::PhantomWrites => self.judged(|judged| count(self.session_tally(judged).phantoms)),
             Metric::RegularViolations => self.judged(|judged| count(judged.irregular_keys)),
             Metric::LinearizableViolations => {
                 self.judged(|judged| judged.linearizable.map_or(NOT_JUDGED, |[violations, _]| count(violations)))
@@ -423,10 +436,10 @@ impl<'a> MetricContext<'a> {
                 self.judged(|judged| judged.linearizable.map_or(NOT_JUDGED, |[_, undecided]| count(undecided)))
             }
             Metric::AtomicityWidening(_) => self.judged(|judged| match &judged.widening {
-                Some(widening) => of_spread(widening, metric, 1e-6),
+                Some(widening) => statistic(widening, metric, 1e-6),
                 None => NOT_JUDGED,
             }),
-            Metric::LostWrites => self.judged(|judged| when(judged.acked > 0, count(judged.all_lost()))),
+            Metric::LostWrites => self.judged(|judged| value_if(judged.acked > 0, count(judged.all_lost()))),
             Metric::LostFraction => self.judged(|judged| ratio(judged.all_lost() as f64, judged.acked as f64)),
             Metric::Lost(cause) => self.lost_by(cause),
             Metric::LostByCleanup => self.lost_by(LossCause::Cleanup),
@@ -434,162 +447,168 @@ impl<'a> MetricContext<'a> {
             Metric::LostByBan => self.lost_by(LossCause::Banned),
             Metric::LostStranded => self.lost_by(LossCause::Stranded),
             Metric::LostInitialValues => {
-                self.judged(|judged| option(judged.lost_initial_values.map(|lost| lost as f64)))
+                self.judged(|judged| optional_number(judged.lost_initial_values.map(|lost| lost as f64)))
             }
-            Metric::LostItems => self.judged(|judged| option(judged.lost_items.map(|lost| lost as f64))),
-            Metric::UnreachableWrites => self.judged(|judged| when(judged.acked > 0, count(judged.unreachable))),
-            Metric::OverwrittenWrites => self.judged(|judged| when(judged.acked > 0, count(judged.overwritten))),
-            Metric::ShadowedWrites => self.judged(|judged| when(judged.acked > 0, count(self.shadowed(judged)))),
+            Metric::LostItems => self.judged(|judged| optional_number(judged.lost_items.map(|lost| lost as f64))),
+            Metric::UnreachableWrites => self.judged(|judged| value_if(judged.acked > 0, count(judged.unreachable))),
+            Metric::OverwrittenWrites => self.judged(|judged| value_if(judged.acked > 0, count(judged.overwritten))),
+            Metric::ShadowedWrites => self.judged(|judged| value_if(judged.acked > 0, count(self.shadowed(judged)))),
             Metric::ShadowedFraction => self.shadowed_fraction(self.acked_writes()),
-            Metric::ShadowedLost => self.judged(|judged| when(judged.acked > 0, count(judged.shadowed_and_lost))),
-            Metric::MaskedWrites => self.judged(|judged| when(judged.acked > 0, count(judged.masked_writes))),
-            Metric::MaskedKeys => self.judged(|judged| when(judged.acked > 0, count(judged.masked_keys))),
+            Metric::ShadowedLost => self.judged(|judged| value_if(judged.acked > 0, count(judged.shadowed_and_lost))),
+            Metric::MaskedWrites => self.judged(|judged| value_if(judged.acked > 0, count(judged.masked_writes))),
+            Metric::MaskedKeys => self.judged(|judged| value_if(judged.acked > 0, count(judged.masked_keys))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::ResurrectedLasting => self.judged(|judged| count(judged.resurrected_lasting)),
             Metric::RecoveryTime => self.judged(|judged| self.longest_recovery(&judged.recoveries)),
             Metric::SyncTime => self.judged(|judged| self.longest_recovery(&judged.sync_recoveries)),
             Metric::SyncKeysBehind => {
-                self.judged(|judged| when(!judged.sync_recoveries.is_empty(), count(judged.keys_behind)))
+                self.judged(|judged| value_if(!judged.sync_recoveries.is_empty(), count(judged.keys_behind)))
             }
             Metric::ConvergenceTime => self.judged(|judged| match judged.converged {
-                Converged::Nothing => NOTHING,
+                Converged::Nothing => NO_DATA,
                 Converged::After(span) => number(span.as_ms()),
                 Converged::Never => NEVER,
             }),
             Metric::DivergentKeysMax => self.judged(|judged| {
-                count(self.replica_gauges().map_or(judged.divergent_max, |levels| levels.divergent_max))
+                count(self.replica_gauges().map_or(judged.divergent_max, |gauges| gauges.divergent_max))
             }),
             Metric::DivergentKeysMean => self.judged(|judged| {
-                let of_part = |levels: &ReplicaGauges| levels.divergent_key_ns as f64 / window.length.0 as f64;
-                when(seconds > 0.0, number(self.replica_gauges().map_or(judged.divergent_mean, of_part)))
+                let interval_mean = |gauges: &ReplicaGauges| gauges.divergent_key_ns as f64 / window.length.0 as f64;
+                value_if(seconds > 0.0, number(self.replica_gauges().map_or(judged.divergent_mean, interval_mean)))
             }),
             Metric::DivergentKeysEnd => self.judged(|judged| {
-                count(self.replica_gauges().map_or(judged.divergent_end, |levels| levels.divergent_end))
+                count(self.replica_gauges().map_or(judged.divergent_end, |gauges| gauges.divergent_end))
             }),
             Metric::DivergentKeysLasting => self.judged(|judged| {
-                when(judged.divergent_end == 0 || !judged.may_still_converge, count(judged.divergent_end))
+                value_if(judged.divergent_end == 0 || !judged.may_still_converge, count(judged.divergent_end))
             }),
-            Metric::CopiesAtAck(_) => self.judged(|judged| of_spread(self.copies_at_ack(judged), metric, 1.0)),
-            Metric::CopiesMin => self.judged(|judged| option(judged.copies_min.map(|copies| copies as f64))),
-            Metric::CopiesEndMin => self.judged(|judged| option(judged.copies_end_min.map(|copies| copies as f64))),
+            Metric::CopiesAtAck(_) => self.judged(|judged| statistic(self.copies_at_ack(judged), metric, 1.0)),
+            Metric::CopiesMin => self.judged(|judged| optional_number(judged.copies_min.map(|copies| copies as f64))),
+            Metric::CopiesEndMin => {
+                self.judged(|judged| optional_number(judged.copies_end_min.map(|copies| copies as f64)))
+            }
             Metric::CopiesBelowW => self.judged(|judged| ratio(judged.below_w as f64, judged.acked as f64)),
             Metric::CopiesBelowNEnd => self.judged(|judged| {
-                let [standing, below] = judged.standing_and_below_n;
-                ratio(below as f64, standing as f64)
+                let [live_writes, below] = judged.standing_and_below_n;
+                ratio(below as f64, live_writes as f64)
             }),
-            Metric::Vulnerability(_) => self.judged(|judged| of_times(self.vulnerability(judged), metric)),
+            Metric::Vulnerability(_) => self.judged(|judged| censored_statistic(self.vulnerability(judged), metric)),
         }
     }
 
-    /// The work of coordinators within clients counts for the cluster, and for none of its nodes.
-    fn within_clients(&self, work: u64) -> u64 {
+    /// Returns `work` for cluster-wide scopes only: client-side coordinators belong to no node.
+    fn client_side_work(&self, work: u64) -> u64 {
         if self.scope.nodes.is_none() { work } else { 0 }
     }
 
     fn read_repairs(&self) -> u64 {
         let stats = self.stats();
-        stats.repairs_sent + self.within_clients(stats.client_repairs_sent)
+        stats.repairs_sent + self.client_side_work(stats.client_repairs_sent)
     }
 
-    /// Each change of the members moves copies of its own; all of them together are measured by all copies once.
-    fn all_copies(&self) -> f64 {
+    /// Returns the largest replica count at any membership change, the common denominator for all data movement.
+    fn total_replicas(&self) -> f64 {
         self.run().end.moves.iter().map(|change| change.copies).max().unwrap_or(0) as f64
     }
 
-    /// How long the groups in scope were active in the window. If they never were, it is the whole window, so that
-    /// their rates are zero and scripted clients have some.
+    /// Returns how long the groups in scope were active in the window. Falls back to the window's length, so that
+    /// inactive groups have a rate of zero and scripted clients still have a rate.
     fn active_seconds(&self, window: &WindowTotals, end: fn(&GroupActivity) -> SimTime) -> f64 {
-        let all = &self.run().end.activities;
-        let chosen = all.iter().enumerate().filter(|(group, _)| self.setup.includes_group(self.scope.client, *group));
-        let active = window.overlap_with(chosen.map(|(_, activity)| activity.from..end(activity)).collect());
-        // After the load, the last few answers would give a rate of a few milliseconds.
+        let activities = &self.run().end.activities;
+        let in_scope =
+            activities.iter().enumerate().filter(|(group, _)| self.config.includes_group(self.scope.client, *group));
+        let active = window.overlap_with(in_scope.map(|(_, activity)| activity.from..end(activity)).collect());
+        // After the load ends, the last few responses would yield a rate over just a few milliseconds.
         let is_idle = self.run().end.load_ended_at.is_some_and(|end| window.opened_at() >= Some(end));
         if active > Span::ZERO && !is_idle { active } else { window.length }.as_secs()
     }
 
-    /// Whether a step is the one in question, or one of its turns.
-    fn covers(&self, step: u32) -> bool {
+    /// Returns whether `step` is in scope, counting all iterations of the scope's step.
+    fn includes_step(&self, step: u32) -> bool {
         self.scope.step.is_none_or(|first| first == self.run().recorder.first_iterations[step as usize])
     }
 
-    /// Without a stale read, reads show only that writes are visible by the time of the earliest. Overlapping quorums show more.
+    /// Computes t-visibility. Without stale reads, the data only bounds it by the earliest read, unless quorums
+    /// overlap.
     fn visibility(&self, metric: &Metric) -> WeightedValue {
         let freshness = &self.tally.freshness;
         if freshness.reads() == 0 {
-            return NOTHING;
+            return NO_DATA;
         }
-        if self.setup.is_guaranteed_fresh(freshness) {
+        if self.config.is_guaranteed_fresh(freshness) {
             return number(0.0);
         }
-        let chance = metric.quantile().expect("it is one");
+        let probability = metric.quantile().expect("visibility is a quantile");
         if freshness.reads() >= metric.samples_needed()
-            && let Some(least) = self.last_seen_stale(chance)
-            && freshness.visibility(chance) > Some(least)
+            && let Some(lower_bound) = self.earliest_stale_cutoff(probability)
+            && freshness.visibility(probability) > Some(lower_bound)
         {
-            return MetricValue::AtLeast(least / 1e6).into();
+            return MetricValue::AtLeast(lower_bound / 1e6).into();
         }
-        freshness.time_until_visible(chance, metric.samples_needed()).into()
+        freshness.time_until_visible(probability, metric.samples_needed()).into()
     }
 
-    /// For all clients together: the earliest time after which a group has no reads, although its latest ones were fresh with
-    /// less than this probability. Later reads are of the other groups only, and would hide it.
-    fn last_seen_stale(&self, chance: f64) -> Option<f64> {
+    /// Returns the earliest delay at which a group's reads stop while still fresh with less than `probability`. Later
+    /// reads come only from other groups, and would hide this. Applies to all-client scopes only.
+    fn earliest_stale_cutoff(&self, probability: f64) -> Option<f64> {
         let run = self.run?;
         if self.scope.client.is_some() || self.bucket.is_some() {
             return None;
         }
-        let whole = &self.tally.freshness;
+        let combined = &self.tally.freshness;
         let groups =
-            if run.recorder.group_count > 1 && whole.pairs() == 0 { 0..run.recorder.group_count } else { 0..0 };
+            if run.recorder.group_count > 1 && combined.pairs() == 0 { 0..run.recorder.group_count } else { 0..0 };
         let groups = groups.map(|group| run.tally(self.scope.window, Some(GroupId(group as u16))));
-        let weighty = groups.filter(|group| group.stale as f64 > (1.0 - chance) * whole.reads() as f64);
-        weighty.filter_map(|reads| reads.freshness.stale_until(chance)).reduce(f64::min)
+        let significant = groups.filter(|group| group.stale as f64 > (1.0 - probability) * combined.reads() as f64);
+        significant.filter_map(|group| group.freshness.stale_until(probability)).reduce(f64::min)
     }
 
-    /// Makes a statistic of stale reads a lower bound if it depends on reads that missed more than the judge remembers.
-    fn unless_cut(&self, metric: &Metric, measured: WeightedValue) -> WeightedValue {
-        let (MetricValue::Number(least), Some(_), Some(of)) =
+    /// Downgrades a staleness statistic to a lower bound if it depends on reads that missed more writes than are
+    /// tracked.
+    fn lower_bound_if_truncated(&self, metric: &Metric, measured: WeightedValue) -> WeightedValue {
+        let (MetricValue::Number(lower_bound), Some(_), Some(distribution)) =
             (measured.value, &self.tally.truncated_reads, metric.distribution())
         else {
             return measured;
         };
-        let known = metric.quantile().and_then(|q| Some(self.distribution_samples(of)?.quantile(of, q)));
-        let known = known.filter(|value| value.is_finite());
-        WeightedValue { value: known.map_or(MetricValue::AtLeast(least), MetricValue::Number), ..measured }
+        let exact =
+            metric.quantile().and_then(|q| Some(self.distribution_samples(distribution)?.quantile(distribution, q)));
+        let exact = exact.filter(|value| value.is_finite());
+        WeightedValue { value: exact.map_or(MetricValue::AtLeast(lower_bound), MetricValue::Number), ..measured }
     }
 
     fn longest_recovery(&self, recoveries: &[Recovery]) -> WeightedValue {
-        let in_scope = recoveries.iter().filter(|recovery| self.covers(recovery.step));
-        in_scope.map(|span| recovery_time(*span)).reduce(longer).map_or(NOTHING, WeightedValue::from)
+        let in_scope = recoveries.iter().filter(|recovery| self.includes_step(recovery.step));
+        in_scope.map(|recovery| recovery_time(*recovery)).reduce(longer).map_or(NO_DATA, WeightedValue::from)
     }
 
-    /// The longest recovery. A change of the members that is not complete has not recovered either.
+    /// Returns the longest recovery time. An incomplete membership change counts as unrecovered.
     fn recovered_after(&self) -> MetricValue {
         let end = &self.run().end;
-        let recoveries = end.recoveries.iter().filter(|recovery| self.covers(recovery.step));
-        let took = recoveries.map(|recovery| {
+        let recoveries = end.recoveries.iter().filter(|recovery| self.includes_step(recovery.step));
+        let durations = recoveries.map(|recovery| {
             recovery.to.map_or(MetricValue::Never, |to| MetricValue::Number(to.since(recovery.from).as_ms()))
         });
-        let moving = end.moves.iter().filter(|change| self.covers(change.step) && change.to.is_none());
-        took.chain(moving.map(|_| MetricValue::Never)).reduce(longer).unwrap_or(MetricValue::NothingToMeasure)
+        let moving = end.moves.iter().filter(|change| self.includes_step(change.step) && change.to.is_none());
+        durations.chain(moving.map(|_| MetricValue::Never)).reduce(longer).unwrap_or(MetricValue::NothingToMeasure)
     }
 
     fn latency(&self, op: MetricOp, kind: LatencyKind) -> Ref<'a, DurationStats> {
-        let is_there = matches!(&*self.latency_cache.borrow(), Some((of, known, _)) if (*of, *known) == (op, kind));
-        if !is_there {
+        let is_cached = matches!(&*self.latency_cache.borrow(), Some((last_op, last_kind, _)) if (*last_op, *last_kind) == (op, kind));
+        if !is_cached {
             let outcome = if kind == LatencyKind::SuccessesOnly { Some(0) } else { None };
             let from_sent = kind == LatencyKind::FromSent;
             let latency = self.tally.latency(op as usize, outcome, from_sent);
             self.latency_cache.replace(Some((op, kind, latency)));
         }
-        Ref::map(self.latency_cache.borrow(), |last| &*last.as_ref().expect("it has just been set").2)
+        Ref::map(self.latency_cache.borrow(), |last| &*last.as_ref().expect("the cache was just filled").2)
     }
 
     fn lost_by(&self, cause: LossCause) -> WeightedValue {
-        self.judged(|judged| when(judged.acked > 0, count(judged.lost_by(cause))))
+        self.judged(|judged| value_if(judged.acked > 0, count(judged.lost_by(cause))))
     }
 
-    /// What only the judge of consistency can say, if the run had one.
+    /// Evaluates a metric that needs the consistency checker, or returns `NOT_JUDGED` if its results are unavailable.
     fn judged(&self, value: impl FnOnce(&'a Judged) -> WeightedValue) -> WeightedValue {
         self.run()
             .judged()
@@ -609,42 +628,42 @@ impl<'a> MetricContext<'a> {
         self.judged(|judged| ratio(self.shadowed(judged) as f64, acked as f64))
     }
 
-    fn of_sessions(&self, judged: &Judged) -> JudgedTally {
+    fn session_tally(&self, judged: &Judged) -> JudgedTally {
         let Scope { window, client, .. } = *self.scope;
         self.bucket.map_or_else(|| judged.tally(window, client), |bucket| judged.bucket_tally(bucket, client))
     }
 
-    /// The loads of the nodes in scope, and the total of all nodes.
+    /// Returns the loads of the nodes in scope, and the total over all nodes.
     fn loads(&self, kind: LoadKind) -> (Vec<f64>, f64) {
         let by_kind = || match self.run {
             Some(run) if self.bucket.is_none() => run.window_loads(self.scope.window),
             _ => self.loads,
         };
-        let levels = if kind == LoadKind::Stored { self.cluster_gauges() } else { None };
-        let (loads, total) = levels.map_or_else(|| &by_kind()[kind as usize], |levels| &levels.stored_keys);
-        let chosen = match &self.scope.nodes {
+        let gauges = if kind == LoadKind::Stored { self.cluster_gauges() } else { None };
+        let (loads, total) = gauges.map_or_else(|| &by_kind()[kind as usize], |gauges| &gauges.stored_keys);
+        let in_scope = match &self.scope.nodes {
             None => loads.iter().map(|(_, load)| *load).collect(),
             Some(nodes) => {
-                let place = |node: &NodeId| loads.binary_search_by_key(node, |(node, _)| *node).ok();
-                nodes.iter().filter_map(place).map(|at| loads[at].1).collect()
+                let position = |node: &NodeId| loads.binary_search_by_key(node, |(node, _)| *node).ok();
+                nodes.iter().filter_map(position).map(|index| loads[index].1).collect()
             }
         };
-        (chosen, *total)
+        (in_scope, *total)
     }
 
-    /// How balanced the loads of the nodes in question are.
+    /// Applies a balance formula to the loads of the nodes in scope.
     fn balance(&self, kind: LoadKind, formula: impl FnOnce(&[f64]) -> f64) -> WeightedValue {
         match self.loads(kind) {
-            (chosen, total) if total == 0.0 || chosen.is_empty() => NOTHING,
-            (chosen, _) => number(formula(&chosen)),
+            (in_scope, total) if total == 0.0 || in_scope.is_empty() => NO_DATA,
+            (in_scope, _) => number(formula(&in_scope)),
         }
     }
 
-    /// The share of nodes out of balance: the mean over the windows of the balance that ended in this one.
+    /// Returns the fraction of imbalanced nodes, averaged over the load windows that ended in this window.
     fn imbalanced(&self, kind: LoadKind, loads: &[f64]) -> f64 {
         let imbalances = self.window.imbalance;
         let (sum, ended) = imbalances.get(kind as usize).copied().unwrap_or_default();
-        // If none ended in it, it is taken as one.
+        // If none ended, treat this window as a single load window.
         if ended > 0 && self.scope.nodes.is_none() {
             sum / ended as f64
         } else {
@@ -652,36 +671,40 @@ impl<'a> MetricContext<'a> {
         }
     }
 
-    /// Tasks that began at once have waited 0 and are counted only.
+    /// Computes a queue-wait statistic. Tasks that started immediately are absent from the histogram, and count as 0.
     fn queue_wait(&self, stats: &Stats, metric: &Metric) -> WeightedValue {
         let tasks = stats.queue_tasks;
         let waits = || self.queue_waits_in_scope();
         match metric.quantile() {
             None => ratio(stats.queue_wait as f64 / 1e6, tasks as f64),
-            Some(1.0) => when(tasks > 0, number(waits().max() as f64 / 1e6)),
-            Some(_) if tasks == 0 => NOTHING,
-            Some(_) if tasks < metric.samples_needed() => TOO_FEW,
+            Some(1.0) => value_if(tasks > 0, number(waits().max() as f64 / 1e6)),
+            Some(_) if tasks == 0 => NO_DATA,
+            Some(_) if tasks < metric.samples_needed() => TOO_FEW_SAMPLES,
             Some(q) => {
                 let waits = waits();
-                let above = q * tasks as f64 - tasks.saturating_sub(waits.count()) as f64;
-                let waited = if above <= 0.0 { 0 } else { waits.quantile(above / waits.count() as f64) };
+                let rank_among_waiting = q * tasks as f64 - tasks.saturating_sub(waits.count()) as f64;
+                let waited = if rank_among_waiting <= 0.0 {
+                    0
+                } else {
+                    waits.quantile(rank_among_waiting / waits.count() as f64)
+                };
                 number(waited as f64 / 1e6)
             }
         }
     }
 }
 
-/// The work of nodes or network for each operation. Their counters cover the time in which the window was open, and so also
-/// the operations that it has `moved` to another.
-fn per_operation(work: u64, counted: u64, moved: i64) -> WeightedValue {
-    let value = ratio(work as f64, counted.saturating_add_signed(moved) as f64);
+/// Returns node or network work per operation. The work counters cover the whole time the window was open, so they
+/// include operations `reassigned` to another window.
+fn per_operation(work: u64, counted: u64, reassigned: i64) -> WeightedValue {
+    let value = ratio(work as f64, counted.saturating_add_signed(reassigned) as f64);
     WeightedValue { weight: if value.weight > 0.0 { counted as f64 } else { 0.0 }, ..value }
 }
 
-/// The share of the reads that are not `beyond` a limit. It is unknown if a read may be beyond it by writes that the judge
-/// has forgotten.
-fn share_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> WeightedValue {
-    let is_known = tally.truncated_reads.as_deref().is_none_or(|cut| beyond(cut) == Some(cut.stale));
+/// Returns the fraction of reads not `beyond` a limit. The result is unknown if a read may exceed the limit through
+/// writes that are no longer tracked.
+fn fraction_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> WeightedValue {
+    let is_known = tally.truncated_reads.as_deref().is_none_or(|truncated| beyond(truncated) == Some(truncated.stale));
     let reads = tally.missed.count();
     match beyond(tally) {
         Some(beyond) if is_known => ratio((reads - beyond) as f64, reads as f64),
@@ -689,23 +712,23 @@ fn share_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> Weight
     }
 }
 
-fn stand_in_share(stats: &Stats) -> WeightedValue {
+fn stand_in_fraction(stats: &Stats) -> WeightedValue {
     let requests = stats.gets_coordinated + stats.puts_coordinated + stats.client_requests;
-    // A request of the window before may have asked its stand-in in this one.
+    // A request from the previous window may contact its stand-in in this one.
     let sloppy = requests.min(stats.sloppy_requests + stats.client_sloppy_requests);
     ratio(sloppy as f64, requests as f64)
 }
 
-fn per_class(window: &WindowTotals, class: MessageClass, what: usize) -> u64 {
+fn class_traffic(window: &WindowTotals, class: MessageClass, column: usize) -> u64 {
     match class {
-        MessageClass::All => window.traffic.iter().map(|traffic| traffic[what]).sum(),
-        // The others are those of the network, in its order.
-        class => window.traffic[class as usize][what],
+        MessageClass::All => window.traffic.iter().map(|traffic| traffic[column]).sum(),
+        // The remaining classes have the same order as `TrafficClass`.
+        class => window.traffic[class as usize][column],
     }
 }
 
-fn hints(stats: &Stats, what: HintCount) -> u64 {
-    match what {
+fn hints(stats: &Stats, kind: HintCount) -> u64 {
+    match kind {
         HintCount::Created => stats.hints_created,
         HintCount::Delivered => stats.hints_delivered,
         HintCount::Expired => stats.hints_expired,
@@ -716,10 +739,10 @@ fn hints(stats: &Stats, what: HintCount) -> u64 {
     }
 }
 
-const NOTHING: WeightedValue = WeightedValue { value: MetricValue::NothingToMeasure, weight: 0.0 };
-const NOT_JUDGED: WeightedValue = WeightedValue { value: MetricValue::NotJudged, ..NOTHING };
-const NEVER: WeightedValue = WeightedValue { value: MetricValue::Never, ..NOTHING };
-const TOO_FEW: WeightedValue = WeightedValue { value: MetricValue::TooFewSamples, ..NOTHING };
+const NO_DATA: WeightedValue = WeightedValue { value: MetricValue::NothingToMeasure, weight: 0.0 };
+const NOT_JUDGED: WeightedValue = WeightedValue { value: MetricValue::NotJudged, ..NO_DATA };
+const NEVER: WeightedValue = WeightedValue { value: MetricValue::Never, ..NO_DATA };
+const TOO_FEW_SAMPLES: WeightedValue = WeightedValue { value: MetricValue::TooFewSamples, ..NO_DATA };
 
 fn number(value: f64) -> WeightedValue {
     MetricValue::Number(value).into()
@@ -729,69 +752,72 @@ fn count(events: u64) -> WeightedValue {
     number(events as f64)
 }
 
-fn when(is_so: bool, value: WeightedValue) -> WeightedValue {
-    if is_so { value } else { NOTHING }
+fn value_if(condition: bool, value: WeightedValue) -> WeightedValue {
+    if condition { value } else { NO_DATA }
 }
 
-fn option(value: Option<f64>) -> WeightedValue {
-    value.map_or(NOTHING, number)
+fn optional_number(value: Option<f64>) -> WeightedValue {
+    value.map_or(NO_DATA, number)
 }
 
-fn ratio(part: f64, whole: f64) -> WeightedValue {
-    if whole > 0.0 { WeightedValue { weight: whole, ..number(part / whole) } } else { NOTHING }
+fn ratio(numerator: f64, denominator: f64) -> WeightedValue {
+    if denominator > 0.0 { WeightedValue { weight: denominator, ..number(numerator / denominator) } } else { NO_DATA }
 }
 
-fn of_spread<const B: u32, const MOST: u64>(
-    spread: &DurationStats<B, MOST>,
+fn statistic<const B: u32, const MOST: u64>(
+    stats: &DurationStats<B, MOST>,
     metric: &Metric,
     scale: f64,
 ) -> WeightedValue {
-    if spread.count() == 0 {
-        return NOTHING;
+    if stats.count() == 0 {
+        return NO_DATA;
     }
     match metric.quantile() {
-        Some(1.0) => number(spread.max() as f64 * scale),
-        Some(_) if spread.count() < metric.samples_needed() => TOO_FEW,
-        Some(q) => number(spread.quantile(q) as f64 * scale),
-        None => WeightedValue { weight: spread.count() as f64, ..number(spread.mean() * scale) },
+        Some(1.0) => number(stats.max() as f64 * scale),
+        Some(_) if stats.count() < metric.samples_needed() => TOO_FEW_SAMPLES,
+        Some(q) => number(stats.quantile(q) as f64 * scale),
+        None => WeightedValue { weight: stats.count() as f64, ..number(stats.mean() * scale) },
     }
 }
 
-/// Nothing is known of how long unfinished operations have taken, so those that ended give the lower bound.
-fn of_latencies(ended: &DurationStats, unfinished: u64, metric: &Metric) -> WeightedValue {
-    with_unfinished_last(ended, unfinished, metric, ended)
+/// Computes a latency statistic. Unfinished operations have no recorded time, so completed ones provide the lower
+/// bound.
+fn latency_statistic(completed: &DurationStats, unfinished: u64, metric: &Metric) -> WeightedValue {
+    statistic_with_unfinished_last(completed, unfinished, metric, completed)
 }
 
-fn of_times<const B: u32>([ended, unfinished]: [&DurationStats<B>; 2], metric: &Metric) -> WeightedValue {
-    let mut so_far = Cow::Borrowed(ended);
+fn censored_statistic<const B: u32>([completed, unfinished]: [&DurationStats<B>; 2], metric: &Metric) -> WeightedValue {
+    let mut observed = Cow::Borrowed(completed);
     if unfinished.count() > 0 {
-        so_far.to_mut().add(unfinished);
+        observed.to_mut().add(unfinished);
     }
-    with_unfinished_last(ended, unfinished.count(), metric, &so_far)
+    statistic_with_unfinished_last(completed, unfinished.count(), metric, &observed)
 }
 
-/// A statistic of times in which the unfinished ones rank last. It is known if it falls among those that ended, and
-/// otherwise at least that of `so_far`.
-fn with_unfinished_last<const B: u32>(
-    ended: &DurationStats<B>,
+/// Computes a statistic with unfinished durations ranked last. It is exact if it falls among the completed ones;
+/// otherwise `observed` gives a lower bound.
+fn statistic_with_unfinished_last<const B: u32>(
+    completed: &DurationStats<B>,
     unfinished: u64,
     metric: &Metric,
-    so_far: &DurationStats<B>,
+    observed: &DurationStats<B>,
 ) -> WeightedValue {
     if unfinished == 0 {
-        return of_spread(ended, metric, 1e-6);
+        return statistic(completed, metric, 1e-6);
     }
-    let all = ended.count() + unfinished;
+    let total = completed.count() + unfinished;
     let at_least = |ns: f64| WeightedValue::from(MetricValue::AtLeast(ns * 1e-6));
-    match metric.quantile().map(|q| (q, q * all as f64 / ended.count() as f64)) {
-        Some(_) if all < metric.samples_needed() => TOO_FEW,
-        Some((_, among_ended)) if among_ended <= 1.0 => number(ended.quantile(among_ended) as f64 * 1e-6),
-        Some((q, _)) => at_least(if q < 1.0 { so_far.quantile(q) } else { so_far.max() } as f64),
-        None => WeightedValue { weight: all as f64, ..at_least(so_far.mean()) },
+    match metric.quantile().map(|q| (q, q * total as f64 / completed.count() as f64)) {
+        Some(_) if total < metric.samples_needed() => TOO_FEW_SAMPLES,
+        Some((_, completed_quantile)) if completed_quantile <= 1.0 => {
+            number(completed.quantile(completed_quantile) as f64 * 1e-6)
+        }
+        Some((q, _)) => at_least(if q < 1.0 { observed.quantile(q) } else { observed.max() } as f64),
+        None => WeightedValue { weight: total as f64, ..at_least(observed.mean()) },
     }
 }
 
-/// How long a recovery took.
+/// Returns a recovery's duration as a metric value.
 pub(super) fn recovery_time(recovery: Recovery) -> MetricValue {
     recovery.took.map_or(MetricValue::Never, |took| MetricValue::Number(took.as_ms()))
 }

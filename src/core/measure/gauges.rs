@@ -1,6 +1,6 @@
-//! The levels of the cluster in windows and buckets: queues, hints, stored keys, views, suspicions and divergent keys.
+//! Cluster gauges per window and bucket: queues, hints, stored keys, views, suspicions and divergent keys.
 //!
-//! A run records them only on request.
+//! They are recorded only on request.
 
 use super::detection::DetectionTotals;
 use super::formulas::MetricContext;
@@ -14,30 +14,30 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::protocol::stats::{Peaks, Stats};
 
-/// What the recorder knows of a window or a bucket.
+/// The gauges that the recorder collects for one window or bucket.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ClusterGauges {
-    /// By node.
+    /// Indexed by node.
     peaks: Vec<Peaks>,
-    /// The keys of each member at the end.
+    /// Each member's key count at the end of the interval.
     pub stored_keys: NodeLoads,
     pub views: Option<ViewGauges>,
     pub detection: DetectionTotals,
 }
 
 impl ClusterGauges {
-    /// The highest level at any of these nodes, or at any node.
-    pub fn peak(&self, nodes: Option<&[NodeId]>, level: fn(&Peaks) -> u64) -> u64 {
-        let chosen =
-            self.peaks.iter().zip(0..).filter(|(_, node)| nodes.is_none_or(|all| all.contains(&NodeId(*node))));
-        chosen.map(|(peaks, _)| level(peaks)).max().unwrap_or(0)
+    /// Returns the highest gauge value among `nodes`, or among all nodes if `None`.
+    pub fn peak(&self, nodes: Option<&[NodeId]>, gauge: fn(&Peaks) -> u64) -> u64 {
+        let in_scope =
+            self.peaks.iter().zip(0..).filter(|(_, node)| nodes.is_none_or(|nodes| nodes.contains(&NodeId(*node))));
+        in_scope.map(|(peaks, _)| gauge(peaks)).max().unwrap_or(0)
     }
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct GaugeRecorder {
     pub intervals: IntervalAccumulators<ClusterGauges>,
-    /// Whether a wanted metric needs the levels of each node, which take most of the memory.
+    /// Whether a requested metric needs per-node gauges, which take most of the memory.
     keeps_nodes: bool,
 }
 
@@ -49,28 +49,28 @@ impl GaugeRecorder {
         }
     }
 
-    /// Adds the time since the last boundary to all that was open in it.
-    pub fn record(&mut self, now: SimTime, levels: &GaugeSnapshot, detection: &DetectionTotals) {
-        let has_lasted = now > self.intervals.last_boundary();
+    /// Records the period since the last boundary in every open window and bucket.
+    pub fn record(&mut self, now: SimTime, snapshot: &GaugeSnapshot, detection: &DetectionTotals) {
+        let has_elapsed = now > self.intervals.last_boundary();
         for totals in self.intervals.active_at_mut(now) {
             totals.detection.merge(detection);
-            if has_lasted || totals.views.is_none() {
+            if has_elapsed || totals.views.is_none() {
                 let agreement_min =
-                    totals.views.map_or(1.0, |known| known.agreement_min).min(levels.views.agreement_min);
-                totals.views = Some(ViewGauges { agreement_min, ..levels.views });
+                    totals.views.map_or(1.0, |current| current.agreement_min).min(snapshot.views.agreement_min);
+                totals.views = Some(ViewGauges { agreement_min, ..snapshot.views });
             }
-            if has_lasted && self.keeps_nodes {
-                totals.peaks.resize(levels.peaks.len(), Peaks::default());
-                for (known, new) in totals.peaks.iter_mut().zip(&levels.peaks) {
-                    *known = known.max(new);
+            if has_elapsed && self.keeps_nodes {
+                totals.peaks.resize(snapshot.peaks.len(), Peaks::default());
+                for (current, new) in totals.peaks.iter_mut().zip(&snapshot.peaks) {
+                    *current = current.max(new);
                 }
-                let stored = Vec::from_iter(levels.stored_keys.iter().map(|&(node, keys)| (node, keys as f64)));
+                let stored = Vec::from_iter(snapshot.stored_keys.iter().map(|&(node, keys)| (node, keys as f64)));
                 totals.stored_keys = (stored.clone(), stored.iter().map(|(_, keys)| keys).sum());
             }
         }
     }
 
-    /// Adds the times that the end of the run has cut off to all that was open until then.
+    /// Adds durations censored by the end of the run to the intervals open until then.
     pub fn record_unfinished(&mut self, end: SimTime, detection: &DetectionTotals) {
         for totals in self.intervals.active_at_mut(SimTime(end.0.saturating_sub(1))) {
             totals.detection.merge(detection);
@@ -78,12 +78,12 @@ impl GaugeRecorder {
     }
 }
 
-/// What the judge knows of a window or a bucket. A write counts where it is acknowledged.
+/// The gauges that the checker collects for one window or bucket. Writes count where they are acknowledged.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReplicaGauges {
     pub divergent_max: u64,
     pub divergent_end: u64,
-    /// Divergent keys times nanoseconds.
+    /// The integral of divergent keys over nanoseconds.
     pub divergent_key_ns: u128,
     pub copies_at_ack: Small,
     pub vulnerability: CensoredDurations<9>,
@@ -92,30 +92,30 @@ pub(crate) struct ReplicaGauges {
 #[derive(Clone, Debug)]
 pub(crate) struct ReplicaGaugeRecorder {
     pub intervals: IntervalAccumulators<ReplicaGauges>,
-    /// Whether a wanted metric needs the histograms.
+    /// Whether a requested metric needs the histograms.
     keeps_writes: bool,
     counted_to: SimTime,
 }
 
 impl ReplicaGaugeRecorder {
     pub fn new(windows: usize, wanted: &[Metric]) -> ReplicaGaugeRecorder {
-        let is_of_writes = |metric: &Metric| {
+        let needs_writes = |metric: &Metric| {
             matches!(metric.distribution(), Some(Distribution::CopiesAtAck | Distribution::Vulnerability))
         };
         ReplicaGaugeRecorder {
             intervals: IntervalAccumulators::new(windows),
-            keeps_writes: wanted.iter().any(is_of_writes),
+            keeps_writes: wanted.iter().any(needs_writes),
             counted_to: SimTime::ZERO,
         }
     }
 
-    /// So many keys have differed since the last call. A number that lasted no time does not count.
+    /// Records that `keys` keys have been divergent since the last call. Ignores zero-length periods.
     #[inline(never)]
     pub fn record_divergence(&mut self, now: SimTime, keys: u64) {
-        let lasted = now.since(std::mem::replace(&mut self.counted_to, now)).0;
-        if lasted > 0 {
+        let elapsed = now.since(std::mem::replace(&mut self.counted_to, now)).0;
+        if elapsed > 0 {
             for totals in self.intervals.active_at_mut(now) {
-                totals.divergent_key_ns += u128::from(keys) * u128::from(lasted);
+                totals.divergent_key_ns += u128::from(keys) * u128::from(elapsed);
                 totals.divergent_max = totals.divergent_max.max(keys);
                 totals.divergent_end = keys;
             }
@@ -123,14 +123,14 @@ impl ReplicaGaugeRecorder {
     }
 
     #[inline(never)]
-    pub fn record_write(&mut self, acked_at: SimTime, count: &dyn Fn(&mut ReplicaGauges)) {
+    pub fn record_write(&mut self, acked_at: SimTime, update: &dyn Fn(&mut ReplicaGauges)) {
         if self.keeps_writes {
-            self.intervals.active_at_mut(acked_at).for_each(count);
+            self.intervals.active_at_mut(acked_at).for_each(update);
         }
     }
 }
 
-/// Each of these is of the window or the bucket if the run has recorded that, and else of the whole run.
+/// These accessors use the window's or bucket's gauges if recorded, and otherwise whole-run values.
 impl<'a> MetricContext<'a> {
     pub(super) fn cluster_gauges(&self) -> Option<&'a ClusterGauges> {
         self.run?.recorder.gauges.as_ref()?.intervals.get(self.scope.window, self.bucket)
@@ -140,20 +140,20 @@ impl<'a> MetricContext<'a> {
         self.run?.judged()?.gauges.as_ref()?.intervals.get(self.scope.window, self.bucket)
     }
 
-    pub fn peak(&self, level: fn(&Peaks) -> u64, of_run: fn(&Stats) -> u64) -> u64 {
-        let whole_run = || self.final_stats().map(of_run).max().unwrap_or(0);
-        self.cluster_gauges().map_or_else(whole_run, |levels| levels.peak(self.scope.nodes.as_deref(), level))
+    pub fn peak(&self, gauge: fn(&Peaks) -> u64, run_peak: fn(&Stats) -> u64) -> u64 {
+        let whole_run = || self.final_stats().map(run_peak).max().unwrap_or(0);
+        self.cluster_gauges().map_or_else(whole_run, |gauges| gauges.peak(self.scope.nodes.as_deref(), gauge))
     }
 
-    /// The totals of each node in scope when the run ended, which is after the window `all`.
+    /// Returns each in-scope node's totals at the end of the run, after the `all` window.
     pub fn final_stats(&self) -> impl Iterator<Item = &'a Stats> {
-        let is_asked = |node: u32| self.scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(&NodeId(node)));
-        self.run().end().nodes.iter().zip(0..).filter(move |(_, node)| is_asked(*node)).map(|(stats, _)| stats)
+        let in_scope = |node: u32| self.scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(&NodeId(node)));
+        self.run().end().nodes.iter().zip(0..).filter(move |(_, node)| in_scope(*node)).map(|(stats, _)| stats)
     }
 
     pub fn views(&self) -> ViewGauges {
         let end = self.run().end();
-        self.cluster_gauges().and_then(|levels| levels.views).unwrap_or(ViewGauges {
+        self.cluster_gauges().and_then(|gauges| gauges.views).unwrap_or(ViewGauges {
             agreement: end.agreement_end,
             agreement_min: end.agreement_min.min(end.agreement_end),
             distinct_views: end.split_rings,
@@ -162,16 +162,17 @@ impl<'a> MetricContext<'a> {
     }
 
     pub fn detection(&self) -> &'a DetectionTotals {
-        self.cluster_gauges().map_or(&self.run().recorder.detection.totals, |levels| &levels.detection)
+        self.cluster_gauges().map_or(&self.run().recorder.detection.totals, |gauges| &gauges.detection)
     }
 
     pub fn copies_at_ack(&self, judged: &'a Judged) -> &'a Small {
-        self.replica_gauges().map_or(&judged.copies_at_ack, |levels| &levels.copies_at_ack)
+        self.replica_gauges().map_or(&judged.copies_at_ack, |gauges| &gauges.copies_at_ack)
     }
 
-    /// The times that have ended, and those that have not.
+    /// Returns the `[completed, unfinished]` vulnerability durations.
     pub fn vulnerability(&self, judged: &'a Judged) -> [&'a DurationStats<9>; 2] {
-        let ended = judged.completed_vulnerability.as_ref().unwrap_or(&judged.vulnerability);
-        self.replica_gauges().map_or([ended, &judged.unfinished_vulnerability], |levels| levels.vulnerability.as_pair())
+        let completed = judged.completed_vulnerability.as_ref().unwrap_or(&judged.vulnerability);
+        self.replica_gauges()
+            .map_or([completed, &judged.unfinished_vulnerability], |gauges| gauges.vulnerability.as_pair())
     }
 }

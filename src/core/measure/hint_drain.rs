@@ -1,4 +1,4 @@
-//! How long hints remain after their owner has recovered.
+//! Measures how long hints take to drain after their owner recovers.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -12,31 +12,31 @@ use crate::kernel::time::{SimTime, Span};
 #[derive(Clone, Copy, Debug)]
 enum Recovery {
     Up(NodeId),
-    /// The end of the obstacle of a step.
+    /// The end of this step's reachability fault.
     Heal(u32),
 }
 
-/// The hints for one owner.
+/// The pending hints for one owner.
 #[derive(Clone, Debug, Default)]
 struct Backlog {
     holders: BTreeSet<NodeId>,
-    /// When the owner first recovered while they waited.
+    /// When the owner first recovered while these hints were pending.
     since: Option<SimTime>,
 }
 
 #[derive(Clone, Debug)]
 pub struct HintDrainTracker {
-    /// By step.
-    obstacles: BTreeMap<u32, ReachabilityFault>,
-    /// The steps whose obstacles are active.
+    /// Keyed by step.
+    faults: BTreeMap<u32, ReachabilityFault>,
+    /// The steps whose faults are active.
     active: Vec<u32>,
-    /// By node.
+    /// Indexed by node.
     regions: Vec<u32>,
     down: BTreeSet<NodeId>,
-    /// By owner.
+    /// Keyed by owner.
     backlogs: BTreeMap<NodeId, Backlog>,
-    /// The recoveries within `hint_delay`: a write that a fault has dropped becomes a hint only when it times out.
-    recent: VecDeque<(SimTime, Recovery)>,
+    /// Recoveries within the last `hint_delay`: a write dropped by a fault only becomes a hint when it times out.
+    recent_recoveries: VecDeque<(SimTime, Recovery)>,
     hint_delay: Span,
     longest: Option<Span>,
 }
@@ -44,58 +44,59 @@ pub struct HintDrainTracker {
 impl HintDrainTracker {
     pub fn new(config: &RunConfig) -> HintDrainTracker {
         HintDrainTracker {
-            obstacles: if config.node.hints.is_some() { ReachabilityFault::by_step(config) } else { BTreeMap::new() },
+            faults: if config.node.hints.is_some() { ReachabilityFault::by_step(config) } else { BTreeMap::new() },
             active: Vec::new(),
-            regions: config.network.nodes.iter().map(|place| place.region).collect(),
+            regions: config.network.nodes.iter().map(|location| location.region).collect(),
             down: BTreeSet::new(),
             backlogs: BTreeMap::new(),
-            recent: VecDeque::new(),
+            recent_recoveries: VecDeque::new(),
             hint_delay: config.longest_hint_delay(),
             longest: None,
         }
     }
 
-    /// Whether the obstacle of a step affects the way between an owner and one of its holders.
-    fn hinders(&self, step: u32, owner: NodeId) -> bool {
-        let obstacle = &self.obstacles[&step];
-        self.backlogs[&owner].holders.iter().any(|holder| obstacle.affects(*holder, owner, &self.regions))
+    /// Returns whether the step's fault affects the path between `owner` and any hint holder.
+    fn affects_delivery(&self, step: u32, owner: NodeId) -> bool {
+        let fault = &self.faults[&step];
+        self.backlogs[&owner].holders.iter().any(|holder| fault.affects(*holder, owner, &self.regions))
     }
 
-    fn is_out_of_reach(&self, owner: NodeId) -> bool {
-        let cuts_off =
-            |step: &u32| matches!(self.obstacles[step], ReachabilityFault::Partition(_)) && self.hinders(*step, owner);
-        self.down.contains(&owner) || self.active.iter().any(cuts_off)
+    fn is_unreachable(&self, owner: NodeId) -> bool {
+        let isolates = |step: &u32| {
+            matches!(self.faults[step], ReachabilityFault::Partition(_)) && self.affects_delivery(*step, owner)
+        };
+        self.down.contains(&owner) || self.active.iter().any(isolates)
     }
 
-    /// Starts the clock of an owner's hints, if it has just recovered.
-    fn start(&mut self, now: SimTime, owner: NodeId) {
-        while self.recent.front().is_some_and(|(at, _)| now.since(*at) > self.hint_delay) {
-            self.recent.pop_front();
+    /// Starts the drain timer if `owner` has just recovered.
+    fn start_timer(&mut self, now: SimTime, owner: NodeId) {
+        while self.recent_recoveries.front().is_some_and(|(time, _)| now.since(*time) > self.hint_delay) {
+            self.recent_recoveries.pop_front();
         }
-        if self.recent.is_empty() || self.backlogs[&owner].since.is_some() || self.is_out_of_reach(owner) {
+        if self.recent_recoveries.is_empty() || self.backlogs[&owner].since.is_some() || self.is_unreachable(owner) {
             return;
         }
-        let latest = self.recent.iter().rfind(|(_, recovery)| match *recovery {
+        let latest = self.recent_recoveries.iter().rfind(|(_, recovery)| match *recovery {
             Recovery::Up(node) => node == owner,
-            Recovery::Heal(step) => self.hinders(step, owner),
+            Recovery::Heal(step) => self.affects_delivery(step, owner),
         });
-        self.backlogs.entry(owner).or_default().since = latest.map(|(at, _)| *at);
+        self.backlogs.entry(owner).or_default().since = latest.map(|(time, _)| *time);
     }
 
-    fn recover(&mut self, now: SimTime, recovery: Recovery) {
-        self.recent.push_back((now, recovery));
+    fn on_recovery(&mut self, now: SimTime, recovery: Recovery) {
+        self.recent_recoveries.push_back((now, recovery));
         for owner in Vec::from_iter(self.backlogs.keys().copied()) {
-            self.start(now, owner);
+            self.start_timer(now, owner);
         }
     }
 
     pub fn on_hint_stored(&mut self, now: SimTime, holder: NodeId, owner: NodeId) {
         if self.backlogs.entry(owner).or_default().holders.insert(holder) {
-            self.start(now, owner);
+            self.start_timer(now, owner);
         }
     }
 
-    /// A holder has delivered, dropped or lost hints for an owner.
+    /// Records that `holder` delivered, dropped or lost hints for `owner`.
     pub fn on_hint_removed(&mut self, now: SimTime, holder: Inspected<'_>, owner: NodeId) {
         let Some(backlog) = self.backlogs.get_mut(&owner) else { return };
         if holder.hints().oldest_of(owner).is_none()
@@ -119,39 +120,39 @@ impl HintDrainTracker {
 
     pub fn on_up(&mut self, now: SimTime, node: NodeId) {
         self.down.remove(&node);
-        self.recover(now, Recovery::Up(node));
+        self.on_recovery(now, Recovery::Up(node));
     }
 
     pub fn on_fault_start(&mut self, step: u32) {
-        if self.obstacles.contains_key(&step) {
+        if self.faults.contains_key(&step) {
             self.active.push(step);
         }
     }
 
     pub fn on_fault_end(&mut self, now: SimTime, step: u32, had_effect: bool) {
-        let Some(place) = self.active.iter().position(|active| *active == step) else { return };
-        self.active.swap_remove(place);
-        // A cut that has dropped nothing may still have kept a clock from starting.
-        if had_effect || matches!(self.obstacles[&step], ReachabilityFault::Partition(_)) {
-            self.recover(now, Recovery::Heal(step));
+        let Some(index) = self.active.iter().position(|active| *active == step) else { return };
+        self.active.swap_remove(index);
+        // A partition that dropped nothing may still have kept a timer from starting.
+        if had_effect || matches!(self.faults[&step], ReachabilityFault::Partition(_)) {
+            self.on_recovery(now, Recovery::Heal(step));
         }
     }
 
-    /// The longest time that an owner has waited for its hints, once the run is over.
+    /// Returns the longest time any owner waited for its hints. Call after the run ends.
     pub fn max_drain_time(&self) -> MetricValue {
         let is_waiting = |(owner, backlog): (&NodeId, &Backlog)| {
             backlog.since.is_some()
                 || self.down.contains(owner)
-                || self.active.iter().any(|step| self.hinders(*step, *owner))
+                || self.active.iter().any(|step| self.affects_delivery(*step, *owner))
         };
         match self.longest {
             _ if self.backlogs.iter().any(is_waiting) => MetricValue::Never,
-            Some(took) => MetricValue::Number(took.as_ms()),
+            Some(duration) => MetricValue::Number(duration.as_ms()),
             None => MetricValue::NothingToMeasure,
         }
     }
 
-    /// The earliest recovery of an owner whose hints still wait.
+    /// Returns the earliest recovery time among owners with pending hints.
     pub fn waiting_since(&self) -> Option<SimTime> {
         self.backlogs.values().filter_map(|backlog| backlog.since).min()
     }

@@ -1,7 +1,7 @@
-//! Tells a dropped hint from one that a full stand-in only passed on.
+//! Distinguishes dropped hints from hints that a full stand-in refused but another accepted.
 //!
-//! A node counts each hint that it has no room for, since it cannot know whether the coordinator finds another stand-in.
-//! A hint is dropped once, by the last node that was asked, and not at all if that node stores it.
+//! A node counts every hint it has no room for, since it cannot know whether the coordinator finds another stand-in.
+//! Only the last node asked should count a drop, and only if it also refuses.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,8 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::version::WriteId;
 
-/// A refusal is remembered for at least this long, which outlasts the search for a stand-in.
-const MEMORY: Span = Span::from_secs(30);
+/// The minimum time a refusal is remembered; longer than the search for a stand-in.
+const RETENTION: Span = Span::from_secs(30);
 
 /// Where a refusal was counted.
 #[derive(Clone, Copy, Debug)]
@@ -23,18 +23,20 @@ pub(super) struct HintRefusal {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct HintRefusals {
-    /// The last refusal of each write for each owner: since `renewed_at`, and in the period before.
-    last: [BTreeMap<(WriteId, NodeId), HintRefusal>; 2],
-    renewed_at: SimTime,
-    /// The refusals that were not the last, by the mask of their windows and by node.
+    /// The latest refusal per (write, owner), in two generations: since `rotated_at`, and the period before.
+    latest: [BTreeMap<(WriteId, NodeId), HintRefusal>; 2],
+    rotated_at: SimTime,
+    /// Superseded refusals, keyed by window mask and node.
     by_windows: BTreeMap<(u64, NodeId), u64>,
     by_bucket: BTreeMap<(u32, NodeId), u64>,
 }
 
 impl HintRefusals {
-    /// A node was asked to keep a write for an owner, so an earlier refusal of that hint has not dropped it.
+    /// Records that a hint was offered to a node, which supersedes any earlier refusal.
     pub fn on_hint_offered(&mut self, hint: (WriteId, NodeId)) {
-        let Some(HintRefusal { node, windows, bucket }) = self.last.iter_mut().find_map(|all| all.remove(&hint)) else {
+        let Some(HintRefusal { node, windows, bucket }) =
+            self.latest.iter_mut().find_map(|generation| generation.remove(&hint))
+        else {
             return;
         };
         *self.by_windows.entry((windows, node)).or_default() += 1;
@@ -45,26 +47,26 @@ impl HintRefusals {
 
     pub fn on_refused(&mut self, now: SimTime, hint: (WriteId, NodeId), refusal: HintRefusal) {
         self.on_hint_offered(hint);
-        if now.since(self.renewed_at) > MEMORY {
-            self.last[1] = std::mem::take(&mut self.last[0]);
-            self.renewed_at = now;
+        if now.since(self.rotated_at) > RETENTION {
+            self.latest[1] = std::mem::take(&mut self.latest[0]);
+            self.rotated_at = now;
         }
-        self.last[0].insert(hint, refusal);
+        self.latest[0].insert(hint, refusal);
     }
 
-    /// Takes the hints that were passed on out of the nodes' counts. A write stands for `sample` real ones.
+    /// Subtracts redirected hints from the nodes' drop counts. Each write represents `sample` real ones.
     pub fn adjust_dropped_counts(&self, windows: &mut [WindowTotals], sample: u64) {
         for (&(mask, node), count) in &self.by_windows {
-            for (_, window) in windows.iter_mut().enumerate().filter(|(number, _)| mask >> number & 1 == 1) {
+            for (_, window) in windows.iter_mut().enumerate().filter(|(index, _)| mask >> index & 1 == 1) {
                 let dropped = &mut window.nodes[node.index()].hints_dropped;
                 *dropped = dropped.saturating_sub(count * sample);
             }
         }
     }
 
-    /// The hints that some nodes, or all, passed on in a bucket of the series.
+    /// Counts the hints redirected in a series bucket by `nodes` (`None`: all nodes).
     pub fn redirected_count(&self, bucket: u32, nodes: Option<&[NodeId]>) -> u64 {
-        let all = self.by_bucket.range((bucket, NodeId(0))..(bucket + 1, NodeId(0)));
-        all.filter(|((_, node), _)| nodes.is_none_or(|nodes| nodes.contains(node))).map(|(_, count)| count).sum()
+        let entries = self.by_bucket.range((bucket, NodeId(0))..(bucket + 1, NodeId(0)));
+        entries.filter(|((_, node), _)| nodes.is_none_or(|nodes| nodes.contains(node))).map(|(_, count)| count).sum()
     }
 }

@@ -1,11 +1,11 @@
-//! One accumulator for each window and each bucket of a series, for what belongs to a time and to no operation.
+//! Per-window and per-bucket accumulators for gauges, which belong to a time rather than an operation.
 
 use crate::cluster::observation::Observation;
 use crate::kernel::time::SimTime;
 
-/// A time in which no window opens or closes, and no bucket ends.
+/// A period with no window or bucket boundary.
 #[derive(Clone, Copy, Debug, Default)]
-struct Stretch {
+struct Segment {
     from: SimTime,
     windows: u64,
     bucket: Option<u32>,
@@ -13,8 +13,8 @@ struct Stretch {
 
 #[derive(Clone, Debug)]
 pub(crate) struct IntervalAccumulators<T> {
-    /// In the order of time, and never empty.
-    stretches: Vec<Stretch>,
+    /// Sorted by time; never empty.
+    segments: Vec<Segment>,
     windows: Vec<T>,
     buckets: Vec<T>,
 }
@@ -22,15 +22,15 @@ pub(crate) struct IntervalAccumulators<T> {
 impl<T: Clone + Default> IntervalAccumulators<T> {
     pub fn new(windows: usize) -> IntervalAccumulators<T> {
         IntervalAccumulators {
-            stretches: vec![Stretch::default()],
+            segments: vec![Segment::default()],
             windows: vec![T::default(); windows],
             buckets: Vec::new(),
         }
     }
 
-    /// Follows the ends of windows and buckets.
+    /// Tracks window and bucket boundaries.
     pub fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
-        let mut next = Stretch { from: now, ..self.stretches[self.stretches.len() - 1] };
+        let mut next = Segment { from: now, ..self.segments[self.segments.len() - 1] };
         match *observation {
             Observation::WindowOpens { window, .. } => next.windows |= 1 << window,
             Observation::WindowCloses { window, .. } => next.windows &= !(1 << window),
@@ -40,23 +40,23 @@ impl<T: Clone + Default> IntervalAccumulators<T> {
             }
             _ => return,
         }
-        self.stretches.push(next);
+        self.segments.push(next);
     }
 
-    /// When a window or a bucket last began or ended.
+    /// Returns the time of the latest window or bucket boundary.
     pub fn last_boundary(&self) -> SimTime {
-        self.stretches[self.stretches.len() - 1].from
+        self.segments[self.segments.len() - 1].from
     }
 
-    /// The accumulators that were open at a time, except that of the window `all`, for which whole runs stand.
+    /// Returns the accumulators open at `time`, except for the `all` window, which uses whole-run values.
     pub fn active_at_mut(&mut self, time: SimTime) -> impl Iterator<Item = &mut T> {
-        let Stretch { windows, bucket, .. } =
-            self.stretches[self.stretches.partition_point(|stretch| stretch.from <= time) - 1];
+        let Segment { windows, bucket, .. } =
+            self.segments[self.segments.partition_point(|segment| segment.from <= time) - 1];
         let open = self.windows.iter_mut().enumerate().skip(1).filter(move |(window, _)| windows >> window & 1 == 1);
         open.map(|(_, totals)| totals).chain(bucket.and_then(|bucket| self.buckets.get_mut(bucket as usize)))
     }
 
-    /// That of a bucket, or else of a window; `None` for the whole run.
+    /// Returns the accumulator for `bucket` if given, otherwise for `window`; `None` for `all`.
     pub fn get(&self, window: u32, bucket: Option<u32>) -> Option<&T> {
         match bucket {
             Some(bucket) => self.buckets.get(bucket as usize),

@@ -1,4 +1,4 @@
-//! The metrics that only the judge can compute, as plain data.
+//! Consistency and durability metrics as plain data, filled in by the checker (`check::judge`).
 
 use std::collections::BTreeMap;
 
@@ -13,18 +13,18 @@ use crate::kernel::ids::SessionId;
 use crate::kernel::time::{SimTime, Span};
 use std::ops::RangeInclusive;
 
-/// With less `settle`, the last writes may still be on their way to a replica when the run ends.
+/// With a shorter `settle`, the last writes may still be in flight when the run ends.
 pub const MIN_SETTLE: Span = Span::from_secs(1);
 
-/// What hints and anti-entropy have not repaired after this `settle` counts as lasting.
+/// Divergence that hints and anti-entropy have not repaired after this much `settle` counts as permanent.
 pub const REPAIR_SETTLE_TIME: Span = Span::from_secs(600);
 
-/// The counts of a group of clients in a window.
+/// The checker's counts for one client group in one window.
 #[derive(Clone, Default, Debug, PartialEq, Eq)]
 pub struct JudgedTally {
-    /// Opportunities and violations of each session guarantee.
+    /// `[opportunities, violations]` for each session guarantee.
     pub guarantees: [[u64; 2]; SessionGuarantee::ALL.len()],
-    /// Pairs of returned siblings of which one descends from the other.
+    /// Pairs of returned siblings where one descends from the other.
     pub false_siblings: u64,
     /// Writes whose clock covers a concurrent write.
     pub false_dominance: u64,
@@ -32,131 +32,133 @@ pub struct JudgedTally {
     pub phantoms: u64,
 }
 
-/// When all live replicas were equal.
+/// When all live replicas converged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Converged {
     /// No write was acknowledged.
     #[default]
     Nothing,
-    /// This time after the last heal or write.
+    /// This long after the last heal or write.
     After(Span),
     /// Not before the run ended.
     Never,
 }
 
-/// How long after a fault the data were whole again.
+/// The time taken to restore full replication after a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Recovery {
-    /// That of the fault.
+    /// The fault's step.
     pub step: u32,
     /// When the fault ended.
     pub from: SimTime,
-    /// Until each write acknowledged before then had N durable copies; nothing if that never came about.
+    /// Time until every write acknowledged before `from` had N durable replicas; `None` if that never happened.
     pub took: Option<Span>,
 }
 
-/// The counts of a run.
+/// The checker's metrics for one run.
 #[derive(Clone, Default, Debug)]
+#[doc(alias = "CheckerMetrics")]
 pub struct Judged {
     groups: usize,
-    /// By window, then by group.
+    /// Indexed by window, then by group.
     tallies: Vec<JudgedTally>,
-    /// If a series needs the counts of its buckets.
+    /// Present if a series needs per-bucket counts.
     cohorts: Option<Box<Cohorts>>,
     by_bucket: BTreeMap<(u32, GroupId), JudgedTally>,
-    /// The place of each group, if regions are counted.
+    /// Each group's location; empty unless regions are counted.
     pub(super) client_locations: Vec<ClientLocation>,
-    /// By window and region.
+    /// Keyed by window and region.
     by_region: BTreeMap<(u32, GroupId), JudgedTally>,
     pub(crate) gauges: Option<Box<ReplicaGaugeRecorder>>,
-    /// The end of the warm-up. Writes that are acknowledged after the load still count, since they may be the slowest.
+    /// Writes acknowledged after the load ends still count, since they may be the slowest; only warm-up is excluded.
     pub(crate) warmup_end: SimTime,
-    /// The shadowed writes of each group, by window and by bucket.
+    /// Shadowed writes per group: `[by window, by bucket]`.
     shadowed: [BTreeMap<(u32, GroupId), u64>; 2],
-    /// Those of the window `all` that are also lost in the end.
+    /// Shadowed writes in the `all` window that are also ultimately lost.
     pub(crate) shadowed_and_lost: u64,
-    /// Other acknowledged writes that no node held for a time, and that a later write stands for in the end.
+    /// Other acknowledged writes that temporarily had no replica, and that a later write ultimately supersedes.
     pub(crate) masked_writes: u64,
     pub(crate) masked_keys: u64,
-    /// About how long the judge remembered what a session had read or written of a key, if it has forgotten any.
+    /// Roughly how long the checker retained a session's history of a key; `None` if nothing was evicted.
     pub remembers_sessions_for: Option<Span>,
     /// Writes acknowledged to clients.
     pub acked: u64,
-    /// Lost writes among them, by cause.
+    /// Lost acknowledged writes, by cause.
     pub lost: [u64; LossCause::ALL.len()],
-    /// Further lost writes, which only a banned node holds.
+    /// Additional lost writes held only by a banned node.
     pub lost_by_ban: u64,
-    /// Further lost writes, which never reach an owner.
+    /// Additional lost writes that never reach an owner.
     pub(crate) lost_stranded: u64,
-    /// Acknowledged writes that are not lost only because an overwrite that had not seen them stands for them.
+    /// Acknowledged writes that would be lost had a blind overwrite not superseded them.
     pub overwritten: u64,
-    /// Acknowledged writes that only crashed or paused nodes hold in the end.
+    /// Acknowledged writes held only by crashed or paused nodes at the end.
     pub unreachable: u64,
-    /// Initial values that no node holds in the end, and that no write has replaced; nothing if no key had one.
+    /// Initial values that no node holds at the end and no write replaced; `None` if no key had one.
     pub lost_initial_values: Option<u64>,
-    /// Items that merges have dropped; nothing if no client has sets or counters.
+    /// Items dropped by merges; `None` if no client uses sets or counters.
     pub lost_items: Option<u64>,
-    /// Deleted items that returned.
+    /// Deleted items that reappeared.
     pub resurrected: u64,
-    /// Those that the cluster as a whole had again, and not only some stale replicas.
+    /// Resurrected items that reappeared cluster-wide, not just on stale replicas.
     pub(crate) resurrected_lasting: u64,
-    /// The lasting ones that one sibling lacked and another still had (Dynamo §4.4).
+    /// Lasting resurrections where one sibling lacked the item and another still had it (Dynamo §4.4).
     pub resurrected_by_union: u64,
-    /// Keys with a read that was not regular.
+    /// Keys with a read that violated regularity.
     pub irregular_keys: u64,
-    /// Keys whose history is not linearizable, and keys on which the checker gave up; nothing if it was not asked.
+    /// Key counts, `[not linearizable, undecided]`; `None` if the check was not requested.
     pub linearizable: Option<[u64; 2]>,
-    /// Of each fault that ended, in the order of their ends.
+    /// One entry per ended fault, sorted by end time.
     pub recoveries: Vec<Recovery>,
     /// For the same faults, the time until all owners could serve those writes, flushed or not.
     pub(crate) sync_recoveries: Vec<Recovery>,
-    /// The keys of which an owner lacks an acknowledged write at the end, unless it may be in flight.
+    /// Keys for which an owner lacks an acknowledged write at the end, excluding writes possibly in flight.
     pub(crate) keys_behind: u64,
     /// Whether neither hints nor anti-entropy will deliver some write that an unfinished sync waits for.
     pub(crate) is_sync_stalled: bool,
-    /// When all live replicas were equal.
+    /// When all live replicas converged.
     pub converged: Converged,
-    /// The last write or change, from which that time counts.
+    /// The time of the last write or change, from which convergence is measured.
     pub(crate) quiet_since: SimTime,
     /// The maximum number of keys whose live replicas differ.
     pub divergent_max: u64,
-    /// The mean number over the time of the window `all`.
+    /// The time-averaged number of divergent keys in the `all` window.
     pub divergent_mean: f64,
-    /// The number at the end.
+    /// The number of divergent keys at the end.
     pub divergent_end: u64,
     /// Whether the run ended while writes or repairs could still arrive.
     pub may_still_converge: bool,
-    /// Whether it ended with work in queues.
+    /// Whether the run ended with queued work.
     pub has_backlog: bool,
-    /// The number at the end of each bucket of the timeline, and at the end.
+    /// Divergent keys at the end of each timeline bucket, and of the run.
     pub divergent_by_bucket: Vec<u64>,
-    /// Replicas that held an acknowledged write or something newer at its ack.
+    /// The number of replicas holding a write, or something newer, when it was acknowledged.
     pub copies_at_ack: Small,
-    /// The fewest such copies of any acknowledged write or initial value at any moment, until something acknowledged replaced it.
+    /// The lowest replica count of any acknowledged write or initial value, until an acknowledged write replaced it.
     pub copies_min: Option<u64>,
-    /// The fewest copies at the end, of writes that no acknowledged write has replaced.
+    /// The lowest final replica count among writes that no acknowledged write replaced.
     pub copies_end_min: Option<u64>,
-    /// Acknowledged writes that had fewer copies than W at some moment.
+    /// Acknowledged writes that at some point had fewer than W replicas.
     pub below_w: u64,
-    /// Acknowledged writes that nothing acknowledged has replaced, and how many of them have fewer copies than N in
-    /// the end.
+    /// The number of acknowledged writes that no acknowledged write replaced, and how many of those end with fewer than
+    /// N replicas.
     pub standing_and_below_n: [u64; 2],
-    /// From ack until N durable copies, or else until the end of the run, in nanoseconds.
+    /// Nanoseconds from acknowledgement until N durable replicas, or until the run ended.
     pub vulnerability: DurationStats<9>,
-    /// Those of the writes that never had them, and if there are any, those of the others.
+    /// The part of `vulnerability` from writes that never reached N durable replicas.
     pub(super) unfinished_vulnerability: DurationStats<9>,
+    /// The remainder; `None` if no write is unfinished.
     pub(super) completed_vulnerability: Option<DurationStats<9>>,
     /// Least widening that makes each key's history atomic, in nanoseconds; nothing if it was not asked.
     pub widening: Option<DurationStats<9>>,
 }
 
 impl Judged {
-    /// Counts of 0 for these windows and groups.
+    /// Creates zeroed counts for the given numbers of windows and groups.
     pub fn new(windows: usize, groups: usize) -> Judged {
         Judged { groups, tallies: vec![JudgedTally::default(); windows * groups.max(1)], ..Judged::default() }
     }
 
-    /// The lost writes with a cause.
+    /// Returns the number of writes lost to `cause`.
     pub fn lost_by(&self, cause: LossCause) -> u64 {
         match cause {
             LossCause::Banned => self.lost_by_ban,
@@ -165,7 +167,7 @@ impl Judged {
         }
     }
 
-    /// The lost writes of all causes.
+    /// Returns the total number of lost writes.
     pub fn all_lost(&self) -> u64 {
         self.lost.iter().sum::<u64>() + self.lost_by_ban + self.lost_stranded
     }
@@ -178,8 +180,8 @@ impl Judged {
         }
     }
 
-    pub(crate) fn enable_bucket_counts(&mut self, length: Span) {
-        self.cohorts = Some(Box::new(Cohorts::new(length)));
+    pub(crate) fn enable_bucket_counts(&mut self, bucket_length: Span) {
+        self.cohorts = Some(Box::new(Cohorts::new(bucket_length)));
     }
 
     pub(crate) fn enable_region_counts(&mut self, config: &RunConfig) {
@@ -192,8 +194,8 @@ impl Judged {
         if now >= self.warmup_end {
             self.copies_at_ack.record(copies);
         }
-        if let Some(levels) = &mut self.gauges {
-            levels.record_write(now, &|totals| totals.copies_at_ack.record(copies));
+        if let Some(gauges) = &mut self.gauges {
+            gauges.record_write(now, &|totals| totals.copies_at_ack.record(copies));
         }
     }
 
@@ -203,12 +205,12 @@ impl Judged {
         if acked_at >= self.warmup_end {
             self.vulnerability.record(ns);
         }
-        if let Some(levels) = &mut self.gauges {
-            levels.record_write(acked_at, &|totals| totals.vulnerability.completed.record(ns));
+        if let Some(gauges) = &mut self.gauges {
+            gauges.record_write(acked_at, &|totals| totals.vulnerability.completed.record(ns));
         }
     }
 
-    /// To be called after the last [`Judged::record_vulnerability`].
+    /// Must be called after the last [`Judged::record_vulnerability`].
     pub(crate) fn record_unfinished_vulnerability(&mut self, acked_at: SimTime, end: SimTime) {
         let ns = end.since(acked_at).0;
         if acked_at >= self.warmup_end {
@@ -216,28 +218,28 @@ impl Judged {
             self.unfinished_vulnerability.record(ns);
             self.vulnerability.record(ns);
         }
-        if let Some(levels) = &mut self.gauges {
-            levels.record_write(acked_at, &|totals| totals.vulnerability.unfinished.record(ns));
+        if let Some(gauges) = &mut self.gauges {
+            gauges.record_write(acked_at, &|totals| totals.vulnerability.unfinished.record(ns));
         }
     }
 
-    pub(crate) fn on_due(&mut self, at: SimTime) {
+    pub(crate) fn on_due(&mut self, due_at: SimTime) {
         if let Some(cohorts) = &mut self.cohorts {
-            cohorts.on_due(at);
+            cohorts.on_due(due_at);
         }
     }
 
-    /// What [`Judged::each_open`] takes for the operation that is being observed: its windows, or its cohort.
+    /// Returns the current operation's tag for [`Judged::each_open`]: its window mask or cohort ID.
     #[inline(always)]
     pub(crate) fn cohort_tag(&mut self, windows: u64, group: GroupId, session: SessionId) -> u64 {
         let Some(cohorts) = &mut self.cohorts else { return windows };
-        let region = self.client_locations.get(group.index()).and_then(|place| place.region_of(session));
+        let region = self.client_locations.get(group.index()).and_then(|location| location.region_of(session));
         cohorts.intern(windows, region.map(|region| GroupId((self.groups + region as usize) as u16)))
     }
 
     /// Visits the tallies of a cohort's bucket and region.
     #[inline(never)]
-    fn each_of_cohort(
+    fn for_each_cohort_tally(
         &mut self,
         (windows, bucket, region): Cohort,
         group: GroupId,
@@ -252,67 +254,72 @@ impl Judged {
         }
     }
 
-    /// The keys of a group or a region, or of all groups, in a window or bucket.
-    fn range(&self, place: u32, client: Option<GroupId>) -> RangeInclusive<(u32, GroupId)> {
-        (place, client.unwrap_or(GroupId(0)))..=(place, client.unwrap_or(GroupId(self.groups.saturating_sub(1) as u16)))
+    /// Returns the key range for a group, a region or all groups in one window or bucket.
+    fn key_range(&self, interval: u32, client: Option<GroupId>) -> RangeInclusive<(u32, GroupId)> {
+        (interval, client.unwrap_or(GroupId(0)))
+            ..=(interval, client.unwrap_or(GroupId(self.groups.saturating_sub(1) as u16)))
     }
 
-    /// Visits the tally of a group in each window of a mask.
+    /// Visits the group's tally in each window of the mask.
     pub fn each_open(&mut self, (windows, group): (u64, GroupId), mut visit: impl FnMut(&mut JudgedTally)) {
-        let mut rest = windows;
+        let mut remaining = windows;
         if let Some(cohort) = self.cohorts.as_ref().map(|cohorts| cohorts.get(windows)) {
-            rest = cohort.0;
-            self.each_of_cohort(cohort, group, &mut visit);
+            remaining = cohort.0;
+            self.for_each_cohort_tally(cohort, group, &mut visit);
         }
-        while rest != 0 {
-            let window = rest.trailing_zeros() as usize;
-            rest &= rest - 1;
+        while remaining != 0 {
+            let window = remaining.trailing_zeros() as usize;
+            remaining &= remaining - 1;
             visit(&mut self.tallies[window * self.groups + group.index()]);
         }
     }
 
-    /// Counts a shadowed write of a group in the windows of a mask. Returns whether `all` is among them.
+    /// Counts a group's shadowed write in each window of the mask. Returns whether these include `all`.
     pub(crate) fn record_shadowed(&mut self, (windows, group): (u64, GroupId)) -> bool {
         let cohort = self.cohorts.as_ref().map(|cohorts| cohorts.get(windows));
         let windows = cohort.map_or(windows, |(windows, ..)| windows);
-        let places = (0..u64::BITS).filter(|window| windows >> window & 1 == 1).map(|window| (0, window));
-        for (of, place) in places.chain(cohort.map(|(_, bucket, _)| (1, bucket))) {
+        let intervals = (0..u64::BITS).filter(|window| windows >> window & 1 == 1).map(|window| (0, window));
+        for (map_index, interval) in intervals.chain(cohort.map(|(_, bucket, _)| (1, bucket))) {
             for clients in [group].into_iter().chain(cohort.and_then(|(.., region)| region)) {
-                *self.shadowed[of].entry((place, clients)).or_default() += 1;
+                *self.shadowed[map_index].entry((interval, clients)).or_default() += 1;
             }
         }
         windows & 1 == 1
     }
 
-    /// The shadowed writes of a group, or of all groups, in a bucket of the series, or else in a window.
+    /// Counts shadowed writes for one group or all groups, in `bucket` if given, otherwise in `window`.
     pub(super) fn shadowed_count(&self, window: u32, bucket: Option<u32>, client: Option<GroupId>) -> u64 {
-        let groups = self.range(bucket.unwrap_or(window), client);
+        let groups = self.key_range(bucket.unwrap_or(window), client);
         self.shadowed[usize::from(bucket.is_some())].range(groups).map(|(_, count)| count).sum()
     }
 
-    /// The counts of a group, or of all groups, in a window.
+    /// Returns a window's counts for one group or all groups.
     pub fn tally(&self, window: u32, client: Option<GroupId>) -> JudgedTally {
-        let of_window = &self.tallies[window as usize * self.groups..][..self.groups];
+        let window_tallies = &self.tallies[window as usize * self.groups..][..self.groups];
         if let Some(group) = client {
-            return of_window.get(group.index()).or(self.by_region.get(&(window, group))).cloned().unwrap_or_default();
+            return window_tallies
+                .get(group.index())
+                .or(self.by_region.get(&(window, group)))
+                .cloned()
+                .unwrap_or_default();
         }
-        JudgedTally::sum(of_window.iter())
+        JudgedTally::sum(window_tallies.iter())
     }
 
-    /// The counts of a group, or of all groups, in a bucket of the series.
+    /// Returns a series bucket's counts for one group or all groups.
     pub(super) fn bucket_tally(&self, bucket: u32, client: Option<GroupId>) -> JudgedTally {
-        let groups = self.range(bucket, client);
+        let groups = self.key_range(bucket, client);
         JudgedTally::sum(self.by_bucket.range(groups).map(|(_, tally)| tally))
     }
 }
 
 impl JudgedTally {
-    fn sum<'a>(all: impl Iterator<Item = &'a JudgedTally>) -> JudgedTally {
+    fn sum<'a>(tallies: impl Iterator<Item = &'a JudgedTally>) -> JudgedTally {
         let mut sum = JudgedTally::default();
-        for tally in all {
-            for (mine, theirs) in sum.guarantees.iter_mut().zip(&tally.guarantees) {
-                mine[0] += theirs[0];
-                mine[1] += theirs[1];
+        for tally in tallies {
+            for (total, addend) in sum.guarantees.iter_mut().zip(&tally.guarantees) {
+                total[0] += addend[0];
+                total[1] += addend[1];
             }
             sum.false_siblings += tally.false_siblings;
             sum.false_dominance += tally.false_dominance;

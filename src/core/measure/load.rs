@@ -1,4 +1,4 @@
-//! The distribution of work and data over the nodes (Dynamo §6.2).
+//! Computes how work and data are distributed over the nodes (Dynamo §6.2).
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -17,7 +17,7 @@ fn capacity_of(capacity: &[f64], node: usize) -> f64 {
     capacity.get(node).copied().unwrap_or(1.0)
 }
 
-/// Served requests, the same by capacity, or coordinated operations.
+/// Returns requests served (optionally per unit of capacity) or operations coordinated.
 fn work(kind: LoadKind, stats: &Stats, capacity: f64) -> f64 {
     match kind {
         LoadKind::Load => stats.load() as f64,
@@ -27,14 +27,14 @@ fn work(kind: LoadKind, stats: &Stats, capacity: f64) -> f64 {
     }
 }
 
-/// Loads that do not depend on clients.
+/// Each node's share of the ring, independent of client load.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct RingOwnership {
-    /// Exact share of the key space as any of N, of each node that holds data; 0 for the others.
+    /// The exact fraction of the key space that each node replicates; 0 for nodes without data.
     pub replica_fractions: Vec<f64>,
-    /// Exact share as the first.
+    /// The exact fraction for which each node is primary.
     pub primary_fractions: Vec<f64>,
-    /// Whether a node holds data.
+    /// Whether each node stores data.
     pub stores_data: Vec<bool>,
     /// The number of ranges with too few failure domains.
     pub spread_violations: u64,
@@ -42,83 +42,85 @@ pub struct RingOwnership {
 }
 
 impl RingOwnership {
-    /// Only says who holds data, which is quick.
+    /// Fills in only `stores_data`, which is cheap.
     pub fn from_initial_members(config: &RunConfig) -> RingOwnership {
-        let mut holds = vec![false; config.node_names.len()];
+        let mut stores_data = vec![false; config.node_names.len()];
         for node in config.ring.initial_members.iter().map(|node| node.index()) {
-            holds[node] = capacity_of(&config.node.capacity, node) > 0.0;
+            stores_data[node] = capacity_of(&config.node.capacity, node) > 0.0;
         }
-        RingOwnership { stores_data: holds, ..RingOwnership::default() }
+        RingOwnership { stores_data, ..RingOwnership::default() }
     }
 
-    /// Of the ring after these changes of the membership. `known` is that ring, if it need not be built again.
+    /// Computes ownership after the membership `changes`. Pass the resulting ring as `prebuilt` to avoid rebuilding it.
     pub fn after_changes(
         config: &ring::Config,
         per_region: &[u32],
         changes: &[Admin],
-        known: Option<&ring::Ring>,
+        prebuilt: Option<&ring::Ring>,
     ) -> RingOwnership {
         if config.nodes.is_empty() || (config.initial_members.is_empty() && changes.is_empty()) {
             return RingOwnership::default();
         }
         let layout = ring::Layout::new(config.clone()).with_copies_per_region(per_region);
         let changes = changes.iter().map(|command| command.change());
-        let built = if known.is_none() { layout.ring_after(changes) } else { None };
-        let Some(ring) = known.or(built.as_deref()) else {
+        let built = if prebuilt.is_none() { layout.ring_after(changes) } else { None };
+        let Some(ring) = prebuilt.or(built.as_deref()) else {
             return RingOwnership::default();
         };
         let nodes = config.nodes.len();
-        let mut holdings = RingOwnership {
+        let mut ownership = RingOwnership {
             replica_fractions: vec![0.0; nodes],
             primary_fractions: vec![0.0; nodes],
             stores_data: vec![false; nodes],
             ..RingOwnership::default()
         };
-        let any = ring::shares_any(&layout, ring, config.replicas);
-        let first = ring::shares_primary(&layout, ring);
-        for ((node, any), first) in ring.holders().iter().zip(any).zip(first) {
-            holdings.replica_fractions[node.index()] = any;
-            holdings.primary_fractions[node.index()] = first;
-            holdings.stores_data[node.index()] = true;
+        let replica_share = ring::shares_any(&layout, ring, config.replicas);
+        let primary_share = ring::shares_primary(&layout, ring);
+        for ((node, replica_share), primary_share) in ring.holders().iter().zip(replica_share).zip(primary_share) {
+            ownership.replica_fractions[node.index()] = replica_share;
+            ownership.primary_fractions[node.index()] = primary_share;
+            ownership.stores_data[node.index()] = true;
         }
-        holdings.spread_violations = u64::from(ring::spread_violations(&layout, ring, config.replicas));
-        holdings.range_count = ring.range_ends().len() as u64;
-        holdings
+        ownership.spread_violations = u64::from(ring::spread_violations(&layout, ring, config.replicas));
+        ownership.range_count = ring.range_ends().len() as u64;
+        ownership
     }
 }
 
-/// The loads of one kind over all nodes, and which of them share it.
+/// Returns one kind of load for each participating node.
 pub fn node_loads(
     kind: LoadKind,
     stats: &[Stats],
     capacity: &[f64],
     stored: &[u64],
-    holdings: &RingOwnership,
+    ownership: &RingOwnership,
 ) -> Vec<(NodeId, f64)> {
-    let holds = |node: usize| holdings.stores_data.get(node).copied().unwrap_or(false);
+    let stores_data = |node: usize| ownership.stores_data.get(node).copied().unwrap_or(false);
     let value = |node: usize| match kind {
         LoadKind::Stored => stored.get(node).map_or(0.0, |keys| *keys as f64),
-        LoadKind::Ring => holdings.replica_fractions.get(node).copied().unwrap_or(0.0),
-        LoadKind::Primary => holdings.primary_fractions.get(node).copied().unwrap_or(0.0),
+        LoadKind::Ring => ownership.replica_fractions.get(node).copied().unwrap_or(0.0),
+        LoadKind::Primary => ownership.primary_fractions.get(node).copied().unwrap_or(0.0),
         kind => stats.get(node).map_or(0.0, |stats| work(kind, stats, capacity_of(capacity, node))),
     };
-    let count = stats.len().max(stored.len()).max(holdings.stores_data.len());
+    let count = stats.len().max(stored.len()).max(ownership.stores_data.len());
     let loads = (0..count).map(|node| (node, value(node)));
     // Nodes without data count only if they have a load.
-    loads.filter(|(node, load)| holds(*node) || *load > 0.0).map(|(node, load)| (NodeId(node as u32), load)).collect()
+    loads
+        .filter(|(node, load)| stores_data(*node) || *load > 0.0)
+        .map(|(node, load)| (NodeId(node as u32), load))
+        .collect()
 }
 
-/// The load of each node, in the order of their numbers, and their total.
+/// Per-node loads sorted by node ID, and their total.
 pub(super) type NodeLoads = (Vec<(NodeId, f64)>, f64);
 
-/// The nodes among which work and data are shared, worked out when a metric first needs them: that builds every ring of
-/// the run again, and a check asks for no such metric.
+/// [`MemberLoads`], computed on first use: doing so rebuilds every ring of the run, and `check` never needs it.
 #[derive(Clone, Debug)]
 pub(super) struct LazyMemberLoads {
     ring: ring::Config,
     per_region: Vec<u32>,
     capacity: Vec<f64>,
-    /// The ring of a run in which it never changed, if the recorder has kept it.
+    /// The recorder's saved ring, if it never changed during the run.
     constant_ring: Option<ring::Ring>,
     members: Lazy<MemberLoads>,
 }
@@ -127,7 +129,8 @@ impl LazyMemberLoads {
     pub fn new(config: &RunConfig, end: &RunEnd, last_ring: Option<ring::Ring>) -> LazyMemberLoads {
         let may_change =
             config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. } | Action::Replicate { .. }));
-        let (n, per_region) = end.copies.as_ref().map_or((config.node.n, &config.node.per_region), |(n, of)| (*n, of));
+        let (n, per_region) =
+            end.copies.as_ref().map_or((config.node.n, &config.node.per_region), |(n, counts)| (*n, counts));
         LazyMemberLoads {
             ring: ring::Config { replicas: n.into(), ..config.ring.clone() },
             per_region: per_region.to_vec(),
@@ -138,50 +141,50 @@ impl LazyMemberLoads {
     }
 
     pub fn get_or_init(&self, end: &RunEnd) -> &MemberLoads {
-        let at_the_end =
+        let final_ownership =
             || RingOwnership::after_changes(&self.ring, &self.per_region, &end.changes, self.constant_ring.as_ref());
-        self.members.get_or_init(|| MemberLoads::new(at_the_end(), self.capacity.clone(), end))
+        self.members.get_or_init(|| MemberLoads::new(final_ownership(), self.capacity.clone(), end))
     }
 }
 
-/// The nodes among which work and data are shared.
+/// The nodes that share work and data.
 #[derive(Clone, Debug)]
 pub(super) struct MemberLoads {
     pub final_ownership: RingOwnership,
-    throughout: RingOwnership,
+    stable_ownership: RingOwnership,
     stored: Vec<u64>,
     capacity: Vec<f64>,
 }
 
 impl MemberLoads {
-    fn new(at_the_end: RingOwnership, capacity: Vec<f64>, end: &RunEnd) -> MemberLoads {
-        // A node that joins or leaves has no share in the work of a window in which it served nothing.
-        let mut throughout = at_the_end.clone();
+    fn new(final_ownership: RingOwnership, capacity: Vec<f64>, end: &RunEnd) -> MemberLoads {
+        // Nodes that join or leave are excluded from windows in which they served nothing.
+        let mut stable_ownership = final_ownership.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());
         for node in changed {
-            if let Some(holds) = throughout.stores_data.get_mut(node.index()) {
-                *holds = false;
+            if let Some(stores_data) = stable_ownership.stores_data.get_mut(node.index()) {
+                *stores_data = false;
             }
         }
-        // What remains on the disk of a former member is no longer data of the cluster.
+        // Data left on a former member's disk no longer belongs to the cluster.
         let mut stored = end.stored_keys.clone();
         let removed = end.changes.iter().filter_map(|command| command.change().removed_node());
-        for node in removed.filter(|node| at_the_end.stores_data.get(node.index()) != Some(&true)) {
+        for node in removed.filter(|node| final_ownership.stores_data.get(node.index()) != Some(&true)) {
             stored[node.index()] = 0;
         }
-        MemberLoads { final_ownership: at_the_end, throughout, stored, capacity }
+        MemberLoads { final_ownership, stable_ownership, stored, capacity }
     }
 
-    /// The loads in a window, by kind.
+    /// Returns a window's loads, indexed by kind.
     pub fn loads(&self, window: &WindowTotals) -> Vec<NodeLoads> {
-        let of = |kind: &LoadKind| {
-            let is_of_data = matches!(kind, LoadKind::Stored | LoadKind::Ring | LoadKind::Primary);
-            let holdings = if is_of_data { &self.final_ownership } else { &self.throughout };
-            let loads = node_loads(*kind, &window.nodes, &self.capacity, &self.stored, holdings);
+        let loads_for = |kind: &LoadKind| {
+            let is_data_load = matches!(kind, LoadKind::Stored | LoadKind::Ring | LoadKind::Primary);
+            let ownership = if is_data_load { &self.final_ownership } else { &self.stable_ownership };
+            let loads = node_loads(*kind, &window.nodes, &self.capacity, &self.stored, ownership);
             let total = loads.iter().map(|(_, load)| load).sum();
             (loads, total)
         };
-        LoadKind::ALL.iter().map(of).collect()
+        LoadKind::ALL.iter().map(loads_for).collect()
     }
 }
 
@@ -190,7 +193,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn routers_and_spares_do_not_count_unless_they_work() {
+    fn idle_routers_and_spares_are_excluded() {
         let stats = [
             Stats { reads: 10, gets_coordinated: 4, ..Stats::default() },
             Stats { reads: 20, ..Stats::default() },
@@ -198,8 +201,8 @@ mod tests {
             Stats::default(),
         ];
         let capacity = [1.0, 2.0, 0.0, 1.0];
-        let holdings = RingOwnership { stores_data: vec![true, true, false, false], ..RingOwnership::default() };
-        let loads = |kind| node_loads(kind, &stats, &capacity, &[], &holdings);
+        let ownership = RingOwnership { stores_data: vec![true, true, false, false], ..RingOwnership::default() };
+        let loads = |kind| node_loads(kind, &stats, &capacity, &[], &ownership);
         assert_eq!(loads(LoadKind::LoadPerCapacity), [(NodeId(0), 10.0), (NodeId(1), 10.0)]);
         assert_eq!(loads(LoadKind::Coordinator), [(NodeId(0), 4.0), (NodeId(1), 0.0)]);
     }

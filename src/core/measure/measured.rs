@@ -1,6 +1,6 @@
-//! The metrics of a run, for every window, group and node.
+//! Queries a finished run's metrics for any window, client group or node.
 //!
-//! It is built once, after the run.
+//! Built once from the `Recorder` and the checker's results; `formulas` computes the values.
 
 use std::cell::RefCell;
 
@@ -32,20 +32,20 @@ use crate::protocol::stats::Stats;
 pub enum MetricValue {
     /// In the metric's unit.
     Number(f64),
-    /// A quantile q of fewer than 10/(1−q) samples.
+    /// A q-quantile with fewer than 10/(1−q) samples.
     TooFewSamples,
-    /// It did not happen before the end of the run, so it exceeds any bound.
+    /// The event did not happen before the run ended, so its time exceeds any bound.
     Never,
-    /// The run had no judge.
+    /// The run had no checker, or cannot determine the value.
     NotJudged,
     /// There was nothing to measure.
     NothingToMeasure,
-    /// A time that had not ended with the run, or a statistic that depends on such times. It is at least this.
+    /// A lower bound for a duration still ongoing when the run ended, or for a statistic that depends on one.
     AtLeast(f64),
 }
 
 impl MetricValue {
-    /// The number, if there is one.
+    /// Returns the numeric value, if any. `Never` is infinite.
     pub fn number(self) -> Option<f64> {
         match self {
             MetricValue::Number(number) => Some(number),
@@ -57,7 +57,7 @@ impl MetricValue {
         }
     }
 
-    /// The number that files hold. A time that has not ended is infinite, so that it drops out of no statistic.
+    /// Returns the number written to files. Unfinished durations are infinite, so that no statistic omits them.
     pub fn or_infinite(self) -> Option<f64> {
         if let MetricValue::AtLeast(_) = self { Some(f64::INFINITY) } else { self.number() }
     }
@@ -66,69 +66,70 @@ impl MetricValue {
 /// The part of a run that a metric covers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Scope {
-    /// Number of the window; 0 is `all`.
+    /// The window index; 0 is `all`.
     pub window: u32,
-    /// One group of clients; all if none is named. The numbers after the last group are the regions, then no region.
+    /// A client group, or `None` for all. IDs after the last group denote regions, then clients without a region.
     pub client: Option<GroupId>,
-    /// Some nodes, in order and each once; all if none are named.
+    /// Sorted, distinct nodes, or `None` for all.
     pub nodes: Option<Vec<NodeId>>,
-    /// One fault, by its step.
+    /// A single fault, identified by its step.
     pub step: Option<u32>,
 }
 
-/// The metrics of a run.
+/// The metrics of a finished run.
 #[derive(Clone, Debug)]
+#[doc(alias = "RunMetrics")]
 pub struct Measured {
     pub(super) recorder: Recorder,
     judged: Option<Judged>,
-    /// The tally of all groups together, by window; empty if there is just one group.
-    all: Vec<Lazy<Box<Tally>>>,
+    /// Per-window tallies summed over all groups; empty if there is only one group.
+    combined_tallies: Vec<Lazy<Box<Tally>>>,
     pub(super) end: RunEnd,
     members: LazyMemberLoads,
-    /// By window, then by kind.
+    /// Indexed by window, then by kind.
     loads: Vec<Lazy<Vec<NodeLoads>>>,
     pub(super) series: Vec<Vec<BucketValue>>,
-    setup: MetricConfig,
+    config: MetricConfig,
     queue: Queue,
     requests_expire: bool,
-    /// The real keys and bytes that a change of the members moves for each simulated one.
+    /// The scale factor from simulated to real keys and bytes moved by membership changes.
     moved_weight: f64,
     has_racks: bool,
     has_capacities: bool,
     has_peer_timeout: bool,
-    /// The numbers of the windows `before` and `settle`, if the run has them.
+    /// The indices of the `before` and `settle` windows, if present.
     pub(super) before_window: Option<u32>,
     pub(super) settle_window: Option<u32>,
-    /// The sum over all nodes in `settle`, which every total of repair work needs.
+    /// The cached sum over all nodes in `settle`, needed by every repair total.
     settle_stats: Lazy<Box<Stats>>,
     has_retries: bool,
     has_hedges: bool,
     has_budget: bool,
     has_multi_gets: bool,
-    /// What policies may choose for reads and for writes.
+    /// The consistency levels that policies may choose: `[reads, writes]`.
     listed_levels: [Vec<LevelName>; 2],
     has_overwrites: bool,
     has_anti_entropy: bool,
-    /// Rare states, if they were counted.
+    /// Rare-state coverage counts, if recorded.
     pub(super) coverage: Option<Coverage>,
 }
 
 impl Measured {
-    /// Computes the metrics of a run that is over.
+    /// Creates the metrics of a finished run.
     pub fn new(config: &RunConfig, end: &RunEnd, mut recorder: Recorder, judged: Option<Judged>) -> Measured {
         Measured {
-            all: vec![Lazy::new(); if recorder.group_count == 1 { 0 } else { recorder.windows.len() }],
+            combined_tallies: vec![Lazy::new(); if recorder.group_count == 1 { 0 } else { recorder.windows.len() }],
             end: end.clone(),
             loads: vec![Lazy::new(); recorder.windows.len()],
             members: LazyMemberLoads::new(config, end, recorder.last_ring.take()),
             series: Vec::new(),
-            setup: MetricConfig::from_config(config),
+            config: MetricConfig::from_config(config),
             queue: config.node.storage.queue,
             requests_expire: config.node.requests_expire(),
             moved_weight: config.bulk.map_or(1.0, |bulk| bulk.weight),
             has_capacities: config.node.capacity.iter().any(|capacity| ![0.0, 1.0].contains(capacity)),
-            before_window: window_with(config, WindowSpan::Before),
-            settle_window: window_with(config, WindowSpan::Settle),
+            before_window: find_window(config, WindowSpan::Before),
+            settle_window: find_window(config, WindowSpan::Settle),
             settle_stats: Lazy::new(),
             has_peer_timeout: config.node.coordination.peer_timeout.is_some(),
             has_racks: config.spans_racks(),
@@ -148,80 +149,80 @@ impl Measured {
         }
     }
 
-    /// Adds the counts of rare states.
-    pub fn with_marks(self, marks: Option<Coverage>) -> Measured {
-        Measured { coverage: marks, ..self }
+    /// Attaches rare-state coverage counts.
+    pub fn with_marks(self, coverage: Option<Coverage>) -> Measured {
+        Measured { coverage, ..self }
     }
 
-    /// The real operations that a simulated one stands for. Metrics are multiplied by it; tallies, totals and timelines
-    /// are not. Hints and differing keys are real numbers everywhere.
+    /// Returns how many real operations each simulated one represents. Metrics are scaled by this factor; tallies,
+    /// totals and timelines are not. Hint and divergent-key counts are always at full scale.
     pub fn sample(&self) -> u64 {
-        self.setup.sample_factor.into()
+        self.config.sample_factor.into()
     }
 
-    /// Whether all operations were simulated, so that queues and latencies are the real ones.
+    /// Returns whether every operation was simulated, so that queues and latencies are realistic.
     pub fn has_full_load(&self) -> bool {
-        self.setup.sample_factor == 1
+        self.config.sample_factor == 1
     }
 
-    /// The real number of keys or bytes that a change of the members has moved.
+    /// Scales keys or bytes moved by a membership change to their real amount.
     pub fn moved(&self, simulated: f64) -> f64 {
         (simulated * self.moved_weight).round()
     }
 
-    /// How the run ended.
+    /// Returns how the run ended.
     pub fn end(&self) -> &RunEnd {
         &self.end
     }
 
-    /// The results of the judge, if the run had one.
+    /// Returns the checker's results, if the run had one.
     pub fn judged(&self) -> Option<&Judged> {
         self.judged.as_ref()
     }
 
-    /// How many operations were under way during a fault and failed.
+    /// Counts failed operations that were in flight during `fault`.
     pub fn failures_during(&self, fault: &FaultResult) -> u64 {
         self.recorder.fault_failures.failures_for_fault(fault.step, fault.from, fault.to).total
     }
 
-    /// How many of those had begun before the fault, and so belong to other windows than its own.
+    /// Counts failures during `fault` that started before it, and so belong to other windows.
     pub fn failures_begun_before(&self, fault: &FaultResult) -> u64 {
         self.recorder.fault_failures.failures_for_fault(fault.step, fault.from, fault.to).started_before_fault
     }
 
-    /// The values by bucket of each series that the recorder was asked for.
+    /// Returns the per-bucket values of each requested series.
     pub fn series(&self) -> &[Vec<BucketValue>] {
         &self.series
     }
 
-    /// The buckets of the timeline.
+    /// Returns the timeline's buckets.
     pub fn timeline(&self) -> &[TimelineRow] {
         &self.recorder.timeline.rows
     }
 
-    /// The timeline of each region, then that of clients in none; empty unless regions are measured.
+    /// Returns each region's timeline, then one for clients without a region. Empty unless regions are measured.
     pub fn timelines_by_region(&self) -> &[Vec<RegionBucket>] {
         self.recorder.regions.as_ref().map_or(&[], |regions| &regions.timelines)
     }
 
-    /// Whether a scope's clients are those of a region.
+    /// Returns whether `client` denotes a region.
     pub(super) fn is_region_scope(&self, client: Option<GroupId>) -> bool {
         client.is_some_and(|client| client.index() >= self.recorder.group_count)
     }
 
-    /// The tally of a window, of a group or all groups.
+    /// Returns a window's tally for one group or all groups.
     ///
     /// # Panics
     /// If there is no such window or group.
     pub fn tally(&self, window: u32, client: Option<GroupId>) -> &Tally {
         match client {
-            None if self.all.is_empty() => &self.recorder.tallies[window as usize],
-            None => self.all[window as usize].get_or_init(|| {
-                let mut all = Box::<Tally>::default();
+            None if self.combined_tallies.is_empty() => &self.recorder.tallies[window as usize],
+            None => self.combined_tallies[window as usize].get_or_init(|| {
+                let mut combined = Box::<Tally>::default();
                 for group in 0..self.recorder.group_count {
-                    all.add(self.tally(window, Some(GroupId(group as u16))));
+                    combined.add(self.tally(window, Some(GroupId(group as u16))));
                 }
-                all
+                combined
             }),
             Some(clients) => &self.recorder.tallies[clients.index() * self.recorder.windows.len() + window as usize],
         }
@@ -231,49 +232,50 @@ impl Measured {
         self.members.get_or_init(&self.end)
     }
 
-    /// The loads in a window, by kind.
+    /// Returns a window's loads, indexed by kind.
     pub(super) fn window_loads(&self, window: u32) -> &[NodeLoads] {
         self.loads[window as usize].get_or_init(|| self.members().loads(&self.recorder.windows[window as usize]))
     }
 
-    /// Whether a window ever opened.
+    /// Returns whether a window ever opened.
     pub fn was_open(&self, window: u32) -> bool {
         self.recorder.windows.get(window as usize).is_some_and(|window| window.was_open)
     }
 
-    /// How long a window was open.
+    /// Returns how long a window was open.
     pub fn length_of(&self, window: u32) -> Span {
         self.recorder.windows.get(window as usize).map_or(Span::ZERO, |window| window.length)
     }
 
-    /// The wanted metrics with a value that files contain, in the order of the vocabulary.
+    /// Returns the `wanted` metrics that appear in result files, with their values, in catalogue order.
     pub fn values(&self, scope: &Scope, wanted: impl Fn(&Metric) -> bool) -> Vec<(Metric, MetricValue)> {
         self.values_among(&Vec::from_iter(Metric::all().into_iter().filter(wanted)), scope)
     }
 
-    /// Those of some metrics with a value that files contain.
+    /// Returns those of `metrics` that appear in result files, with their values.
     pub fn values_among(&self, metrics: &[Metric], scope: &Scope) -> Vec<(Metric, MetricValue)> {
         let [values, _] = self.values_and_weights(metrics, scope);
         values
     }
 
-    /// As [`Measured::values_among`], and then the weights that follow neither from counts nor from freshness.
+    /// Like [`Measured::values_among`], but also returns the weights that cannot be derived from counts or freshness.
     pub fn values_and_weights(&self, metrics: &[Metric], scope: &Scope) -> [Vec<(Metric, MetricValue)>; 2] {
-        let latencies = RefCell::default();
-        let at = self.at(scope, &latencies);
+        let latency_cache = RefCell::default();
+        let context = self.context(scope, &latency_cache);
         let stats = scope.client.is_none().then(|| self.stats(scope));
-        let at = MetricContext { stats: stats.as_ref(), ..at };
+        let context = MetricContext { stats: stats.as_ref(), ..context };
         let mut values = Vec::new();
         let mut weights = Vec::new();
-        for metric in metrics.iter().filter(|metric| self.is_in_files(metric, scope)) {
-            let WeightedValue { value, weight } = self.value_at(metric, &at);
+        for metric in metrics.iter().filter(|metric| self.is_reported(metric, scope)) {
+            let WeightedValue { value, weight } = self.evaluate(metric, &context);
             let value = self.scale_to_full_load(metric, value);
             if !matches!(value, MetricValue::NothingToMeasure | MetricValue::NotJudged) {
                 values.push((metric.clone(), value));
-                let counted =
-                    |(class, only_ok): (OpClass, bool)| at.tally.started_and_ok(class.index())[usize::from(only_ok)];
+                let counted = |(class, successes_only): (OpClass, bool)| {
+                    context.tally.started_and_ok(class.index())[usize::from(successes_only)]
+                };
                 debug_assert!(
-                    weight == 0.0 || metric.counted_among().is_none_or(|among| counted(among) as f64 == weight),
+                    weight == 0.0 || metric.counted_among().is_none_or(|class| counted(class) as f64 == weight),
                     "{metric}"
                 );
                 let is_needed =
@@ -286,21 +288,22 @@ impl Measured {
         [values, weights]
     }
 
-    /// As [`Measured::values`]. It is not generic, so it is optimised with this crate whoever calls it.
+    /// Like [`Measured::values`], but not generic, so it is optimised with this crate regardless of the caller.
     #[inline(never)]
     pub fn values_where(&self, scope: &Scope, wanted: fn(&Metric) -> bool) -> Vec<(Metric, MetricValue)> {
         self.values(scope, wanted)
     }
 
-    /// Files omit kinds of operations without any, shares that need a node, and mechanisms that are off.
-    fn is_in_files(&self, metric: &Metric, scope: &Scope) -> bool {
+    /// Returns whether result files include `metric`. They omit unused operation kinds, per-node shares without a node,
+    /// and disabled mechanisms.
+    fn is_reported(&self, metric: &Metric, scope: &Scope) -> bool {
         let has_operations = |op: MetricOp| {
             let tallies = [self.tally(0, None), self.tally(scope.window, scope.client)];
             tallies.iter().any(|tally| tally.started_and_ok(op as usize)[0] > 0)
         };
         match metric.presence() {
             OutputCondition::Always => true,
-            OutputCondition::With(feature) => self.has(feature),
+            OutputCondition::With(feature) => self.has_feature(feature),
             OutputCondition::WithOperations(op) => has_operations(op),
             OutputCondition::WithResends(op) => (self.has_retries || self.has_hedges) && has_operations(op),
             OutputCondition::WithLevel(side, level) => self.listed_levels[side as usize].contains(&level),
@@ -308,29 +311,29 @@ impl Measured {
         }
     }
 
-    fn has(&self, feature: Feature) -> bool {
+    fn has_feature(&self, feature: Feature) -> bool {
         match feature {
-            Feature::Hints => self.setup.has_hints,
-            Feature::ReadRepair => self.setup.has_read_repair,
+            Feature::Hints => self.config.has_hints,
+            Feature::ReadRepair => self.config.has_read_repair,
             Feature::AntiEntropy => self.has_anti_entropy,
-            Feature::Gossip => self.setup.has_gossip,
+            Feature::Gossip => self.config.has_gossip,
             Feature::Moves => self.has_membership_changes(),
             Feature::Hedges => self.has_hedges,
             Feature::RetryBudget => self.has_budget,
             Feature::MultiGets => self.has_multi_gets,
             Feature::Sample => !self.has_full_load(),
             Feature::Overwrites => self.has_overwrites,
-            Feature::Timestamps => self.setup.has_timestamps,
+            Feature::Timestamps => self.config.has_timestamps,
             Feature::QueueLimit => self.queue.limit.is_some(),
             Feature::Expiry => self.requests_expire,
-            Feature::Admission => self.setup.admission_limit.is_some(),
+            Feature::Admission => self.config.admission_limit.is_some(),
             Feature::Capacities => self.has_capacities,
             Feature::PeerTimeouts => self.has_peer_timeout,
             Feature::Racks => self.has_racks,
         }
     }
 
-    /// The sample counts of distributions such as `get.latency`.
+    /// Returns the sample counts of distributions such as `get.latency`.
     pub fn samples(&self, scope: &Scope) -> Vec<(String, u64)> {
         let tally = self.tally(scope.window, scope.client);
         let mut samples = Vec::new();
@@ -346,7 +349,7 @@ impl Measured {
         samples
     }
 
-    /// The value of a metric.
+    /// Returns the value of a metric.
     ///
     /// # Panics
     /// If the scope names a window or group that the run does not have.
@@ -354,33 +357,35 @@ impl Measured {
         self.weighted(metric, scope).value
     }
 
-    /// As [`Measured::value`], with its weight.
+    /// Like [`Measured::value`], but includes the weight.
     pub fn weighted(&self, metric: &Metric, scope: &Scope) -> WeightedValue {
-        let value = self.value_at(metric, &self.at(scope, &RefCell::default()));
+        let value = self.evaluate(metric, &self.context(scope, &RefCell::default()));
         WeightedValue { value: self.scale_to_full_load(metric, value.value), ..value }
     }
 
-    /// The reads from which `fresh_at` is estimated; `None` for other metrics, and where no read can be stale.
+    /// Counts the reads behind a `fresh_at` estimate. Returns `None` for other metrics, or if reads cannot be stale.
     pub fn reads_behind(&self, metric: &Metric, scope: &Scope) -> Option<u64> {
         let (Metric::FreshAt(after), freshness) = (metric, &self.tally(scope.window, scope.client).freshness) else {
             return None;
         };
-        if self.setup.is_guaranteed_fresh(freshness) {
+        if self.config.is_guaranteed_fresh(freshness) {
             return None;
         }
         Some(freshness.around(after.0)[1])
     }
 
-    /// The samples of a distribution; `None` if the run has none, or has not measured it.
+    /// Returns a distribution's samples, or `None` if it is empty or was not measured.
     pub fn samples_of(&self, distribution: Distribution, scope: &Scope) -> Option<Samples> {
         let is_known = self.has_full_load() || !distribution.p99().needs_full_load();
         if !is_known || !self.was_open(scope.window) {
             return None;
         }
-        self.at(scope, &RefCell::default()).distribution_samples(distribution).filter(|all| all.count(distribution) > 0)
+        self.context(scope, &RefCell::default())
+            .distribution_samples(distribution)
+            .filter(|samples| samples.count(distribution) > 0)
     }
 
-    fn at<'a>(&'a self, scope: &'a Scope, latencies: &'a LatencyCache<'a>) -> MetricContext<'a> {
+    fn context<'a>(&'a self, scope: &'a Scope, latency_cache: &'a LatencyCache<'a>) -> MetricContext<'a> {
         let window = scope.window as usize;
         let nodes = self.recorder.node_count;
         MetricContext {
@@ -388,36 +393,36 @@ impl Measured {
             all_clients_tally: self.tally(scope.window, None),
             queue_waits: &self.recorder.queue_waits[window * nodes..][..nodes],
             ..MetricContext::new(
-                &self.setup,
+                &self.config,
                 self.tally(scope.window, scope.client),
                 self.window(scope),
                 scope,
-                latencies,
+                latency_cache,
             )
         }
     }
 
-    /// The value for the real cluster, from the simulated one.
+    /// Scales a simulated value to the real cluster's load.
     pub(super) fn scale_to_full_load(&self, metric: &Metric, value: MetricValue) -> MetricValue {
         match (metric.scaling(), value) {
             (Scaling::Unknown, _) if !self.has_full_load() => MetricValue::NothingToMeasure,
             (Scaling::Sampled, MetricValue::Number(number)) => {
-                MetricValue::Number(number * f64::from(self.setup.sample_factor))
+                MetricValue::Number(number * f64::from(self.config.sample_factor))
             }
             (Scaling::Moved, MetricValue::Number(number)) => MetricValue::Number(self.moved(number)),
             (_, value) => value,
         }
     }
 
-    /// The values of several metrics as they were simulated. It is faster than asking for each where they are about the
-    /// same latencies.
+    /// Returns the unscaled values of several metrics. Faster than separate calls when they share a latency
+    /// distribution.
     pub(crate) fn unscaled_values(&self, metrics: impl Iterator<Item = Metric>, scope: &Scope) -> Vec<MetricValue> {
-        let latencies = RefCell::default();
-        let at = self.at(scope, &latencies);
-        metrics.map(|metric| self.value_at(&metric, &at).value).collect()
+        let latency_cache = RefCell::default();
+        let context = self.context(scope, &latency_cache);
+        metrics.map(|metric| self.evaluate(&metric, &context).value).collect()
     }
 
-    /// The value in another window, as it was simulated.
+    /// Returns the unscaled value in another window.
     pub(super) fn unscaled_value_in_window(&self, window: Option<u32>, metric: &Metric, scope: &Scope) -> MetricValue {
         let Some(window) = window.filter(|window| self.was_open(*window)) else {
             return MetricValue::NothingToMeasure;
@@ -427,52 +432,52 @@ impl Measured {
         if Some(window) == self.settle_window && scope.nodes.is_none() {
             stats = Some(&**self.settle_stats.get_or_init(|| Box::new(self.stats(&scope))));
         }
-        MetricContext { stats, ..self.at(&scope, &RefCell::default()) }.value(metric).value
+        MetricContext { stats, ..self.context(&scope, &RefCell::default()) }.value(metric).value
     }
 
-    fn value_at(&self, metric: &Metric, at: &MetricContext<'_>) -> WeightedValue {
-        if !self.was_open(at.scope.window) && at.scope.window > 0 {
+    fn evaluate(&self, metric: &Metric, context: &MetricContext<'_>) -> WeightedValue {
+        if !self.was_open(context.scope.window) && context.scope.window > 0 {
             return MetricValue::NothingToMeasure.into();
         }
-        at.value(metric)
+        context.value(metric)
     }
 
     pub(super) fn has_membership_changes(&self) -> bool {
         !self.end.moves.is_empty()
     }
 
-    /// Whether views are worth comparing: nodes gossip, or do not although members came or went.
+    /// Returns whether membership views can differ: gossip is enabled or membership changed.
     pub(super) fn has_view_metrics(&self) -> bool {
-        self.setup.has_gossip || self.has_membership_changes()
+        self.config.has_gossip || self.has_membership_changes()
     }
 
     fn window(&self, scope: &Scope) -> &WindowTotals {
         &self.recorder.windows[scope.window as usize]
     }
 
-    /// The node in question whose storage is busiest, with the utilisation of its workers, or of its throughput if that
-    /// is higher. Returns `None` if disk latency is not modelled, or if neither is limited.
+    /// Returns the node in `scope` with the busiest storage, and the higher of its worker and throughput utilisation.
+    /// Returns `None` if disk latency is not modelled, or if neither is limited.
     pub fn busiest_storage(&self, scope: &Scope) -> Option<(NodeId, f64)> {
-        self.setup.busiest_storage(self.window(scope), scope)
+        self.config.busiest_storage(self.window(scope), scope)
     }
 
-    /// The node in `scope` whose CPU is busiest, with its utilisation. Returns `None` if requests cost no CPU time.
+    /// Returns the node in `scope` with the busiest CPU and its utilisation, or `None` if requests cost no CPU time.
     pub fn busiest_cpu(&self, scope: &Scope) -> Option<(NodeId, f64)> {
-        self.setup.busiest_cpu(self.window(scope), scope)
+        self.config.busiest_cpu(self.window(scope), scope)
     }
 
-    /// The coordinator in `scope` with the most requests in progress, with their mean share of its limit. For a sample
-    /// this is an estimate for the full load. Returns `None` if admission has no limit.
+    /// Returns the coordinator in `scope` with the most in-flight requests, and their mean fraction of its limit. For
+    /// sampled runs this is a full-load estimate. Returns `None` if admission is unlimited.
     pub fn busiest_coordinator(&self, scope: &Scope) -> Option<(NodeId, f64)> {
-        self.setup.busiest_coordinator(self.window(scope), scope)
+        self.config.busiest_coordinator(self.window(scope), scope)
     }
 
-    /// The totals of the nodes in question, in the window.
+    /// Returns the window's totals for the nodes in `scope`.
     pub fn stats(&self, scope: &Scope) -> Stats {
         self.window(scope).stats(scope.nodes.as_deref())
     }
 }
 
-fn window_with(config: &RunConfig, span: WindowSpan) -> Option<u32> {
+fn find_window(config: &RunConfig, span: WindowSpan) -> Option<u32> {
     config.windows.iter().position(|window| window.span == span).map(|index| index as u32)
 }

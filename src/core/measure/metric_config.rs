@@ -1,4 +1,4 @@
-//! What formulas need to know of a run's configuration, and the utilisation that follows from it.
+//! The run configuration that metric formulas need, and the resource utilisation derived from it.
 
 use std::cmp::Reverse;
 
@@ -14,9 +14,9 @@ use crate::version::Scheme;
 
 #[derive(Clone, Debug)]
 pub(super) struct MetricConfig {
-    /// The limited workers of each node's storage: their number, and the counter of their busy time.
+    /// Each bounded storage worker pool: its size and its busy-time counter.
     pools: Vec<(u32, BusyTime)>,
-    /// Whether storage takes time, and has a limit that it can reach.
+    /// Whether storage takes time and can saturate.
     has_limited_storage: bool,
     has_cpu: bool,
     pub admission_limit: Option<u32>,
@@ -28,13 +28,13 @@ pub(super) struct MetricConfig {
     pub has_gossip: bool,
     /// Whether R + W > N for all operations.
     quorums_overlap: bool,
-    /// By group, scripted clients included.
+    /// Indexed by group, including scripted clients.
     pub client_locations: Vec<ClientLocation>,
 }
 
 type BusyTime = fn(&Stats) -> u64;
 
-/// The node that uses most of a resource, and the share that it uses.
+/// The most heavily used node for a resource, and its utilisation.
 type Busiest = Option<(NodeId, f64)>;
 
 impl MetricConfig {
@@ -50,10 +50,10 @@ impl MetricConfig {
         };
         let pools = Vec::from_iter(pools.iter().filter_map(|&(workers, busy)| Some((workers?, busy))));
         let profiles = || config.node.profiles.iter();
-        let least_w = profiles().map(|profile| u32::from(profile.copies_at_ack())).min().unwrap_or(0);
-        let greatest_n = profiles().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
+        let min_w = profiles().map(|profile| u32::from(profile.copies_at_ack())).min().unwrap_or(0);
+        let max_n = profiles().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
         MetricConfig {
-            quorums_overlap: profiles().all(|profile| u32::from(profile.r) + least_w > greatest_n),
+            quorums_overlap: profiles().all(|profile| u32::from(profile.r) + min_w > max_n),
             has_limited_storage: takes_time && !pools.is_empty() || storage.throughput.is_some(),
             pools,
             has_cpu: config.node.cpu > Span::ZERO,
@@ -69,12 +69,12 @@ impl MetricConfig {
         }
     }
 
-    /// Whether no read was stale, and none would have been at another time after a write, since quorums overlap.
+    /// Returns whether all reads were fresh and overlapping quorums guarantee this at any delay.
     pub fn is_guaranteed_fresh(&self, freshness: &Freshness) -> bool {
         self.quorums_overlap && freshness.are_all_fresh()
     }
 
-    /// Whether the clients of a scope include sessions of a group.
+    /// Returns whether a scope's `clients` include any session of `group`.
     pub fn includes_group(&self, clients: Option<GroupId>, group: usize) -> bool {
         match clients.map(GroupId::index) {
             Some(region) if region >= self.client_locations.len() => {
@@ -84,7 +84,7 @@ impl MetricConfig {
         }
     }
 
-    /// Whether the clients of a scope include a session.
+    /// Returns whether a scope's `clients` include `session`.
     pub fn includes_session(&self, clients: Option<GroupId>, group: GroupId, session: SessionId) -> bool {
         let region =
             || Some(self.client_locations.len() + self.client_locations[group.index()].region_of(session)? as usize);
@@ -123,19 +123,19 @@ impl MetricConfig {
     }
 }
 
-/// A resource that is modelled and idle, as at a node that has crashed, has a utilisation of 0.
+/// Returns the busiest node's utilisation, or 0 if the resource is modelled but idle, as on a crashed node.
 fn utilization(busiest: Busiest, window: &WindowTotals, is_modelled: bool) -> Option<f64> {
-    busiest.map(|(_, share)| share).or((is_modelled && window.length > Span::ZERO).then_some(0.0))
+    busiest.map(|(_, fraction)| fraction).or((is_modelled && window.length > Span::ZERO).then_some(0.0))
 }
 
-/// `capacity` is the most by which `busy` can grow in a nanosecond.
+/// Finds the busiest node in `scope`. `capacity` is the maximum growth of `busy` per nanosecond.
 fn busiest(window: &WindowTotals, scope: &Scope, capacity: f64, busy: BusyTime) -> Busiest {
-    let time = window.length.0 as f64 * capacity;
-    let is_asked = |node: &NodeId| scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(node));
-    let all = (0..window.nodes.len() as u32).map(NodeId).filter(is_asked);
-    let busy = all.map(|node| (busy(&window.nodes[node.index()]), node));
+    let available = window.length.0 as f64 * capacity;
+    let in_scope = |node: &NodeId| scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(node));
+    let nodes = (0..window.nodes.len() as u32).map(NodeId).filter(in_scope);
+    let busy = nodes.map(|node| (busy(&window.nodes[node.index()]), node));
     let (busy, node) =
-        busy.max_by_key(|(busy, node)| (*busy, Reverse(*node))).filter(|(busy, _)| *busy > 0 && time > 0.0)?;
-    // A partition has workers beyond the mean, and background work runs beside them.
-    Some((node, (busy as f64 / time).min(1.0)))
+        busy.max_by_key(|(busy, node)| (*busy, Reverse(*node))).filter(|(busy, _)| *busy > 0 && available > 0.0)?;
+    // Clamp, because a partition can have more workers than the mean and background work runs alongside them.
+    Some((node, (busy as f64 / available).min(1.0)))
 }

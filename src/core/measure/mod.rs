@@ -51,6 +51,6 @@ pub use recorder::Recorder;
 #[doc(hidden)]
 pub use crate::released::measure::*;
 
-/// A part of a run's measurements that is worked out when it is first asked for. Threads may share the measurements.
+/// A measurement computed on first use. Thread-safe, because threads may share a run's measurements.
 #[expect(clippy::disallowed_types, reason = "it is a field, not global state")]
 type Lazy<T> = std::sync::OnceLock<T>;

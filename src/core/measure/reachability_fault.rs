@@ -1,4 +1,4 @@
-//! The faults that can keep a running node from being reached.
+//! Faults that can make a running node unreachable. Used to classify suspicions and time hint drains.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(super) enum ReachabilityFault {
 impl ReachabilityFault {
     pub fn by_step(config: &RunConfig) -> BTreeMap<u32, ReachabilityFault> {
         let steps = (0..).zip(&config.steps);
-        steps.filter_map(|(number, step)| Some((number, ReachabilityFault::from_action(&step.action)?))).collect()
+        steps.filter_map(|(index, step)| Some((index, ReachabilityFault::from_action(&step.action)?))).collect()
     }
 
     fn from_action(action: &Action) -> Option<ReachabilityFault> {
@@ -35,7 +35,7 @@ impl ReachabilityFault {
         }
     }
 
-    /// Whether it affects a request from one node to another, or the answer. `regions` has the region of each node.
+    /// Returns whether the fault affects a request or its response. `regions` is indexed by node.
     pub fn affects(&self, from: NodeId, to: NodeId, regions: &[u32]) -> bool {
         let is_in = |node: NodeId| move |set: &EndpointSet| set.contains_node(node, regions[node.index()]);
         let separates = |ends: &CutSpec| ends.affects(is_in(from), is_in(to)) || ends.affects(is_in(to), is_in(from));

@@ -1,7 +1,7 @@
-//! The observer that measures a run.
+//! The observer that collects a run's measurements and produces [`Measured`].
 //!
-//! It observes operations, totals, faults and rare node events: suspicions, hints, tasks that had to wait. It does not
-//! need the node events of every write, and its memory does not grow with the number of operations.
+//! It observes operations, totals, faults and infrequent node events (suspicions, hints, queued tasks). It does not
+//! need per-write node events, and its memory does not grow with the number of operations.
 
 use super::deferred_entries::{DeferredEntries, DeferredEntry};
 use super::detection::DetectionTracker;
@@ -34,67 +34,67 @@ use crate::protocol::operation::Outcome;
 use crate::protocol::stats::Stats;
 use crate::workload::OpKind;
 
-/// Operations that are added to the tallies together.
-const BATCH: usize = 128;
+/// The number of operations added to the tallies at once.
+const BATCH_SIZE: usize = 128;
 
-/// The observer that measures a run.
+/// The observer that collects a run's measurements.
 #[derive(Clone, Debug)]
 pub struct Recorder {
-    /// Number of client groups, scripted ones included.
+    /// The number of client groups, including scripted ones.
     pub(super) group_count: usize,
     pub(super) node_count: usize,
     pub(super) load_tolerance: f64,
     capacity: Vec<f64>,
-    /// The nodes that count even in a load window in which they serve nothing.
-    sharing_load: RingOwnership,
-    /// By slot, then by window. Unless regions are measured, a slot is a group.
+    /// The nodes included in a load window even if they serve nothing.
+    load_members: RingOwnership,
+    /// Indexed by slot, then by window. Unless regions are measured, a slot is a group.
     pub(super) tallies: Vec<Tally>,
-    /// Operations that are not in `tallies` yet, with their windows and slot. In a batch the cache misses of their histograms
-    /// overlap.
-    untallied: Vec<(u64, TallySlot, EndedOperation)>,
-    held_back: DeferredEntries,
+    /// Operations not yet in `tallies`, with their window mask and slot. Batching overlaps the histograms' cache
+    /// misses.
+    pending_batch: Vec<(u64, TallySlot, EndedOperation)>,
+    deferred: DeferredEntries,
     pub(super) windows: Vec<WindowTotals>,
-    /// A bit for each window that is open.
-    open: u64,
-    /// How long storage tasks waited that had to, by window, then by node.
+    /// The bitmask of open windows.
+    open_mask: u64,
+    /// Wait times of storage tasks that had to queue, indexed by window, then by node.
     pub(super) queue_waits: Vec<DurationStats<9>>,
     pub(super) timeline: Timeline,
     pub(super) detection: DetectionTracker,
     pub(super) hint_drain: HintDrainTracker,
     pub(super) suspicions: SuspicionCounter,
     pub(super) fault_failures: FaultFailureTracker,
-    /// By step: the one that stands for it in a [`Scope`].
+    /// Maps each step to its first iteration, which identifies it in a [`Scope`].
     pub(super) first_iterations: Vec<u32>,
     pub(super) hint_refusals: HintRefusals,
     pub(super) gauges: Option<Box<GaugeRecorder>>,
     last_traffic: Traffic,
     last_links: Vec<Span>,
-    load_before: Vec<Stats>,
+    previous_load_stats: Vec<Stats>,
     trials: Option<FreshnessTrials>,
     pub(super) regions: Option<Box<RegionTimelines>>,
     slots: Option<Box<TallySlots>>,
     series: Option<Box<SeriesRecorder>>,
-    /// The ring at the end, if it is small. Building it again for its balance would be a large part of a short run.
+    /// The final ring, if small. Rebuilding it for balance metrics would take much of a short run.
     pub(super) last_ring: Option<crate::ring::Ring>,
 }
 
 impl Recorder {
-    /// A recorder of a run.
+    /// Creates a recorder for one run.
     pub fn new(config: &RunConfig) -> Recorder {
-        let groups = config.groups.len() + config.scripted.len();
+        let group_count = config.groups.len() + config.scripted.len();
         let windows = config.windows.len().max(1);
         let nodes = config.node_names.len() as u32;
         Recorder {
-            group_count: groups,
+            group_count,
             node_count: nodes as usize,
             load_tolerance: config.measure.load_tolerance,
             capacity: config.node.capacity.clone(),
-            sharing_load: RingOwnership::from_initial_members(config),
-            tallies: std::iter::repeat_with(Tally::default).take(windows * groups).collect(),
-            untallied: Vec::new(),
-            held_back: DeferredEntries::new(config),
+            load_members: RingOwnership::from_initial_members(config),
+            tallies: std::iter::repeat_with(Tally::default).take(windows * group_count).collect(),
+            pending_batch: Vec::new(),
+            deferred: DeferredEntries::new(config),
             windows: vec![WindowTotals::default(); windows],
-            open: 0,
+            open_mask: 0,
             queue_waits: vec![DurationStats::default(); windows * nodes as usize],
             timeline: Timeline::default(),
             detection: DetectionTracker::new(nodes, &config.ring.initial_members),
@@ -106,7 +106,7 @@ impl Recorder {
             gauges: None,
             last_traffic: Traffic::default(),
             last_links: Vec::new(),
-            load_before: Vec::new(),
+            previous_load_stats: Vec::new(),
             trials: FreshnessTrials::new(config),
             regions: config.by_region.then(|| Box::new(RegionTimelines::new(config))),
             slots: (config.by_region || config.region_totals).then(|| Box::new(TallySlots::new(config))),
@@ -115,36 +115,37 @@ impl Recorder {
         }
     }
 
-    /// Also records these metrics in each bucket, if the run has series. Their scopes name no window.
+    /// Also records `wanted` per bucket, if the run has series. Their scopes must not name a window.
     pub fn with_series(self, config: &RunConfig, wanted: Vec<(Metric, Scope)>) -> Recorder {
         Recorder { series: SeriesRecorder::new(config, wanted, self.trials.is_some()).map(Box::new), ..self }
     }
 
-    /// Also measures these metrics of the whole run in each window and bucket.
+    /// Also records these whole-run gauge metrics per window and bucket.
+    #[doc(alias = "with_gauges")]
     pub fn with_levels(self, wanted: &[Metric]) -> Recorder {
         let is_needed = wanted.iter().any(|metric| !metric.needs_judge());
         Recorder { gauges: is_needed.then(|| Box::new(GaugeRecorder::new(self.windows.len(), wanted))), ..self }
     }
 
     #[inline(never)]
-    fn follow_levels(&mut self, now: SimTime, observation: &Observation<'_>) {
+    fn observe_gauges(&mut self, now: SimTime, observation: &Observation<'_>) {
         match (&mut self.gauges, observation) {
-            (Some(recorded), Observation::Levels(levels)) => {
-                recorded.record(now, levels, &self.detection.take_recent(now))
+            (Some(gauges), Observation::Levels(snapshot)) => {
+                gauges.record(now, snapshot, &self.detection.take_recent(now))
             }
-            (Some(recorded), _) => recorded.intervals.observe(now, observation),
+            (Some(gauges), _) => gauges.intervals.observe(now, observation),
             (None, _) => {}
         }
     }
 
-    /// The metrics of the run; `judged` are the results of its judge, if it had one.
+    /// Ends the run and returns its metrics. `judged` holds the checker's results, if any.
     pub fn finish(mut self, config: &RunConfig, end: &RunEnd, judged: Option<Judged>) -> Measured {
         if !mutant::is(Mutant::OMITS_LAST_OPERATIONS) {
-            self.tally_up();
+            self.flush_batch();
         }
-        self.on_before_reaches(SimTime::MAX);
+        self.commit_deferred_until(SimTime::MAX);
         for op in &end.unfinished {
-            self.each_of(op.windows, op.group, op.session, |tally| tally.never_ended(op));
+            self.for_each_session_tally(op.windows, op.group, op.session, |tally| tally.never_ended(op));
             if let Some(regions) = &mut self.regions {
                 regions.record_unfinished(op);
             }
@@ -153,13 +154,13 @@ impl Recorder {
             window.on_close(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
         }
         self.hint_refusals.adjust_dropped_counts(&mut self.windows, config.sample.into());
-        let cut_off = self.detection.finish(end.ended_at);
-        if let Some(levels) = &mut self.gauges {
-            levels.record_unfinished(end.ended_at, &cut_off);
+        let censored = self.detection.finish(end.ended_at);
+        if let Some(gauges) = &mut self.gauges {
+            gauges.record_unfinished(end.ended_at, &censored);
         }
         if let Some(trials) = self.trials.take() {
-            for decided in trials.finish() {
-                self.on_decided(&decided);
+            for outcome in trials.finish() {
+                self.record_trial_outcome(&outcome);
             }
         }
         if let Some(slots) = &self.slots {
@@ -180,72 +181,80 @@ impl Recorder {
         self.slots.as_mut().map_or(slot, |slots| slots.get_or_insert(group, session, &mut self.tallies))
     }
 
-    /// Visits the tallies of a session in some windows.
+    /// Visits a session's tallies in each of `windows`.
     #[inline(always)]
-    fn each_of(&mut self, windows: u64, group: GroupId, session: SessionId, visit: impl FnMut(&mut Tally)) {
+    fn for_each_session_tally(
+        &mut self,
+        windows: u64,
+        group: GroupId,
+        session: SessionId,
+        visit: impl FnMut(&mut Tally),
+    ) {
         let slot = self.slot(group, session);
-        self.each_open(windows, slot, visit);
+        self.for_each_tally(windows, slot, visit);
     }
 
     #[inline]
-    fn each_open(
+    fn for_each_tally(
         &mut self,
         windows: u64,
-        TallySlot { index: mut number, region_index: mut second }: TallySlot,
+        TallySlot { mut index, mut region_index }: TallySlot,
         mut visit: impl FnMut(&mut Tally),
     ) {
         loop {
-            let tallies = &mut self.tallies[number as usize * self.windows.len()..];
-            let mut rest = windows;
-            while rest != 0 {
-                visit(&mut tallies[rest.trailing_zeros() as usize]);
-                rest &= rest - 1;
+            let tallies = &mut self.tallies[index as usize * self.windows.len()..];
+            let mut remaining = windows;
+            while remaining != 0 {
+                visit(&mut tallies[remaining.trailing_zeros() as usize]);
+                remaining &= remaining - 1;
             }
-            let Some(of_region) = second.take() else { return };
-            number = of_region.get();
+            let Some(region_slot) = region_index.take() else { return };
+            index = region_slot.get();
         }
     }
 
-    /// Adds an entry to the tallies of a session in some windows. The entries of every operation take a shorter way.
+    /// Applies an event to a session's tallies in `windows`. Events common to every operation use a faster path.
     #[inline(never)]
-    fn count_of(&mut self, windows: u64, group: GroupId, session: SessionId, entry: TallyEvent) {
+    fn record_event(&mut self, windows: u64, group: GroupId, session: SessionId, event: TallyEvent) {
         let slot = self.slot(group, session);
-        let windows = self.hold_back(windows, (slot, session), || entry);
-        self.each_open(windows, slot, |tally| entry.apply(tally));
+        let windows = self.defer_if_undecided(windows, (slot, session), || event);
+        self.for_each_tally(windows, slot, |tally| event.apply(tally));
     }
 
-    /// Keeps an entry for `before` if that is among these windows, and returns the others.
+    /// Defers the event for `before` if that is among `windows`, and returns the remaining windows.
     #[inline(always)]
-    fn hold_back(
+    fn defer_if_undecided(
         &mut self,
         windows: u64,
         (slot, session): (TallySlot, SessionId),
-        entry: impl FnOnce() -> TallyEvent,
+        event: impl FnOnce() -> TallyEvent,
     ) -> u64 {
-        if windows & self.held_back.undecided_mask == 0 {
+        if windows & self.deferred.undecided_mask == 0 {
             return windows;
         }
-        self.held_back.defer(slot, session, entry());
-        windows & !self.held_back.undecided_mask
+        self.deferred.defer(slot, session, event());
+        windows & !self.deferred.undecided_mask
     }
 
-    /// Counts in `before` what was due before `until`.
+    /// Applies the deferred events due before `until` to the `before` window.
     #[inline(never)]
-    fn on_before_reaches(&mut self, until: SimTime) {
-        let mut entries = std::mem::take(&mut self.held_back.entries);
-        for held in entries.extract_if(.., |held| held.due_at < until) {
-            self.each_open(self.held_back.before_mask, held.slot, |tally| held.entry.apply(tally));
+    fn commit_deferred_until(&mut self, until: SimTime) {
+        let mut entries = std::mem::take(&mut self.deferred.entries);
+        for deferred_entry in entries.extract_if(.., |deferred_entry| deferred_entry.due_at < until) {
+            self.for_each_tally(self.deferred.before_mask, deferred_entry.slot, |tally| {
+                deferred_entry.entry.apply(tally)
+            });
         }
-        self.held_back.entries = entries;
+        self.deferred.entries = entries;
     }
 
-    /// The first fault begins. Of the operations that `before` does not keep, the open ones count in `during`.
+    /// Closes `before` at the first fault. Of the operations it excludes, those still in flight count in `during`.
     #[cold]
-    fn on_before_ends(&mut self, now: SimTime, until: SimTime) {
-        let DeferredEntries { before_mask: before, during_mask: during, .. } = self.held_back;
-        for (DeferredEntry { slot, entry, .. }, is_open) in self.held_back.drain_at_first_fault(now) {
-            self.each_open(before, slot, |tally| entry.apply_crossing(tally, 1));
-            self.each_open(if is_open { during } else { 0 }, slot, |tally| {
+    fn on_first_fault(&mut self, now: SimTime, until: SimTime) {
+        let DeferredEntries { before_mask, during_mask, .. } = self.deferred;
+        for (DeferredEntry { slot, entry, .. }, is_in_flight) in self.deferred.drain_at_first_fault(now) {
+            self.for_each_tally(before_mask, slot, |tally| entry.apply_crossing(tally, 1));
+            self.for_each_tally(if is_in_flight { during_mask } else { 0 }, slot, |tally| {
                 entry.apply(tally);
                 entry.apply_crossing(tally, -1);
                 if let TallyEvent::Started { kind, part } = entry {
@@ -253,28 +262,29 @@ impl Recorder {
                 }
             });
         }
-        self.windows[before.trailing_zeros() as usize].due_until = Some(until).filter(|until| *until < SimTime::MAX);
+        self.windows[before_mask.trailing_zeros() as usize].due_until =
+            Some(until).filter(|until| *until < SimTime::MAX);
     }
 
     #[inline(never)]
-    fn tally_up(&mut self) {
-        let mut untallied = std::mem::take(&mut self.untallied);
-        for (windows, slot, entry) in &untallied {
-            self.each_open(*windows, *slot, |tally| tally.ended(entry));
+    fn flush_batch(&mut self) {
+        let mut pending_batch = std::mem::take(&mut self.pending_batch);
+        for (windows, slot, ended) in &pending_batch {
+            self.for_each_tally(*windows, *slot, |tally| tally.ended(ended));
         }
-        untallied.clear();
-        self.untallied = untallied;
+        pending_batch.clear();
+        self.pending_batch = pending_batch;
     }
 
-    fn on_decided(&mut self, decided: &TrialOutcome) {
-        let windows = self.series.as_mut().map_or(decided.windows, |series| {
-            let (windows, bucket, _) = series.cohorts.get(decided.windows);
-            series.on_trial_outcome(bucket, decided);
+    fn record_trial_outcome(&mut self, outcome: &TrialOutcome) {
+        let windows = self.series.as_mut().map_or(outcome.windows, |series| {
+            let (windows, bucket, _) = series.cohorts.get(outcome.windows);
+            series.on_trial_outcome(bucket, outcome);
             windows
         });
-        let windows = self.held_back.final_windows(windows);
-        self.each_of(windows, GroupId(decided.group as u16), decided.session, |tally| {
-            tally.freshness.tried(decided.threshold, 1)
+        let windows = self.deferred.final_windows(windows);
+        self.for_each_session_tally(windows, GroupId(outcome.group as u16), outcome.session, |tally| {
+            tally.freshness.tried(outcome.threshold, 1)
         });
     }
 
@@ -282,12 +292,12 @@ impl Recorder {
     fn finish_trial(&mut self, finished: &Finished<'_>) {
         let Some(trials) = &mut self.trials else { return };
         let is_unpaired = trials.is_unpaired(finished);
-        let decided = trials.on_finished(finished);
-        if let Some(decided) = &decided {
-            self.on_decided(decided);
+        let outcome = trials.on_finished(finished);
+        if let Some(outcome) = &outcome {
+            self.record_trial_outcome(outcome);
         }
         if is_unpaired {
-            self.count_of(finished.windows, finished.group, finished.session, TallyEvent::UnpairedRead);
+            self.record_event(finished.windows, finished.group, finished.session, TallyEvent::UnpairedRead);
             if let Some(series) = &mut self.series {
                 series.on_unpaired_read(finished.group, finished.session);
             }
@@ -298,11 +308,11 @@ impl Recorder {
         let kind = finished.kind as usize;
         let slot = self.slot(finished.group, finished.session);
         let ok = finished.outcome == Outcome::Ok;
-        let entry = EndedOperation::from_finished(finished);
-        let windows = self.hold_back(finished.windows, (slot, finished.session), || TallyEvent::Ended(entry));
-        self.untallied.push((windows, slot, entry));
-        if self.untallied.len() == BATCH {
-            self.tally_up();
+        let ended = EndedOperation::from_finished(finished);
+        let windows = self.defer_if_undecided(finished.windows, (slot, finished.session), || TallyEvent::Ended(ended));
+        self.pending_batch.push((windows, slot, ended));
+        if self.pending_batch.len() == BATCH_SIZE {
+            self.flush_batch();
         }
         if kind < 2 {
             self.timeline.record_ended(kind, ok, finished.ended_at.since(finished.intended_at).0);
@@ -312,28 +322,29 @@ impl Recorder {
                 self.fault_failures.on_operation_failed(finished.intended_at);
             }
             if let Some(next) = finished.never_tried {
-                self.never_tried(finished, EndedOperation { kind: next, ..entry });
+                self.record_skipped_part(finished, EndedOperation { kind: next, ..ended });
             }
             return;
         }
-        if finished.windows != self.open {
-            self.on_crossed(finished);
+        if finished.windows != self.open_mask {
+            self.record_crossing(finished);
         }
         match finished.kind {
             OpKind::Get => {
-                let verdict = finished.verdict.expect("a read that succeeded has been judged");
+                let verdict = finished.verdict.expect("a successful read has a verdict");
                 self.timeline.record_read(verdict.is_stale());
                 let read = SuccessfulRead::from_finished(finished, verdict);
-                let windows = self.hold_back(finished.windows, (slot, finished.session), || TallyEvent::Read(read));
-                self.each_open(windows, slot, |tally| tally.record_read(&read));
+                let windows =
+                    self.defer_if_undecided(finished.windows, (slot, finished.session), || TallyEvent::Read(read));
+                self.for_each_tally(windows, slot, |tally| tally.record_read(&read));
             }
             OpKind::Put | OpKind::Delete => {
                 if let Some(version) = finished.written {
                     let clock_entries = version.clock().len() as u64;
-                    let windows = self.hold_back(finished.windows, (slot, finished.session), || TallyEvent::Written {
-                        clock_entries,
+                    let windows = self.defer_if_undecided(finished.windows, (slot, finished.session), || {
+                        TallyEvent::Written { clock_entries }
                     });
-                    self.each_open(windows, slot, |tally| tally.clock_entries.record(clock_entries));
+                    self.for_each_tally(windows, slot, |tally| tally.clock_entries.record(clock_entries));
                 }
             }
             // Its get and its put are counted separately.
@@ -341,22 +352,22 @@ impl Recorder {
         }
     }
 
-    /// A success ends in other windows than it began in. Throughput counts it where it ends: else a backlog that is worked
-    /// off after the run would hide saturation.
+    /// Records a success that ended in different windows than it began in. Throughput counts it where it ends;
+    /// otherwise a backlog drained after the run would hide saturation.
     #[cold]
-    fn on_crossed(&mut self, finished: &Finished<'_>) {
+    fn record_crossing(&mut self, finished: &Finished<'_>) {
         let began = finished.windows;
-        let ended = self.open;
+        let ended = self.open_mask;
         let slot = self.slot(finished.group, finished.session);
-        self.each_open(ended & !began, slot, |tally| tally.crossings.record(finished, 1));
-        self.each_open(began & !ended, slot, |tally| tally.crossings.record(finished, -1));
+        self.for_each_tally(ended & !began, slot, |tally| tally.crossings.record(finished, 1));
+        self.for_each_tally(began & !ended, slot, |tally| tally.crossings.record(finished, -1));
     }
 
-    /// An update whose get has failed never comes to its put, nor a `write_then_read` to its read if the write has failed.
-    /// That counts as failed like the first part: left out, puts would seem the better the more gets fail before them.
-    fn never_tried(&mut self, finished: &Finished<'_>, next: EndedOperation) {
-        for entry in [TallyEvent::Started { kind: next.kind, part: next.part }, TallyEvent::Ended(next)] {
-            self.count_of(finished.windows, finished.group, finished.session, entry);
+    /// Records a failure for the skipped second part of an operation: an update's put after a failed get, or a
+    /// `write_then_read`'s read after a failed write. Otherwise puts would look better the more gets fail.
+    fn record_skipped_part(&mut self, finished: &Finished<'_>, next: EndedOperation) {
+        for event in [TallyEvent::Started { kind: next.kind, part: next.part }, TallyEvent::Ended(next)] {
+            self.record_event(finished.windows, finished.group, finished.session, event);
         }
         self.timeline.record_ended(next.kind as usize, false, next.ended_at.since(next.intended_at).0);
         if !next.part {
@@ -366,9 +377,9 @@ impl Recorder {
     }
 
     #[inline(always)]
-    fn follow_trials(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent) {
+    fn update_trials(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent) {
         if let Some(trials) = &mut self.trials {
-            let decided = match node_event {
+            let outcome = match node_event {
                 NodeEvent::Applied { key, .. } => trials.on_stored(now, node, *key),
                 NodeEvent::Removed { key } => {
                     trials.on_data_lost(node, Some(*key));
@@ -380,8 +391,8 @@ impl Recorder {
                 }
                 _ => None,
             };
-            if let Some(decided) = &decided {
-                self.on_decided(decided);
+            if let Some(outcome) = &outcome {
+                self.record_trial_outcome(outcome);
             }
         }
     }
@@ -390,15 +401,15 @@ impl Recorder {
         if let (Some(trials), NodeEvent::Gathered { op, key, from }) = (&mut self.trials, node_event) {
             trials.on_read_quorum(*op, *key, from);
         }
-        // Hidden coordinators of clients do not count as nodes.
+        // Client-side coordinators do not count as nodes.
         if node.index() >= self.node_count {
             return;
         }
-        self.follow_trials(now, node, node_event);
+        self.update_trials(now, node, node_event);
         match node_event {
             NodeEvent::Suspected { peer } => {
                 if self.detection.is_new_suspicion(node, *peer) {
-                    self.suspicions.on_suspected(now, node, *peer, self.open & 1 == 1);
+                    self.suspicions.on_suspected(now, node, *peer, self.open_mask & 1 == 1);
                 }
                 self.detection.on_suspected(now, node, *peer);
             }
@@ -416,12 +427,12 @@ impl Recorder {
                 self.hint_refusals.on_refused(
                     now,
                     (version.write(), *owner),
-                    HintRefusal { node, windows: self.open, bucket },
+                    HintRefusal { node, windows: self.open_mask, bucket },
                 );
             }
             NodeEvent::Waited { waited } => {
-                let open = self.windows.iter().enumerate().filter(|(_, window)| window.is_open());
-                for (window, _) in open {
+                let open_windows = self.windows.iter().enumerate().filter(|(_, window)| window.is_open());
+                for (window, _) in open_windows {
                     self.queue_waits[window * self.node_count + node.index()].record(waited.0);
                 }
             }
@@ -464,23 +475,23 @@ impl Recorder {
     }
 
     fn on_load_window(&mut self, totals: &Totals<'_>) {
-        let before = std::mem::replace(&mut self.load_before, totals.nodes.to_vec());
-        let change = |node: usize| totals.nodes[node].since(&before.get(node).copied().unwrap_or_default());
-        let changes: Vec<Stats> = (0..totals.nodes.len()).map(change).collect();
+        let previous = std::mem::replace(&mut self.previous_load_stats, totals.nodes.to_vec());
+        let delta = |node: usize| totals.nodes[node].since(&previous.get(node).copied().unwrap_or_default());
+        let deltas: Vec<Stats> = (0..totals.nodes.len()).map(delta).collect();
         let loads = [LoadKind::Load, LoadKind::LoadPerCapacity, LoadKind::Coordinator].map(|kind| {
-            let loads = node_loads(kind, &changes, &self.capacity, &[], &self.sharing_load);
+            let loads = node_loads(kind, &deltas, &self.capacity, &[], &self.load_members);
             imbalanced_fraction(&Vec::from_iter(loads.iter().map(|(_, load)| *load)), self.load_tolerance)
         });
         let bucket = self.series.as_mut().and_then(|series| series.open_totals_mut());
         for window in self.windows.iter_mut().filter(|window| window.is_open()).chain(bucket) {
-            for (sum, share) in window.imbalance.iter_mut().zip(loads) {
-                sum.0 += share;
+            for (sum, fraction) in window.imbalance.iter_mut().zip(loads) {
+                sum.0 += fraction;
                 sum.1 += 1;
             }
         }
     }
 
-    fn sees(&mut self, totals: &Totals<'_>) {
+    fn save_totals(&mut self, totals: &Totals<'_>) {
         self.last_traffic = traffic_by_class(totals.network);
         self.last_links = totals.links.to_vec();
     }
@@ -488,15 +499,15 @@ impl Recorder {
 
 impl Observer for Recorder {
     fn interest(&self) -> Interest {
-        let pairs = self.trials.is_some();
+        let has_trials = self.trials.is_some();
         Interest {
             operations: true,
             notes: true,
             waits: true,
             faults: true,
             totals: true,
-            changes: pairs,
-            reads: pairs,
+            changes: has_trials,
+            reads: has_trials,
             levels: self.gauges.is_some(),
             ..Interest::default()
         }
@@ -517,15 +528,15 @@ impl Observer for Recorder {
         match observation {
             &Observation::Started { op, kind, group, session, key, windows, part, intended_at } => {
                 if let Some(trials) = &mut self.trials {
-                    let mark = self.series.as_mut().map_or(windows, |series| series.cohorts.intern(windows, None));
-                    trials.on_started(kind, op, group.index(), key, mark);
+                    let tag = self.series.as_mut().map_or(windows, |series| series.cohorts.intern(windows, None));
+                    trials.on_started(kind, op, group.index(), key, tag);
                 }
                 let slot = self.slot(group, session);
-                let windows = self.hold_back(windows, (slot, session), || TallyEvent::Started { kind, part });
-                self.each_open(windows, slot, |tally| tally.started(kind as usize, part));
-                // It has waited for a lock since before the fault.
-                if intended_at < self.held_back.first_fault_at {
-                    self.each_open(windows & self.held_back.during_mask, slot, |tally| {
+                let windows = self.defer_if_undecided(windows, (slot, session), || TallyEvent::Started { kind, part });
+                self.for_each_tally(windows, slot, |tally| tally.started(kind as usize, part));
+                // The operation has been waiting for a lock since before the fault.
+                if intended_at < self.deferred.first_fault_at {
+                    self.for_each_tally(windows & self.deferred.during_mask, slot, |tally| {
                         tally.crossings.record_early_arrival(kind, part)
                     });
                 }
@@ -534,23 +545,23 @@ impl Observer for Recorder {
                 }
             }
             &Observation::LevelChosen { op, group, windows, is_write, level, .. } => {
-                self.count_of(windows, group, op.session(), TallyEvent::LevelChosen { is_write, level });
+                self.record_event(windows, group, op.session(), TallyEvent::LevelChosen { is_write, level });
             }
             &Observation::Resent { op, kind, part, group, windows, resend, .. } => {
-                self.count_of(windows, group, op.session(), TallyEvent::Resent { kind, part, resend });
+                self.record_event(windows, group, op.session(), TallyEvent::Resent { kind, part, resend });
             }
             &Observation::UpdateRestarts { put, group, windows, .. } => {
-                self.count_of(windows, group, put.session(), TallyEvent::UpdateRestarted);
+                self.record_event(windows, group, put.session(), TallyEvent::UpdateRestarted);
             }
             &Observation::MultiGetEnded(end) => {
-                self.count_of(end.windows, end.group, end.session, TallyEvent::MultiGetEnded(*end));
+                self.record_event(end.windows, end.group, end.session, TallyEvent::MultiGetEnded(*end));
             }
             Observation::MissedOnlyRemoteWrites => {}
-            &Observation::Due { at } => self.held_back.current_due_at = at,
+            &Observation::Due { at } => self.deferred.current_due_at = at,
             &Observation::BeforeReaches { until, is_final } => {
-                self.on_before_reaches(until);
+                self.commit_deferred_until(until);
                 if is_final {
-                    self.on_before_ends(now, until);
+                    self.on_first_fault(now, until);
                 }
             }
             Observation::Finished(finished) => {
@@ -585,7 +596,7 @@ impl Observer for Recorder {
             Observation::MembersChanged(command) => {
                 for node in command.change().nodes() {
                     self.detection.set_member(now, node, command.change().removed_node() != Some(node));
-                    self.sharing_load.stores_data[node.index()] = false;
+                    self.load_members.stores_data[node.index()] = false;
                 }
             }
             Observation::DataLost { node, nodes, .. } => {
@@ -595,9 +606,9 @@ impl Observer for Recorder {
                 self.hint_drain.on_data_lost(now, nodes.node(*node));
             }
             Observation::Over(ending) => {
-                const SEGMENTS_MAX: u32 = 4_096;
+                const MAX_SEGMENTS: u32 = 4_096;
                 if let Some(placement) = ending.placement
-                    && placement.ring.segments() <= SEGMENTS_MAX
+                    && placement.ring.segments() <= MAX_SEGMENTS
                 {
                     self.last_ring = Some(placement.ring.as_ref().clone());
                 }
@@ -612,31 +623,31 @@ impl Observer for Recorder {
             | Observation::Inspected { .. }
             | Observation::Sent { .. }
             | Observation::Arrived { .. } => {}
-            Observation::Levels(_) | Observation::SeriesBoundary { .. } => self.follow_levels(now, observation),
+            Observation::Levels(_) | Observation::SeriesBoundary { .. } => self.observe_gauges(now, observation),
             Observation::WindowOpens { window, totals } => {
-                self.follow_levels(now, observation);
-                self.sees(totals);
-                self.open |= 1 << window;
-                self.detection.set_measured(now, self.open & 1 == 1);
+                self.observe_gauges(now, observation);
+                self.save_totals(totals);
+                self.open_mask |= 1 << window;
+                self.detection.set_measured(now, self.open_mask & 1 == 1);
                 self.windows[*window as usize].on_open(now, totals);
             }
             Observation::WindowCloses { window, totals } => {
-                self.follow_levels(now, observation);
-                self.sees(totals);
-                self.open &= !(1 << window);
-                self.detection.set_measured(now, self.open & 1 == 1);
+                self.observe_gauges(now, observation);
+                self.save_totals(totals);
+                self.open_mask &= !(1 << window);
+                self.detection.set_measured(now, self.open_mask & 1 == 1);
                 self.windows[*window as usize].on_close(now, totals.nodes, &self.last_traffic, totals.links);
             }
             Observation::Bucket { totals } => {
-                self.sees(totals);
+                self.save_totals(totals);
                 self.timeline.close_bucket(now, totals);
             }
             Observation::LoadWindow { totals } => {
-                self.sees(totals);
+                self.save_totals(totals);
                 self.on_load_window(totals);
             }
         }
     }
 }
 
-const _: () = assert!(KINDS == 4, "the timeline takes gets and puts, which come first");
+const _: () = assert!(KINDS == 4, "the timeline tracks gets and puts, the first two kinds");

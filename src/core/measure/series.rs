@@ -1,6 +1,6 @@
-//! Metrics over time. A bucket counts as a window with the same ends does, and has the same formulas.
+//! Records time series of metrics. Each bucket uses the same formulas as a window with the same bounds.
 //!
-//! Its histograms are freed once its last operation has ended, so memory does not grow with the length of the run.
+//! A bucket's histograms are freed once its last operation ends, so memory does not grow with run length.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -30,32 +30,33 @@ use crate::protocol::operation::Outcome;
 pub struct BucketValue {
     /// In the metric's unit.
     pub value: MetricValue,
-    /// The size of the distribution, if the metric is one of its statistics; otherwise 0.
+    /// The sample count if the metric is a distribution statistic; otherwise 0.
     pub samples: u64,
-    /// The denominator of a share, a rate or a mean; otherwise 0.
+    /// The denominator of a fraction, rate or mean; otherwise 0.
     pub weight: f64,
-    /// Of a latency: the operations that failed or never ended.
+    /// For latencies: the number of failed or unfinished operations.
     pub failed: u64,
-    /// Of a percentile that includes failures: its value if they rank last, and not by the time that they took.
+    /// For percentiles that include failures: the value with failures ranked last instead of by duration.
     pub with_failures_last: Option<f64>,
 }
 
 impl BucketValue {
-    /// A value that was stored.
+    /// Creates a bucket value from stored results.
     pub fn new(value: MetricValue, samples: u64) -> BucketValue {
         BucketValue { value, samples, weight: 0.0, failed: 0, with_failures_last: None }
     }
 
-    fn measured(metric: &Metric, at: &MetricContext<'_>) -> BucketValue {
-        let measured = at.value(metric);
+    fn evaluate(metric: &Metric, context: &MetricContext<'_>) -> BucketValue {
+        let measured = context.value(metric);
         let distribution = metric.distribution();
-        let failed = distribution.and_then(Distribution::op_class).map_or(0, |class| at.failed_count(class));
+        let failed = distribution.and_then(Distribution::op_class).map_or(0, |class| context.failed_count(class));
         let ranked = distribution.filter(|distribution| {
             distribution.includes_failures() && failed > 0 && measured.value != MetricValue::TooFewSamples
         });
-        let with_failures_last =
-            ranked.zip(metric.quantile()).and_then(|(of, q)| Some(at.distribution_samples(of)?.quantile(of, q)));
-        BucketValue { samples: at.sample_count(metric), failed, with_failures_last, ..measured.into() }
+        let with_failures_last = ranked
+            .zip(metric.quantile())
+            .and_then(|(distribution, q)| Some(context.distribution_samples(distribution)?.quantile(distribution, q)));
+        BucketValue { samples: context.sample_count(metric), failed, with_failures_last, ..measured.into() }
     }
 }
 
@@ -65,46 +66,46 @@ impl From<WeightedValue> for BucketValue {
     }
 }
 
-/// What is kept of a series in a freed bucket.
+/// The data retained for one series after a bucket is released.
 #[derive(Clone, Debug)]
-enum Remainder {
+enum BucketSummary {
     Value(BucketValue),
-    /// The numerator of a rate. Only the end of the run tells how long the clients were active.
+    /// A rate's numerator. How long clients were active is only known at the end of the run.
     Events(u64),
-    /// Pairs of a write and a read may be decided after both have ended.
+    /// Write-read pairs may be decided after both operations have ended.
     Freshness(Box<Freshness>),
-    /// The denominator of the share of shadowed writes, which the judge counts.
+    /// The denominator of the shadowed-write fraction; the checker counts the numerator.
     AckedWrites(u64),
-    /// Hints that found no room. A later stand-in may still take them.
+    /// Hints refused by a full node. A later stand-in may still accept them.
     RefusedHints(u64),
-    /// It needs the judge's counts or the final members.
-    AtTheEnd,
+    /// The metric needs the checker's counts or the final membership.
+    Deferred,
 }
 
-/// A bucket whose operations may not all have ended.
+/// A bucket that may still have operations in flight.
 #[derive(Clone, Debug)]
 struct LiveBucket {
     /// In the order of [`SeriesRecorder::clients`].
     tallies: Vec<Tally>,
-    /// By node; empty unless a series is about them.
+    /// Indexed by node; empty unless a series measures queue waits.
     waits: Vec<DurationStats<9>>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct SeriesRecorder {
     wanted: Vec<(Metric, Scope)>,
-    /// The distinct clients of `wanted`.
+    /// The distinct client scopes in `wanted`.
     clients: Vec<Option<GroupId>>,
 
-    setup: MetricConfig,
+    config: MetricConfig,
     until: SimTime,
     has_trials: bool,
     pub cohorts: Cohorts,
     live: BTreeMap<u32, LiveBucket>,
-    /// By bucket. Only the last can be open.
+    /// Indexed by bucket. Only the last can be open.
     totals: Vec<WindowTotals>,
-    /// By bucket, then by series; empty while the bucket is live.
-    remainders: Vec<Vec<Remainder>>,
+    /// Indexed by bucket, then by series; empty while the bucket is live.
+    summaries: Vec<Vec<BucketSummary>>,
 }
 
 impl SeriesRecorder {
@@ -116,12 +117,12 @@ impl SeriesRecorder {
             until: config.series_until()?,
             wanted,
             clients,
-            setup: MetricConfig::from_config(config),
+            config: MetricConfig::from_config(config),
             has_trials,
             cohorts: Cohorts::new(config.measure.bucket),
             live: BTreeMap::new(),
             totals: Vec::new(),
-            remainders: Vec::new(),
+            summaries: Vec::new(),
         })
     }
 
@@ -131,29 +132,29 @@ impl SeriesRecorder {
         match *observation {
             Observation::Due { at } => self.cohorts.on_due(at),
             Observation::Started { kind, group, session, part, .. } => {
-                self.each(bucket, group, session, |tally| tally.started(kind as usize, part));
+                self.for_each_tally(bucket, group, session, |tally| tally.started(kind as usize, part));
             }
             Observation::LevelChosen { op, group, is_write, level, .. } => {
-                self.each(bucket, group, op.session(), |tally| tally.levels.record(is_write, level));
+                self.for_each_tally(bucket, group, op.session(), |tally| tally.levels.record(is_write, level));
             }
             Observation::Resent { op, kind, part, group, resend, .. } => {
-                self.each(bucket, group, op.session(), |tally| tally.resends.record(kind, part, resend));
+                self.for_each_tally(bucket, group, op.session(), |tally| tally.resends.record(kind, part, resend));
             }
             Observation::UpdateRestarts { put, group, .. } => {
-                self.each(bucket, group, put.session(), |tally| tally.resends.record_restart());
+                self.for_each_tally(bucket, group, put.session(), |tally| tally.resends.record_restart());
             }
             Observation::MultiGetEnded(end) => {
-                self.each(bucket, end.group, end.session, |tally| tally.record_multi_get(end))
+                self.for_each_tally(bucket, end.group, end.session, |tally| tally.record_multi_get(end))
             }
             Observation::Finished(finished) => self.on_finished(bucket, finished),
             Observation::Node { node, note: NodeEvent::Waited { waited }, .. } => {
                 let open = self.open_bucket().and_then(|bucket| self.live.get_mut(&bucket));
-                if let Some(all) = open.and_then(|open| open.waits.get_mut(node.index())) {
-                    all.record(waited.0);
+                if let Some(waits) = open.and_then(|open| open.waits.get_mut(node.index())) {
+                    waits.record(waited.0);
                 }
             }
             Observation::SeriesBoundary { totals } => self.on_boundary(now, totals),
-            Observation::SeriesDrained { bucket } => self.free(bucket),
+            Observation::SeriesDrained { bucket } => self.release_bucket(bucket),
             _ => {}
         }
     }
@@ -166,11 +167,11 @@ impl SeriesRecorder {
         self.totals.last().is_some_and(WindowTotals::is_open).then(|| self.totals.len() as u32 - 1)
     }
 
-    /// Visits the tallies of a bucket in which a session counts.
-    fn each(&mut self, bucket: u32, group: GroupId, session: SessionId, mut visit: impl FnMut(&mut Tally)) {
+    /// Visits the bucket's tallies that include this session.
+    fn for_each_tally(&mut self, bucket: u32, group: GroupId, session: SessionId, mut visit: impl FnMut(&mut Tally)) {
         let Some(live) = self.live.get_mut(&bucket) else { return };
         for (clients, tally) in self.clients.iter().zip(&mut live.tallies) {
-            if self.setup.includes_session(*clients, group, session) {
+            if self.config.includes_session(*clients, group, session) {
                 visit(tally);
             }
         }
@@ -180,30 +181,29 @@ impl SeriesRecorder {
         let group = finished.group;
         let session = finished.session;
         let open = self.open_bucket();
-        self.each(bucket, group, session, |tally| tally.record_finished(finished));
+        self.for_each_tally(bucket, group, session, |tally| tally.record_finished(finished));
         if finished.outcome == Outcome::Ok && open != Some(bucket) {
-            self.each(bucket, group, session, |tally| tally.crossings.record(finished, -1));
+            self.for_each_tally(bucket, group, session, |tally| tally.crossings.record(finished, -1));
             if let Some(open) = open {
-                self.each(open, group, session, |tally| tally.crossings.record(finished, 1));
+                self.for_each_tally(open, group, session, |tally| tally.crossings.record(finished, 1));
             }
         }
     }
 
-    /// The read that is being observed is of a group that makes no pairs.
+    /// Records that the current read's group makes no pairs.
     pub fn on_unpaired_read(&mut self, group: GroupId, session: SessionId) {
-        self.each(self.cohorts.bucket(), group, session, |tally| tally.freshness.has_unpaired_reads = true);
+        self.for_each_tally(self.cohorts.bucket(), group, session, |tally| tally.freshness.has_unpaired_reads = true);
     }
 
-    /// A pair of a write and a read is decided.
+    /// Records the threshold of a write-read pair.
     pub fn on_trial_outcome(&mut self, bucket: u32, &TrialOutcome { group, session, threshold, .. }: &TrialOutcome) {
-        let counts = |clients| self.setup.includes_session(clients, GroupId(group as u16), session);
+        let is_in_scope = |clients| self.config.includes_session(clients, GroupId(group as u16), session);
         let tallies = self.live.get_mut(&bucket).into_iter().flat_map(|live| &mut live.tallies);
-        for (tally, _) in tallies.zip(&self.clients).filter(|(_, clients)| counts(**clients)) {
+        for (tally, _) in tallies.zip(&self.clients).filter(|(_, clients)| is_in_scope(**clients)) {
             tally.freshness.tried(threshold, 1);
         }
-        for (remainder, (_, scope)) in self.remainders.get_mut(bucket as usize).into_iter().flatten().zip(&self.wanted)
-        {
-            if let (Remainder::Freshness(freshness), true) = (remainder, counts(scope.client)) {
+        for (summary, (_, scope)) in self.summaries.get_mut(bucket as usize).into_iter().flatten().zip(&self.wanted) {
+            if let (BucketSummary::Freshness(freshness), true) = (summary, is_in_scope(scope.client)) {
                 freshness.tried(threshold, 1);
             }
         }
@@ -221,34 +221,34 @@ impl SeriesRecorder {
             let mut next = WindowTotals::default();
             next.on_open(now, totals);
             self.totals.push(next);
-            self.remainders.push(Vec::new());
+            self.summaries.push(Vec::new());
         }
     }
 
-    fn free(&mut self, bucket: u32) {
+    fn release_bucket(&mut self, bucket: u32) {
         let Some(live) = self.live.remove(&bucket) else { return };
         let window = &self.totals[bucket as usize];
-        let remainder = |(metric, scope): &(Metric, Scope)| {
-            let tally = &live.tallies[self.clients.binary_search(&scope.client).expect("its clients are listed")];
-            let latencies = RefCell::default();
-            let at = MetricContext {
+        let summarise = |(metric, scope): &(Metric, Scope)| {
+            let tally = &live.tallies[self.clients.binary_search(&scope.client).expect("every client scope is listed")];
+            let latency_cache = RefCell::default();
+            let context = MetricContext {
                 queue_waits: &live.waits,
-                ..MetricContext::new(&self.setup, tally, window, scope, &latencies)
+                ..MetricContext::new(&self.config, tally, window, scope, &latency_cache)
             };
-            match (metric.row(), at.rate_event_count(metric)) {
-                (_, Some(events)) => Remainder::Events(events),
+            match (metric.row(), context.rate_event_count(metric)) {
+                (_, Some(events)) => BucketSummary::Events(events),
                 (Metric::FreshAt(_) | Metric::Visibility(_), _) if self.has_trials => {
-                    Remainder::Freshness(Box::new(tally.freshness.clone()))
+                    BucketSummary::Freshness(Box::new(tally.freshness.clone()))
                 }
-                (Metric::Hints(HintCount::Dropped), _) => Remainder::RefusedHints(at.stats().hints_dropped),
-                (Metric::ShadowedFraction, _) => Remainder::AckedWrites(at.acked_writes()),
+                (Metric::Hints(HintCount::Dropped), _) => BucketSummary::RefusedHints(context.stats().hints_dropped),
+                (Metric::ShadowedFraction, _) => BucketSummary::AckedWrites(context.acked_writes()),
                 _ if metric.needs_judge() || metric.is_of_balance() || metric.has_windows_on_request() => {
-                    Remainder::AtTheEnd
+                    BucketSummary::Deferred
                 }
-                _ => Remainder::Value(BucketValue::measured(metric, &at)),
+                _ => BucketSummary::Value(BucketValue::evaluate(metric, &context)),
             }
         };
-        self.remainders[bucket as usize] = self.wanted.iter().map(remainder).collect();
+        self.summaries[bucket as usize] = self.wanted.iter().map(summarise).collect();
         let window = &mut self.totals[bucket as usize];
         window.link_busy_time = Vec::new();
         if !self.wanted.iter().any(|(metric, _)| metric.is_of_balance() && !metric.has_windows_on_request()) {
@@ -256,47 +256,47 @@ impl SeriesRecorder {
         }
     }
 
-    /// The values of each series by bucket.
+    /// Returns each series' values by bucket.
     pub fn finish(mut self, run: &Measured, end: &RunEnd) -> Vec<Vec<BucketValue>> {
         for (op, due_at) in end.unfinished.iter().zip(&end.unfinished_due_at) {
             self.cohorts.on_due(*due_at);
-            self.each(self.cohorts.bucket(), op.group, op.session, |tally| tally.never_ended(op));
+            self.for_each_tally(self.cohorts.bucket(), op.group, op.session, |tally| tally.never_ended(op));
         }
-        // A run that ends early has opened a bucket at its last instant.
+        // A run that ends early leaves a zero-length final bucket.
         let count = self.totals.iter().take_while(|totals| totals.length.0 > 0).count();
-        let mut all = vec![Vec::with_capacity(count); self.wanted.len()];
+        let mut series = vec![Vec::with_capacity(count); self.wanted.len()];
         let mut tally = Tally::default();
         for bucket in 0..count as u32 {
-            self.free(bucket);
+            self.release_bucket(bucket);
             let window = &self.totals[bucket as usize];
             let loads = if window.nodes.is_empty() { Vec::new() } else { run.members().loads(window) };
-            let remainders = std::mem::take(&mut self.remainders[bucket as usize]);
-            for ((mut remainder, (metric, scope)), values) in remainders.into_iter().zip(&self.wanted).zip(&mut all) {
-                if let Remainder::Freshness(freshness) = &mut remainder {
+            let summaries = std::mem::take(&mut self.summaries[bucket as usize]);
+            for ((mut summary, (metric, scope)), values) in summaries.into_iter().zip(&self.wanted).zip(&mut series) {
+                if let BucketSummary::Freshness(freshness) = &mut summary {
                     tally.freshness = std::mem::take(freshness);
                 }
-                let latencies = RefCell::default();
-                let at = MetricContext::new(&self.setup, &tally, window, scope, &latencies);
-                let at = MetricContext { run: Some(run), bucket: Some(bucket), loads: &loads, ..at };
-                let rest = match remainder {
-                    Remainder::Value(known) => known,
-                    Remainder::Events(events) => at.rate(metric, events).into(),
-                    Remainder::AckedWrites(acked) => at.shadowed_fraction(acked).into(),
-                    Remainder::RefusedHints(refused) => {
-                        let passed_on =
+                let latency_cache = RefCell::default();
+                let context = MetricContext::new(&self.config, &tally, window, scope, &latency_cache);
+                let context = MetricContext { run: Some(run), bucket: Some(bucket), loads: &loads, ..context };
+                let bucket_value = match summary {
+                    BucketSummary::Value(value) => value,
+                    BucketSummary::Events(events) => context.rate(metric, events).into(),
+                    BucketSummary::AckedWrites(acked) => context.shadowed_fraction(acked).into(),
+                    BucketSummary::RefusedHints(refused) => {
+                        let redirected =
                             run.recorder.hint_refusals.redirected_count(bucket, scope.nodes.as_deref()) * run.sample();
-                        BucketValue::new(MetricValue::Number(refused.saturating_sub(passed_on) as f64), 0)
+                        BucketValue::new(MetricValue::Number(refused.saturating_sub(redirected) as f64), 0)
                     }
-                    Remainder::Freshness(_) | Remainder::AtTheEnd => BucketValue::measured(metric, &at),
+                    BucketSummary::Freshness(_) | BucketSummary::Deferred => BucketValue::evaluate(metric, &context),
                 };
-                let with_failures_last = if run.has_full_load() { rest.with_failures_last } else { None };
+                let with_failures_last = if run.has_full_load() { bucket_value.with_failures_last } else { None };
                 values.push(BucketValue {
-                    value: run.scale_to_full_load(metric, rest.value),
+                    value: run.scale_to_full_load(metric, bucket_value.value),
                     with_failures_last,
-                    ..rest
+                    ..bucket_value
                 });
             }
         }
-        all
+        series
     }
 }

@@ -1,5 +1,5 @@
-//! Confidence intervals of shares. Exact for independent samples; for clusters of correlated samples, such as reads of
-//! one write, the variance between independent parts determines the effective number of samples.
+//! Confidence intervals for proportions. They are exact for independent samples. For clustered samples, such as reads
+//! of one write, the variance between independent batches determines the effective sample size.
 //!
 //! Source: Clopper and Pearson 1934; Korn and Graubard, "Confidence intervals for proportions with small expected
 //! number of positive counts", 1998.
@@ -9,41 +9,42 @@ use crate::kernel::math::{beta_p, beta_p_inverse, normal_quantile, sqrt};
 /// The minimum confidence level of intervals.
 pub const LEVEL: f64 = 0.95;
 
-/// The interval of a share of which `part` of `whole` independent ones were seen; they need not be whole numbers.
-pub fn exact(part: f64, whole: f64) -> (f64, f64) {
+/// Returns the Clopper-Pearson interval for `successes` in independent `trials`. Both may be fractional.
+#[doc(alias = "clopper_pearson")]
+pub fn exact(successes: f64, trials: f64) -> (f64, f64) {
     let tail = (1.0 - LEVEL) / 2.0;
-    let low = if part <= 0.0 { 0.0 } else { beta_p_inverse(part, whole - part + 1.0, tail) };
-    let high = if part >= whole { 1.0 } else { beta_p_inverse(part + 1.0, whole - part, 1.0 - tail) };
+    let low = if successes <= 0.0 { 0.0 } else { beta_p_inverse(successes, trials - successes + 1.0, tail) };
+    let high = if successes >= trials { 1.0 } else { beta_p_inverse(successes + 1.0, trials - successes, 1.0 - tail) };
     (low, high)
 }
 
-/// How many times the variance of a share is that of independent ones, by its spread over parts (counted, all); `None`
-/// if nothing varies.
-pub fn design_effect(parts: &[[u64; 2]]) -> Option<f64> {
-    let [part, whole] = parts.iter().fold([0; 2], |sum, part| [sum[0] + part[0], sum[1] + part[1]]);
-    let count = parts.iter().filter(|part| part[1] > 0).count() as f64;
-    if part == 0 || part == whole || count < 2.0 {
+/// Estimates the design effect (variance relative to independent samples) from `[successes, trials]` batches. Returns
+/// `None` if nothing varies.
+pub fn design_effect(batches: &[[u64; 2]]) -> Option<f64> {
+    let [successes, trials] = batches.iter().fold([0; 2], |sum, batch| [sum[0] + batch[0], sum[1] + batch[1]]);
+    let count = batches.iter().filter(|batch| batch[1] > 0).count() as f64;
+    if successes == 0 || successes == trials || count < 2.0 {
         return None;
     }
-    let share = part as f64 / whole as f64;
-    let square = |counts: &[u64; 2]| {
-        let off = counts[0] as f64 - share * counts[1] as f64;
-        off * off
+    let proportion = successes as f64 / trials as f64;
+    let squared_residual = |counts: &[u64; 2]| {
+        let residual = counts[0] as f64 - proportion * counts[1] as f64;
+        residual * residual
     };
-    let variance = count / (count - 1.0) * parts.iter().map(square).sum::<f64>();
-    Some(variance / (whole as f64 * share * (1.0 - share)))
+    let variance = count / (count - 1.0) * batches.iter().map(squared_residual).sum::<f64>();
+    Some(variance / (trials as f64 * proportion * (1.0 - proportion)))
 }
 
-/// The interval of a share of clustered samples, by their design effect, estimated from `parts` parts.
-pub fn of_clusters([part, whole]: [u64; 2], effect: f64, parts: usize) -> (f64, f64) {
+/// Returns the interval for clustered samples, given a design effect estimated from `batches` batches.
+pub fn of_clusters([successes, trials]: [u64; 2], effect: f64, batches: usize) -> (f64, f64) {
     let tail = (1.0 - LEVEL) / 2.0;
-    let widened = -normal_quantile(tail) / student_t_critical(tail, parts - 1);
-    let whole = whole as f64;
-    let independent = (whole / effect * widened * widened).min(whole);
-    exact(part as f64 / whole * independent, independent)
+    let quantile_ratio = -normal_quantile(tail) / student_t_critical(tail, batches - 1);
+    let trials = trials as f64;
+    let effective_trials = (trials / effect * quantile_ratio * quantile_ratio).min(trials);
+    exact(successes as f64 / trials * effective_trials, effective_trials)
 }
 
-/// A level as text, `99.2 %`, rounded down near 100 %.
+/// Formats a confidence level as `99.2 %`, rounding down near 100 %.
 pub fn percent(level: f64) -> String {
     if level >= 0.999 {
         return format!("{} %", (level * 10_000.0).floor() / 100.0);
@@ -52,17 +53,17 @@ pub fn percent(level: f64) -> String {
     format!("{} %", text.strip_suffix(".0").unwrap_or(&text))
 }
 
-/// The level of an interval of `times` standard errors around the mean of `seeds` values: Student's t.
-pub fn level_of_errors(times: f64, seeds: u32) -> f64 {
-    let freedom = f64::from(seeds.max(1) - 1);
-    if freedom == 0.0 { 0.0 } else { 1.0 - beta_p(freedom / 2.0, 0.5, freedom / (freedom + times * times)) }
+/// Returns the confidence level of ±`std_errors` standard errors around the mean of `seeds` values (Student's t).
+pub fn level_of_errors(std_errors: f64, seeds: u32) -> f64 {
+    let dof = f64::from(seeds.max(1) - 1);
+    if dof == 0.0 { 0.0 } else { 1.0 - beta_p(dof / 2.0, 0.5, dof / (dof + std_errors * std_errors)) }
 }
 
-/// The value that Student's t with `freedom` degrees of freedom exceeds with the probability `tail`.
-pub fn student_t_critical(tail: f64, freedom: usize) -> f64 {
-    let freedom = freedom as f64;
-    let x = beta_p_inverse(freedom / 2.0, 0.5, 2.0 * tail);
-    sqrt(freedom * (1.0 - x) / x)
+/// Returns the value that Student's t with `dof` degrees of freedom exceeds with probability `tail`.
+pub fn student_t_critical(tail: f64, dof: usize) -> f64 {
+    let dof = dof as f64;
+    let x = beta_p_inverse(dof / 2.0, 0.5, 2.0 * tail);
+    sqrt(dof * (1.0 - x) / x)
 }
 
 #[cfg(test)]
@@ -71,30 +72,26 @@ mod tests {
     use crate::kernel::rng::{Purpose, Stream};
 
     #[test]
-    fn far_tails_of_students_distribution_are_those_of_the_tables() {
+    fn student_t_far_tails_match_tables() {
         assert!((student_t_critical(0.05 / (13.0 * 12.0 * 4.0), 7) - 7.318).abs() < 1e-3);
         assert!((student_t_critical(0.05, 4) - 2.131_85).abs() < 1e-5);
     }
 
     #[test]
-    fn intervals_are_those_of_the_tables() {
+    fn intervals_match_tables() {
         let (low, high) = exact(0.0, 10.0);
         assert_eq!(low, 0.0);
         assert!((high - 0.308_50).abs() < 1e-5, "{high}");
         let (low, high) = exact(50.0, 100.0);
         assert!((low - 0.398_32).abs() < 1e-5 && (high - 0.601_68).abs() < 1e-5, "{low} {high}");
-        for (freedom, t) in [(1, 12.706_2), (7, 2.364_62), (15, 2.131_45)] {
-            assert!(
-                (student_t_critical(0.025, freedom) - t).abs() < 1e-4,
-                "{freedom}: {}",
-                student_t_critical(0.025, freedom)
-            );
-            assert!((level_of_errors(t, freedom as u32 + 1) - LEVEL).abs() < 1e-5);
+        for (dof, t) in [(1, 12.706_2), (7, 2.364_62), (15, 2.131_45)] {
+            assert!((student_t_critical(0.025, dof) - t).abs() < 1e-4, "{dof}: {}", student_t_critical(0.025, dof));
+            assert!((level_of_errors(t, dof as u32 + 1) - LEVEL).abs() < 1e-5);
         }
     }
 
     #[test]
-    fn a_level_is_written_as_it_is() {
+    fn formats_confidence_levels() {
         assert_eq!(
             [0.0, 0.9375, 0.95, 0.9921875, 0.99994].map(percent),
             ["0 %", "93.8 %", "95 %", "99.2 %", "99.99 %"]
@@ -103,35 +100,38 @@ mod tests {
         assert_eq!(percent(level_of_errors(4.0, 2)), "84.4 %");
     }
 
-    /// Groups of parts with clusters that share a fate: how often the interval covers the share.
-    fn covered(share: f64, cluster: u64, clusters: u64, parts: usize, is_aware: bool) -> f64 {
-        let mut draws = Stream::new(3, Purpose::Chaos, cluster);
-        let groups = 2_000;
+    /// Returns how often the interval covers `proportion` for perfectly correlated clusters.
+    fn coverage(proportion: f64, cluster_size: u64, clusters: u64, batches: usize, use_design_effect: bool) -> f64 {
+        let mut rng = Stream::new(3, Purpose::Chaos, cluster_size);
+        let trials = 2_000;
         let covers = |_: &u32| {
-            let mut of: Vec<[u64; 2]> = vec![[0; 2]; parts];
-            for number in 0..clusters {
-                let part = &mut of[number as usize % parts];
-                part[0] += cluster * u64::from(draws.chance(share));
-                part[1] += cluster;
+            let mut counts: Vec<[u64; 2]> = vec![[0; 2]; batches];
+            for index in 0..clusters {
+                let batch = &mut counts[index as usize % batches];
+                batch[0] += cluster_size * u64::from(rng.chance(proportion));
+                batch[1] += cluster_size;
             }
-            let sum = of.iter().fold([0; 2], |sum, part| [sum[0] + part[0], sum[1] + part[1]]);
-            let effect = if is_aware { design_effect(&of).unwrap_or(cluster as f64) } else { 1.0 };
-            let (low, high) = of_clusters(sum, effect, parts);
-            (low..=high).contains(&share)
+            let sum = counts.iter().fold([0; 2], |sum, batch| [sum[0] + batch[0], sum[1] + batch[1]]);
+            let effect = if use_design_effect { design_effect(&counts).unwrap_or(cluster_size as f64) } else { 1.0 };
+            let (low, high) = of_clusters(sum, effect, batches);
+            (low..=high).contains(&proportion)
         };
-        (0..groups).filter(covers).count() as f64 / f64::from(groups)
+        (0..trials).filter(covers).count() as f64 / f64::from(trials)
     }
 
     #[test]
-    fn clusters_are_covered_as_often_as_the_level_says() {
+    fn clustered_intervals_reach_nominal_coverage() {
         let error = sqrt(LEVEL * (1.0 - LEVEL) / 2_000.0);
-        for (share, cluster, clusters, parts) in
+        for (proportion, cluster_size, clusters, batches) in
             [(0.9, 5, 400, 8), (0.9, 20, 320, 16), (0.5, 1, 400, 16), (0.98, 4, 2_000, 16)]
         {
-            let found = covered(share, cluster, clusters, parts, true);
-            assert!(found > LEVEL - 3.0 * error, "{cluster} reads a write, {share} fresh, {parts} parts: {found}");
+            let observed = coverage(proportion, cluster_size, clusters, batches, true);
+            assert!(
+                observed > LEVEL - 3.0 * error,
+                "{cluster_size} reads per write, {proportion} fresh, {batches} batches: {observed}"
+            );
         }
-        let blind = covered(0.9, 5, 400, 8, false);
-        assert!(blind < 0.8, "who takes all reads as independent covers {blind}");
+        let naive = coverage(0.9, 5, 400, 8, false);
+        assert!(naive < 0.8, "assuming independent reads gives coverage {naive}");
     }
 }

@@ -1,4 +1,4 @@
-//! Counts suspicions by what the suspected node was doing.
+//! Classifies and counts suspicions by the suspected node's actual condition.
 
 use std::collections::BTreeMap;
 
@@ -7,16 +7,16 @@ use crate::cluster::config::RunConfig;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 
-/// A fault still explains a suspicion for this long after its end, since timeouts and heartbeats lag behind it.
-const AFTERMATH: Span = Span::from_secs(2);
+/// How long after its end a fault still explains a suspicion, since timeouts and heartbeats lag.
+const GRACE_PERIOD: Span = Span::from_secs(2);
 
-/// Of several conditions, the first counts.
+/// A suspected node's actual state. If several apply, the first wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum SuspectCondition {
     Crashed,
     Paused,
     Partitioned,
-    /// It is slow, its disk fails, or its link to the observer is bad.
+    /// The node is slow, its disk fails, or its link to the observer is degraded.
     Degraded,
     Healthy,
 }
@@ -28,36 +28,36 @@ struct Downtime {
     ended_at: Option<SimTime>,
 }
 
-/// One occurrence of a step's obstacle.
+/// One occurrence of a step's reachability fault.
 #[derive(Clone, Copy, Debug)]
-struct Episode {
+struct FaultOccurrence {
     step: u32,
     ended_at: Option<SimTime>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct SuspicionCounter {
-    /// By step.
-    obstacles: BTreeMap<u32, ReachabilityFault>,
-    /// Those that last, or have just ended.
-    episodes: Vec<Episode>,
-    /// The latest of each node.
+    /// Keyed by step.
+    faults: BTreeMap<u32, ReachabilityFault>,
+    /// Active or recently ended faults.
+    occurrences: Vec<FaultOccurrence>,
+    /// Each node's latest downtime.
     downtimes: BTreeMap<NodeId, Downtime>,
-    /// By node.
+    /// Indexed by node.
     regions: Vec<u32>,
-    /// By condition.
+    /// Indexed by condition.
     counts: [u64; SuspectCondition::Healthy as usize + 1],
-    /// The suspicions that began in the aftermath of their fault.
+    /// Suspicions that began during a fault's grace period.
     pub after_fault: u64,
 }
 
 impl SuspicionCounter {
     pub fn new(config: &RunConfig) -> SuspicionCounter {
         SuspicionCounter {
-            obstacles: ReachabilityFault::by_step(config),
-            episodes: Vec::new(),
+            faults: ReachabilityFault::by_step(config),
+            occurrences: Vec::new(),
             downtimes: BTreeMap::new(),
-            regions: config.network.nodes.iter().map(|place| place.region).collect(),
+            regions: config.network.nodes.iter().map(|location| location.region).collect(),
             counts: Default::default(),
             after_fault: 0,
         }
@@ -75,21 +75,22 @@ impl SuspicionCounter {
     }
 
     pub fn on_fault_start(&mut self, step: u32) {
-        if self.obstacles.contains_key(&step) {
-            self.episodes.push(Episode { step, ended_at: None });
+        if self.faults.contains_key(&step) {
+            self.occurrences.push(FaultOccurrence { step, ended_at: None });
         }
     }
 
     pub fn on_fault_end(&mut self, now: SimTime, step: u32) {
-        // An earlier episode of the same step explains nothing that this one does not.
-        self.episodes
-            .retain(|episode| episode.ended_at.is_none() || episode.step != step && is_recent(episode.ended_at, now));
-        if let Some(episode) = self.episodes.iter_mut().find(|episode| episode.step == step) {
-            episode.ended_at = Some(now);
+        // This occurrence supersedes earlier ones of the same step.
+        self.occurrences.retain(|occurrence| {
+            occurrence.ended_at.is_none() || occurrence.step != step && is_recent(occurrence.ended_at, now)
+        });
+        if let Some(occurrence) = self.occurrences.iter_mut().find(|occurrence| occurrence.step == step) {
+            occurrence.ended_at = Some(now);
         }
     }
 
-    /// Suspicions of healthy nodes count only while the load `is_measured`, so that a longer `settle` adds none.
+    /// Counts a suspicion. Healthy suspects count only if `is_measured`, so that a longer `settle` adds none.
     pub fn on_suspected(&mut self, now: SimTime, observer: NodeId, suspect: NodeId, is_measured: bool) {
         let mut condition = self.condition(observer, suspect, |ended_at| ended_at.is_none());
         if condition == SuspectCondition::Healthy {
@@ -101,7 +102,7 @@ impl SuspicionCounter {
         }
     }
 
-    /// The condition of a suspect by the faults that `applies` accepts, given their end.
+    /// Classifies `suspect`, considering only faults whose end time satisfies `applies`.
     fn condition(
         &self,
         observer: NodeId,
@@ -114,10 +115,10 @@ impl SuspicionCounter {
             return downtime.condition;
         }
         let mut condition = SuspectCondition::Healthy;
-        for episode in &self.episodes {
-            let obstacle = &self.obstacles[&episode.step];
-            if applies(episode.ended_at) && obstacle.affects(observer, suspect, &self.regions) {
-                condition = condition.min(match obstacle {
+        for occurrence in &self.occurrences {
+            let fault = &self.faults[&occurrence.step];
+            if applies(occurrence.ended_at) && fault.affects(observer, suspect, &self.regions) {
+                condition = condition.min(match fault {
                     ReachabilityFault::Partition(_) => SuspectCondition::Partitioned,
                     ReachabilityFault::DegradedLink(_) | ReachabilityFault::DegradedNodes(_) => {
                         SuspectCondition::Degraded
@@ -134,5 +135,5 @@ impl SuspicionCounter {
 }
 
 fn is_recent(ended_at: Option<SimTime>, now: SimTime) -> bool {
-    ended_at.is_some_and(|end| now.since(end) <= AFTERMATH)
+    ended_at.is_some_and(|end| now.since(end) <= GRACE_PERIOD)
 }

@@ -1,4 +1,4 @@
-//! Whether the owners have caught up with the acknowledged writes after the faults of a run.
+//! Reports whether owners caught up with acknowledged writes after a run's faults.
 
 use super::formulas::recovery_time;
 use super::judged::Recovery;
@@ -13,9 +13,9 @@ use crate::kernel::time::Span;
 pub struct SyncStatus {
     /// Whether the owners have caught up, or still can.
     pub state: SyncState,
-    /// The longest time from the end of a fault until they had caught up, or else until the end of the run.
+    /// The longest time from a fault's end until the owners caught up or the run ended.
     pub elapsed: Span,
-    /// The keys of which some owner lacks an acknowledged write, including later ones that are not in flight.
+    /// The number of keys for which an owner lacks an acknowledged write, including later writes not in flight.
     pub keys_behind: u64,
 }
 
@@ -68,10 +68,10 @@ impl Measured {
     }
 }
 
-/// Finds the time of a fault among `recoveries`, which are sorted by the ends of their faults.
+/// Looks up a fault's recovery time in `recoveries`, which is sorted by fault end time.
 fn recovery_of(fault: &FaultResult, recoveries: &[Recovery]) -> Option<MetricValue> {
     let end = fault.to?;
-    let first = recoveries.partition_point(|span| span.from < end);
-    let simultaneous = recoveries[first..].iter().take_while(|span| span.from == end);
-    simultaneous.copied().find(|span| span.step == fault.step).map(recovery_time)
+    let first = recoveries.partition_point(|recovery| recovery.from < end);
+    let simultaneous = recoveries[first..].iter().take_while(|recovery| recovery.from == end);
+    simultaneous.copied().find(|recovery| recovery.step == fault.step).map(recovery_time)
 }

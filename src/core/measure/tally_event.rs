@@ -1,4 +1,4 @@
-//! One thing that an operation adds to the tally of each of its windows, as a value that can be kept for later.
+//! An operation's update to its windows' tallies, as a value that the recorder can defer.
 
 use super::tally::{EndedOperation, SuccessfulRead, Tally};
 use crate::cluster::observation::{MultiGetResult, ResendKind};
@@ -34,14 +34,15 @@ impl TallyEvent {
         }
     }
 
-    /// It has happened in a window that does not count its operation (1), or outside one that does (-1).
-    pub fn apply_crossing(&self, tally: &mut Tally, way: i64) {
+    /// Records that the event occurred in a window that excludes its operation (`delta` = 1), or outside one that
+    /// includes it (-1).
+    pub fn apply_crossing(&self, tally: &mut Tally, delta: i64) {
         match self {
-            TallyEvent::Started { part: false, .. } => tally.crossings.reassigned[0] += way,
-            TallyEvent::Ended(ended) => tally.crossings.record_ended(ended, way),
+            TallyEvent::Started { part: false, .. } => tally.crossings.reassigned[0] += delta,
+            TallyEvent::Ended(ended) => tally.crossings.record_ended(ended, delta),
             TallyEvent::Read(read) => {
-                tally.crossings.record_read(read, way);
-                tally.crossings.reassigned[1] += way;
+                tally.crossings.record_read(read, delta);
+                tally.crossings.reassigned[1] += delta;
             }
             _ => {}
         }

@@ -1,4 +1,4 @@
-//! The timeline: a run in equal buckets of time.
+//! Records a run's timeline in fixed-length buckets.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -8,31 +8,31 @@ use crate::cluster::observation::Totals;
 use crate::kernel::time::SimTime;
 use crate::network::TrafficClass;
 
-/// As many latencies speak for a 99th percentile.
-const SAMPLES: u64 = 1_000;
-/// The 99th percentile of fewer latencies is just their maximum.
-const LEAST_SUCCESSES: u64 = 100;
+/// The number of samples needed for a 99th percentile.
+const MIN_P99_SAMPLES: u64 = 1_000;
+/// With fewer samples, the 99th percentile is just the maximum.
+const MIN_SUCCESSES: u64 = 100;
 
-/// A bucket of the timeline.
+/// One timeline bucket.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct TimelineRow {
     pub at: SimTime,
     pub to: SimTime,
-    /// Operations that began, parts of updates apart.
+    /// Operations started, excluding update parts.
     pub started: u64,
-    /// Gets and puts that ended, and of them those answered `ok`.
+    /// `[ended, ok]` counts for gets and for puts.
     pub ended: [[u64; 2]; 2],
-    /// The 99th percentile of the latency of gets and of puts that ended, in nanoseconds: of as many buckets together as
-    /// have 1000. `None` in those at the end that have fewer.
+    /// The p99 latency of ended gets and puts in nanoseconds, pooled over enough buckets for 1,000 samples. `None` in
+    /// trailing buckets with fewer.
     pub p99: [Option<u64>; 2],
-    /// The 99th percentile of the successes among these operations. The buckets at the end have one too.
+    /// Like `p99`, but for successes only, and also set in trailing buckets.
     pub p99_ok: [Option<u64>; 2],
-    /// Successful reads that were stale, and all successful reads.
+    /// Successful reads: `[stale, total]`.
     pub stale: [u64; 2],
-    /// Hints held at the end.
+    /// Hints held at the bucket's end.
     pub hints_pending: u64,
     pub bytes: [u64; TrafficClass::COUNT],
-    /// Steps whose faults were on at some time in it.
+    /// Steps whose faults were active during the bucket.
     pub faults: Vec<u32>,
 }
 
@@ -40,25 +40,25 @@ pub struct TimelineRow {
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
     pub rows: Vec<TimelineRow>,
-    /// The bucket that is not over yet.
+    /// The open bucket.
     current: TimelineRow,
-    /// Coarser than the whole run's: half a percent is fine for a bucket, and a cache holds it. For gets and for puts,
-    /// the failures and the successes.
+    /// `[failures, successes]` for gets and puts. Coarser than whole-run histograms: 0.5 % suffices for a bucket, and
+    /// fits in cache.
     latency: [[DurationStats<9>; 2]; 2],
-    /// The first row whose latencies are in it.
-    since: [usize; 2],
-    before: Traffic,
-    on: Vec<u32>,
+    /// The first row included in `latency`, for gets and puts.
+    pool_start: [usize; 2],
+    previous_traffic: Traffic,
+    active_faults: Vec<u32>,
 }
 
 impl Timeline {
-    /// An operation begins.
+    /// Records the start of an operation.
     #[inline]
     pub fn record_started(&mut self) {
         self.current.started += 1;
     }
 
-    /// A get (0) or a put (1) has ended.
+    /// Records the end of a get (`kind` 0) or put (1).
     #[inline(always)]
     pub fn record_ended(&mut self, kind: usize, ok: bool, ns: u64) {
         self.current.ended[kind][0] += 1;
@@ -66,50 +66,51 @@ impl Timeline {
         self.latency[kind][usize::from(ok)].record(ns);
     }
 
-    /// A read has succeeded.
+    /// Records a successful read.
     #[inline]
     pub fn record_read(&mut self, stale: bool) {
         self.current.stale[0] += u64::from(stale);
         self.current.stale[1] += 1;
     }
 
-    /// The fault of a step begins.
+    /// Records the start of a step's fault.
     pub fn on_fault_start(&mut self, step: u32) {
-        self.on.push(step);
+        self.active_faults.push(step);
         self.current.faults.push(step);
     }
 
-    /// The fault of a step ends.
+    /// Records the end of a step's fault.
     pub fn on_fault_end(&mut self, step: u32) {
-        if let Some(at) = self.on.iter().position(|on| *on == step) {
-            self.on.remove(at);
+        if let Some(index) = self.active_faults.iter().position(|active| *active == step) {
+            self.active_faults.remove(index);
         }
     }
 
-    /// A bucket is over.
+    /// Closes the current bucket.
     pub fn close_bucket(&mut self, now: SimTime, totals: &Totals<'_>) {
         self.record_traffic(traffic_by_class(totals.network));
         self.push(now, totals.nodes.iter().map(|stats| stats.hints_held).sum());
     }
 
-    /// Gives the current bucket the bytes since the last one.
+    /// Assigns the bytes sent since the previous bucket to the current one.
     pub(super) fn record_traffic(&mut self, traffic: Traffic) {
-        for (sum, (now, before)) in self.current.bytes.iter_mut().zip(traffic.iter().zip(&self.before)) {
-            *sum = now[1] - before[1];
+        for (sum, (current, previous)) in self.current.bytes.iter_mut().zip(traffic.iter().zip(&self.previous_traffic))
+        {
+            *sum = current[1] - previous[1];
         }
-        self.before = traffic;
+        self.previous_traffic = traffic;
     }
 
-    /// The run is over. What has come since the last bucket becomes a shorter one if anything has.
+    /// Ends the run. Any remaining activity becomes a shorter final bucket.
     pub fn finish(&mut self, now: SimTime, hints_pending: u64) {
         if self.current.started > 0 || self.current.ended != [[0; 2]; 2] {
             self.push(now, hints_pending);
         }
-        // Without the remainder, a line could end at the latency of a fault from which the run has recovered.
-        for (kind, [_, rest]) in self.latency.iter().enumerate() {
-            if self.since[kind] > 0 && rest.count() >= LEAST_SUCCESSES {
-                let p99 = rest.quantile(0.99);
-                let rows = &mut self.rows[self.since[kind]..];
+        // Otherwise a plot could end at the latency of a fault that the run has recovered from.
+        for (kind, [_, remainder]) in self.latency.iter().enumerate() {
+            if self.pool_start[kind] > 0 && remainder.count() >= MIN_SUCCESSES {
+                let p99 = remainder.quantile(0.99);
+                let rows = &mut self.rows[self.pool_start[kind]..];
                 for row in rows.iter_mut().rev().skip_while(|row| row.ended[kind][1] == 0) {
                     row.p99_ok[kind] = Some(p99);
                 }
@@ -118,7 +119,7 @@ impl Timeline {
     }
 
     fn push(&mut self, now: SimTime, hints_pending: u64) {
-        let next = TimelineRow { at: now, faults: self.on.clone(), ..TimelineRow::default() };
+        let next = TimelineRow { at: now, faults: self.active_faults.clone(), ..TimelineRow::default() };
         let mut row = std::mem::replace(&mut self.current, next);
         row.to = now;
         row.hints_pending = hints_pending;
@@ -126,22 +127,22 @@ impl Timeline {
         row.faults.dedup();
         self.rows.push(row);
         for (kind, [failures, pool]) in self.latency.iter_mut().enumerate() {
-            if failures.count() + pool.count() < SAMPLES {
+            if failures.count() + pool.count() < MIN_P99_SAMPLES {
                 continue;
             }
-            let p99_ok = if pool.count() >= LEAST_SUCCESSES { Some(pool.quantile(0.99)) } else { None };
+            let p99_ok = if pool.count() >= MIN_SUCCESSES { Some(pool.quantile(0.99)) } else { None };
             let mut p99 = p99_ok;
             if failures.count() > 0 {
                 pool.add(failures);
                 failures.clear();
                 p99 = Some(pool.quantile(0.99));
             }
-            for row in &mut self.rows[self.since[kind]..] {
+            for row in &mut self.rows[self.pool_start[kind]..] {
                 let [ended, ok] = row.ended[kind];
                 row.p99[kind] = p99;
                 row.p99_ok[kind] = if ok > 0 || ended == 0 { p99_ok } else { None };
             }
-            self.since[kind] = self.rows.len();
+            self.pool_start[kind] = self.rows.len();
             pool.clear();
         }
     }
@@ -154,7 +155,7 @@ mod tests {
     use crate::protocol::stats::Stats;
 
     #[test]
-    fn a_bucket_holds_what_came_in_it() {
+    fn bucket_contains_its_own_events() {
         let mut timeline = Timeline::default();
         timeline.record_started();
         timeline.record_ended(0, true, 5);
@@ -169,11 +170,11 @@ mod tests {
         assert_eq!((rows.len(), rows[0].started, rows[0].ended[0], rows[0].hints_pending), (2, 1, [1, 1], 3));
         assert_eq!((rows[0].faults.as_slice(), rows[1].faults.as_slice()), (&[4][..], &[][..]));
         assert_eq!((rows[1].at, rows[1].to), (SimTime(1_000), SimTime(1_500)));
-        assert_eq!(rows[0].p99[0], None, "one sample is no percentile");
+        assert_eq!(rows[0].p99[0], None, "one sample is too few for a percentile");
     }
 
     #[test]
-    fn buckets_with_few_operations_share_a_percentile() {
+    fn sparse_buckets_share_a_percentile() {
         let mut timeline = Timeline::default();
         for bucket in 0..5 {
             for _ in 0..400 {

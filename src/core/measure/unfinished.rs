@@ -1,11 +1,11 @@
-//! How long the times had lasted that the end of a run has cut off.
+//! Elapsed times of durations that were still ongoing when a run ended.
 
 use super::{Measured, Metric, MetricValue, Scope};
 use crate::kernel::time::{SimTime, Span};
 
 impl Measured {
-    /// How long a time had lasted that had not ended with the run. `None` for any other number, and for a time that had not
-    /// begun, such as that of the hints for a node that is still down.
+    /// Returns how long an unfinished duration had lasted when the run ended. Returns `None` for other values, and for
+    /// durations that never began, such as hint drain for a node still down.
     pub fn lasted(&self, metric: &Metric, scope: &Scope) -> Option<Span> {
         let start = self.start_of_unfinished(metric, scope)?;
         let is_unfinished = self.value(metric, scope) == MetricValue::Never;
@@ -13,17 +13,18 @@ impl Measured {
     }
 
     fn start_of_unfinished(&self, metric: &Metric, scope: &Scope) -> Option<SimTime> {
-        let covers = |step: u32| scope.step.is_none_or(|first| first == self.recorder.first_iterations[step as usize]);
+        let in_scope =
+            |step: u32| scope.step.is_none_or(|first| first == self.recorder.first_iterations[step as usize]);
         match metric {
             Metric::RecoveryTime | Metric::SyncTime => {
                 let judged = self.judged()?;
                 let recoveries = if *metric == Metric::SyncTime { &judged.sync_recoveries } else { &judged.recoveries };
-                let open = recoveries.iter().filter(|recovery| recovery.took.is_none());
-                open.filter(|recovery| covers(recovery.step)).map(|recovery| recovery.from).min()
+                let unfinished = recoveries.iter().filter(|recovery| recovery.took.is_none());
+                unfinished.filter(|recovery| in_scope(recovery.step)).map(|recovery| recovery.from).min()
             }
             Metric::RecoveredAfter => {
-                let open = self.end.recoveries.iter().filter(|recovery| recovery.to.is_none());
-                open.filter(|recovery| covers(recovery.step)).map(|recovery| recovery.from).min()
+                let unfinished = self.end.recoveries.iter().filter(|recovery| recovery.to.is_none());
+                unfinished.filter(|recovery| in_scope(recovery.step)).map(|recovery| recovery.from).min()
             }
             Metric::MovementTime => {
                 self.end.moves.iter().filter(|change| change.to.is_none()).map(|change| change.from).min()

@@ -4,11 +4,11 @@ use super::formulas::MetricContext;
 use super::metrics::{LoadKind, MetricOp};
 use super::{Metric, MetricValue, Scope};
 
-/// With fewer operations before a membership change, their imbalance is only noise.
-const OPERATIONS_MIN: f64 = 20.0;
+/// With fewer operations before a membership change, imbalance is just noise.
+const MIN_OPERATIONS: f64 = 20.0;
 
 impl MetricContext<'_> {
-    /// Sums the count of a total over the windows `all` and `settle`.
+    /// Sums a total's underlying count over the `all` and `settle` windows.
     pub(super) fn total(&self, total: &Metric) -> f64 {
         let count = total.summed_count().expect("the metric is a total");
         let run = self.run();
@@ -20,15 +20,15 @@ impl MetricContext<'_> {
         under_load.number().unwrap_or(0.0) + in_settle.number().unwrap_or(0.0)
     }
 
-    /// The hints that the window `all` accounts for, but did not create.
+    /// Counts hints handled in the `all` window but created before it.
     pub(super) fn hints_from_warmup(&self) -> u64 {
         let stats = self.run().stats(&Scope { window: 0, ..self.scope.clone() });
         let removed = stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost;
         (removed + stats.hints_held).saturating_sub(stats.hints_created)
     }
 
-    /// A node that is a member for only part of the run would lower the mean, so a run with membership changes uses
-    /// the window `before`.
+    /// Returns max-over-mean request load. Runs with membership changes use the `before` window, because part-time
+    /// members would lower the mean.
     pub(super) fn request_imbalance(&self, kind: LoadKind) -> MetricValue {
         let run = self.run();
         let imbalance = Metric::MaxOverMean(kind);
@@ -36,7 +36,7 @@ impl MetricContext<'_> {
             return run.unscaled_value_in_window(Some(0), &imbalance, self.scope);
         }
         match run.unscaled_value_in_window(run.before_window, &Metric::Count(MetricOp::Ops), &Scope::default()) {
-            MetricValue::Number(count) if count >= OPERATIONS_MIN => {
+            MetricValue::Number(count) if count >= MIN_OPERATIONS => {
                 run.unscaled_value_in_window(run.before_window, &imbalance, self.scope)
             }
             _ => MetricValue::NothingToMeasure,

@@ -1,4 +1,4 @@
-//! The activity of nodes and network in a window: differences of their running totals.
+//! Node and network activity within a window, computed as differences of running totals.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -10,10 +10,10 @@ use crate::kernel::time::{SimTime, Span};
 use crate::network::{self, TrafficClass};
 use crate::protocol::stats::Stats;
 
-/// Messages and bytes, by class.
+/// `[messages, bytes]` per traffic class.
 pub type Traffic = [[u64; 2]; TrafficClass::COUNT];
 
-/// Messages and bytes of each class so far.
+/// Returns the cumulative messages and bytes per class.
 pub fn traffic_by_class(totals: &network::TrafficTotals) -> Traffic {
     TrafficClass::ALL.map(|class| {
         let counts = totals.class(class);
@@ -21,35 +21,35 @@ pub fn traffic_by_class(totals: &network::TrafficTotals) -> Traffic {
     })
 }
 
-/// The totals within a window. A window that opens again continues.
+/// The totals within a window. They keep accumulating if it reopens.
 #[derive(Clone, Debug, Default)]
 pub struct WindowTotals {
     open: Option<(SimTime, Vec<Stats>, Traffic, Vec<Span>)>,
-    /// How long it was open.
+    /// The total time the window was open.
     pub length: Span,
-    /// When it was open.
+    /// The periods when the window was open.
     intervals: Vec<Range<SimTime>>,
-    /// Until when its operations were due, if that is before it closed.
+    /// The cut-off for its operations' due times, if before the window closed.
     pub(super) due_until: Option<SimTime>,
     pub nodes: Vec<Stats>,
     pub traffic: Traffic,
-    /// How long each bandwidth limit was used.
+    /// The busy time of each bandwidth-limited link.
     pub link_busy_time: Vec<Span>,
-    /// Whether it ever opened.
+    /// Whether the window ever opened.
     pub was_open: bool,
-    /// Imbalance in each window of the load's balance that ended in it: their sum and number, for the loads of
-    /// requests, requests by capacity, and operations led.
+    /// The sum and count of imbalanced fractions over load windows that ended here: for requests, requests per
+    /// capacity, and coordinated operations.
     pub imbalance: [(f64, u64); 3],
 }
 
 impl WindowTotals {
-    /// The window opens: what was counted until now is not its own.
+    /// Opens the window, taking the current totals as its baseline.
     pub fn on_open(&mut self, now: SimTime, totals: &Totals<'_>) {
         self.was_open = true;
         self.open = Some((now, totals.nodes.to_vec(), traffic_by_class(totals.network), totals.links.to_vec()));
     }
 
-    /// The totals of some nodes, or of all.
+    /// Sums the totals of `nodes`, or all nodes if `None`.
     pub(super) fn stats(&self, nodes: Option<&[crate::kernel::ids::NodeId]>) -> Stats {
         let mut sum = Stats::default();
         match nodes {
@@ -62,7 +62,7 @@ impl WindowTotals {
         sum
     }
 
-    /// The window's times, as far as its operations were due in them.
+    /// Returns the window's time range, clipped to `due_until`.
     pub(super) fn clipped_to_due_time(&self) -> Cow<'_, WindowTotals> {
         let ([open], Some(until)) = (&self.intervals[..], self.due_until) else {
             return Cow::Borrowed(self);
@@ -75,12 +75,12 @@ impl WindowTotals {
         self.intervals.first().map(|open| open.start)
     }
 
-    /// Whether it is open.
+    /// Returns whether the window is open.
     pub fn is_open(&self) -> bool {
         self.open.is_some()
     }
 
-    /// How long it was open during any of these times, which may overlap.
+    /// Returns how long the window was open during any of `times`, which may overlap.
     pub(super) fn overlap_with(&self, mut times: Vec<Range<SimTime>>) -> Span {
         times.sort_unstable_by_key(|time| time.start);
         let mut length = 0;
@@ -100,11 +100,11 @@ impl WindowTotals {
         self.length = self.length + now.since(opened_at);
         self.intervals.push(opened_at..now);
         self.nodes.resize(self.nodes.len().max(nodes.len()), Stats::default());
-        for (number, (sum, stats)) in self.nodes.iter_mut().zip(nodes).enumerate() {
-            let change = stats.since(&before.get(number).copied().unwrap_or_default());
+        for (index, (sum, stats)) in self.nodes.iter_mut().zip(nodes).enumerate() {
+            let delta = stats.since(&before.get(index).copied().unwrap_or_default());
             sum.hints_held = 0;
             sum.hints_bytes = 0;
-            sum.add(&change);
+            sum.add(&delta);
         }
         for (sum, (after, before)) in self.traffic.iter_mut().zip(traffic.iter().zip(&traffic_before)) {
             sum[0] += after[0] - before[0];
@@ -117,15 +117,15 @@ impl WindowTotals {
     }
 }
 
-/// The share of these loads that are off their mean by the tolerance or more (Dynamo §6.2); 0 where there is
-/// no load.
+/// Returns the fraction of `loads` that deviate from their mean by at least `tolerance` (Dynamo §6.2), or 0 without
+/// load.
 pub fn imbalanced_fraction(loads: &[f64], tolerance: f64) -> f64 {
     let mean = loads.iter().sum::<f64>() / loads.len().max(1) as f64;
     if mean == 0.0 {
         return 0.0;
     }
-    let off = loads.iter().filter(|load| (*load - mean).abs() >= tolerance * mean).count();
-    off as f64 / loads.len() as f64
+    let imbalanced = loads.iter().filter(|load| (*load - mean).abs() >= tolerance * mean).count();
+    imbalanced as f64 / loads.len() as f64
 }
 
 #[cfg(test)]
@@ -133,20 +133,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_window_holds_the_difference_of_two_totals() {
+    fn window_accumulates_differences_of_totals() {
         let network = network::TrafficTotals::default();
-        let stats = |reads, held| Stats { reads, hints_held: held, ..Stats::default() };
+        let stats = |reads, hints_held| Stats { reads, hints_held, ..Stats::default() };
         let mut window = WindowTotals::default();
         let first = [stats(10, 1)];
         window.on_open(SimTime(100), &Totals { nodes: &first, network: &network, links: &[], agreement: 1.0 });
         window.on_close(SimTime(150), &[stats(17, 3)], &traffic_by_class(&network), &[]);
-        // It opens again, with a node more.
+        // Reopen with one more node.
         let second = [stats(20, 3)];
         window.on_open(SimTime(200), &Totals { nodes: &second, network: &network, links: &[], agreement: 1.0 });
         window.on_close(SimTime(210), &[stats(21, 2), stats(5, 0)], &traffic_by_class(&network), &[]);
         assert_eq!(window.length, Span(60));
         assert_eq!((window.nodes[0].reads, window.nodes[1].reads), (8, 5));
-        assert_eq!(window.nodes[0].hints_held, 2, "a gauge is that of the end");
+        assert_eq!(window.nodes[0].hints_held, 2, "a gauge keeps its final value");
     }
 
     #[test]

@@ -594,7 +594,7 @@ impl<'a> MetricContext<'a> {
     }
 
     fn latency(&self, op: MetricOp, kind: LatencyKind) -> Ref<'a, DurationStats> {
-        let is_cached = matches!(&*self.latency_cache.borrow(), Some((last_op, last_kind, _)) if (*last_op, *last_kind) == (op, kind));
+        let is_cached = matches!(&*self.latency_cache.borrow(), Some((o, k, _)) if (*o, *k) == (op, kind));
         if !is_cached {
             let outcome = if kind == LatencyKind::SuccessesOnly { Some(0) } else { None };
             let from_sent = kind == LatencyKind::FromSent;

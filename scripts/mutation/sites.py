@@ -13,8 +13,8 @@ MOVED = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 STATEMENTS = {"call_expression", "assignment_expression", "compound_assignment_expr"}
 # Counters, notes for observers and hints to caches cannot change a run, and the seeded bugs are off.
 OBSERVES = re.compile(
-    r"\.stats\b|\bstats\.|\.reach\(|\.note(_\w+)?\(|\.interest\.|\.hardware\.\w+ \+=|gauge_|_marks\(|mutant::"
-    r"|prefetch|\.reserve"
+    r"\.stats\b|\bstats\.|\.reach\(|\.note(_\w+)?\(|\.interest\.|\.hardware\.\w+ \+="
+    r"|_gauges?\(|record_hint_age|record_queue_length|_marks\(|mutant::|prefetch|\.reserve"
 )
 
 RUNTIME = """

@@ -1,43 +1,44 @@
-//! The columns of the table of metrics.
+//! The attributes that the metric table declares for each metric.
 
 use super::{AntiEntropyCount, HintCount, LevelName, LevelSide, LoadKind, Metric, MetricOp, Narrowing};
 
-/// What sort of number a metric is.
+/// The statistical type of a metric.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Kind {
     /// How often something happened, such as hints created.
     Count,
-    /// One sum divided by another, such as a success rate or a throughput.
+    /// A ratio of two sums, such as a success rate or a throughput.
     Share,
     /// A statistic of samples, such as a percentile of latency.
     Distribution,
-    /// A statistic of a quantity that has a value at each moment, such as the length of a queue.
+    /// A statistic of a gauge, such as a queue length.
     Level(LevelStat),
     /// One value for each run, such as the time to converge.
     PerRun,
 }
 
-/// What a metric says of a level.
+/// The statistic that summarises a gauge.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
+#[doc(alias = "GaugeStat")]
 pub enum LevelStat {
-    /// Its mean over time.
+    /// The time-weighted mean.
     Mean,
-    /// Its highest value.
+    /// The maximum.
     Max,
-    /// Its lowest value.
+    /// The minimum.
     Min,
-    /// Its last value.
+    /// The final value.
     End,
 }
 
-/// The times for which a metric has a value.
+/// The time ranges over which a metric is measured.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum TimeScope {
     /// Each window, and each bucket of a series.
     Windows,
-    /// The whole run, with `warmup` and `settle`, and the windows and series that a run is asked for.
+    /// The whole run, including `warmup` and `settle`, plus explicitly requested windows and series.
     WindowsOnRequest,
     /// The whole run. An expectation's window is ignored, with a notice.
     WholeRun,
@@ -45,34 +46,34 @@ pub(super) enum TimeScope {
     OnlyWholeRun,
 }
 
-/// The parts of a cluster for which a metric has a value.
+/// The dimension by which a metric can be broken down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Breakdown {
-    /// Each group of clients.
+    /// Per client group.
     Client,
-    /// It is about clients, but known only of all together.
+    /// A client metric, available only in aggregate.
     AllClients,
     /// Any set of nodes.
     Node,
-    /// It is about nodes, but known only of all together.
+    /// A node metric, available only in aggregate.
     AllNodes,
-    /// Each fault.
+    /// Per fault.
     Step,
     Run,
 }
 
-/// Which values are better, and whether clients feel the difference.
+/// The preferred direction of a metric, and whether changes affect clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Preference {
     HigherIsWorse,
     LowerIsWorse,
-    /// Clients do not feel it. A ranking takes it for a cost.
+    /// Does not affect clients. Rankings treat the metric as a cost.
     Descriptive,
-    /// Clients do not feel it, and a ranking prefers more.
+    /// Does not affect clients. Rankings prefer higher values.
     MoreIsBetter,
 }
 
-/// When result files have a metric. Expectations may use it in any case.
+/// The condition for writing a metric to result files. Expectations can use the metric regardless.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::measure) enum OutputCondition {
     Always,
@@ -87,7 +88,7 @@ pub(in crate::measure) enum OutputCondition {
     ForNodes,
 }
 
-/// Something that a run may have or lack.
+/// An optional feature of a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::measure) enum Feature {
     Hints,
@@ -105,27 +106,27 @@ pub(in crate::measure) enum Feature {
     Expiry,
     Admission,
     Racks,
-    /// Nodes that hold data differ in capacity.
+    /// Data nodes have unequal capacities.
     Capacities,
     PeerTimeouts,
 }
 
-/// How the value of a sampled run becomes that of the real cluster.
+/// How a metric is scaled from a sampled run to the full cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::measure) enum Scaling {
-    /// A share, a duration on the real clock, or a count of something that is not thinned.
+    /// Not scaled: a fraction, a real-time duration, or a count of unsampled events.
     Same,
-    /// It counts operations, which all have the same weight.
+    /// A count of operations, which all have the same weight.
     Sampled,
-    /// It counts keys or hints. Their weights differ, so the run has added those up.
+    /// A count of keys or hints. Their weights differ, so the run has already summed the weights.
     Weighted,
-    /// It counts what a change of the members moves.
+    /// A count of data moved by membership changes.
     Moved,
-    /// It depends on queues, or mixes thinned traffic with other.
+    /// Cannot be scaled: depends on queueing, or mixes sampled and unsampled traffic.
     Unknown,
 }
 
-/// An edit of a scenario that no client or member notices. It moves only the metrics whose rows say so.
+/// A scenario edit that is invisible to clients and members. Only metrics that list it under `moved by` may change.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -134,27 +135,28 @@ pub enum NeutralEdit {
     VoidFault,
     /// Spare nodes that never join.
     Spares,
-    /// A longer `settle`, after all is calm.
+    /// A longer `settle`, after the cluster is idle.
     Settle,
     Inspection,
-    /// Another length of the buckets.
+    /// A different bucket width.
     Buckets,
-    /// A fault that begins and ends long after all is calm. Only idle nodes notice it.
+    /// A fault that begins and ends long after the cluster is idle, so only idle nodes observe it.
     LateFault,
 }
 
 impl Metric {
-    /// Whether a sampled run has no value for it.
+    /// Returns whether the metric is unavailable in sampled runs.
     pub fn needs_full_load(&self) -> bool {
         self.scaling() == Scaling::Unknown
     }
 
-    /// Whether it counts operations, keys or hints, of which a sampled run sees only a part.
+    /// Returns whether the metric counts operations, keys or hints, of which a sampled run simulates a subset.
     pub fn counts_sampled_events(&self) -> bool {
         matches!(self.scaling(), Scaling::Sampled | Scaling::Weighted)
     }
 
-    /// If it measures a mechanism that can be off: a count that results have exactly if the mechanism is on.
+    /// For a metric of an optional mechanism, returns a counter that appears in results exactly when the mechanism is
+    /// enabled.
     pub fn sign_of_mechanism(&self) -> Option<Metric> {
         use Feature::*;
         let OutputCondition::With(feature) = self.presence() else { return None };
@@ -173,7 +175,7 @@ impl Metric {
         })
     }
 
-    /// What it can be narrowed to.
+    /// Returns the dimension by which the metric can be filtered.
     pub fn narrowing(&self) -> Narrowing {
         match self.breakdown() {
             Breakdown::Client | Breakdown::AllClients => Narrowing::Client,

@@ -1,4 +1,4 @@
-//! All metrics by subject, for users who look for a name.
+//! The metric catalogue: all metric names grouped by subject, for users to browse.
 
 use super::path_parts::PathPart;
 use super::{
@@ -6,7 +6,7 @@ use super::{
     MessageClass, Metric, MetricOp, RiskKind, SessionGuarantee, Stat, Topic, VisibilityQuantile,
 };
 
-/// What a metric is about.
+/// The catalogue section that a metric belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Subject {
     Mechanism(Topic),
@@ -17,24 +17,24 @@ pub(super) enum Subject {
     Simulation,
 }
 
-/// Some names under a heading.
+/// A section of the catalogue.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Section {
     pub heading: String,
-    /// Each name with a line about it.
+    /// Pairs of name and one-line description.
     pub entries: Vec<(String, String)>,
 }
 
-/// The topics, the other subjects, and last what the free parts of the paths stand for.
+/// Returns a section per topic and per other subject, followed by a legend of the path placeholders.
 #[doc(hidden)]
 pub fn catalogue() -> Vec<Section> {
     use Subject::*;
     let topics = Topic::ALL.iter().copied().map(Mechanism);
     let subjects = topics.chain([Operations, Consistency, Durability, Resources, Simulation]);
     let mut sections = Vec::from_iter(subjects.map(Subject::section));
-    sections.push(free_parts());
+    sections.push(placeholder_section());
     sections
 }
 
@@ -52,23 +52,24 @@ impl Subject {
 
     fn section(self) -> Section {
         let mut entries = Vec::new();
-        for ((path, _, meaning), subject) in Metric::rows().into_iter().zip(Metric::subjects()) {
+        for ((path, _, description), subject) in Metric::rows().into_iter().zip(Metric::subjects()) {
             if subject != self {
                 continue;
             }
-            // The counts of these rows have little in common.
+            // These rows cover unrelated counters, so describe each counter separately.
             match path.as_str() {
                 "hints.<what>" => entries.extend(HintCount::ALL.iter().copied().map(hint_entry)),
                 "anti_entropy.<what>" => entries.extend(AntiEntropyCount::ALL.iter().copied().map(anti_entropy_entry)),
                 "hints.total.<what>" => {
-                    entries
-                        .extend(HintTotal::ALL.iter().map(|what| total_entry(Metric::HintsTotal(*what), what.count())));
+                    entries.extend(
+                        HintTotal::ALL.iter().map(|total| total_entry(Metric::HintsTotal(*total), total.count())),
+                    );
                 }
                 "anti_entropy.total.<what>" => {
                     let totals = AntiEntropyTotal::ALL.iter();
-                    entries.extend(totals.map(|what| total_entry(Metric::AntiEntropyTotal(*what), what.count())));
+                    entries.extend(totals.map(|total| total_entry(Metric::AntiEntropyTotal(*total), total.count())));
                 }
-                _ => entries.push((path, meaning.into())),
+                _ => entries.push((path, description.into())),
             }
         }
         crate::kernel::sort::by_key(&mut entries, |(path, _)| path.clone());
@@ -81,7 +82,7 @@ fn total_entry(total: Metric, count: Metric) -> (String, String) {
 }
 
 fn hint_entry(count: HintCount) -> (String, String) {
-    let meaning = match count {
+    let description = match count {
         HintCount::Created => "Hints stored, for writes or by read repair.",
         HintCount::Delivered => "Hints that their owner has acknowledged.",
         HintCount::Expired => "Hints that were discarded before delivery.",
@@ -90,39 +91,39 @@ fn hint_entry(count: HintCount) -> (String, String) {
         HintCount::Duplicated => "Delivered hints that the owner had already.",
         HintCount::Pending => "Hints that are held at the end of the window.",
     };
-    (Metric::Hints(count).to_string(), meaning.into())
+    (Metric::Hints(count).to_string(), description.into())
 }
 
 fn anti_entropy_entry(count: AntiEntropyCount) -> (String, String) {
-    let meaning = match count {
+    let description = match count {
         AntiEntropyCount::Rounds => "Exchanges begun.",
         AntiEntropyCount::Hashes => "Hashes compared below the roots of the trees.",
         AntiEntropyCount::Keys => "Keys sent.",
         AntiEntropyCount::TreesRebuilt => "Trees rebuilt because their range changed.",
     };
-    (Metric::AntiEntropy(count).to_string(), meaning.into())
+    (Metric::AntiEntropy(count).to_string(), description.into())
 }
 
-fn free_parts() -> Section {
+fn placeholder_section() -> Section {
     let entries = vec![
-        values_of(MetricOp::ALL),
-        values_of(Stat::ALL),
-        values_of(LoadKind::ALL),
-        values_of(FailureReason::ALL),
-        values_of(&LossCause::in_files()),
-        values_of(SessionGuarantee::ALL),
-        values_of(VisibilityQuantile::ALL),
-        values_of(MessageClass::ALL),
-        values_of(LevelSide::ALL),
-        values_of(LevelName::ALL),
-        values_of(RiskKind::ALL),
+        placeholder_entry(MetricOp::ALL),
+        placeholder_entry(Stat::ALL),
+        placeholder_entry(LoadKind::ALL),
+        placeholder_entry(FailureReason::ALL),
+        placeholder_entry(&LossCause::in_files()),
+        placeholder_entry(SessionGuarantee::ALL),
+        placeholder_entry(VisibilityQuantile::ALL),
+        placeholder_entry(MessageClass::ALL),
+        placeholder_entry(LevelSide::ALL),
+        placeholder_entry(LevelName::ALL),
+        placeholder_entry(RiskKind::ALL),
         ("<mark>".into(), "a name from `list --marks`".into()),
         ("T, K".into(), "a time such as 10ms; a number of versions".into()),
     ];
     Section { heading: "The free parts of these names".into(), entries }
 }
 
-fn values_of<Part: PathPart>(values: &[Part]) -> (String, String) {
-    let words = Vec::from_iter(values.iter().map(Part::text));
-    (Part::PLACE.into(), words.join(", "))
+fn placeholder_entry<Part: PathPart>(values: &[Part]) -> (String, String) {
+    let names = Vec::from_iter(values.iter().map(Part::text));
+    (Part::PLACE.into(), names.join(", "))
 }

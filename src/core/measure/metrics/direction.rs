@@ -1,21 +1,21 @@
-//! Which change of a metric is for the worse. The table of metrics has no default, so a new one needs a decision.
+//! Defines which direction of change is a regression. The metric table has no default, so every new metric must choose.
 
 use super::{Metric, MetricOp, Narrowing, Preference};
 
-/// What a change of a metric means for clients and their data.
+/// The effect of a change in a metric on clients and their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Direction {
-    /// They feel a rise, as of a latency.
+    /// An increase harms clients, as with latency.
     HigherIsWorse,
-    /// They feel a fall, as of a share of successes.
+    /// A decrease harms clients, as with a success rate.
     LowerIsWorse,
-    /// They do not feel it: it is a cost, or describes the run.
+    /// The metric does not affect clients: it is a cost, or describes the run.
     Descriptive,
 }
 
 impl Metric {
-    /// Which change is for the worse. A maximum is descriptive, since one operation decides it.
+    /// Returns which direction is worse. A maximum is descriptive, because a single operation determines it.
     pub fn direction(&self) -> Direction {
         match self.preference() {
             _ if self.quantile() == Some(1.0) => Direction::Descriptive,
@@ -25,7 +25,8 @@ impl Metric {
         }
     }
 
-    /// Whether `compare` judges it in each window, group and region: all that clients feel, but for near repetitions.
+    /// Returns whether `compare` evaluates the metric per window, group and region. This covers all client-visible
+    /// metrics except near-duplicates.
     pub fn is_stored_by_part(&self) -> bool {
         use Metric::*;
         match self {

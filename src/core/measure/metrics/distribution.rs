@@ -1,8 +1,8 @@
-//! The distributions that metrics are statistics of.
+//! Sample distributions, and their mapping to mean and percentile metrics.
 
 use super::{Metric, MetricOp, OpClass, Stat, Unit, VisibilityQuantile};
 
-/// A set of samples, such as the latencies of gets. Each variant has the name of its metrics.
+/// A set of samples, such as get latencies. Each variant is named after its metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the table of metrics describes them")]
@@ -31,39 +31,40 @@ pub struct Quantile {
     millionths: u32,
 }
 
-/// In percent, without the sign.
+/// Formats as a percentage, without the `%` sign.
 impl std::fmt::Display for Quantile {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}", f64::from(self.millionths) / 1e4)
     }
 }
 
-/// Reads a path that ends like `p95`, `p99.5` or `p995`. A percentile that files hold gives that metric.
+/// Parses a path with a suffix like `p95`, `p99.5` or `p995`. Standard percentiles resolve to their regular metric.
 pub(super) fn parse_percentile(path: &str) -> Option<Metric> {
     let (family, digits) = path.rsplit_once(".p")?;
     let (whole, decimals) =
         digits.split_once('.').or(digits.strip_prefix("99").map(|rest| ("99", rest))).unwrap_or((digits, ""));
-    let is_plain =
+    let is_well_formed =
         (1..=2).contains(&whole.len()) && decimals.len() <= 4 && !digits.starts_with('+') && !digits.ends_with('.');
-    let millionths: u32 = format!("{whole}{decimals:0<4}").parse().ok().filter(|number| is_plain && *number > 0)?;
-    let other = Metric::Percentile(Distribution::from_path(family)?, Quantile { millionths });
-    Some(Metric::all().into_iter().find(|metric| metric.statistic() == other.statistic()).unwrap_or(other))
+    let millionths: u32 =
+        format!("{whole}{decimals:0<4}").parse().ok().filter(|number| is_well_formed && *number > 0)?;
+    let percentile = Metric::Percentile(Distribution::from_path(family)?, Quantile { millionths });
+    Some(Metric::all().into_iter().find(|metric| metric.statistic() == percentile.statistic()).unwrap_or(percentile))
 }
 
 impl Distribution {
-    /// The distribution with this [path](Distribution::path).
+    /// Returns the distribution with the given [path](Distribution::path).
     pub fn from_path(path: &str) -> Option<Distribution> {
         Distribution::all().into_iter().find(|distribution| distribution.path() == path)
     }
 
-    /// All of them, in the order of the table of metrics.
+    /// Returns all distributions, in metric table order.
     pub fn all() -> Vec<Distribution> {
         let mut all = Vec::from_iter(Metric::all().iter().filter_map(Metric::distribution));
         all.dedup();
         all
     }
 
-    /// Its 99th percentile. Every distribution has that metric, so it stands for the others.
+    /// Returns the P99 metric. Every distribution has one, so it represents the other percentiles.
     pub fn p99(self) -> Metric {
         let stat = Stat::P99;
         match self {
@@ -85,12 +86,12 @@ impl Distribution {
         }
     }
 
-    /// The path of its metrics without their statistic, such as `get.latency`.
+    /// Returns the metric path without the statistic, such as `get.latency`.
     pub fn path(self) -> String {
         self.p99().to_string().replace(".p99", "")
     }
 
-    /// The operations whose latencies these are.
+    /// Returns the operation class, if this is a latency distribution.
     pub fn op_class(self) -> Option<OpClass> {
         match self {
             Distribution::Latency(class) => Some(class),
@@ -99,19 +100,19 @@ impl Distribution {
         }
     }
 
-    /// Whether failed operations are among its samples.
+    /// Returns whether the samples include failed operations.
     pub fn includes_failures(self) -> bool {
         matches!(self, Distribution::Latency(_) | Distribution::LatencySent(_))
     }
 
-    /// A sample in the unit of its metrics. Histograms hold times in nanoseconds.
+    /// Converts a sample to the metric's unit. Histograms store times in nanoseconds.
     pub fn to_metric_unit(self, sample: u64) -> f64 {
         sample as f64 / if self.p99().unit() == Unit::Ms { 1e6 } else { 1.0 }
     }
 }
 
 impl Stat {
-    /// The share of the samples that lie at or below it: 1 for the maximum, and `None` for the mean.
+    /// Returns the quantile as a fraction: 1 for the maximum, `None` for the mean.
     pub(in crate::measure) fn quantile(self) -> Option<f64> {
         Some(match self {
             Stat::Mean => return None,
@@ -146,32 +147,33 @@ impl Metric {
             Metric::DetectionLatency(stat) => (Distribution::DetectionLatency, stat),
             Metric::DetectionMistake(stat) => (Distribution::DetectionMistake, stat),
             Metric::QueueWait(stat) => (Distribution::QueueWait, stat),
-            Metric::Percentile(of, q) => return Some((of, Some(f64::from(q.millionths) / 1e6))),
+            Metric::Percentile(distribution, q) => return Some((distribution, Some(f64::from(q.millionths) / 1e6))),
             _ => return None,
         };
         Some((distribution, stat.quantile()))
     }
 
-    /// The metric whose row of the table applies to it: itself, or the P99 beside a [`Metric::Percentile`].
+    /// Returns the metric whose table row applies: the corresponding P99 for a [`Metric::Percentile`], otherwise
+    /// `self`.
     pub fn row(&self) -> Metric {
-        if let Metric::Percentile(of, _) = self { of.p99() } else { self.clone() }
+        if let Metric::Percentile(distribution, _) = self { distribution.p99() } else { self.clone() }
     }
 
-    /// The distribution that it is a statistic of.
+    /// Returns the distribution that this metric summarises, if any.
     pub fn distribution(&self) -> Option<Distribution> {
         Some(self.statistic()?.0)
     }
 
-    /// Which quantile of its distribution it is: 0.99 for P99, 1 for the maximum. `None` for other metrics.
+    /// Returns the metric's quantile: 0.99 for P99, 1 for the maximum, `None` for non-quantile metrics.
     pub fn quantile(&self) -> Option<f64> {
         self.statistic()?.1
     }
 
-    /// The distribution whose samples give this metric for several runs together.
+    /// Returns the distribution whose samples are pooled to compute this metric across runs.
     pub fn pooled_from(&self) -> Option<Distribution> {
         match (self, self.distribution()) {
             (Metric::FreshAt(_), _) => Some(Distribution::Visibility),
-            // The samples of a latency keep successes and failures apart.
+            // Latency samples store successes and failures separately.
             (_, Some(Distribution::LatencyOk(op))) => Some(Distribution::Latency(op.into())),
             (_, distribution) => distribution,
         }
@@ -184,8 +186,8 @@ mod tests {
     use crate::measure::metrics::Kind;
 
     #[test]
-    fn any_percentile_has_one_spelling() {
-        let read = |stat: &str| {
+    fn percentile_paths_are_canonicalised() {
+        let parse = |stat: &str| {
             Metric::from_path(&format!("put.latency.{stat}"))
                 .map(|metric| (metric.to_string(), metric.samples_needed()))
         };
@@ -196,15 +198,17 @@ mod tests {
             ("p05", "p5", 200),
             ("p50.0", "p50", 20),
         ] {
-            assert_eq!(read(text), Some((format!("put.latency.{stat}"), needed)));
+            assert_eq!(parse(text), Some((format!("put.latency.{stat}"), needed)));
         }
         assert!(
-            ["p0", "p100", "p", "p-5", "p+5", "p9x", "p95.", "p99.99999", "pé"].iter().all(|text| read(text).is_none())
+            ["p0", "p100", "p", "p-5", "p+5", "p9x", "p95.", "p99.99999", "pé"]
+                .iter()
+                .all(|text| parse(text).is_none())
         );
     }
 
     #[test]
-    fn each_statistic_in_the_table_of_metrics_has_its_distribution() {
+    fn every_distribution_metric_maps_to_its_distribution() {
         for metric in Metric::all() {
             let family = metric.to_string().rsplit_once('.').map(|(family, _)| family.to_string());
             let family = if metric.kind() == Kind::Distribution { family } else { None };

@@ -1,8 +1,9 @@
-//! Metrics that tell the same story, so that one of them is enough to compare the settings of a sweep.
+//! Families of closely related metrics. One metric per family is enough to compare the settings of a sweep.
 
 use super::Metric;
 
-/// What clients and operators notice comes before what it costs. Harms and latencies have their columns in any case.
+/// A family of related metrics. Effects on clients and operators sort before costs. Harm and latency metrics always get
+/// columns.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
@@ -36,25 +37,25 @@ pub enum MetricFamily {
     Traffic,
 }
 
-/// The place of a metric in its family. The first that varies gets the column.
+/// A metric's rank within its family. The first-ranked metric that varies gets the column.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct FamilyRank {
     family: MetricFamily,
-    place: u8,
+    priority: u8,
 }
 
 impl MetricFamily {
-    pub(super) fn rank(self, place: u8) -> Option<FamilyRank> {
-        Some(FamilyRank { family: self, place })
+    pub(super) fn rank(self, priority: u8) -> Option<FamilyRank> {
+        Some(FamilyRank { family: self, priority })
     }
 
-    /// For a row with a free part: only the listed values of that part belong to the family.
-    pub(super) fn ranks<Part: PartialEq>(self, part: &Part, places: &[(Part, u8)]) -> Option<FamilyRank> {
-        let (_, place) = places.iter().find(|(listed, _)| listed == part)?;
-        self.rank(*place)
+    /// Ranks a parameterised metric. Only the listed values of `part` belong to the family.
+    pub(super) fn ranks<Part: PartialEq>(self, part: &Part, priorities: &[(Part, u8)]) -> Option<FamilyRank> {
+        let (_, priority) = priorities.iter().find(|(listed, _)| listed == part)?;
+        self.rank(*priority)
     }
 
-    /// The families of some metrics, each with its members among them. Both are in order.
+    /// Groups `metrics` by family. Families and their members are sorted by rank.
     pub fn group_metrics(metrics: &[Metric]) -> Vec<(MetricFamily, Vec<Metric>)> {
         let mut ranked = Vec::from_iter(metrics.iter().filter_map(|metric| Some((metric.rank()?, metric))));
         crate::kernel::sort::by_key(&mut ranked, |(rank, _)| *rank);
@@ -69,7 +70,7 @@ impl MetricFamily {
         families
     }
 
-    /// An axis sets the family's mechanism if its path has one of these words.
+    /// Returns the field names that mark a sweep axis as configuring this family's mechanism.
     pub fn scenario_fields(self) -> &'static [&'static str] {
         match self {
             MetricFamily::Shadowing => &["skew", "clocks", "timestamps"],

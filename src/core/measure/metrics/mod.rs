@@ -1,6 +1,6 @@
-//! The closed vocabulary of metrics: one table of paths, with labels and units, in the order of results.
+//! Defines all metrics: a single table of paths, labels and units, in output order.
 //!
-//! Expectations, `summary.json`, CSV columns and plots use these paths. How a metric is measured is not known here.
+//! Expectations, `summary.json`, CSV columns and plots use these paths. Measurement is left to other modules.
 
 mod attributes;
 mod catalogue;
@@ -40,16 +40,17 @@ pub use unit::Unit;
 use crate::protocol::coverage::CoveragePoint;
 use path_parts::{PathPart, match_pattern, part_label};
 
-/// What a metric can be narrowed to, besides a window and the settings.
+/// The dimension by which a metric can be filtered, in addition to window and setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(alias = "FilterDimension")]
 pub enum Narrowing {
     /// A group of clients.
     Client,
-    /// Some nodes.
+    /// A set of nodes.
     Node,
     /// A fault.
     Step,
-    /// Nothing: it covers the whole run.
+    /// No filter: the metric covers the whole run.
     Run,
 }
 
@@ -57,18 +58,18 @@ macro_rules! metrics {
     ($( $(#[doc = $doc:literal])+ $variant:ident $(($($part:ident: $ty:ty),+))? = $pattern:literal as $label:literal,
         $kind:expr, $unit:ident, $period:expr, $breakdown:ident, $preference:ident, $scaling:expr, $presence:expr,
         $source:ident, $subject:expr, $error:expr $(, given $events:expr)? $(, compared as $rank:expr)?
-        $(, drawn if $is_drawn_so:expr => $figure_label:literal)? $(, moved by $($edit:ident)|+)?; )+) => {
-        /// A metric: a path of the vocabulary.
+        $(, drawn if $has_figure_label:expr => $figure_label:literal)? $(, moved by $($edit:ident)|+)?; )+) => {
+        /// A metric, identified by its path.
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Metric {
             $( $(#[doc = $doc])+ $variant $(($($ty),+))?, )+
-            /// Any other percentile, such as `get.latency.p95`. It has the row of its distribution.
+            /// A non-standard percentile, such as `get.latency.p95`. Shares the table row of its distribution.
             Percentile(Distribution, Quantile),
         }
 
         #[allow(unused_variables, reason = "few columns depend on the parts of a path")]
         impl Metric {
-            /// The metric of a path; `None` if the vocabulary has none.
+            /// Parses a metric path, or returns `None` if it is unknown.
             pub fn from_path(path: &str) -> Option<Metric> {
                 $(
                     if let Some(parts) = match_pattern($pattern, path)
@@ -80,33 +81,33 @@ macro_rules! metrics {
                 distribution::parse_percentile(path)
             }
 
-            /// What it is called within a sentence, without its unit.
+            /// Returns a label for use within a sentence, without the unit.
             pub fn label(&self) -> String {
-                if let Metric::AntiEntropyTotal(what) = self {
-                    return format!("total {}", what.count().label());
+                if let Metric::AntiEntropyTotal(total) = self {
+                    return format!("total {}", total.count().label());
                 }
                 match self {
-                    Metric::Percentile(of, q) => of.p99().label().replace("P99", &format!("P{q}")),
+                    Metric::Percentile(distribution, q) => distribution.p99().label().replace("P99", &format!("P{q}")),
                     $( Metric::$variant $(($($part),+))? => {
                         String::from($label)$($(.replace(concat!("{", stringify!($part), "}"), &part_label(&$part.text())))+)?
                     } )+
                 }
             }
 
-            /// The unit.
+            /// Returns the metric's unit.
             pub fn unit(&self) -> Unit {
                 match self {
                     $( Metric::$variant { .. } => Unit::$unit, )+
-                    Metric::Percentile(of, _) => of.p99().unit(),
+                    Metric::Percentile(distribution, _) => distribution.p99().unit(),
                 }
             }
 
-            /// How its values combine over time and over seeds.
+            /// Returns the kind, which determines how values aggregate over time and seeds.
             pub fn kind(&self) -> Kind {
                 use {Kind::*, LevelStat::*};
                 match self {
                     $( Metric::$variant $(($($part),+))? => $kind, )+
-                    Metric::Percentile(of, _) => of.p99().kind(),
+                    Metric::Percentile(distribution, _) => distribution.p99().kind(),
                 }
             }
 
@@ -114,21 +115,21 @@ macro_rules! metrics {
                 use TimeScope::*;
                 match self {
                     $( Metric::$variant $(($($part),+))? => $period, )+
-                    Metric::Percentile(of, _) => of.p99().period(),
+                    Metric::Percentile(distribution, _) => distribution.p99().period(),
                 }
             }
 
             pub(super) fn breakdown(&self) -> Breakdown {
                 match self {
                     $( Metric::$variant { .. } => Breakdown::$breakdown, )+
-                    Metric::Percentile(of, _) => of.p99().breakdown(),
+                    Metric::Percentile(distribution, _) => distribution.p99().breakdown(),
                 }
             }
 
             pub(super) fn preference(&self) -> Preference {
                 match self {
                     $( Metric::$variant { .. } => Preference::$preference, )+
-                    Metric::Percentile(of, _) => of.p99().preference(),
+                    Metric::Percentile(distribution, _) => distribution.p99().preference(),
                 }
             }
 
@@ -136,7 +137,7 @@ macro_rules! metrics {
                 use Scaling::*;
                 match self {
                     $( Metric::$variant $(($($part),+))? => $scaling, )+
-                    Metric::Percentile(of, _) => of.p99().scaling(),
+                    Metric::Percentile(distribution, _) => distribution.p99().scaling(),
                 }
             }
 
@@ -144,34 +145,35 @@ macro_rules! metrics {
                 use {Feature::*, OutputCondition::*};
                 match self {
                     $( Metric::$variant $(($($part),+))? => $presence, )+
-                    Metric::Percentile(of, _) => of.p99().presence(),
+                    Metric::Percentile(distribution, _) => distribution.p99().presence(),
                 }
             }
 
-            /// Whether only the judge computes it, from the whole history or all replicas.
+            /// Returns whether the metric requires the checker, which sees the whole history and all replicas.
             pub fn needs_judge(&self) -> bool {
                 match self {
                     $( Metric::$variant { .. } => metrics!(@judged $source), )+
-                    Metric::Percentile(of, _) => of.p99().needs_judge(),
+                    Metric::Percentile(distribution, _) => distribution.p99().needs_judge(),
                 }
             }
 
-            /// How far off it may be in a sampled run.
+            /// Returns the source of the metric's error in a sampled run.
             #[doc(hidden)]
             pub fn sampling_error(&self) -> SamplingError {
                 use SamplingError::*;
                 match self {
                     $( Metric::$variant $(($($part),+))? => $error, )+
-                    Metric::Percentile(of, _) => of.p99().sampling_error(),
+                    Metric::Percentile(distribution, _) => distribution.p99().sampling_error(),
                 }
             }
 
-            /// For a metric that describes events, and so has no value without any: the number that is then zero.
+            /// If the metric is undefined unless certain events occur, returns the metric that is zero without those
+            /// events.
             #[doc(hidden)]
             pub fn events(&self) -> Option<Metric> {
                 match self {
                     $( Metric::$variant { .. } => metrics!(@or_none $(Some($events))?), )+
-                    Metric::Percentile(of, _) => of.p99().events(),
+                    Metric::Percentile(distribution, _) => distribution.p99().events(),
                 }
             }
 
@@ -183,52 +185,52 @@ macro_rules! metrics {
                 }
             }
 
-            /// Its label in figures, which stand without the table that would explain it.
+            /// Returns the label for figures, which must be clear without an accompanying table.
             #[doc(hidden)]
             pub fn figure_label(&self) -> String {
-                let special: Option<&str> = match self {
-                    $( Metric::$variant $(($($part),+))? => metrics!(@or_none $($is_drawn_so.then_some($figure_label))?), )+
+                let custom_label: Option<&str> = match self {
+                    $( Metric::$variant $(($($part),+))? => metrics!(@or_none $($has_figure_label.then_some($figure_label))?), )+
                     Metric::Percentile(..) => None,
                 };
-                special.map_or_else(|| self.label(), String::from)
+                custom_label.map_or_else(|| self.label(), String::from)
             }
 
-            /// The subject of each of the [`Metric::rows`].
+            /// Returns the subject of each entry in [`Metric::rows`].
             pub(super) fn subjects() -> Vec<Subject> {
                 use {Subject::*, Topic::*};
                 vec![$($subject),+]
             }
 
-            /// Whether it rightly changes with an edit of the scenario that no client or member notices.
+            /// Returns whether the metric may legitimately change under `edit`.
             #[doc(hidden)]
             pub fn is_moved_by(&self, edit: NeutralEdit) -> bool {
                 match self {
                     $( Metric::$variant { .. } => [$($(NeutralEdit::$edit),+)?].contains(&edit), )+
-                    Metric::Percentile(of, _) => of.p99().is_moved_by(edit),
+                    Metric::Percentile(distribution, _) => distribution.p99().is_moved_by(edit),
                 }
             }
 
-            /// The pattern of its path, and the parts that fill it.
+            /// Returns the path pattern and the values of its placeholders.
             pub(super) fn fill(&self) -> (&'static str, Vec<String>) {
                 match self {
                     $( Metric::$variant $(($($part),+))? => ($pattern, vec![$($($part.text()),+)?]), )+
-                    Metric::Percentile(of, q) => ("{}.p{}", vec![of.path(), q.to_string()]),
+                    Metric::Percentile(distribution, q) => ("{}.p{}", vec![distribution.path(), q.to_string()]),
                 }
             }
 
-            /// All metrics that files hold, in the order of their columns. Coverage points are not among them: the code
-            /// that runs the simulation knows their names.
+            /// Returns all metrics in result files, in column order. Excludes coverage points, whose names the
+            /// simulation runner supplies.
             pub fn all() -> Vec<Metric> {
                 let mut all = Vec::new();
                 $( metrics!(@all all, $variant $(($($part: $ty),+))?); )+
                 all
             }
 
-            /// The rows of the vocabulary as the reference writes them, with unit and meaning.
+            /// Returns the path pattern, unit and description of each row in the metric reference.
             pub fn rows() -> Vec<(String, Unit, &'static str)> {
                 const ROWS: &[(&str, &[&str], Unit, &str)] =
                     &[$( ($pattern, &[$($(<$ty as PathPart>::PLACE),+)?], Unit::$unit, concat!($($doc),+)) ),+];
-                ROWS.iter().map(|&(pattern, places, unit, doc)| (filled(pattern, places), unit, doc.trim_start())).collect()
+                ROWS.iter().map(|&(pattern, placeholders, unit, doc)| (fill_pattern(pattern, placeholders), unit, doc.trim_start())).collect()
             }
         }
     };
@@ -252,15 +254,15 @@ macro_rules! metrics {
     };
 }
 
-// After the macro, which it uses.
+// Must follow the definition of `metrics!`.
 mod table;
 
 pub use table::Metric;
 
 pub(crate) const HISTORY_TRUNCATED_REASON: &str = "a read missed more writes than the judge remembers";
 
-/// A pattern with these parts in the place of each `{}`.
-fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
+/// Substitutes `parts` for the `{}` placeholders in `pattern`.
+fn fill_pattern(pattern: &str, parts: &[impl AsRef<str>]) -> String {
     let mut text = String::with_capacity(pattern.len() + 16 * parts.len());
     let mut rest = pattern;
     for part in parts {
@@ -273,48 +275,49 @@ fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
 }
 
 impl Metric {
-    /// Whether a greater value is the better one, as for a success rate. For latencies and costs the smaller one is.
+    /// Returns whether higher values are better: true for success rates, false for latencies and costs.
     pub fn is_more_better(&self) -> bool {
-        // A read with one version is one without siblings.
+        // A read that returns one version has no siblings.
         matches!(self, Metric::SiblingsShare(versions) if versions.0 == 1)
             || matches!(self.preference(), Preference::LowerIsWorse | Preference::MoreIsBetter)
     }
 
-    /// The name of its column in files: the path and its unit.
+    /// Returns the column name in result files: the path plus a unit suffix.
     pub fn column(&self) -> String {
         let path = self.to_string();
         let suffix = self.unit().suffix();
-        // `movement.bytes` says its unit itself.
+        // Paths like `movement.bytes` already end in their unit.
         if self.unit() == Unit::Bytes && path.ends_with("bytes") {
             return path;
         }
         format!("{path}{suffix}")
     }
 
-    /// The metric with this path, or with this name of a column.
+    /// Parses a metric path or column name.
     pub fn from_column(name: &str) -> Option<Metric> {
-        let with =
+        let parse_with_unit =
             |unit: Unit| Metric::from_path(name.strip_suffix(unit.suffix())?).filter(|metric| metric.unit() == unit);
-        Metric::from_path(name).or_else(|| [Unit::Ms, Unit::Bytes, Unit::PerSecond].into_iter().find_map(with))
+        Metric::from_path(name)
+            .or_else(|| [Unit::Ms, Unit::Bytes, Unit::PerSecond].into_iter().find_map(parse_with_unit))
     }
 
-    /// Whether its values are whole numbers: what is counted, but no mean and no quantile of counts.
+    /// Returns whether values are integers: counts and sizes, but not their means or quantiles.
     pub fn is_whole(&self) -> bool {
         let is_mean = matches!(self.kind(), Kind::Share | Kind::Distribution | Kind::Level(LevelStat::Mean));
         matches!(self.unit(), Unit::Count | Unit::Bytes) && !is_mean
     }
 
-    /// Whether it has a value only for one node.
+    /// Returns whether the metric requires a specific node.
     pub fn needs_node(&self) -> bool {
         self.presence() == OutputCondition::ForNodes
     }
 
-    /// Whether it covers the whole run, unless a run is asked for it in a window.
+    /// Returns whether the metric covers the whole run by default.
     pub fn is_of_the_whole_run(&self) -> bool {
         matches!(self.period(), TimeScope::WholeRun | TimeScope::WindowsOnRequest)
     }
 
-    /// Why it may be known only as a lower bound, unless the cause is the end of the run.
+    /// Returns why the value may be only a lower bound, other than the run ending.
     #[doc(hidden)]
     pub fn cause_of_lower_bound(&self) -> Option<&'static str> {
         match self.row() {
@@ -324,18 +327,18 @@ impl Metric {
         }
     }
 
-    /// How many samples it needs: a quantile q needs ten beyond it, `fresh_at` ten reads, everything else one.
+    /// Returns the minimum sample count: enough for ten beyond a quantile, ten reads for `fresh_at`, otherwise one.
     pub fn samples_needed(&self) -> u64 {
-        let least = if matches!(self, Metric::FreshAt(_)) { 10 } else { 1 };
-        self.quantile().filter(|q| *q < 1.0).map_or(least, |q| (10.0 / q.min(1.0 - q) + 0.5) as u64)
+        let min_samples = if matches!(self, Metric::FreshAt(_)) { 10 } else { 1 };
+        self.quantile().filter(|q| *q < 1.0).map_or(min_samples, |q| (10.0 / q.min(1.0 - q) + 0.5) as u64)
     }
 }
 
-/// The canonical spelling of the path.
+/// Formats the canonical path.
 impl fmt::Display for Metric {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (pattern, parts) = self.fill();
-        f.write_str(&filled(pattern, &parts))
+        f.write_str(&fill_pattern(pattern, &parts))
     }
 }
 
@@ -345,12 +348,12 @@ mod tests {
     use crate::kernel::time::Span;
 
     #[test]
-    fn the_vocabulary_is_sorted() {
-        assert!(Metric::all().is_sorted(), "columns are searched by halves");
+    fn all_metrics_are_sorted() {
+        assert!(Metric::all().is_sorted(), "column lookup uses binary search");
     }
 
     #[test]
-    fn a_path_is_a_value_with_unit_and_column() {
+    fn path_parses_to_metric_with_unit_and_column() {
         let metric = Metric::from_path("get.latency.p999").expect("it is in the table");
         assert_eq!(metric, Metric::Latency(MetricOp::Get, Stat::P999));
         assert_eq!((metric.unit(), metric.column().as_str()), (Unit::Ms, "get.latency.p999_ms"));
@@ -359,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn every_metric_of_the_files_reads_back_as_itself() {
+    fn paths_round_trip_and_columns_are_unique() {
         let all = Metric::all();
         for metric in &all {
             assert_eq!(Metric::from_path(&metric.to_string()).as_ref(), Some(metric), "{metric}");
@@ -371,11 +374,11 @@ mod tests {
     }
 
     #[test]
-    fn free_parts_may_be_anything_of_their_kind() {
+    fn placeholders_accept_arbitrary_values() {
         assert_eq!(Metric::from_path("fresh_at(52.15ms)").map(|m| m.to_string()).as_deref(), Some("fresh_at(52.15ms)"));
         assert_eq!(Metric::from_path("fresh_at(0ms)").map(|m| m.to_string()).as_deref(), Some("fresh_at(0s)"));
-        let at = Metric::WithinVersionsAt(Versions(3), After(Span::from_ms(10)));
-        assert_eq!(Metric::from_path("within_versions(3@10ms)"), Some(at));
+        let expected = Metric::WithinVersionsAt(Versions(3), After(Span::from_ms(10)));
+        assert_eq!(Metric::from_path("within_versions(3@10ms)"), Some(expected));
         assert_eq!(Metric::from_path("siblings.share(7)"), Some(Metric::SiblingsShare(Versions(7))));
     }
 }

@@ -1,4 +1,4 @@
-//! What has a count, a share of successes and latencies: a kind of operation, or multi-gets.
+//! Operation classes: single-key operation types and multi-gets. Each has count, success rate and latency metrics.
 
 use super::{Metric, MetricOp, Stat};
 
@@ -19,7 +19,7 @@ impl From<MetricOp> for OpClass {
 }
 
 impl OpClass {
-    /// In the order of [`OpClass::index`].
+    /// All classes, in [`OpClass::index`] order.
     pub const ALL: &'static [OpClass] = &[
         OpClass::Single(MetricOp::Get),
         OpClass::Single(MetricOp::Put),
@@ -29,7 +29,7 @@ impl OpClass {
         OpClass::MultiGet,
     ];
 
-    /// The number by which tallies and journals know it.
+    /// Returns the index that identifies the class in tallies and journals.
     pub const fn index(self) -> usize {
         match self {
             OpClass::Single(op) => op as usize,
@@ -37,7 +37,7 @@ impl OpClass {
         }
     }
 
-    /// How a path writes it.
+    /// Returns the name used in metric paths.
     pub const fn as_str(self) -> &'static str {
         match self {
             OpClass::Single(op) => op.word(),
@@ -45,7 +45,7 @@ impl OpClass {
         }
     }
 
-    /// The kind of a single operation; `None` for multi-gets.
+    /// Returns the single-key operation type, or `None` for multi-gets.
     pub const fn single_op(self) -> Option<MetricOp> {
         match self {
             OpClass::Single(op) => Some(op),
@@ -53,22 +53,22 @@ impl OpClass {
         }
     }
 
-    /// Its metric `count_metric`.
+    /// Returns the `count` metric of this class.
     pub fn count_metric(self) -> Metric {
         self.single_op().map_or(Metric::MultiGetCount, Metric::Count)
     }
 
-    /// Its metric `success_metric`.
+    /// Returns the `success` metric of this class.
     pub fn success_metric(self) -> Metric {
         self.single_op().map_or(Metric::MultiGetSuccess, Metric::Success)
     }
 
-    /// One of its metrics `latency_metric`.
+    /// Returns the `latency` metric for `stat`.
     pub fn latency_metric(self, stat: Stat) -> Metric {
         self.single_op().map_or(Metric::MultiGetLatency(stat), |op| Metric::Latency(op, stat))
     }
 
-    /// The inverse of [`OpClass::latency_metric`]; `None` for any other metric.
+    /// Inverts [`OpClass::latency_metric`]. Returns `None` for other metrics.
     pub fn from_latency_metric(metric: &Metric) -> Option<(OpClass, Stat)> {
         match *metric {
             Metric::Latency(op, stat) => Some((op.into(), stat)),

@@ -1,22 +1,23 @@
-//! The free parts of a metric's path: which operation, which statistic, how long after.
+//! The parameters of metric paths, such as the operation, statistic or delay, with their parsing and formatting.
 
 use super::Metric;
 use crate::kernel::time::Span;
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::policy::ConsistencyLevel;
 
-/// A free part of a path.
+/// A parameter of a metric path.
 pub(super) trait PathPart: Sized {
-    /// How the reference writes it.
+    /// The placeholder shown in the metric reference.
     const PLACE: &'static str;
     fn parse(text: &str) -> Option<Self>;
     fn text(&self) -> String;
-    /// The values that files hold.
+    /// Returns the values that appear in result files.
     fn in_files() -> Vec<Self>;
 }
 
-/// Variants after `apart` are no part of a path: each has a metric of its own, at the end of the table. Nor are
-/// those after `later`, which `ALL` omits, because released programs index arrays by that list.
+/// Defines an enum that implements [`PathPart`]. Variants under `apart` and `later` are not path parameters: each has
+/// its own metric at the end of the table. `ALL` omits the `later` variants, because released programs index arrays by
+/// it.
 macro_rules! part {
     (
         $(#[$attribute:meta])+ pub enum $name:ident $place:literal { $( $variant:ident = $word:literal ),+ $(,)? }
@@ -28,10 +29,10 @@ macro_rules! part {
         pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? $($( #[doc = $later_word] $later, )+)? }
 
         impl $name {
-            /// All of them, in the order of results.
+            /// The variants, in output order.
             pub const ALL: &'static [$name] = &[$($name::$variant,)+ $($($name::$other),+)?];
 
-            /// How a path writes it.
+            /// Returns the name used in metric paths.
             pub const fn word(self) -> &'static str {
                 match self { $( $name::$variant => $word, )+ $($( $name::$other => $other_word, )+)? $($( $name::$later => $later_word, )+)? }
             }
@@ -55,11 +56,11 @@ macro_rules! part {
 pub(super) use part;
 
 part! {
-    /// Which operations.
+    /// The operation type that a metric covers.
     pub enum MetricOp "<op>" { Get = "get", Put = "put", Update = "update", Delete = "delete", Ops = "ops" }
 }
 part! {
-    /// Which statistic of a distribution.
+    /// A statistic of a distribution.
     pub enum Stat "<stat>" { Mean = "mean", P50 = "p50", P90 = "p90", P99 = "p99", P999 = "p999", P9999 = "p9999", Max = "max" }
 }
 part! {
@@ -67,11 +68,11 @@ part! {
     pub enum FailureReason "<reason>" { Timeout = "timeout", TooFewReplicas = "too_few_replicas", NoCoordinator = "no_coordinator", Refused = "refused" }
 }
 part! {
-    /// Which quantile of visibility.
+    /// A quantile of the time until a write is visible.
     pub enum VisibilityQuantile "<q>" { P90 = "p90", P99 = "p99", P999 = "p999" }
 }
 part! {
-    /// Which session guarantee.
+    /// A session guarantee.
     pub enum SessionGuarantee "<g>" { ReadYourWrites = "read_your_writes", MonotonicReads = "monotonic_reads", MonotonicWrites = "monotonic_writes", WritesFollowReads = "writes_follow_reads" }
 }
 part! {
@@ -85,7 +86,7 @@ part! {
 }
 
 impl LossCause {
-    /// All of them, with those that [`LossCause::ALL`] omits.
+    /// All causes, including those that [`LossCause::ALL`] omits.
     pub const EACH: [LossCause; LossCause::ALL.len() + 2] = {
         let mut each = [LossCause::Banned; _];
         each.split_at_mut(LossCause::ALL.len()).0.copy_from_slice(LossCause::ALL);
@@ -93,7 +94,7 @@ impl LossCause {
         each
     };
 
-    /// The metric that counts the writes which were lost for this cause.
+    /// Returns the metric that counts writes lost to this cause.
     pub fn metric(self) -> Metric {
         match self {
             LossCause::Cleanup => Metric::LostByCleanup,
@@ -106,33 +107,33 @@ impl LossCause {
 }
 
 part! {
-    /// Load of what.
+    /// The quantity that a load-balance metric compares.
     pub enum LoadKind "<load>" {
         Load = "load", LoadPerCapacity = "load_per_capacity", Coordinator = "coordinator", Stored = "stored", Ring = "ring", Primary = "primary",
     }
 }
 part! {
-    /// What became of hints.
+    /// A hinted handoff counter.
     pub enum HintCount "<what>" {
         Created = "created", Delivered = "delivered", Expired = "expired", Dropped = "dropped", Lost = "lost", Duplicated = "duplicated", Pending = "pending",
     }
 }
 part! {
-    /// What anti-entropy did.
+    /// An anti-entropy counter.
     pub enum AntiEntropyCount "<what>" { Rounds = "rounds", Hashes = "hashes", Keys = "keys", TreesRebuilt = "trees_rebuilt" }
 }
 part! {
-    /// Which messages.
+    /// A class of network messages.
     pub enum MessageClass "<class>" {
         Foreground = "foreground", Hint = "hint", ReadRepair = "read_repair", AntiEntropy = "anti_entropy", Gossip = "gossip", Transfer = "transfer", All = "all",
     }
 }
 part! {
-    /// Of reads or of writes.
+    /// The side of a consistency level: read or write.
     pub enum LevelSide "<side>" { R = "r", W = "w" }
 }
 part! {
-    /// Which level a policy chose.
+    /// A consistency level chosen by a policy.
     pub enum LevelName "<level>" {
         One = "1", Two = "2", Three = "3", Four = "4", Five = "5", Six = "6", Seven = "7", Eight = "8", Nine = "9",
         Quorum = "quorum", All = "all", LocalOne = "local_one", LocalQuorum = "local_quorum", EachQuorum = "each_quorum", Any = "any",
@@ -153,28 +154,28 @@ impl LevelName {
     }
 }
 
-/// A result of `nines`.
+/// A risk computed by `nines`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum RiskKind {
-    /// The chance that some data loses its last copy in a year.
+    /// The annual probability that any data loses its last replica.
     AnyLoss,
-    /// The share of the data that does.
+    /// The fraction of data lost per year.
     LostShare,
-    /// The share of time in which reads lack their quorum.
+    /// The fraction of time without a read quorum.
     Reads,
-    /// The share of time in which writes lack their quorum.
+    /// The fraction of time without a write quorum.
     Writes,
-    /// How often in a year some range loses the quorum of reads.
+    /// Outages per year in which some range loses its read quorum.
     ReadOutages,
-    /// How often in a year some range loses the quorum of writes.
+    /// Outages per year in which some range loses its write quorum.
     WriteOutages,
-    /// The chance that an acknowledged write is lost in a year, also one that only some of its owners had.
+    /// The annual probability of losing an acknowledged write, including writes that reached only some owners.
     LostWrite,
 }
 
 impl RiskKind {
-    /// In the order of results.
+    /// All risks, in output order.
     pub const ALL: &'static [RiskKind] = &[
         Self::AnyLoss,
         Self::LostShare,
@@ -185,7 +186,7 @@ impl RiskKind {
         Self::LostWrite,
     ];
 
-    /// Its path.
+    /// Returns the metric path.
     pub const fn word(self) -> &'static str {
         match self {
             Self::AnyLoss => "loss.chance",
@@ -198,12 +199,12 @@ impl RiskKind {
         }
     }
 
-    /// Whether it is about data that is lost.
+    /// Returns whether the risk concerns data loss.
     pub const fn is_loss(self) -> bool {
         matches!(self, RiskKind::AnyLoss | RiskKind::LostShare | RiskKind::LostWrite)
     }
 
-    /// Whether it is a number a year, and no chance or share.
+    /// Returns whether the risk is an annual count rather than a probability or fraction.
     pub const fn is_count(self) -> bool {
         matches!(self, RiskKind::ReadOutages | RiskKind::WriteOutages)
     }
@@ -222,7 +223,7 @@ impl PathPart for RiskKind {
     }
 }
 
-/// A time after an acknowledgement: T.
+/// The time since an acknowledgement: `T` in metric paths.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct After(pub Span);
 
@@ -232,7 +233,7 @@ impl PathPart for After {
         parse_span(text).map(After)
     }
     fn text(&self) -> String {
-        exact(self.0)
+        format_span_exact(self.0)
     }
     /// 0, 1, 2, 5 … 10 000 ms.
     fn in_files() -> Vec<Self> {
@@ -240,9 +241,8 @@ impl PathPart for After {
     }
 }
 
-/// A span without rounding, in the largest unit that keeps it whole, at most seconds; below a
-/// millisecond's worth of digits it is written as a decimal of milliseconds.
-fn exact(span: Span) -> String {
+/// Formats a span without rounding: in seconds if it is a whole number of them, otherwise in decimal milliseconds.
+fn format_span_exact(span: Span) -> String {
     match span.0 {
         0 => "0s".into(),
         ns if ns % 1_000_000_000 == 0 => format!("{}s", ns / 1_000_000_000),
@@ -255,7 +255,7 @@ fn exact(span: Span) -> String {
     }
 }
 
-/// The duration that a path spells: a decimal and a unit, a whole number of nanoseconds.
+/// Parses a decimal number with a unit. The result must be a whole number of nanoseconds.
 fn parse_span(text: &str) -> Option<Span> {
     const UNITS: [(&str, u128); 7] = [
         ("ns", 1),
@@ -279,7 +279,7 @@ fn parse_span(text: &str) -> Option<Span> {
     (ns <= u128::from(Span::MAX.0)).then_some(Span(ns as u64))
 }
 
-/// A number of versions: K.
+/// A number of versions: `K` in metric paths.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Versions(pub u32);
 
@@ -309,21 +309,21 @@ impl PathPart for CoveragePoint {
     }
 }
 
-/// The parts of `text` that stand where `pattern` has `{}`.
+/// Matches `text` against `pattern`, and returns the substrings captured by each `{}`.
 pub(super) fn match_pattern<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a str>> {
-    // A path is tried against hundreds of patterns, and nearly all differ from it at one of their ends.
-    let starts = pattern.bytes().take_while(|byte| *byte != b'{').zip(text.bytes());
-    let ends = pattern.bytes().rev().take_while(|byte| *byte != b'}').zip(text.bytes().rev());
-    if starts.chain(ends).any(|(wanted, found)| wanted != found) {
+    // Fast rejection: a path is tried against hundreds of patterns, and nearly all differ in prefix or suffix.
+    let prefix = pattern.bytes().take_while(|byte| *byte != b'{').zip(text.bytes());
+    let suffix = pattern.bytes().rev().take_while(|byte| *byte != b'}').zip(text.bytes().rev());
+    if prefix.chain(suffix).any(|(expected, found)| expected != found) {
         return None;
     }
     let mut literals = pattern.split("{}");
     let mut rest = text.strip_prefix(literals.next()?)?;
     let mut parts = Vec::new();
     let literals: Vec<&str> = literals.collect();
-    for (at, literal) in literals.iter().enumerate() {
-        let last = at + 1 == literals.len();
-        let end = if last { rest.len().checked_sub(literal.len())? } else { rest.find(literal)? };
+    for (index, literal) in literals.iter().enumerate() {
+        let is_last = index + 1 == literals.len();
+        let end = if is_last { rest.len().checked_sub(literal.len())? } else { rest.find(literal)? };
         if !rest.get(end..)?.starts_with(literal) {
             return None;
         }
@@ -333,9 +333,9 @@ pub(super) fn match_pattern<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a 
     rest.is_empty().then_some(parts)
 }
 
-/// A part of a path as the label of its metric has it.
+/// Formats a path parameter for a metric label.
 pub(super) fn part_label(part: &str) -> String {
-    let words = match part {
+    let label = match part {
         "ops" => "operation",
         "p50" => "median",
         "p90" => "P90",
@@ -360,5 +360,5 @@ pub(super) fn part_label(part: &str) -> String {
         "put.outages" => "outages of puts a year",
         other => other,
     };
-    words.replace('_', " ")
+    label.replace('_', " ")
 }

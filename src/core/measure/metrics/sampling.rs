@@ -1,23 +1,23 @@
-//! What the error of a metric rests on, in a run that simulates only a sample of the operations.
+//! Sources of metric error in sampled runs, which simulate only a subset of the operations.
 
 use super::{AntiEntropyCount, Metric};
 
-/// Where the error of a metric comes from.
+/// The source of a metric's sampling error.
 #[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum SamplingError {
-    /// Sampling leaves it as it is, or without a value.
+    /// The metric is either unchanged by sampling or unavailable.
     Unaffected,
-    /// From the few operations that it counts.
+    /// The small number of operations counted.
     OfOperations,
-    /// From the few events that it counts, and from keys that get fewer writes than real ones.
+    /// The small number of events counted, and simulated keys receiving fewer writes than real keys.
     OfKeys,
-    /// It describes the stale reads, and has the error of their count.
+    /// Inherits the error of the stale read count.
     OfStaleReads,
-    /// It has the error of another metric.
+    /// Inherits the error of another metric.
     Like(Metric),
-    /// It has the error of its group.
+    /// Shares the error estimate of a group.
     Shared(ErrorGroup),
 }
 
@@ -25,28 +25,28 @@ pub enum SamplingError {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum ErrorGroup {
-    /// The number of operations of some group.
+    /// The operation count of a client group.
     Operations,
-    /// The failed operations of some group.
+    /// The failed operations of a client group.
     Failures,
-    /// `stale.reads` and its share.
+    /// `stale.reads` and `stale.fraction`.
     StaleReads,
-    /// `lost.writes` and its share.
+    /// `lost.writes` and `lost.fraction`.
     LostWrites,
-    /// The counts of hints.
+    /// Hint counters.
     Hints,
-    /// The time that hints take, as in `recovered.after`.
+    /// Hint delivery time, as in `recovered.after`.
     Recovery,
     /// `divergent_keys.max` and `.end`.
     DifferingKeys,
     /// The keys that anti-entropy sends, and the time until all copies are restored.
     Repair,
-    /// The size and the time of a change of the members.
+    /// The data volume and duration of a membership change.
     Movement,
 }
 
 impl ErrorGroup {
-    /// Its name within a sentence.
+    /// Returns a label for use within a sentence.
     #[doc(hidden)]
     pub fn label(self) -> &'static str {
         match self {

@@ -1,30 +1,31 @@
-//! The parts of a run in which a metric is measured, and those for which results store it unasked.
+//! Defines the slices (windows, groups, regions, nodes) in which each metric is available, and which are stored by
+//! default.
 
 use super::OpClass;
 use super::{Breakdown, HintCount, Kind, MessageClass, Metric, MetricOp, Stat, TimeScope};
 
 impl Metric {
-    /// Whether it has a value in each window, and so can be a series.
+    /// Returns whether the metric is available per window, and thus as a time series.
     pub fn has_windows(&self) -> bool {
         matches!(self.period(), TimeScope::Windows | TimeScope::WindowsOnRequest)
     }
 
-    /// Whether a run measures it in windows and buckets only if it is asked to.
+    /// Returns whether windows and buckets are measured only on request.
     pub fn has_windows_on_request(&self) -> bool {
         self.period() == TimeScope::WindowsOnRequest
     }
 
-    /// Whether it has a value for each group of clients.
+    /// Returns whether the metric is available per client group.
     pub fn has_groups(&self) -> bool {
         self.breakdown() == Breakdown::Client
     }
 
-    /// Whether it has a value for some of the nodes.
+    /// Returns whether the metric is available per node set.
     pub fn has_nodes(&self) -> bool {
         self.breakdown() == Breakdown::Node
     }
 
-    /// Why it has no value per `window`, `group`, `region` or `node`.
+    /// Explains why the metric is unavailable per `window`, `group`, `region` or `node`.
     pub fn why_not_per(&self, part: &str) -> &'static str {
         match (part, self.breakdown()) {
             (_, Breakdown::Step) => "it belongs to a fault, which `of STEP` names",
@@ -39,19 +40,19 @@ impl Metric {
         }
     }
 
-    /// Whether it compares the loads of the nodes.
+    /// Returns whether this is a load-balance metric.
     pub fn is_of_balance(&self) -> bool {
         use Metric::*;
         matches!(self, Efficiency(_) | MaxOverMean(_) | LoadCv(_) | LoadJain(_) | LoadShare(_) | LoadImbalanced(_))
             || matches!(self, RequestImbalance | RequestImbalanceByCapacity)
     }
 
-    /// Whether it counts events, so that its values in consecutive windows add up.
+    /// Returns whether this is an event count that sums across consecutive windows.
     pub fn is_additive(&self) -> bool {
         self.kind() == Kind::Count && self.has_windows()
     }
 
-    /// Whether results have it for each window: what clients feel, the latencies of successes, and all counts.
+    /// Returns whether results store the metric per window: client-visible metrics, success latencies and counts.
     pub fn is_sliced(&self) -> bool {
         self.is_stored_by_part()
             || matches!(self, Metric::LatencyOk(MetricOp::Get | MetricOp::Put | MetricOp::Delete, _))
@@ -59,7 +60,7 @@ impl Metric {
             || self.is_whole() && self.period() == TimeScope::Windows
     }
 
-    /// Whether `windows.csv` and `differences.csv` have it.
+    /// Returns whether the metric appears in `windows.csv` and `differences.csv`.
     pub fn is_headline(&self) -> bool {
         matches!(
             self,
@@ -76,22 +77,23 @@ impl Metric {
         )
     }
 
-    /// Whether a journal has it under `windows`: the headline, and the counts by which shares are pooled.
+    /// Returns whether journals store the metric under `windows`: headline metrics, and the counts needed to pool
+    /// rates.
     pub fn is_in_window_rows(&self) -> bool {
         self.is_headline() || matches!(self, Metric::Count(_) | Metric::MultiGetCount)
     }
 
-    /// Whether a journal has it under `parts` for a window.
+    /// Returns whether journals store the per-window value under `parts`.
     pub fn is_in_window_parts(&self) -> bool {
         self.is_sliced() && !self.is_in_window_rows()
     }
 
-    /// Whether results have it for each group and region.
+    /// Returns whether results store the metric per group and region.
     pub fn is_sliced_by_clients(&self) -> bool {
         self.has_groups() && self.is_sliced()
     }
 
-    /// Whether it is a percentile of latency that sweeps also give for all runs together.
+    /// Returns whether this is a latency percentile that sweeps also pool across runs.
     pub fn is_pooled_percentile(&self) -> bool {
         let (Metric::Latency(_, stat) | Metric::LatencyOk(_, stat) | Metric::MultiGetLatency(stat)) = self else {
             return false;
@@ -99,7 +101,8 @@ impl Metric {
         matches!(stat, Stat::P50 | Stat::P99 | Stat::P999)
     }
 
-    /// If it is a share or a mean of operations that results count anyway: these, and whether only their successes.
+    /// For a rate or mean over operations that results already count, returns the denominator: the operation class, and
+    /// whether only successes count.
     pub fn counted_among(&self) -> Option<(OpClass, bool)> {
         use Metric::*;
         Some(match *self {
@@ -121,9 +124,9 @@ impl Metric {
         })
     }
 
-    /// The metrics of files that satisfy a condition. It is not generic, so it is optimised whichever crate calls it.
+    /// Filters [`Metric::all`]. Not generic, so that it is optimised regardless of the calling crate.
     #[inline(never)]
-    pub fn all_where(wanted: fn(&Metric) -> bool) -> Vec<Metric> {
-        Metric::all().into_iter().filter(wanted).collect()
+    pub fn all_where(predicate: fn(&Metric) -> bool) -> Vec<Metric> {
+        Metric::all().into_iter().filter(predicate).collect()
     }
 }

@@ -1,17 +1,17 @@
-//! The table of metrics, in the order of results. A new metric goes to its end, so that existing columns keep their places.
+//! The metric table, in output order. Append new metrics at the end, so that existing columns keep their positions.
 //!
-//! A row has the metric's meaning, path and label. Its second line has its [`Kind`], [`Unit`], [`Period`], [`Breakdown`],
-//! [`Preference`], [`Scaling`] and [`Presence`], and whether the recorder or the judge computes it. Its third has its
-//! [`Subject`] and its [`SamplingError`]. None of these has a default. Then come the clauses that apply:
+//! A row starts with the description, path and label. The second line gives the [`Kind`], [`Unit`], [`TimeScope`],
+//! [`Breakdown`], [`Preference`], [`Scaling`], [`OutputCondition`] and source (recorder or checker). The third gives
+//! the [`Subject`] and [`SamplingError`]. All of these are required. Optional clauses follow:
 //!
 //! | clause | for a metric |
 //! |---|---|
-//! | `given COUNT` | that describes events, and so has no value where that count is zero |
-//! | `compared as RANK` | that may get a column in a sweep: its rank in a [`Family`] |
-//! | `drawn if CASE => LABEL` | that has another label in figures |
-//! | `moved by EDITS` | that an [`Edit`] rightly moves |
+//! | `given COUNT` | that is undefined when `COUNT` is zero |
+//! | `compared as RANK` | that may get a column in a sweep: its rank in a [`MetricFamily`] |
+//! | `drawn if CASE => LABEL` | that has a different label in figures |
+//! | `moved by EDITS` | that these [`NeutralEdit`]s may change |
 //!
-//! Each row needs an exact case in `tests/data/metrics/`.
+//! Each row needs a test case with an exact value in `tests/data/metrics/`.
 
 use super::*;
 

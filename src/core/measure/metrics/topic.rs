@@ -1,10 +1,10 @@
-//! The six mechanisms of Dynamo, each with the few numbers that answer the first questions about it.
+//! The six Dynamo mechanisms, each with its key metrics.
 //!
-//! This is the only list of a topic's numbers. A run's line, `--show`, figures and reports all format these metrics.
+//! Run summaries, `--show`, figures and reports all take a topic's metrics from here.
 
 use super::{AntiEntropyTotal, HintCount, HintTotal, LoadKind, LossCause, Metric, Stat};
 
-/// A mechanism. Its name stands for its numbers wherever a list of numbers is taken.
+/// A Dynamo mechanism. In any list of metrics, a topic's name expands to its key metrics.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Topic {
@@ -22,19 +22,19 @@ pub enum Topic {
     Gossip,
 }
 
-struct Declaration {
-    /// Its name, and then what else it is called.
+struct TopicSpec {
+    /// The primary name, followed by aliases.
     names: &'static [&'static str],
     title: &'static str,
     fields: &'static [&'static str],
-    numbers: &'static [(Metric, &'static str)],
+    metrics: &'static [(Metric, &'static str)],
 }
 
-const RING: Declaration = Declaration {
+const RING: TopicSpec = TopicSpec {
     names: &["ring", "load", "movement"],
     title: "Ring placement",
     fields: &["ring", "placement", "transfer", "capacity"],
-    numbers: &[
+    metrics: &[
         (Metric::RequestImbalance, "Request imbalance"),
         (Metric::RequestImbalanceByCapacity, "Imbalance by capacity"),
         (Metric::MaxOverMean(LoadKind::Stored), "Key imbalance"),
@@ -46,22 +46,22 @@ const RING: Declaration = Declaration {
     ],
 };
 
-const QUORUM: Declaration = Declaration {
+const QUORUM: TopicSpec = TopicSpec {
     names: &["quorum", "read_repair"],
     title: "Quorums and read repair",
     fields: &["quorum", "read_repair"],
-    numbers: &[
+    metrics: &[
         (Metric::StandInsFraction, "Requests with a stand-in"),
         (Metric::ReadRepairTotal, "Read repairs"),
         (Metric::ReadRepairTotalToStandIns, "Read repairs of stand-ins"),
     ],
 };
 
-const CLOCKS: Declaration = Declaration {
+const CLOCKS: TopicSpec = TopicSpec {
     names: &["clocks", "siblings"],
     title: "Concurrent versions",
     fields: &["versioning", "context", "skew"],
-    numbers: &[
+    metrics: &[
         (Metric::SiblingsWhenFound, "Mean siblings per non-empty read"),
         (Metric::Siblings(Stat::Max), "Most siblings in a read"),
         (Metric::ClockEntries(Stat::Max), "Most entries in a clock"),
@@ -73,11 +73,11 @@ const CLOCKS: Declaration = Declaration {
     ],
 };
 
-const HINTS: Declaration = Declaration {
+const HINTS: TopicSpec = TopicSpec {
     names: &["hints"],
     title: "Hinted handoff",
     fields: &["hints"],
-    numbers: &[
+    metrics: &[
         (Metric::HintsTotal(HintTotal::ForWrites), "Stored for writes"),
         (Metric::HintsTotal(HintTotal::ByReadRepair), "Stored by read repair"),
         (Metric::HintsFromWarmup, "Left from the warm-up"),
@@ -92,11 +92,11 @@ const HINTS: Declaration = Declaration {
     ],
 };
 
-const MERKLE: Declaration = Declaration {
+const MERKLE: TopicSpec = TopicSpec {
     names: &["merkle", "anti_entropy"],
     title: "Merkle sync",
     fields: &["anti_entropy", "repair"],
-    numbers: &[
+    metrics: &[
         (Metric::AntiEntropyTotal(AntiEntropyTotal::Rounds), "Exchanges"),
         (Metric::AntiEntropyTotal(AntiEntropyTotal::Skipped), "Rounds skipped"),
         (Metric::AntiEntropyTotal(AntiEntropyTotal::Hashes), "Hashes compared"),
@@ -106,11 +106,11 @@ const MERKLE: Declaration = Declaration {
     ],
 };
 
-const GOSSIP: Declaration = Declaration {
+const GOSSIP: TopicSpec = TopicSpec {
     names: &["gossip", "detection"],
     title: "Gossip and failure detection",
     fields: &["detector", "membership"],
-    numbers: &[
+    metrics: &[
         (Metric::DetectionLatency(Stat::Mean), "Mean time to detect"),
         (Metric::DetectionLatency(Stat::Max), "Longest time to detect"),
         (Metric::DetectionNoticed, "Nodes that detected it"),
@@ -126,11 +126,11 @@ const GOSSIP: Declaration = Declaration {
 };
 
 impl Topic {
-    /// In the order of screens.
+    /// All topics, in display order.
     pub const ALL: &'static [Topic] =
         &[Topic::Ring, Topic::Quorum, Topic::Clocks, Topic::Hints, Topic::Merkle, Topic::Gossip];
 
-    fn declaration(self) -> &'static Declaration {
+    fn spec(self) -> &'static TopicSpec {
         match self {
             Topic::Ring => &RING,
             Topic::Quorum => &QUORUM,
@@ -141,40 +141,40 @@ impl Topic {
         }
     }
 
-    /// The topic with one of its [`names`](Topic::names).
+    /// Looks up a topic by any of its [`names`](Topic::names).
     pub fn from_name(name: &str) -> Option<Topic> {
         Topic::ALL.iter().copied().find(|topic| topic.names().contains(&name))
     }
 
-    /// What screens call it.
+    /// Returns the primary name, as shown in output.
     pub fn name(self) -> &'static str {
         self.names()[0]
     }
 
-    /// Its name, and then what else it is called.
+    /// Returns the primary name, followed by aliases.
     pub fn names(self) -> &'static [&'static str] {
-        self.declaration().names
+        self.spec().names
     }
 
-    /// A heading for it.
+    /// Returns the section title.
     pub fn title(self) -> &'static str {
-        self.declaration().title
+        self.spec().title
     }
 
-    /// The names of the scenario's fields that configure it.
+    /// Returns the scenario fields that configure the mechanism.
     pub fn scenario_fields(self) -> &'static [&'static str] {
-        self.declaration().fields
+        self.spec().fields
     }
 
-    /// The numbers that its name stands for.
+    /// Returns the topic's key metrics.
     pub fn metrics(self) -> Vec<Metric> {
-        self.declaration().numbers.iter().map(|(metric, _)| metric.clone()).collect()
+        self.spec().metrics.iter().map(|(metric, _)| metric.clone()).collect()
     }
 
-    /// What one of its numbers is called below its title; `None` for any other metric.
+    /// Returns the short label of `metric` within this topic, or `None` if it is not a member.
     pub fn heading(self, metric: &Metric) -> Option<&'static str> {
-        let mut numbers = self.declaration().numbers.iter();
-        let (_, heading) = numbers.find(|(number, _)| number == metric || number.per_window() == *metric)?;
+        let mut metrics = self.spec().metrics.iter();
+        let (_, heading) = metrics.find(|(member, _)| member == metric || member.per_window() == *metric)?;
         Some(heading)
     }
 }

@@ -1,11 +1,11 @@
-//! Totals of repair work. A plain count ends with the load, but much repair happens during `settle`, so each total adds
-//! that window to its count.
+//! Totals of repair work. Regular counters stop when the workload ends, but much repair happens during `settle`, so
+//! totals include that window.
 
 use super::path_parts::{PathPart, part};
 use super::{AntiEntropyCount, HintCount, Metric};
 
 part! {
-    /// Where hints came from, and what became of them.
+    /// A hint total, by origin or outcome.
     #[non_exhaustive]
     pub enum HintTotal "<what>" {
         ForWrites = "for_writes", ByReadRepair = "by_read_repair", Delivered = "delivered", Replaced = "replaced",
@@ -13,7 +13,7 @@ part! {
     }
 }
 part! {
-    /// The work of anti-entropy.
+    /// A total of anti-entropy work.
     #[non_exhaustive]
     pub enum AntiEntropyTotal "<what>" {
         Rounds = "rounds", Skipped = "skipped", Hashes = "hashes", Keys = "keys", Unneeded = "unneeded",
@@ -52,8 +52,8 @@ impl Metric {
     #[doc(hidden)]
     pub fn summed_count(&self) -> Option<Metric> {
         match self {
-            Metric::HintsTotal(what) => Some(what.count()),
-            Metric::AntiEntropyTotal(what) => Some(what.count()),
+            Metric::HintsTotal(total) => Some(total.count()),
+            Metric::AntiEntropyTotal(total) => Some(total.count()),
             Metric::AntiEntropyTotalBytes => Some(Metric::AntiEntropyBytes),
             Metric::ReadRepairTotal => Some(Metric::ReadRepairWrites),
             Metric::ReadRepairTotalToStandIns => Some(Metric::ReadRepairToStandIns),

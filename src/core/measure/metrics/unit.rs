@@ -1,9 +1,9 @@
-//! Units of metrics: how columns show them.
+//! Metric units, and their notation in result files and expectation bounds.
 
 /// The unit of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
-    /// A number of things.
+    /// A count.
     Count,
     /// From 0 to 1.
     Fraction,
@@ -11,18 +11,18 @@ pub enum Unit {
     Ms,
     /// Bytes; bounds are sizes.
     Bytes,
-    /// A second; bounds are rates.
+    /// Events per second; bounds are rates.
     PerSecond,
-    /// For each client operation.
+    /// Per client operation.
     PerOp,
-    /// One number over another.
+    /// A dimensionless ratio.
     Ratio,
-    /// A chance, a share or a yearly count, of which six decimals may leave nothing.
+    /// A probability, fraction or annual count that may round to zero at six decimals.
     Risk,
 }
 
 impl Unit {
-    /// What follows the path as a file's column.
+    /// Returns the suffix appended to a metric path in column names.
     pub fn suffix(self) -> &'static str {
         match self {
             Unit::Ms => "_ms",
@@ -32,7 +32,7 @@ impl Unit {
         }
     }
 
-    /// The name, where a file has a column for units.
+    /// Returns the name written to unit columns.
     pub fn name(self) -> &'static str {
         match self {
             Unit::Count => "count",
@@ -41,12 +41,12 @@ impl Unit {
             Unit::Bytes => "bytes",
             Unit::PerSecond => "per_s",
             Unit::PerOp => "per_op",
-            // For readers of files both are plain numbers.
+            // Result files treat both as plain numbers.
             Unit::Ratio | Unit::Risk => "ratio",
         }
     }
 
-    /// How a bound is written.
+    /// Describes the syntax of a bound in this unit.
     pub fn allowed(self) -> &'static str {
         match self {
             Unit::Count => "a number",
@@ -60,8 +60,8 @@ impl Unit {
         }
     }
 
-    /// How far a value may lie beyond a bound and still count as equal to it. Sums of decimal fractions are inexact in the
-    /// last digits, and results show six decimals.
+    /// Returns the tolerance within which a value counts as equal to `bound`. Floating-point sums are inexact, and
+    /// results show six decimals.
     pub fn slack(self, bound: f64) -> f64 {
         1e-9 * if self == Unit::Risk { bound.abs() } else { bound.abs().max(1.0) }
     }

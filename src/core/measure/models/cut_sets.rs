@@ -1,7 +1,8 @@
-//! The minimal cuts of a ring, and the sums over them that give the rates of rare failures (`docs/methods/nines.md`).
+//! Finds the minimal cut sets of a ring, and sums over them to estimate rare failure rates (`docs/methods/nines.md`).
 //!
-//! A part fails as a whole: a node, a rack or a region. A cut of a key range is a minimal set of parts without which its
-//! owners miss a quota. Parts fail and come back independently. What takes them down, and for how long, is not known here.
+//! A part is a unit of failure: a node, rack or region. A cut of a key range is a minimal set of parts whose failure
+//! leaves its owners short of a quota. Parts fail and recover independently. The caller supplies failure rates and
+//! durations.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +11,14 @@ use crate::kernel::math;
 use crate::kernel::rng::derive;
 use crate::protocol::level::Quota;
 
-/// The most owners of a range. All subsets of them are looked at.
+/// The maximum number of owners per range. All their subsets are enumerated.
 pub const MAX_OWNERS: usize = 16;
-/// The most distinct cuts, which bounds the memory.
+/// The maximum number of distinct cuts, to bound memory use.
 pub const MAX_CUT_SETS: usize = 1 << 23;
-/// The most sets of parts that are looked at, which bounds the time.
-const STEPS_MAX: u64 = 1 << 27;
+/// The maximum number of part sets examined, to bound running time.
+const MAX_STEPS: u64 = 1 << 27;
 
-/// Where a node is.
+/// A node's region and failure domains.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct NodeLocation {
     region: u32,
@@ -25,160 +26,166 @@ pub struct NodeLocation {
 }
 
 impl NodeLocation {
-    /// `domains` are the parts of its region and its rack, if those can fail. Their numbers follow those of the nodes.
+    /// Creates a location. `domains` holds the part indices of the region and rack, if they can fail. These indices
+    /// follow the nodes'.
     pub fn new(region: u32, domains: [Option<u32>; 2]) -> NodeLocation {
         NodeLocation { region, domains }
     }
 }
 
-/// Failures of many nodes at once, anywhere in the cluster.
+/// A correlated failure of many nodes across the cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct FailureBurst {
     rate: f64,
-    chance: f64,
-    lasts: f64,
+    probability: f64,
+    mean_duration: f64,
 }
 
 impl FailureBurst {
-    /// It comes at this rate, hits each node with this chance, and lasts this long on average.
-    pub fn new(rate: f64, chance: f64, lasts: f64) -> FailureBurst {
-        FailureBurst { rate, chance, lasts }
+    /// Creates a burst that occurs at `rate` and fails each node independently with `probability`.
+    pub fn new(rate: f64, probability: f64, mean_duration: f64) -> FailureBurst {
+        FailureBurst { rate, probability, mean_duration }
     }
 
-    /// How many are in progress on average.
+    /// Returns the mean number of concurrent bursts.
     pub fn mean_active(self) -> f64 {
-        self.rate * self.lasts
+        self.rate * self.mean_duration
     }
 }
 
-/// How a part fails.
+/// The failure and recovery behaviour of a part.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FailureModel {
     rate: f64,
-    /// Its time down over its time up.
+    /// The ratio of downtime to uptime.
     odds: f64,
 }
 
 impl FailureModel {
-    /// Adds failures that come at this rate while it is up, and last this long on average.
-    pub fn add_failure_mode(&mut self, rate: f64, down_for: f64) {
+    /// Adds a failure mode that occurs at `rate` while the part is up.
+    pub fn add_failure_mode(&mut self, rate: f64, mean_downtime: f64) {
         self.rate += rate;
-        self.odds += rate * down_for;
+        self.odds += rate * mean_downtime;
     }
 
-    /// The share of time in which it is down.
+    /// Returns the fraction of time that the part is down.
     pub fn unavailability(self) -> f64 {
         self.odds / (1.0 + self.odds)
     }
 
-    /// Its failures in a unit of time.
+    /// Returns the failures per unit of time, including downtime.
     fn frequency(self) -> f64 {
         self.rate / (1.0 + self.odds)
     }
 }
 
-/// How often and for how long ranges lose their quorum. Each number is an upper bound, since cuts that are down
-/// together count one by one.
+/// The frequency and duration of quorum loss. Each value is an upper bound, because simultaneously failed cuts are
+/// counted separately.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct OutageRates {
-    /// How often some range is cut off.
+    /// The rate at which any range loses its quorum.
     pub outage_rate: f64,
-    /// The share of the data that is cut off in a unit of time.
+    /// The fraction of data that loses its quorum per unit of time.
     pub data_outage_rate: f64,
-    /// The share of time in which a range is cut off, averaged over the data.
+    /// The fraction of time that a range has no quorum, averaged over the data.
     pub unavailability: f64,
 }
 
 /// The distinct cuts of all ranges.
 #[derive(Clone, Debug, Default)]
 pub struct MinimalCutSets {
-    /// The parts of all cuts, one cut after the other.
+    /// The parts of all cuts, concatenated.
     parts: Vec<u32>,
     sizes: Vec<u8>,
-    /// By cut: the share of the requests that it cuts off.
+    /// The fraction of requests that each cut blocks.
     shares: Vec<f64>,
-    /// The parts below this number are the nodes.
+    /// The node count. Lower part indices are nodes.
     nodes: usize,
-    /// By size: the sum of the shares of the cuts that have only nodes.
-    of_nodes: Vec<f64>,
-    /// By size: how many subsets of a range's owners cut it off, averaged over the requests.
-    fatal: Vec<f64>,
+    /// The summed `shares` of cuts that contain only nodes, indexed by cut size.
+    node_only_shares: Vec<f64>,
+    /// The request-weighted number of owner subsets whose failure breaks the quorum, indexed by subset size.
+    fatal_subsets: Vec<f64>,
 }
 
 impl MinimalCutSets {
-    /// `sets` are the owners of ranges, equally many in each, with their share of the data. A node may be among them several
-    /// times. Requests need the quotas of one of the `levels`, in equal shares. `None` if there are too many owners or cuts.
-    pub fn find(sets: &[(&[usize], f64)], sites: &[NodeLocation], levels: &[Vec<Quota>]) -> Option<MinimalCutSets> {
-        let copies = sets.first().map(|set| set.0.len()).filter(|copies| *copies <= MAX_OWNERS)?;
-        let by_size = vec![0.0; copies + 1];
+    /// Finds the minimal cuts, or returns `None` if there are too many owners or cuts. `sets` holds each range's owners
+    /// and fraction of the data. Owner lists have equal lengths and may repeat a node. Requests are split evenly among
+    /// `levels`.
+    pub fn find(sets: &[(&[usize], f64)], locations: &[NodeLocation], levels: &[Vec<Quota>]) -> Option<MinimalCutSets> {
+        let replicas = sets.first().map(|set| set.0.len()).filter(|replicas| *replicas <= MAX_OWNERS)?;
+        let by_size = vec![0.0; replicas + 1];
         let mut cuts = MinimalCutSets {
-            nodes: sites.len(),
-            of_nodes: by_size.clone(),
-            fatal: by_size,
+            nodes: locations.len(),
+            node_only_shares: by_size.clone(),
+            fatal_subsets: by_size,
             ..MinimalCutSets::default()
         };
         let mut shapes = BTreeMap::new();
         let mut steps = 0;
-        // A cut is known by a sum of 64 random bits for each part, so that two of 2^23 collide in one ring of 500,000.
-        let mut numbers: Map<u64, u32> = Map::default();
+        // Identify a cut by the sum of its parts' 64-bit hashes. With 2^23 cuts, one ring in 500,000 has a collision.
+        let mut cut_indices: Map<u64, u32> = Map::default();
         for &(owners, share) in sets {
-            let (shape, parts) = Shape::of(owners, sites);
+            let (shape, parts) = Shape::from_owners(owners, locations);
             if !shapes.contains_key(&shape) {
                 shapes.insert(shape.clone(), shape.cuts(levels, &mut steps));
             }
-            let found = &shapes[&shape];
-            steps += found.cuts.len() as u64;
-            if steps > STEPS_MAX || cuts.sizes.len() > MAX_CUT_SETS {
+            let shape_cuts = &shapes[&shape];
+            steps += shape_cuts.cuts.len() as u64;
+            if steps > MAX_STEPS || cuts.sizes.len() > MAX_CUT_SETS {
                 return None;
             }
-            for (all, part) in cuts.fatal.iter_mut().zip(&found.fatal) {
-                *all += share * part;
+            for (total, part) in cuts.fatal_subsets.iter_mut().zip(&shape_cuts.fatal_subsets) {
+                *total += share * part;
             }
-            for &(chosen, weight) in &found.cuts {
-                let chosen_parts = || bits(chosen).map(|at| parts[at]);
+            for &(chosen, weight) in &shape_cuts.cuts {
+                let chosen_parts = || bits(chosen).map(|bit| parts[bit]);
                 let key = chosen_parts().fold(0, |sum: u64, part| sum.wrapping_add(derive(1, part.into())));
                 let size = chosen.count_ones() as usize;
-                let number = *numbers.entry(key).or_insert_with(|| {
+                let index = *cut_indices.entry(key).or_insert_with(|| {
                     cuts.parts.extend(chosen_parts());
                     cuts.sizes.push(size as u8);
                     cuts.shares.push(0.0);
                     cuts.sizes.len() as u32 - 1
                 });
-                cuts.shares[number as usize] += share * weight;
-                if chosen_parts().all(|part| (part as usize) < sites.len()) {
-                    cuts.of_nodes[size] += share * weight;
+                cuts.shares[index as usize] += share * weight;
+                if chosen_parts().all(|part| (part as usize) < locations.len()) {
+                    cuts.node_only_shares[size] += share * weight;
                 }
             }
         }
         Some(cuts)
     }
 
-    /// The sum where the parts, by their numbers, fail like this. Up to two bursts are taken to overlap.
+    /// Computes outage rates from failure models indexed by part. At most two bursts are assumed to overlap.
     pub fn outage_rates(&self, parts: &[FailureModel], bursts: &[FailureBurst]) -> OutageRates {
-        let (baseline, ln_whole_at_baseline) = self.during(parts, 0.0);
-        // What a burst adds while it lasts, and the chance that it cuts off a range that was whole.
-        let added = |chance: f64| {
-            let (OutageRates { outage_rate: events, data_outage_rate: data, unavailability: time }, ln_whole) =
-                self.during(parts, chance);
-            let more = OutageRates {
+        let (baseline, baseline_ln_available) = self.rates_during_burst(parts, 0.0);
+        // The extra outage rates during a burst, and the probability that the burst takes down an available range.
+        let burst_effect = |probability: f64| {
+            let (OutageRates { outage_rate: events, data_outage_rate: data, unavailability: time }, ln_available) =
+                self.rates_during_burst(parts, probability);
+            let extra = OutageRates {
                 outage_rate: events - baseline.outage_rate,
                 data_outage_rate: data - baseline.data_outage_rate,
                 unavailability: (time - baseline.unavailability).min(1.0),
             };
-            (more, -math::exp_m1(ln_whole - ln_whole_at_baseline))
+            (extra, -math::exp_m1(ln_available - baseline_ln_available))
         };
-        let alone: Vec<(OutageRates, f64)> = bursts.iter().map(|burst| added(burst.chance)).collect();
+        let single_effects: Vec<(OutageRates, f64)> =
+            bursts.iter().map(|burst| burst_effect(burst.probability)).collect();
         let mut sum = baseline;
-        for (burst, &(more, any)) in bursts.iter().zip(&alone) {
-            sum.outage_rate += burst.rate * any + burst.mean_active() * more.outage_rate.max(0.0);
+        for (burst, &(extra, outage_probability)) in bursts.iter().zip(&single_effects) {
+            sum.outage_rate += burst.rate * outage_probability + burst.mean_active() * extra.outage_rate.max(0.0);
             sum.data_outage_rate +=
-                burst.rate * more.unavailability + burst.mean_active() * more.data_outage_rate.max(0.0);
-            sum.unavailability += burst.mean_active() * more.unavailability;
-            for (earlier, &(its_more, its_any)) in bursts.iter().zip(&alone) {
-                let (both, any_of_both) = added(burst.chance + (1.0 - burst.chance) * earlier.chance);
-                let share = (both.unavailability - more.unavailability - its_more.unavailability).max(0.0);
-                sum.outage_rate += earlier.mean_active() * burst.rate * (any_of_both - any - its_any).max(0.0);
+                burst.rate * extra.unavailability + burst.mean_active() * extra.data_outage_rate.max(0.0);
+            sum.unavailability += burst.mean_active() * extra.unavailability;
+            for (earlier, &(earlier_extra, earlier_outage_probability)) in bursts.iter().zip(&single_effects) {
+                let (both, joint_outage_probability) =
+                    burst_effect(burst.probability + (1.0 - burst.probability) * earlier.probability);
+                let share = (both.unavailability - extra.unavailability - earlier_extra.unavailability).max(0.0);
+                sum.outage_rate += earlier.mean_active()
+                    * burst.rate
+                    * (joint_outage_probability - outage_probability - earlier_outage_probability).max(0.0);
                 sum.data_outage_rate += earlier.mean_active() * burst.rate * share;
                 sum.unavailability += earlier.mean_active() * burst.mean_active() / 2.0 * share;
             }
@@ -186,15 +193,16 @@ impl MinimalCutSets {
         sum
     }
 
-    /// The sum while a burst holds each node down with this chance. Also the logarithm of the chance that no cut is down.
-    fn during(&self, parts: &[FailureModel], hit: f64) -> (OutageRates, f64) {
-        let state = |(number, part): (usize, &FailureModel)| {
-            let hit = if number < self.nodes { hit } else { 0.0 };
+    /// Returns the outage rates while a burst fails each node with probability `hit`, and the log-probability that no
+    /// cut is down.
+    fn rates_during_burst(&self, parts: &[FailureModel], hit: f64) -> (OutageRates, f64) {
+        let state = |(index, part): (usize, &FailureModel)| {
+            let hit = if index < self.nodes { hit } else { 0.0 };
             (part.unavailability() + (1.0 - part.unavailability()) * hit, part.frequency() * (1.0 - hit))
         };
         let parts: Vec<(f64, f64)> = parts.iter().enumerate().map(state).collect();
         let mut sum = OutageRates::default();
-        let mut ln_whole = 0.0;
+        let mut ln_available = 0.0;
         let mut rest = &self.parts[..];
         for (&size, &share) in self.sizes.iter().zip(&self.shares) {
             let cut;
@@ -207,22 +215,24 @@ impl MinimalCutSets {
             sum.outage_rate += frequency;
             sum.data_outage_rate += share * frequency;
             sum.unavailability += share * down;
-            ln_whole += ln_survival_probability(1.0, down);
+            ln_available += ln_survival_probability(1.0, down);
         }
-        // A large burst takes several cuts of a range at once, so what it does by itself is counted exactly.
-        let copies = self.fatal.len() - 1;
-        for (size, (fatal, of_nodes)) in self.fatal.iter().zip(&self.of_nodes).enumerate() {
-            sum.unavailability +=
-                math::pow(hit, size as f64) * (fatal * math::pow(1.0 - hit, (copies - size) as f64) - of_nodes);
+        // A large burst fails several cuts of a range at once, so compute its own contribution exactly.
+        let replicas = self.fatal_subsets.len() - 1;
+        for (size, (fatal_subsets, node_only_shares)) in
+            self.fatal_subsets.iter().zip(&self.node_only_shares).enumerate()
+        {
+            sum.unavailability += math::pow(hit, size as f64)
+                * (fatal_subsets * math::pow(1.0 - hit, (replicas - size) as f64) - node_only_shares);
         }
-        (sum, ln_whole)
+        (sum, ln_available)
     }
 }
 
-/// The logarithm of the chance that none of so many cuts is down, if each is with this chance. Where cuts share parts, the
-/// true chance is greater (Harris 1960).
-pub fn ln_survival_probability(cuts: f64, chance: f64) -> f64 {
-    cuts * math::ln_1p(-chance)
+/// Returns the log-probability that none of `cuts` cuts is down, if each is down with `probability`. This is a lower
+/// bound if cuts share parts (Harris 1960).
+pub fn ln_survival_probability(cuts: f64, probability: f64) -> f64 {
+    cuts * math::ln_1p(-probability)
 }
 
 fn bits(mut set: u64) -> impl Iterator<Item = usize> {
@@ -233,68 +243,71 @@ fn bits(mut set: u64) -> impl Iterator<Item = usize> {
     })
 }
 
-/// How the owners of a range are spread. Most ranges have the same shape, and so the same cuts but for their names.
+/// The layout of a range's owners across failure domains. Most ranges share a shape, and so have the same cuts up to
+/// renaming.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Shape {
-    /// By owner.
+    /// The region of each owner.
     regions: Vec<u32>,
-    /// By part, the widest first: the owners that it takes down, as bits.
+    /// For each part, widest first, a bit mask of the owners that fail with it.
     masks: Vec<usize>,
-    /// By owner: the first one on the same node.
-    firsts: Vec<usize>,
+    /// For each owner, the index of the first owner on the same node.
+    first_on_node: Vec<usize>,
 }
 
 struct ShapeCuts {
-    /// Each as bits of parts, with the share of the levels that it is a cut of.
+    /// Each cut as a bit mask of parts, with the fraction of consistency levels that it breaks.
     cuts: Vec<(u64, f64)>,
-    fatal: Vec<f64>,
+    fatal_subsets: Vec<f64>,
 }
 
 impl Shape {
-    /// Also returns the numbers of its parts.
-    fn of(owners: &[usize], sites: &[NodeLocation]) -> (Shape, Vec<u32>) {
-        let mut nodes: Vec<(NodeLocation, u32)> = owners.iter().map(|&owner| (sites[owner], owner as u32)).collect();
+    /// Returns the shape of `owners` and the indices of its parts.
+    fn from_owners(owners: &[usize], locations: &[NodeLocation]) -> (Shape, Vec<u32>) {
+        let mut nodes: Vec<(NodeLocation, u32)> =
+            owners.iter().map(|&owner| (locations[owner], owner as u32)).collect();
         nodes.sort_unstable();
         let mut parts = Vec::new();
         let mut masks = Vec::new();
         for (width, owner) in (0..3).flat_map(|width| (0..owners.len()).map(move |owner| (width, owner))) {
-            let (site, node) = nodes[owner];
-            let Some(part) = [site.domains[0], site.domains[1], Some(node)][width] else { continue };
+            let (location, node) = nodes[owner];
+            let Some(part) = [location.domains[0], location.domains[1], Some(node)][width] else { continue };
             if parts.last() != Some(&part) {
                 parts.push(part);
                 masks.push(0);
             }
             masks[parts.len() - 1] |= 1 << owner;
         }
-        let firsts = nodes.iter().map(|node| nodes.partition_point(|other| other < node)).collect();
-        (Shape { regions: nodes.iter().map(|(site, _)| site.region).collect(), masks, firsts }, parts)
+        let first_on_node = nodes.iter().map(|node| nodes.partition_point(|other| other < node)).collect();
+        (Shape { regions: nodes.iter().map(|(location, _)| location.region).collect(), masks, first_on_node }, parts)
     }
 
     fn cuts(&self, levels: &[Vec<Quota>], steps: &mut u64) -> ShapeCuts {
         let mut cuts = BTreeMap::new();
-        let mut fatal = vec![0.0; self.regions.len() + 1];
+        let mut fatal_subsets = vec![0.0; self.regions.len() + 1];
         let weight = 1.0 / levels.len() as f64;
         for quotas in levels {
             let quotas: Vec<(usize, u32)> =
                 quotas.iter().map(|quota| (self.counting_owners(quota), quota.count)).collect();
-            let misses = |down: usize| quotas.iter().any(|(owners, count)| (owners & !down).count_ones() < *count);
-            let is_fatal: Vec<bool> = (0..1 << self.regions.len()).map(misses).collect();
-            for down in (0..is_fatal.len()).filter(|&down| is_fatal[self.with_shared_fates(down)]) {
-                fatal[down.count_ones() as usize] += weight;
+            let misses_quota =
+                |down: usize| quotas.iter().any(|(owners, count)| (owners & !down).count_ones() < *count);
+            let is_fatal: Vec<bool> = (0..1 << self.regions.len()).map(misses_quota).collect();
+            for down in (0..is_fatal.len()).filter(|&down| is_fatal[self.with_colocated_failures(down)]) {
+                fatal_subsets[down.count_ones() as usize] += weight;
             }
             let relevant = quotas.iter().fold(0, |all, (owners, _)| all | owners);
             let masks: Vec<usize> = self.masks.iter().map(|mask| mask & relevant).collect();
             *steps += is_fatal.len() as u64;
-            let mut search = Search { masks: &masks, is_fatal: &is_fatal, found: Vec::new(), steps: &mut *steps };
+            let mut search = CutSearch { masks: &masks, is_fatal: &is_fatal, found: Vec::new(), steps: &mut *steps };
             search.extend(0, 0, 0);
             for cut in search.found {
                 *cuts.entry(cut).or_insert(0.0) += weight;
             }
         }
-        ShapeCuts { cuts: cuts.into_iter().collect(), fatal }
+        ShapeCuts { cuts: cuts.into_iter().collect(), fatal_subsets }
     }
 
-    /// The owners that count for a quota, as bits.
+    /// Returns a bit mask of the owners that count towards `quota`.
     fn counting_owners(&self, quota: &Quota) -> usize {
         let mut bits = 0;
         for (owner, region) in self.regions.iter().enumerate() {
@@ -305,26 +318,27 @@ impl Shape {
         bits
     }
 
-    /// Owners on one node share the fate of the first, whatever a burst draws for the others.
-    fn with_shared_fates(&self, down: usize) -> usize {
-        (0..).zip(&self.firsts).map(|(owner, first)| (down >> first & 1) << owner).sum::<usize>()
+    /// Adjusts the mask `down` so that owners on the same node all take the state of the first.
+    fn with_colocated_failures(&self, down: usize) -> usize {
+        (0..).zip(&self.first_on_node).map(|(owner, first)| (down >> first & 1) << owner).sum::<usize>()
     }
 }
 
-/// The search for the cuts of a shape at one level.
-struct Search<'a> {
+/// A depth-first search for the cuts of a shape at one consistency level.
+struct CutSearch<'a> {
     masks: &'a [usize],
-    /// By the owners that are down.
+    /// Whether the quorum is lost, indexed by the bit mask of failed owners.
     is_fatal: &'a [bool],
     found: Vec<u64>,
     steps: &'a mut u64,
 }
 
-impl Search<'_> {
-    /// Finds the cuts that have the `chosen` parts, which take these owners down, and others from the part `from` on.
+impl CutSearch<'_> {
+    /// Finds the cuts that extend `chosen` with parts from index `from` onwards. `down` masks the owners already
+    /// failed.
     fn extend(&mut self, from: usize, chosen: u64, down: usize) {
-        let is_hopeless = !self.is_fatal[self.masks[from..].iter().fold(down, |down, mask| down | mask)];
-        if is_hopeless || *self.steps > STEPS_MAX {
+        let is_dead_end = !self.is_fatal[self.masks[from..].iter().fold(down, |down, mask| down | mask)];
+        if is_dead_end || *self.steps > MAX_STEPS {
             return;
         }
         for part in from..self.masks.len() {

@@ -1,4 +1,4 @@
-//! Analytical models, which give numbers without a run: WARS for staleness, and minimal cut sets for rare failures.
+//! Analytical models that need no cluster simulation: WARS for staleness, and minimal cut sets for rare failures.
 
 pub mod cut_sets;
 pub mod scene;

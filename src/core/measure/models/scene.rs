@@ -1,7 +1,8 @@
-//! The setup of WARS trials: legs, positions and coordinators from the configuration of a run.
+//! Builds the input of `wars::simulate` from a run configuration: leg delays, preference lists and coordinator
+//! locations.
 //!
-//! As in the model, a coordinator is at the node that a client contacts, and all its legs take time even if that node
-//! is a replica itself.
+//! As in the WARS model, the coordinator is the node that the client contacts, and every leg has a delay even if that
+//! node is itself a replica.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,13 +16,13 @@ use crate::protocol::config::{Fanout, Hedge, NotFoundPolicy, RemoteWriteMode};
 use crate::version::Scheme;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind, Pick, Routing};
 
-/// The maximum number of pairs of a coordinator and a node.
-const PAIRS_MAX: usize = 4_000_000;
+/// The maximum number of (coordinator, node) pairs.
+const MAX_PAIRS: usize = 4_000_000;
 
-/// The trials of a group of clients, or of all groups.
+/// The quorum parameters to predict, for one client group or all groups.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Question {
-    /// The group that reads; `None`: all groups have one N, R and W.
+    /// The reading group, or `None` if all groups share N, R and W.
     pub client: Option<GroupId>,
     /// Replicas of a key.
     pub n: u8,
@@ -31,39 +32,40 @@ pub struct Question {
     pub w: u8,
 }
 
-/// The trials of a question.
+/// The model input for a [`Question`].
 #[derive(Clone, Debug)]
 pub struct TrialSetup {
-    /// The cluster of the trials.
+    /// The modelled cluster.
     pub deployment: Deployment,
-    /// The greatest chance that a message of the four legs is lost: the model loses none.
+    /// The highest message loss probability on any leg. The model ignores loss.
     pub loss: f64,
 }
 
-/// One question if all groups have the same N, R and W, else one for each group that reads. A group that does not
-/// write reads what the first group that does has written, with that one's W.
+/// Returns a single question if all groups share N, R and W, otherwise one per reading group. A read-only group uses
+/// the W of the first writing group.
 pub fn questions(config: &RunConfig) -> Vec<Question> {
     let profile = |group: &GroupConfig| config.node.profiles[usize::from(group.profile.0)];
     let Some(first) = config.groups.first().map(profile) else { return Vec::new() };
-    let alike = |group: &GroupConfig| {
+    let has_same_quorums = |group: &GroupConfig| {
         let quorums = profile(group);
         (quorums.n, quorums.r, quorums.w) == (first.n, first.r, first.w)
     };
-    if config.groups.iter().all(alike) {
+    if config.groups.iter().all(has_same_quorums) {
         return vec![Question { client: None, n: first.n, r: first.r, w: first.w }];
     }
     let writer = config.groups.iter().find(|group| writes(group)).map_or(first, profile);
     let groups = config.groups.iter().enumerate().filter(|(_, group)| reads(group));
     groups
-        .map(|(number, group)| {
+        .map(|(index, group)| {
             let quorums = profile(group);
             let w = if writes(group) { quorums.w } else { writer.w.min(quorums.n) };
-            Question { client: Some(GroupId(number as u16)), n: quorums.n, r: quorums.r, w }
+            Question { client: Some(GroupId(index as u16)), n: quorums.n, r: quorums.r, w }
         })
         .collect()
 }
 
-/// What the WARS model, in which all N replicas are asked and any R or W of them suffice, has no place for.
+/// Returns why WARS does not apply to `config`, if it does not. The model contacts all N replicas and accepts any R or
+/// W responses.
 pub fn unsupported_reason(config: &RunConfig) -> Option<&'static str> {
     let node = &config.node;
     let mut profiles = config.groups.iter().map(|group| &node.profiles[usize::from(group.profile.0)]);
@@ -86,7 +88,7 @@ pub fn unsupported_reason(config: &RunConfig) -> Option<&'static str> {
     }
 }
 
-/// Operations of a group and their weights.
+/// Returns a group's operation types and their weights.
 fn mix(group: &GroupConfig) -> Vec<(OperationKind, f64)> {
     match &group.arrival {
         Arrival::Trace(trace) => {
@@ -108,21 +110,21 @@ fn reads(group: &GroupConfig) -> bool {
     mix(group).iter().any(|(kind, _)| !matches!(kind, OperationKind::Put | OperationKind::Delete))
 }
 
-/// The trials of a question.
+/// Builds the model input for `question`.
 ///
 /// # Errors
-/// Why there are none.
+/// Returns the reason if the model cannot be applied.
 pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup, String> {
     if let Some(reason) = unsupported_reason(config) {
         return Err(format!("the model does not apply: {reason}"));
     }
     let network = Network::new(&config.network, config.seed);
-    let mut places = Places { network: &network, config, spots: Vec::new(), numbers: Map::default() };
-    // A node's spot has its number.
+    let mut locations = Locations { network: &network, config, endpoints: Vec::new(), indices: Map::default() };
+    // Register nodes first, so that a node's location index equals its ID.
     for node in 0..config.node_names.len() as u32 {
-        places.spot(Endpoint::node(NodeId(node)), GroupId(0));
+        locations.intern(Endpoint::node(NodeId(node)), GroupId(0));
     }
-    let seats = seats(&mut places, question);
+    let seats = seats(&mut locations, question);
     if seats.iter().all(|seat| seat.writes == 0.0) {
         return Err("no client writes".into());
     }
@@ -141,69 +143,69 @@ pub fn trial_setup(config: &RunConfig, question: &Question) -> Result<TrialSetup
     if lists.iter().any(|(_, list)| list.len() < n) {
         return Err(format!("preference lists have fewer than n = {n} nodes"));
     }
-    let spots = places.spots;
-    if spots.len() * config.node_names.len() > PAIRS_MAX {
-        return Err(format!("too many distinct locations of coordinators and nodes ({})", spots.len()));
+    let endpoints = locations.endpoints;
+    if endpoints.len() * config.node_names.len() > MAX_PAIRS {
+        return Err(format!("too many distinct locations of coordinators and nodes ({})", endpoints.len()));
     }
-    let (legs, between) = legs(&network, config, &spots);
+    let (legs, between) = legs(&network, config, &endpoints);
     if legs.iter().all(|legs| [&legs.write, &legs.ack, &legs.read, &legs.response].iter().all(|leg| leg.is_zero())) {
         return Err("there is no delay between coordinators and replicas – give `network` a delay".into());
     }
-    let (least, loss) = losses(&network, &spots, &seats, &lists);
-    if least >= 1.0 {
+    let (min_loss, loss) = loss_range(&network, &endpoints, &seats, &lists);
+    if min_loss >= 1.0 {
         return Err("all messages between coordinators and replicas are lost".into());
     }
     Ok(TrialSetup { deployment: Deployment { n, legs, between, lists, seats }, loss })
 }
 
-/// The possible positions of coordinators: nodes, then clients that coordinate themselves.
-struct Places<'a> {
+/// Interned coordinator locations: nodes first, then clients that act as their own coordinator.
+struct Locations<'a> {
     network: &'a Network,
     config: &'a RunConfig,
-    spots: Vec<(Endpoint, GroupId)>,
-    numbers: Map<(Endpoint, GroupId), u32>,
+    endpoints: Vec<(Endpoint, GroupId)>,
+    indices: Map<(Endpoint, GroupId), u32>,
 }
 
-impl Places<'_> {
-    fn spot(&mut self, end: Endpoint, group: GroupId) -> u32 {
-        let next = self.spots.len() as u32;
-        let number = *self.numbers.entry((end, group)).or_insert(next);
-        if number == next {
-            self.spots.push((end, group));
+impl Locations<'_> {
+    fn intern(&mut self, endpoint: Endpoint, group: GroupId) -> u32 {
+        let next = self.endpoints.len() as u32;
+        let index = *self.indices.entry((endpoint, group)).or_insert(next);
+        if index == next {
+            self.endpoints.push((endpoint, group));
         }
-        number
+        index
     }
 
-    /// The nodes of a load balancer for a session, if all are up.
-    fn balanced(&self, among: Option<&[NodeId]>, session: SessionId, group: GroupId) -> Vec<u32> {
+    /// Returns the nodes that a session's load balancer chooses from when all are up.
+    fn load_balancer_targets(&self, among: Option<&[NodeId]>, session: SessionId, group: GroupId) -> Vec<u32> {
         if let Some(nodes) = among {
             return nodes.iter().map(|node| node.0).collect();
         }
         let region = self.network.region_of(Endpoint::client(session), group);
-        let is_near =
+        let is_local =
             |node: &&NodeId| region.is_none() || self.network.region_of(Endpoint::node(**node), group) == region;
-        self.config.ring.initial_members.iter().filter(is_near).map(|node| node.0).collect()
+        self.config.ring.initial_members.iter().filter(is_local).map(|node| node.0).collect()
     }
 }
 
-/// The clients that a question is about: each group, in each region where it has sessions.
-fn seats(places: &mut Places<'_>, question: &Question) -> Vec<Seat> {
-    let config = places.config;
+/// Returns the client classes for `question`: one per group and region with sessions.
+fn seats(locations: &mut Locations<'_>, question: &Question) -> Vec<Seat> {
+    let config = locations.config;
     if config.groups.is_empty() {
         return scripted_seat(config).into_iter().collect();
     }
     let is_open = config.groups.iter().all(|group| matches!(group.arrival, Arrival::Open { .. }));
     let mut seats = Vec::new();
-    for (number, group) in config.groups.iter().enumerate() {
-        let id = GroupId(number as u16);
+    for (index, group) in config.groups.iter().enumerate() {
+        let id = GroupId(index as u16);
         let mix = mix(group);
         let total: f64 = mix.iter().map(|(_, weight)| weight).sum();
         let share = |kinds: &[OperationKind]| {
-            let of_kinds = mix.iter().filter(|(kind, _)| kinds.contains(kind));
-            of_kinds.map(|(_, weight)| weight).sum::<f64>() / total.max(f64::MIN_POSITIVE)
+            let matching = mix.iter().filter(|(kind, _)| kinds.contains(kind));
+            matching.map(|(_, weight)| weight).sum::<f64>() / total.max(f64::MIN_POSITIVE)
         };
-        // The weight of a group: its rate, or its number of sessions if some group has no rate.
-        let busy = match &group.arrival {
+        // Weight groups by rate, or by session count if any group has no rate.
+        let group_weight = match &group.arrival {
             Arrival::Open { rate, .. } if is_open => *rate,
             _ => f64::from(group.sessions),
         };
@@ -217,26 +219,26 @@ fn seats(places: &mut Places<'_>, question: &Question) -> Vec<Seat> {
             reads = 0.0;
             follows = 0.0;
         }
-        writes *= busy;
-        reads *= busy;
-        for (session, part) in sessions_by_place(config, number, group) {
-            let (writes_from, reads_from, is_sticky) = coordinators(places, group, id, session);
+        writes *= group_weight;
+        reads *= group_weight;
+        for (session, fraction) in sessions_by_region(config, index, group) {
+            let (writes_from, reads_from, is_sticky) = coordinators(locations, group, id, session);
             seats.push(Seat {
                 writes_from,
                 reads_from,
-                writes: writes * part,
-                reads: reads * part,
+                writes: writes * fraction,
+                reads: reads * fraction,
                 follows,
                 is_sticky,
             });
         }
     }
-    // A group that writes reads its own writes, since others have another W.
-    let asked = question.client.map(|client| usize::from(client.0));
-    if asked.is_some_and(|index| writes(&config.groups[index])) {
-        let is_own = |seat: &Seat| seat.reads > 0.0 || seat.follows > 0.0;
-        if seats.iter().any(|seat| is_own(seat) && seat.writes > 0.0) {
-            seats.retain(is_own);
+    // A writing group is evaluated against its own writes, because other groups may use a different W.
+    let reader_group = question.client.map(|client| usize::from(client.0));
+    if reader_group.is_some_and(|index| writes(&config.groups[index])) {
+        let is_reader = |seat: &Seat| seat.reads > 0.0 || seat.follows > 0.0;
+        if seats.iter().any(|seat| is_reader(seat) && seat.writes > 0.0) {
+            seats.retain(is_reader);
         }
     }
     let reads: f64 = seats.iter().map(|seat| seat.reads).sum();
@@ -250,7 +252,7 @@ fn seats(places: &mut Places<'_>, question: &Question) -> Vec<Seat> {
     seats
 }
 
-/// The first write and the first read of a script, if it says which nodes they go to.
+/// Derives a client class from a script's first write and first read, if both name their coordinator.
 fn scripted_seat(config: &RunConfig) -> Option<Seat> {
     let mut operations = config.steps.iter().filter_map(|step| match &step.action {
         Action::Operation(operation) => Some(operation),
@@ -263,39 +265,40 @@ fn scripted_seat(config: &RunConfig) -> Option<Seat> {
     Some(Seat { writes_from, reads_from, writes: 1.0, reads: 0.0, follows: 1.0, is_sticky: false })
 }
 
-/// A session of the group for each region in which it has any, and its share of them.
-fn sessions_by_place(config: &RunConfig, number: usize, group: &GroupConfig) -> Vec<(SessionId, f64)> {
-    let regions = if config.network.groups[number] == Site::Spread { config.network.regions } else { 1 };
-    let mut places: BTreeMap<u32, (SessionId, u32)> = BTreeMap::new();
+/// Returns a representative session for each region that the group occupies, with the region's fraction of the
+/// sessions.
+fn sessions_by_region(config: &RunConfig, index: usize, group: &GroupConfig) -> Vec<(SessionId, f64)> {
+    let regions = if config.network.groups[index] == Site::Spread { config.network.regions } else { 1 };
+    let mut by_region: BTreeMap<u32, (SessionId, u32)> = BTreeMap::new();
     for session in group.first_session.0..group.first_session.0 + group.sessions {
-        places.entry(session % regions).or_insert((SessionId(session), 0)).1 += 1;
+        by_region.entry(session % regions).or_insert((SessionId(session), 0)).1 += 1;
     }
-    places.into_values().map(|(session, count)| (session, f64::from(count) / f64::from(group.sessions))).collect()
+    by_region.into_values().map(|(session, count)| (session, f64::from(count) / f64::from(group.sessions))).collect()
 }
 
-/// The coordinators of a group's writes and reads, and whether a session always uses the same one.
+/// Returns a group's write and read coordinators, and whether sessions are sticky.
 fn coordinators(
-    places: &mut Places<'_>,
+    locations: &mut Locations<'_>,
     group: &GroupConfig,
     id: GroupId,
     session: SessionId,
 ) -> (CoordinatorPlace, CoordinatorPlace, bool) {
-    let config = places.config;
+    let config = locations.config;
     match &group.routing {
         Routing::LoadBalancer { among, pick, .. } => {
-            let lead = CoordinatorPlace::Spots(places.balanced(among.as_deref(), session, id));
-            (lead.clone(), lead, *pick == Pick::Sticky)
+            let place = CoordinatorPlace::Spots(locations.load_balancer_targets(among.as_deref(), session, id));
+            (place.clone(), place, *pick == Pick::Sticky)
         }
-        Routing::RingAware { .. } => (beside(config), CoordinatorPlace::BesideReplica, false),
+        Routing::RingAware { .. } => (write_coordinator_place(config), CoordinatorPlace::BesideReplica, false),
         Routing::ClientDriven { .. } => {
-            let at_client = CoordinatorPlace::Spots(vec![places.spot(Endpoint::client(session), id)]);
-            let leads_writes = config.node.versioning.scheme == Scheme::LastWriteWins;
-            (if leads_writes { at_client.clone() } else { beside(config) }, at_client, false)
+            let at_client = CoordinatorPlace::Spots(vec![locations.intern(Endpoint::client(session), id)]);
+            let coordinates_writes = config.node.versioning.scheme == Scheme::LastWriteWins;
+            (if coordinates_writes { at_client.clone() } else { write_coordinator_place(config) }, at_client, false)
         }
     }
 }
 
-fn beside(config: &RunConfig) -> CoordinatorPlace {
+fn write_coordinator_place(config: &RunConfig) -> CoordinatorPlace {
     match config.node.coordination.write_coordinator {
         WriteCoordinator::First => CoordinatorPlace::BesideFirst,
         WriteCoordinator::AnyOfList
@@ -305,21 +308,26 @@ fn beside(config: &RunConfig) -> CoordinatorPlace {
     }
 }
 
-/// The least and the greatest chance that a message between a coordinator and a replica is lost.
-fn losses(network: &Network, spots: &[(Endpoint, GroupId)], seats: &[Seat], lists: &[(f64, Vec<u32>)]) -> (f64, f64) {
+/// Returns the minimum and maximum message loss probability between coordinators and replicas.
+fn loss_range(
+    network: &Network,
+    endpoints: &[(Endpoint, GroupId)],
+    seats: &[Seat],
+    lists: &[(f64, Vec<u32>)],
+) -> (f64, f64) {
     let replicas: BTreeSet<u32> = lists.iter().flat_map(|(_, list)| list.iter().copied()).collect();
-    let leads = seats.iter().flat_map(|seat| [&seat.writes_from, &seat.reads_from]);
-    let coordinators: BTreeSet<u32> = leads
-        .flat_map(|lead| match lead {
-            CoordinatorPlace::Spots(spots) => spots.clone(),
+    let places = seats.iter().flat_map(|seat| [&seat.writes_from, &seat.reads_from]);
+    let coordinators: BTreeSet<u32> = places
+        .flat_map(|place| match place {
+            CoordinatorPlace::Spots(endpoints) => endpoints.clone(),
             CoordinatorPlace::BesideReplica | CoordinatorPlace::BesideFirst => replicas.iter().copied().collect(),
         })
         .collect();
     let mut extremes = (1.0f64, 0.0f64);
-    for &spot in &coordinators {
-        let (spot, group) = spots[spot as usize];
+    for &coordinator in &coordinators {
+        let (coordinator, group) = endpoints[coordinator as usize];
         for node in replicas.iter().map(|&node| Endpoint::node(NodeId(node))) {
-            for loss in [network.loss(spot, node, group), network.loss(node, spot, group)] {
+            for loss in [network.loss(coordinator, node, group), network.loss(node, coordinator, group)] {
                 extremes = (extremes.0.min(loss), extremes.1.max(loss));
             }
         }
@@ -327,26 +335,29 @@ fn losses(network: &Network, spots: &[(Endpoint, GroupId)], seats: &[Seat], list
     extremes
 }
 
-/// The distinct legs, and their numbers by spot and node.
-fn legs(network: &Network, config: &RunConfig, spots: &[(Endpoint, GroupId)]) -> (Vec<Legs>, Vec<Vec<u32>>) {
-    let mut all = Vec::new();
-    let mut known = BTreeMap::new();
-    let mut number = |spot: Endpoint, node: Endpoint, group: GroupId| {
-        let there = network.path(spot, node, group);
-        let back = network.path(node, spot, group);
-        let next = all.len() as u32;
-        let number = *known.entry((there.clone(), back.clone())).or_insert(next);
-        if number == next {
-            all.push(Legs {
-                write: network.sampler(&there, Leg::WriteRequest),
-                ack: network.sampler(&back, Leg::WriteAck),
-                read: network.sampler(&there, Leg::ReadRequest),
-                response: network.sampler(&back, Leg::ReadResponse),
+/// Returns the distinct legs, and an index into them by coordinator location and node.
+fn legs(network: &Network, config: &RunConfig, endpoints: &[(Endpoint, GroupId)]) -> (Vec<Legs>, Vec<Vec<u32>>) {
+    let mut distinct = Vec::new();
+    let mut index_by_paths = BTreeMap::new();
+    let mut index = |coordinator: Endpoint, node: Endpoint, group: GroupId| {
+        let outbound = network.path(coordinator, node, group);
+        let inbound = network.path(node, coordinator, group);
+        let next = distinct.len() as u32;
+        let index = *index_by_paths.entry((outbound.clone(), inbound.clone())).or_insert(next);
+        if index == next {
+            distinct.push(Legs {
+                write: network.sampler(&outbound, Leg::WriteRequest),
+                ack: network.sampler(&inbound, Leg::WriteAck),
+                read: network.sampler(&outbound, Leg::ReadRequest),
+                response: network.sampler(&inbound, Leg::ReadResponse),
             });
         }
-        number
+        index
     };
     let nodes = || (0..config.node_names.len() as u32).map(|node| Endpoint::node(NodeId(node)));
-    let between = spots.iter().map(|&(spot, group)| nodes().map(|node| number(spot, node, group)).collect()).collect();
-    (all, between)
+    let between = endpoints
+        .iter()
+        .map(|&(coordinator, group)| nodes().map(|node| index(coordinator, node, group)).collect())
+        .collect();
+    (distinct, between)
 }

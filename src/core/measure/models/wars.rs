@@ -1,13 +1,12 @@
-//! The WARS model by Monte Carlo simulation: staleness and latency if only the four legs between a coordinator and N
-//! replicas matter (Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012,
-//! §5.1).
+//! Monte Carlo simulation of the WARS model, which predicts staleness and latency from the four message legs between a
+//! coordinator and N replicas (Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB
+//! 2012, §5.1).
 //!
-//! A trial is a write and a read of one key. The write reaches replica i after `W[i]` and its ack returns after `A[i]`
-//! more; the request of the read reaches it after `R[i]` and the response returns after `S[i]` more. The write ends at
-//! w_t, when W acks have returned, and the read begins t later. It takes the first R responses, and is stale if all of
-//! them are: that of replica i is if w_t + t + `R[i]` < `W[i]`. So each trial has a threshold T, the least `W[i]` -
-//! `R[i]` among the first R minus w_t, and is fresh at t if and only if t is at least T: one sample gives a whole
-//! curve, and the same draws serve all R and W.
+//! A trial is one write and one read of a key. The write reaches replica i after `W[i]`, and the ack takes `A[i]`. The
+//! read request takes `R[i]`, and the response takes `S[i]`. The write completes at w_t, after W acks, and the read
+//! starts t later. The read is stale if its first R responses are all stale; replica i is stale if w_t + t + `R[i]` <
+//! `W[i]`. Each trial thus has a threshold T = min(`W[i]` - `R[i]`) - w_t over the first R responders, and is fresh
+//! exactly when t >= T. One set of trials therefore yields the whole curve, for every R and W.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -19,7 +18,7 @@ use crate::network::DelaySampler;
 #[doc(hidden)]
 pub use crate::released::wars::*;
 
-/// The legs between a coordinator and a replica.
+/// The delays of the four message legs between a coordinator and a replica.
 #[derive(Clone, Debug)]
 pub struct Legs {
     /// W: the write to the replica.
@@ -33,7 +32,7 @@ pub struct Legs {
 /// The position of a coordinator.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum CoordinatorPlace {
-    /// At a random one of these spots.
+    /// At one of these location indices, chosen uniformly.
     Spots(Vec<u32>),
     /// At a random replica of the key.
     BesideReplica,
@@ -41,49 +40,50 @@ pub enum CoordinatorPlace {
     BesideFirst,
 }
 
-/// A kind of client: the coordinators and weights of its operations.
+/// A class of clients, with its coordinators and operation weights.
 #[derive(Clone, PartialEq, Debug)]
+#[doc(alias = "ClientClass")]
 pub struct Seat {
-    /// The coordinators of its writes.
+    /// Where writes are coordinated.
     pub writes_from: CoordinatorPlace,
-    /// The coordinators of its reads.
+    /// Where reads are coordinated.
     pub reads_from: CoordinatorPlace,
-    /// The weight of its writes among all.
+    /// The relative weight of this class's writes.
     pub writes: f64,
-    /// The weight of its reads among those that follow no write of their own session.
+    /// The relative weight of this class's reads, excluding reads of a session's own write.
     pub reads: f64,
-    /// The share of its writes that it reads itself.
+    /// The fraction of writes that the writing session reads back.
     pub follows: f64,
     /// Whether a session always uses the same coordinator.
     pub is_sticky: bool,
 }
 
-/// The cluster in which trials take place.
+/// The modelled cluster.
 #[derive(Clone, Debug)]
 pub struct Deployment {
     /// N: replicas of a key.
     pub n: usize,
-    /// The distinct legs that there are.
+    /// The distinct sets of leg delays.
     pub legs: Vec<Legs>,
-    /// By spot of the coordinator and node of the replica, the number of the legs between them.
+    /// Indices into `legs`, by coordinator location and replica node.
     pub between: Vec<Vec<u32>>,
-    /// The lists of N nodes that keys may have, each with its weight.
+    /// The weighted preference lists, each of N nodes.
     pub lists: Vec<(f64, Vec<u32>)>,
     pub seats: Vec<Seat>,
 }
 
 impl Deployment {
-    /// A single coordinator with these legs to its replicas.
+    /// Creates a deployment with a single coordinator and one replica per entry in `legs`.
     pub fn of(legs: Vec<Legs>) -> Deployment {
         let n = legs.len();
-        let lead = || CoordinatorPlace::Spots(vec![0]);
+        let place = || CoordinatorPlace::Spots(vec![0]);
         let seat =
-            Seat { writes_from: lead(), reads_from: lead(), writes: 1.0, reads: 0.0, follows: 1.0, is_sticky: false };
+            Seat { writes_from: place(), reads_from: place(), writes: 1.0, reads: 0.0, follows: 1.0, is_sticky: false };
         let nodes: Vec<u32> = (0..n as u32).collect();
         Deployment { n, legs, between: vec![nodes.clone()], lists: vec![(1.0, nodes)], seats: vec![seat] }
     }
 
-    /// Whether all coordinators and replicas are equivalent, so that none needs to be drawn.
+    /// Returns whether all coordinators and replicas are equivalent, so that trials need not choose any.
     fn is_uniform(&self) -> bool {
         self.legs.len() == 1
     }
@@ -93,7 +93,7 @@ impl Deployment {
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Estimate {
     pub value: f64,
-    /// Its standard error; NaN if the sample is too small to tell.
+    /// The standard error, or NaN if the sample is too small.
     pub error: f64,
 }
 
@@ -107,24 +107,25 @@ impl Sample {
         Sample(values)
     }
 
-    /// The share of trials with at most so much.
+    /// Returns the fraction of trials with a value of at most `ns`.
     pub fn share_up_to(&self, ns: u64) -> Estimate {
         let count = self.0.len() as f64;
         let share = self.0.partition_point(|value| *value <= ns) as f64 / count;
         Estimate { value: share, error: math::sqrt(share * (1.0 - share) / count) }
     }
 
-    /// The quantile q: the least value that at least so many trials do not exceed. The error is half the distance
-    /// between the values one standard error of the rank to either side (Woodruff 1952).
+    /// Returns the nearest-rank quantile `q`. The error is half the distance between the values one standard error
+    /// below and above that rank (Woodruff 1952).
     pub fn quantile(&self, q: f64) -> Estimate {
         let count = self.0.len() as f64;
-        let at = |rank: f64| self.0[(rank.ceil().clamp(1.0, count) - 1.0) as usize] as f64;
+        let value_at = |rank: f64| self.0[(rank.ceil().clamp(1.0, count) - 1.0) as usize] as f64;
         let rank = q * count;
         let spread = math::sqrt(count * q * (1.0 - q));
-        // A tail of fewer than ten values is too small.
-        let is_known = (1.0 - q).min(q) * count >= 9.5;
-        let error = if is_known { 0.5 * (at(rank + spread) - at(rank - spread)) } else { f64::NAN };
-        Estimate { value: at(rank), error }
+        // The error estimate needs at least ten values in the tail.
+        let has_enough_samples = (1.0 - q).min(q) * count >= 9.5;
+        let error =
+            if has_enough_samples { 0.5 * (value_at(rank + spread) - value_at(rank - spread)) } else { f64::NAN };
+        Estimate { value: value_at(rank), error }
     }
 }
 
@@ -136,11 +137,11 @@ pub struct Prediction {
     waits: Vec<((usize, usize), Sample)>,
 }
 
-fn sample_of<K: PartialEq>(samples: &[(K, Sample)], quorum: K) -> &Sample {
-    &samples.iter().find(|(of, _)| *of == quorum).expect("it was asked for").1
+fn find_sample<K: PartialEq>(samples: &[(K, Sample)], quorum: K) -> &Sample {
+    &samples.iter().find(|(key, _)| *key == quorum).expect("quorum was not simulated").1
 }
 
-/// An empty column for each different quorum.
+/// Allocates an empty column for each distinct quorum.
 fn columns<K: Ord>(mut quorums: Vec<K>, trials: usize) -> Vec<(K, Vec<u64>)> {
     sort::ascending(&mut quorums);
     quorums.dedup();
@@ -148,84 +149,84 @@ fn columns<K: Ord>(mut quorums: Vec<K>, trials: usize) -> Vec<(K, Vec<u64>)> {
 }
 
 impl Prediction {
-    /// The latency of reads that wait for `r` responses.
+    /// Returns the latencies of reads that wait for `r` responses.
     ///
     /// # Panics
-    /// If no pair with that R was asked for.
+    /// If no pair with this R was simulated.
     pub fn reads(&self, r: usize) -> &Sample {
-        sample_of(&self.reads, r)
+        find_sample(&self.reads, r)
     }
 
-    /// The latency of writes that wait for `w` acks.
+    /// Returns the latencies of writes that wait for `w` acks.
     ///
     /// # Panics
-    /// If no pair with that W was asked for.
+    /// If no pair with this W was simulated.
     pub fn writes(&self, w: usize) -> &Sample {
-        sample_of(&self.writes, w)
+        find_sample(&self.writes, w)
     }
 
-    /// The delay after the acknowledgement from which on a read is fresh.
+    /// Returns the time after the acknowledgement at which reads become fresh.
     ///
     /// # Panics
-    /// If this pair of R and W was not asked for.
+    /// If this (R, W) pair was not simulated.
     pub fn waits(&self, r: usize, w: usize) -> &Sample {
-        sample_of(&self.waits, (r, w))
+        find_sample(&self.waits, (r, w))
     }
 }
 
-/// Every R and W of an N.
+/// Returns all (R, W) pairs for `n` replicas.
 pub fn all_pairs(n: usize) -> Vec<(usize, usize)> {
     (1..=n).flat_map(|r| (1..=n).map(move |w| (r, w))).collect()
 }
 
-/// Simulates `trials` trials for these pairs of R and W. The draws of a trial do not depend on the pairs.
+/// Runs `trials` trials for the given (R, W) pairs. The random samples do not depend on `pairs`.
 ///
 /// # Panics
 /// If there are no trials, or R or W is 0 or more than N.
 pub fn simulate(deployment: &Deployment, pairs: &[(usize, usize)], trials: usize, seed: u64) -> Prediction {
     let n = deployment.n;
-    assert!(trials > 0, "without trials nothing is known");
+    assert!(trials > 0, "at least one trial is required");
     assert!(pairs.iter().all(|&(r, w)| (1..=n).contains(&r) && (1..=n).contains(&w)), "R and W are 1 to N");
     let (rs, ws) = pairs.iter().copied().unzip::<_, _, Vec<usize>, Vec<usize>>();
     let mut reads = columns(rs, trials);
     let mut writes = columns(ws, trials);
     let mut waits = columns(pairs.to_vec(), trials);
-    let mut random = Stream::new(seed, Purpose::Prediction, 0);
-    let cast = Cast::of(deployment);
-    let mut written = vec![0; n];
+    let mut rng = Stream::new(seed, Purpose::Prediction, 0);
+    let participants = ParticipantSampler::new(deployment);
+    let mut write_arrival = vec![0; n];
     let mut acks = vec![0; n];
-    // Response time and what the replica lacks when the request is there, by replica; then in the order of responses.
-    let mut answers = vec![(0, 0); n];
+    // (response time, write arrival minus read arrival) for each replica; later sorted by response time.
+    let mut responses = vec![(0, 0); n];
     for _ in 0..trials {
-        let (list, writer, reader) = cast.draw(&mut random);
+        let (list, writer, reader) = participants.draw(&mut rng);
         let legs = |coordinator: &[u32], replica: usize| &deployment.legs[coordinator[list[replica] as usize] as usize];
-        for (replica, (written, ack)) in written.iter_mut().zip(&mut acks).enumerate() {
+        for (replica, (write_arrival, ack)) in write_arrival.iter_mut().zip(&mut acks).enumerate() {
             let legs = legs(writer, replica);
-            *written = legs.write.sample(random.bits());
-            *ack = *written + legs.ack.sample(random.bits());
+            *write_arrival = legs.write.sample(rng.bits());
+            *ack = *write_arrival + legs.ack.sample(rng.bits());
         }
-        for (replica, (answer, written)) in answers.iter_mut().zip(&written).enumerate() {
+        for (replica, (response, write_arrival)) in responses.iter_mut().zip(&write_arrival).enumerate() {
             let legs = legs(reader, replica);
-            let asked = legs.read.sample(random.bits());
-            *answer = (asked + legs.response.sample(random.bits()), *written as i64 - asked as i64);
+            let read_arrival = legs.read.sample(rng.bits());
+            *response = (read_arrival + legs.response.sample(rng.bits()), *write_arrival as i64 - read_arrival as i64);
         }
         acks.sort_unstable();
-        // Of answers that come at once, the freshest is not the first by right: the sort keeps their order.
-        answers.sort_by_key(|answer| answer.0);
-        // The least of what the first so many lack.
-        let mut least = i64::MAX;
-        for answer in &mut answers {
-            least = least.min(answer.1);
-            answer.1 = least;
+        // The sort is stable, so that ties do not favour the freshest response.
+        responses.sort_by_key(|response| response.0);
+        // Replace each lag with the minimum over the responses so far.
+        let mut min_lag = i64::MAX;
+        for response in &mut responses {
+            min_lag = min_lag.min(response.1);
+            response.1 = min_lag;
         }
         for (r, column) in &mut reads {
-            column.push(answers[*r - 1].0);
+            column.push(responses[*r - 1].0);
         }
         for (w, column) in &mut writes {
             column.push(acks[*w - 1]);
         }
         for ((r, w), column) in &mut waits {
-            let wait = answers[*r - 1].1 - acks[*w - 1] as i64;
+            let wait = responses[*r - 1].1 - acks[*w - 1] as i64;
             column.push(wait.max(0) as u64);
         }
     }
@@ -235,45 +236,45 @@ pub fn simulate(deployment: &Deployment, pairs: &[(usize, usize)], trials: usize
     Prediction { reads: sorted(reads), writes: sorted(writes), waits: sorted(waits) }
 }
 
-/// The possible participants of a trial, with cumulative weights.
-struct Cast<'a> {
+/// Cumulative weights for choosing a trial's preference list, writer and reader.
+struct ParticipantSampler<'a> {
     deployment: &'a Deployment,
     lists: Vec<f64>,
     writers: Vec<f64>,
     readers: Vec<f64>,
 }
 
-impl<'a> Cast<'a> {
-    fn of(deployment: &'a Deployment) -> Cast<'a> {
-        Cast {
+impl<'a> ParticipantSampler<'a> {
+    fn new(deployment: &'a Deployment) -> ParticipantSampler<'a> {
+        ParticipantSampler {
             deployment,
-            lists: running_sums(&mut deployment.lists.iter().map(|list| list.0)),
-            writers: running_sums(&mut deployment.seats.iter().map(|seat| seat.writes)),
-            readers: running_sums(&mut deployment.seats.iter().map(|seat| seat.reads)),
+            lists: cumulative_sums(&mut deployment.lists.iter().map(|list| list.0)),
+            writers: cumulative_sums(&mut deployment.seats.iter().map(|seat| seat.writes)),
+            readers: cumulative_sums(&mut deployment.seats.iter().map(|seat| seat.reads)),
         }
     }
 
-    /// The participants of a trial: the list of nodes, and the legs from the coordinators of write and read to each node.
-    fn draw(&self, random: &mut Stream) -> (&'a [u32], &'a [u32], &'a [u32]) {
+    /// Samples a preference list, and returns it with the write and read coordinators' leg indices for each node.
+    fn draw(&self, rng: &mut Stream) -> (&'a [u32], &'a [u32], &'a [u32]) {
         let deployment = self.deployment;
         if deployment.is_uniform() {
             return (&deployment.lists[0].1, &deployment.between[0], &deployment.between[0]);
         }
-        let list = &deployment.lists[pick(&self.lists, random)].1;
-        let writer = &deployment.seats[pick(&self.writers, random)];
-        let follows = random.chance(writer.follows);
-        let reader = if follows { writer } else { &deployment.seats[pick(&self.readers, random)] };
-        let writes_from = spot(&writer.writes_from, list, random);
+        let list = &deployment.lists[pick_weighted(&self.lists, rng)].1;
+        let writer = &deployment.seats[pick_weighted(&self.writers, rng)];
+        let follows = rng.chance(writer.follows);
+        let reader = if follows { writer } else { &deployment.seats[pick_weighted(&self.readers, rng)] };
+        let writes_from = pick_location(&writer.writes_from, list, rng);
         let reads_from = if follows && writer.is_sticky && writer.reads_from == writer.writes_from {
             writes_from
         } else {
-            spot(&reader.reads_from, list, random)
+            pick_location(&reader.reads_from, list, rng)
         };
         (list, &deployment.between[writes_from], &deployment.between[reads_from])
     }
 }
 
-fn running_sums(weights: &mut dyn Iterator<Item = f64>) -> Vec<f64> {
+fn cumulative_sums(weights: &mut dyn Iterator<Item = f64>) -> Vec<f64> {
     weights
         .scan(0.0, |sum, weight| {
             *sum += weight;
@@ -282,19 +283,20 @@ fn running_sums(weights: &mut dyn Iterator<Item = f64>) -> Vec<f64> {
         .collect()
 }
 
-fn spot(lead: &CoordinatorPlace, list: &[u32], random: &mut Stream) -> usize {
-    let any = |spots: &[u32], random: &mut Stream| spots[random.below(spots.len() as u64) as usize] as usize;
-    match lead {
-        CoordinatorPlace::Spots(spots) => any(spots, random),
-        CoordinatorPlace::BesideReplica => any(list, random),
+fn pick_location(place: &CoordinatorPlace, list: &[u32], rng: &mut Stream) -> usize {
+    let choose =
+        |candidates: &[u32], rng: &mut Stream| candidates[rng.below(candidates.len() as u64) as usize] as usize;
+    match place {
+        CoordinatorPlace::Spots(candidates) => choose(candidates, rng),
+        CoordinatorPlace::BesideReplica => choose(list, rng),
         CoordinatorPlace::BesideFirst => list[0] as usize,
     }
 }
 
-/// A random index by cumulative weights.
-fn pick(sums: &[f64], random: &mut Stream) -> usize {
-    let at = random.unit() * sums.last().expect("there is somebody to pick");
-    sums.partition_point(|sum| *sum <= at).min(sums.len() - 1)
+/// Samples an index from cumulative weights.
+fn pick_weighted(sums: &[f64], rng: &mut Stream) -> usize {
+    let target = rng.unit() * sums.last().expect("weights are non-empty");
+    sums.partition_point(|sum| *sum <= target).min(sums.len() - 1)
 }
 
 #[cfg(test)]
@@ -303,14 +305,14 @@ mod tests {
     use crate::kernel::dist::Dist;
 
     fn constant(write: u64, ack: u64, read: u64, response: u64) -> Legs {
-        let line = |ns| DelaySampler::of(&Dist::Constant(ns));
-        Legs { write: line(write), ack: line(ack), read: line(read), response: line(response) }
+        let delay = |ns| DelaySampler::of(&Dist::Constant(ns));
+        Legs { write: delay(write), ack: delay(ack), read: delay(read), response: delay(response) }
     }
 
     #[test]
-    fn a_trial_by_hand() {
-        // The first replica acks at 3. The read asks it at once and is answered by the others first: the second
-        // lacks the write, which comes there at 50, until 50 - 3 - 1 = 46 after the ack.
+    fn trial_matches_hand_calculation() {
+        // Replica 1 acks at 3, but the others respond to the read first. The write reaches replica 2 at 50, so reads
+        // are stale until 50 - 3 - 1 = 46 after the ack.
         let legs = vec![constant(1, 2, 9, 9), constant(50, 1, 1, 1), constant(80, 1, 2, 1)];
         let outcome = simulate(&Deployment::of(legs), &all_pairs(3), 4, 1);
         let exact = |sample: &Sample| (sample.0[0], sample.0[3]);
@@ -325,8 +327,8 @@ mod tests {
     }
 
     #[test]
-    fn of_answers_that_come_at_once_the_freshest_is_not_the_first() {
-        // Reads take no time: whoever answers first has the write at its ack with a chance of one in three.
+    fn tied_responses_do_not_favour_freshest() {
+        // Reads are instantaneous, so the first responder has the write at ack time with probability 1/3.
         let write = DelaySampler::of(&Dist::Exponential { mean: 1e7 });
         let legs = (0..3).map(|_| Legs { write: write.clone(), ..constant(0, 0, 0, 0) }).collect();
         let fresh = simulate(&Deployment::of(legs), &all_pairs(3), 30_000, 1).waits(1, 1).share_up_to(0);
@@ -334,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quantile_is_the_value_at_its_rank_and_its_error_that_of_the_rank() {
+    fn quantile_value_and_error_follow_rank() {
         let sample = Sample::new((1..=10_000).rev().collect());
         let median = sample.quantile(0.5);
         assert_eq!(median, Estimate { value: 5_000.0, error: 50.0 }, "√(10 000 · ½ · ½) ranks");
@@ -344,12 +346,11 @@ mod tests {
     }
 
     #[test]
-    fn people_are_drawn_by_their_weights() {
-        // Two spots: from the first the write takes 1, from the second 2; one seat is at each, the second three times
-        // as busy. Lists of one node.
+    fn clients_are_sampled_by_weight() {
+        // Writes take 1 from the first location and 2 from the second, which has three times the weight. N = 1.
         let legs = vec![constant(1, 0, 0, 0), constant(2, 0, 0, 0)];
-        let seat = |spot, writes| Seat {
-            writes_from: CoordinatorPlace::Spots(vec![spot]),
+        let seat = |location, writes| Seat {
+            writes_from: CoordinatorPlace::Spots(vec![location]),
             reads_from: CoordinatorPlace::BesideFirst,
             writes,
             reads: 1.0,

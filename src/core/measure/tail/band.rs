@@ -8,8 +8,8 @@ use crate::cluster::critical_path::Component;
 use crate::kernel::ids::NodeId;
 use crate::kernel::sort;
 
-/// The fewest operations that a band of the slowest ones may have.
-const BAND_OPERATIONS_MIN: u64 = 10;
+/// The minimum number of operations in a tail band.
+const MIN_BAND_OPERATIONS: u64 = 10;
 
 /// The successful operations above some latency.
 #[derive(Clone, Debug)]
@@ -17,7 +17,7 @@ const BAND_OPERATIONS_MIN: u64 = 10;
 pub struct TailBand {
     /// The number of operations.
     pub operations: u64,
-    /// The components that took any time, the largest first.
+    /// The components with non-zero time, largest first.
     pub components: Vec<ComponentTotal>,
 }
 
@@ -25,24 +25,24 @@ pub struct TailBand {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ComponentTotal {
-    /// The component.
+    /// The critical-path component.
     pub component: Component,
-    /// The sum over all operations.
+    /// The total time over all operations.
     pub time_ns: u128,
     /// The number of operations in which this component was the largest.
     pub dominant_count: u64,
-    /// The node with the largest part of the time, and that part.
+    /// The node that contributed the most time, and its contribution.
     pub top_node: Option<(NodeId, u128)>,
 }
 
 impl OperationSums {
     /// Returns about the slowest `1 / one_in` of the successful operations, or `None` if they are too few.
     ///
-    /// A band has whole buckets, so it ends at the bucket boundary that is nearest to the wanted count.
+    /// A band consists of whole buckets, so it ends at the bucket boundary nearest to the target count.
     pub fn slowest_band(&self, one_in: u64) -> Option<TailBand> {
-        let wanted = self.succeeded() / one_in;
-        let needed = if one_in == 1 { 1 } else { BAND_OPERATIONS_MIN };
-        if wanted < needed {
+        let target = self.succeeded() / one_in;
+        let min_operations = if one_in == 1 { 1 } else { MIN_BAND_OPERATIONS };
+        if target < min_operations {
             return None;
         }
 
@@ -50,7 +50,7 @@ impl OperationSums {
         let mut operations = 0;
         for bucket in self.buckets.values().rev() {
             let with_bucket = operations + bucket.operations;
-            if operations >= needed && wanted.abs_diff(operations) < wanted.abs_diff(with_bucket) {
+            if operations >= min_operations && target.abs_diff(operations) < target.abs_diff(with_bucket) {
                 break;
             }
             buckets.push(bucket);

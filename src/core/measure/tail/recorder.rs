@@ -1,4 +1,5 @@
-//! Adds the critical paths of a run to its sums. Operations count in the same windows as in the latency metrics.
+//! Accumulates a run's critical paths into [`TailSums`]. Operations are assigned to the same windows as in the latency
+//! metrics.
 
 use std::collections::BTreeMap;
 
@@ -18,15 +19,15 @@ use crate::protocol::operation::Outcome;
 pub struct TailRecorder {
     paths: CriticalPaths,
     groups: Groups,
-    /// The bit of the window `before` until the first fault, then 0.
-    undecided_before: u64,
-    during: u64,
-    /// When the operation that is reported next was due.
+    /// The mask of the `before` window until the first fault, then 0.
+    pending_before_mask: u64,
+    during_mask: u64,
+    /// The intended start time of the next reported operation.
     due_at: SimTime,
     /// Finished operations that may still drop out of `before`; see `measure::deferred_entries`.
-    held: Vec<HeldOperation>,
-    /// The number of open parts of each operation in `before`.
-    open_parts: Map<(SimTime, SessionId), u32>,
+    deferred: Vec<DeferredOperation>,
+    /// The number of in-flight parts of each operation in `before`.
+    in_flight_parts: Map<(SimTime, SessionId), u32>,
 }
 
 /// Sums by [`OpClass::index`] and bit mask of windows.
@@ -34,7 +35,7 @@ pub struct TailRecorder {
 struct Groups(BTreeMap<(usize, u64), OperationSums>);
 
 #[derive(Debug)]
-struct HeldOperation {
+struct DeferredOperation {
     due_at: SimTime,
     session: SessionId,
     class: usize,
@@ -43,7 +44,7 @@ struct HeldOperation {
 }
 
 impl Groups {
-    /// Counts an operation. One without a path has failed.
+    /// Records an operation. `path` is `None` if the operation failed.
     fn add(&mut self, class: usize, windows: u64, path: Option<&[Segment]>) {
         if windows == 0 {
             return;
@@ -62,17 +63,17 @@ impl TailRecorder {
         TailRecorder {
             paths: CriticalPaths::new(config),
             groups: Groups::default(),
-            undecided_before: config.window_mask(WindowSpan::Before),
-            during: config.window_mask(WindowSpan::During),
+            pending_before_mask: config.window_mask(WindowSpan::Before),
+            during_mask: config.window_mask(WindowSpan::During),
             due_at: SimTime::ZERO,
-            held: Vec::new(),
-            open_parts: Map::default(),
+            deferred: Vec::new(),
+            in_flight_parts: Map::default(),
         }
     }
 
     /// Returns the sums of the finished run.
     pub fn finish(mut self, config: &RunConfig, end: &RunEnd) -> TailSums {
-        self.release_held(SimTime::MAX);
+        self.flush_deferred(SimTime::MAX);
         for unfinished in &end.unfinished {
             self.groups.add(unfinished.kind as usize, unfinished.windows, None);
         }
@@ -87,10 +88,16 @@ impl TailRecorder {
 
     fn count(&mut self, class: usize, session: SessionId, windows: u64, has_succeeded: bool) {
         let path = has_succeeded.then(|| self.paths.latest());
-        if windows & self.undecided_before == 0 {
+        if windows & self.pending_before_mask == 0 {
             self.groups.add(class, windows, path);
         } else {
-            self.held.push(HeldOperation { due_at: self.due_at, session, class, windows, path: path.map(Vec::from) });
+            self.deferred.push(DeferredOperation {
+                due_at: self.due_at,
+                session,
+                class,
+                windows,
+                path: path.map(Vec::from),
+            });
         }
     }
 
@@ -102,28 +109,28 @@ impl TailRecorder {
         }
 
         let key = (self.due_at, session);
-        if windows & self.undecided_before != 0
-            && let Some(parts @ 2..) = self.open_parts.remove(&key)
+        if windows & self.pending_before_mask != 0
+            && let Some(parts @ 2..) = self.in_flight_parts.remove(&key)
         {
-            self.open_parts.insert(key, parts - 1);
+            self.in_flight_parts.insert(key, parts - 1);
         }
     }
 
-    fn release_held(&mut self, until: SimTime) {
-        for held in self.held.extract_if(.., |held| held.due_at < until) {
-            self.groups.add(held.class, held.windows, held.path.as_deref());
+    fn flush_deferred(&mut self, until: SimTime) {
+        for deferred in self.deferred.extract_if(.., |deferred| deferred.due_at < until) {
+            self.groups.add(deferred.class, deferred.windows, deferred.path.as_deref());
         }
     }
 
-    /// Takes the remaining operations out of `before`. The finished parts of open operations move to `during`.
+    /// Removes the deferred operations from `before`. Finished parts of in-flight operations move to `during`.
     fn on_first_fault(&mut self) {
-        let before = std::mem::take(&mut self.undecided_before);
-        for held in std::mem::take(&mut self.held) {
-            let mut windows = held.windows & !before;
-            if self.open_parts.contains_key(&(held.due_at, held.session)) {
-                windows |= self.during;
+        let before = std::mem::take(&mut self.pending_before_mask);
+        for deferred in std::mem::take(&mut self.deferred) {
+            let mut windows = deferred.windows & !before;
+            if self.in_flight_parts.contains_key(&(deferred.due_at, deferred.session)) {
+                windows |= self.during_mask;
             }
-            self.groups.add(held.class, windows, held.path.as_deref());
+            self.groups.add(deferred.class, windows, deferred.path.as_deref());
         }
     }
 }
@@ -141,8 +148,8 @@ impl Observer for TailRecorder {
         self.paths.observe(now, observation);
         match *observation {
             Observation::Due { at } => self.due_at = at,
-            Observation::Started { session, windows, .. } if windows & self.undecided_before != 0 => {
-                *self.open_parts.entry((self.due_at, session)).or_default() += 1;
+            Observation::Started { session, windows, .. } if windows & self.pending_before_mask != 0 => {
+                *self.in_flight_parts.entry((self.due_at, session)).or_default() += 1;
             }
             Observation::Finished(finished) => self.on_finished(finished),
             // A multi-get has the critical path of its last get, which has just finished.
@@ -150,7 +157,7 @@ impl Observer for TailRecorder {
                 self.count(OpClass::MultiGet.index(), end.session, end.windows, end.outcome == Some(Outcome::Ok));
             }
             Observation::BeforeReaches { until, is_final } => {
-                self.release_held(until);
+                self.flush_deferred(until);
                 if is_final {
                     self.on_first_fault();
                 }

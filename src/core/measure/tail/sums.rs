@@ -16,8 +16,8 @@ type Scale = Histogram<6>;
 pub struct TailSums {
     /// The number of runs that were recorded.
     pub runs: u64,
-    /// Keyed by [`OpClass::index`] and by the names of all windows that contain the operations. So each operation is
-    /// stored once, although windows overlap.
+    /// Keyed by [`OpClass::index`] and the names of all windows that contain the operations, so that each operation is
+    /// stored once even if windows overlap.
     pub groups: BTreeMap<(usize, Vec<String>), OperationSums>,
 }
 
@@ -25,7 +25,7 @@ pub struct TailSums {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct OperationSums {
-    /// The operations that failed or never ended.
+    /// The number of failed or unfinished operations.
     pub failed: u64,
     /// The successful operations, by the index of their latency bucket.
     pub buckets: BTreeMap<u16, BucketSums>,
@@ -36,7 +36,7 @@ pub struct OperationSums {
 pub struct BucketSums {
     /// The number of operations.
     pub operations: u64,
-    /// For each component, the number of operations in which it was the largest.
+    /// The number of operations in which each component was the largest.
     largest: Vec<(Component, u64)>,
     /// Nanoseconds by component and node.
     times: Vec<((Component, Option<NodeId>), u64)>,
@@ -51,12 +51,12 @@ fn add_sorted<K: Ord + Copy>(entries: &mut Vec<(K, u64)>, key: K, amount: u64) {
 }
 
 impl BucketSums {
-    /// For each component, the number of operations in which it was the largest.
+    /// The number of operations in which each component was the largest.
     pub fn dominant_counts(&self) -> &[(Component, u64)] {
         &self.largest
     }
 
-    /// Lists the nanoseconds of each component at each node.
+    /// Returns the nanoseconds spent in each component at each node.
     pub fn component_times(&self) -> impl ExactSizeIterator<Item = (Component, Option<NodeId>, u64)> {
         self.times.iter().map(|&((component, node), time_ns)| (component, node, time_ns))
     }
@@ -83,7 +83,7 @@ impl BucketSums {
 }
 
 impl OperationSums {
-    /// The number of successful operations.
+    /// Returns the number of successful operations.
     pub fn succeeded(&self) -> u64 {
         self.buckets.values().map(|bucket| bucket.operations).sum()
     }

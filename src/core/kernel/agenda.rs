@@ -1,7 +1,6 @@
-//! The agenda: the event queue, the timeouts, and the counter that numbers both.
+//! The scheduler: merges the event queue and timers into one ordered sequence, and holds the simulation clock.
 //!
-//! Simultaneous events and timers happen in the order in which they were scheduled; all modules above rely on this. The
-//! agenda also holds the current time.
+//! Simultaneous events and timers fire in the order in which they were scheduled. All higher layers rely on this.
 
 use super::queue::{NEVER, Queue, key_seq, key_time};
 use super::time::{SimTime, Span};
@@ -16,7 +15,7 @@ pub enum Due<E, T> {
     Timer(T),
 }
 
-/// What is next.
+/// The kind of the next entry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Next {
     /// An event from the queue.
@@ -25,8 +24,9 @@ pub enum Next {
     Timer,
 }
 
-/// Events and timers in the order of (time, number).
+/// Pending events and timers, ordered by (time, sequence number).
 #[derive(Clone, Debug)]
+#[doc(alias = "EventQueue")]
 pub struct Agenda<E, T> {
     events: Queue<E>,
     timers: Timers<T>,
@@ -41,17 +41,17 @@ impl<E, T> Default for Agenda<E, T> {
 }
 
 impl<E, T> Agenda<E, T> {
-    /// An empty agenda at time 0.
+    /// Creates an empty scheduler at time 0.
     pub fn new() -> Agenda<E, T> {
         Agenda { events: Queue::new(), timers: Timers::new(), next_seq: 0, now: SimTime::ZERO }
     }
 
-    /// The current time: that of the last event or timer.
+    /// Returns the time of the most recent event or timer.
     pub fn now(&self) -> SimTime {
         self.now
     }
 
-    /// Schedules an event and returns its number.
+    /// Schedules an event and returns its sequence number.
     ///
     /// # Panics
     /// If `at` is in the past.
@@ -60,53 +60,53 @@ impl<E, T> Agenda<E, T> {
         self.schedule_with(at, || event)
     }
 
-    /// As [`Agenda::schedule`]. The event is made in its place, which saves copies of a large one.
+    /// Like [`Agenda::schedule`], but constructs the event in place to avoid copying it.
     ///
     /// # Panics
     /// If `at` is in the past.
     #[inline(always)]
     pub fn schedule_with(&mut self, at: SimTime, event: impl FnOnce() -> E) -> u64 {
         assert!(at >= self.now, "nothing is scheduled in the past");
-        let seq = self.number();
+        let seq = self.allocate_seq();
         self.events.push_with(at, seq, event);
         seq
     }
 
-    /// Schedules an event with the number of one that is over, so that it keeps its place among simultaneous events.
+    /// Schedules an event under the sequence number of a past event, preserving its order among simultaneous events.
     pub(crate) fn reschedule_with_seq(&mut self, at: SimTime, seq: u64, event: E) {
         assert!(at > self.now, "a number is reused only at a later time");
         self.events.push_with(at, seq, || event);
     }
 
-    /// Sets a timer for `now + after` and returns its number. Timers of the same length for which `is_live` is false
-    /// may be dropped. There should be few lengths: see `Timers`.
+    /// Sets a timer for `now + after` and returns its sequence number. May drop timers of the same duration that fail
+    /// `is_live`. Use few distinct durations; see `Timers`.
     ///
     /// # Panics
     /// If `now` is in the past.
     #[inline(always)]
     pub fn set_timer(&mut self, now: SimTime, after: Span, timer: T, is_live: impl Fn(&T) -> bool) -> u64 {
         assert!(now >= self.now, "no timer is set in the past");
-        let seq = self.number();
+        let seq = self.allocate_seq();
         self.timers.set(now, after, seq, timer, is_live);
         seq
     }
 
-    /// The time of the earliest event or timer that `is_wanted` accepts. It looks at all of them.
-    pub fn earliest(&self, is_wanted: impl Fn(Due<&E, &T>) -> bool) -> Option<SimTime> {
-        let mut earliest = self.timers.earliest(|timer| is_wanted(Due::Timer(timer)));
+    /// Returns the time of the earliest event or timer that satisfies `predicate`. Takes linear time.
+    pub fn earliest(&self, predicate: impl Fn(Due<&E, &T>) -> bool) -> Option<SimTime> {
+        let mut earliest = self.timers.earliest(|timer| predicate(Due::Timer(timer)));
         for (at, event) in self.events.iter() {
-            if earliest.is_none_or(|earliest| at < earliest) && is_wanted(Due::Event(event)) {
+            if earliest.is_none_or(|earliest| at < earliest) && predicate(Due::Event(event)) {
                 earliest = Some(at);
             }
         }
         earliest
     }
 
-    /// The time of the next event or timer.
+    /// Returns the time of the next event or timer.
     #[cfg(test)]
     fn peek_time(&mut self) -> Option<SimTime> {
-        let least = self.events.peek_key(self.timers.peek_key()).min(self.timers.peek_key());
-        (least != NEVER).then(|| key_time(least))
+        let min_key = self.events.peek_key(self.timers.peek_key()).min(self.timers.peek_key());
+        (min_key != NEVER).then(|| key_time(min_key))
     }
 
     /// Removes the next event or timer and advances the current time to it.
@@ -121,8 +121,8 @@ impl<E, T> Agenda<E, T> {
         Some((self.now, seq, due))
     }
 
-    /// Advances the current time to the next event or timer, unless that is later than `limit`, and says what it is. It is
-    /// to be taken before anything else is scheduled.
+    /// Advances the clock to the next entry and returns its kind, unless it is later than `limit`. The caller must take
+    /// the entry before scheduling anything else.
     #[inline(always)]
     pub fn advance(&mut self, limit: SimTime) -> Option<Next> {
         let event = self.events.peek_key(self.timers.peek_key());
@@ -142,20 +142,20 @@ impl<E, T> Agenda<E, T> {
         Some(next)
     }
 
-    /// The event to which [`Agenda::advance`] has advanced. It stays an option because taking it out would copy it.
+    /// Removes the event that [`Agenda::advance`] reached. Returns an `Option` because unwrapping would copy the event.
     #[inline(always)]
     pub fn take_event(&mut self) -> Option<E> {
         self.events.pop_peeked()
     }
 
-    /// The timer to which [`Agenda::advance`] has advanced.
+    /// Removes the timer that [`Agenda::advance`] reached.
     #[inline]
     pub fn take_timer(&mut self) -> T {
         self.timers.pop_earliest()
     }
 
     #[inline]
-    fn number(&mut self) -> u64 {
+    fn allocate_seq(&mut self) -> u64 {
         let seq = self.next_seq;
         self.next_seq += 1;
         seq
@@ -192,7 +192,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "nothing is scheduled in the past")]
-    fn the_past_is_closed() {
+    fn scheduling_in_the_past_panics() {
         let mut agenda = Agenda::<(), ()>::new();
         agenda.schedule(SimTime(10), ());
         agenda.next();
@@ -200,38 +200,38 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_agenda_agrees_with_a_sorted_map() {
+    fn random_schedule_matches_sorted_map() {
         for seed in 0..20 {
-            let mut random = Stream::new(seed, Purpose::Chaos, 2);
+            let mut rng = Stream::new(seed, Purpose::Chaos, 2);
             let mut agenda = Agenda::new();
-            let mut plain = BTreeMap::new();
+            let mut reference = BTreeMap::new();
             agenda.schedule(SimTime(0), 0u64);
-            plain.insert((SimTime(0), 0), Due::Event(0u64));
-            let mut stop_at = 5_000;
+            reference.insert((SimTime(0), 0), Due::Event(0u64));
+            let mut remaining = 5_000;
             while let Some((at, seq, due)) = agenda.next() {
-                assert_eq!(plain.pop_first(), Some(((at, seq), due)), "seed {seed}");
-                if stop_at == 0 {
+                assert_eq!(reference.pop_first(), Some(((at, seq), due)), "seed {seed}");
+                if remaining == 0 {
                     continue;
                 }
-                stop_at -= 1;
-                for _ in 0..random.below(3) + u64::from(plain.is_empty()) {
-                    let name = random.bits();
-                    if random.chance(0.5) {
-                        let after = Span([0, 3_000, 1_000_000][random.below(3) as usize]);
-                        let seq = agenda.set_timer(at, after, name, |_| true);
-                        plain.insert((at + after, seq), Due::Timer(name));
+                remaining -= 1;
+                for _ in 0..rng.below(3) + u64::from(reference.is_empty()) {
+                    let payload = rng.bits();
+                    if rng.chance(0.5) {
+                        let after = Span([0, 3_000, 1_000_000][rng.below(3) as usize]);
+                        let seq = agenda.set_timer(at, after, payload, |_| true);
+                        reference.insert((at + after, seq), Due::Timer(payload));
                     } else {
-                        let reach = random.below(24);
-                        let when = at + Span(random.below(1 << reach));
-                        let seq = agenda.schedule(when, name);
-                        plain.insert((when, seq), Due::Event(name));
+                        let delay_bits = rng.below(24);
+                        let when = at + Span(rng.below(1 << delay_bits));
+                        let seq = agenda.schedule(when, payload);
+                        reference.insert((when, seq), Due::Event(payload));
                     }
                 }
-                if random.chance(0.5) {
-                    assert_eq!(agenda.peek_time(), plain.first_key_value().map(|(key, _)| key.0), "seed {seed}");
+                if rng.chance(0.5) {
+                    assert_eq!(agenda.peek_time(), reference.first_key_value().map(|(key, _)| key.0), "seed {seed}");
                 }
             }
-            assert!(plain.is_empty(), "nothing was forgotten (seed {seed})");
+            assert!(reference.is_empty(), "nothing was forgotten (seed {seed})");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Distributions of delays, service times and sizes.
 //!
-//! Each has its mean, distribution function and quantile function in closed form (or by bisection for a mixture). The
-//! unit is up to the caller: nanoseconds or bytes. [`Dist::compile`] makes the [`Sampler`] that draws from it.
+//! Each provides its mean, CDF and quantile function, in closed form or, for mixtures, by bisection. The caller chooses
+//! the unit: nanoseconds or bytes. [`Dist::compile`] builds a [`Sampler`].
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -9,14 +9,14 @@ use super::math;
 pub use super::sampler::Sampler;
 use super::shared_samples::SharedSamples;
 
-/// Larger values are limited to this: 292 years in nanoseconds.
+/// The upper limit on sampled values: 292 years in nanoseconds.
 pub const VALUE_MAX: u64 = i64::MAX as u64;
 
-/// A distribution over values of at least 0.
+/// A distribution over non-negative values.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Dist {
     Constant(u64),
-    /// Whole numbers from `min` to `max`, both included.
+    /// Uniform over the integers `min..=max`.
     Uniform {
         min: u64,
         max: u64,
@@ -24,15 +24,14 @@ pub enum Dist {
     Exponential {
         mean: f64,
     },
-    /// Normal, given that it is not negative: truncated at 0 and renormalised, so the true mean is a
-    /// little above `mean`.
+    /// Normal, truncated at 0 and renormalised, so the true mean exceeds `mean`.
     Normal {
         /// Mean before truncation.
         mean: f64,
         /// Standard deviation before truncation.
         sd: f64,
     },
-    /// exp of a normal with mean ln(median) and standard deviation sigma.
+    /// The exponential of a normal with mean ln(`median`) and standard deviation `sigma`.
     Lognormal {
         median: f64,
         /// Standard deviation of the logarithm.
@@ -46,7 +45,7 @@ pub enum Dist {
     },
     /// Weibull with the tail exp(-(x / scale)^shape).
     Weibull {
-        /// The value with a tail of 1/e.
+        /// The value exceeded with probability 1/e.
         scale: f64,
         /// Below 1 the tail is heavier than the exponential one.
         shape: f64,
@@ -56,12 +55,12 @@ pub enum Dist {
         shape: f64,
         mean: f64,
     },
-    /// One of several, chosen with these weights (which need not sum to 1).
+    /// A weighted mixture. The weights need not sum to 1.
     Mixture(Vec<(f64, Dist)>),
-    /// (fraction, value) with both ascending, linear between. What lies below the first fraction takes
-    /// the first value, what lies above the last takes the last.
+    /// A piecewise linear quantile function through ascending (fraction, value) points, constant beyond the first and
+    /// last point.
     Quantiles(Vec<(f64, f64)>),
-    /// One of these values, with equal probabilities; or a reference to [`SharedSamples`].
+    /// Uniform over these values, or a reference to [`SharedSamples`].
     Samples(Vec<u64>),
     /// Another distribution plus a constant.
     Shifted {
@@ -79,7 +78,7 @@ pub(super) fn sample_mean(values: &[u64]) -> f64 {
     values.iter().map(|&value| value as f64).sum::<f64>() / values.len() as f64
 }
 
-/// The values of a [`Dist::Samples`] in ascending order.
+/// Returns the values of a [`Dist::Samples`] in ascending order.
 pub(super) fn sorted_samples(values: &[u64]) -> std::sync::Arc<[u64]> {
     if let Some(shared) = SharedSamples::resolve(values) {
         return shared.sorted.clone();
@@ -93,7 +92,7 @@ pub(super) fn sorted_samples(values: &[u64]) -> std::sync::Arc<[u64]> {
 const Z99: f64 = 2.326_347_874_040_841;
 
 impl Dist {
-    /// The lognormal with this median and 99th percentile.
+    /// Creates a lognormal distribution from its median and 99th percentile.
     ///
     /// # Panics
     /// Never; but unless 0 < median < p99 the result does not pass [`Dist::check`].
@@ -101,7 +100,7 @@ impl Dist {
         Dist::Lognormal { median, sigma: math::ln(p99 / median) / Z99 }
     }
 
-    /// Checks the parameters. The error names the wrong one and its valid range.
+    /// Validates the parameters. The error names the invalid parameter and its valid range.
     pub fn check(&self) -> Result<(), String> {
         match self {
             Dist::Constant(_) => Ok(()),
@@ -141,7 +140,7 @@ impl Dist {
         }
     }
 
-    /// The mean; infinite for a Pareto of shape 1 or less.
+    /// Returns the mean, which is infinite for a Pareto distribution with shape <= 1.
     pub fn mean(&self) -> f64 {
         match self {
             Dist::Constant(value) => *value as f64,
@@ -173,17 +172,17 @@ impl Dist {
         }
     }
 
-    /// The value at or below which the fraction `p` lies.
+    /// Returns the `p`-quantile.
     pub fn quantile(&self, p: f64) -> f64 {
         self.quantile_with_complement(p, 1.0 - p)
     }
 
-    /// The value beyond which the fraction `q` lies: exact where 1 - q would round to 1.
+    /// Returns the value exceeded with probability `q`. Stays accurate where 1 - q would round to 1.
     pub fn upper_quantile(&self, q: f64) -> f64 {
         self.quantile_with_complement(1.0 - q, q)
     }
 
-    /// The quantile, where both p and q = 1 - p are given, so that neither tail loses digits.
+    /// Returns the `p`-quantile. Also takes `q` = 1 - p, so that neither tail loses precision.
     pub(super) fn quantile_with_complement(&self, p: f64, q: f64) -> f64 {
         match self {
             Dist::Constant(value) => *value as f64,
@@ -191,7 +190,7 @@ impl Dist {
                 let count = (max - min) as f64 + 1.0;
                 *min as f64 + (p * count).floor().clamp(0.0, count - 1.0)
             }
-            Dist::Exponential { mean } => mean * minus_ln(p, q),
+            Dist::Exponential { mean } => mean * neg_ln(p, q),
             Dist::Normal { mean, sd } => {
                 let above = math::normal_cdf(mean / sd);
                 let below = math::normal_cdf(-mean / sd);
@@ -203,8 +202,8 @@ impl Dist {
                 let z = if p < 0.5 { math::normal_quantile(p) } else { -math::normal_quantile(q) };
                 median * math::exp(sigma * z)
             }
-            Dist::Pareto { scale, shape } => scale * math::exp(minus_ln(p, q) / shape),
-            Dist::Weibull { scale, shape } => scale * math::pow(minus_ln(p, q), 1.0 / shape),
+            Dist::Pareto { scale, shape } => scale * math::exp(neg_ln(p, q) / shape),
+            Dist::Weibull { scale, shape } => scale * math::pow(neg_ln(p, q), 1.0 / shape),
             Dist::Gamma { shape, mean } => mean / shape * math::gamma_p_inverse(*shape, p, q),
             Dist::Mixture(parts) => mixture_quantile(self, parts, p, q),
             Dist::Quantiles(points) => interpolate(points, p),
@@ -219,14 +218,14 @@ impl Dist {
         }
     }
 
-    /// The fraction of values that are at most `x`.
+    /// Returns P(X <= `x`).
     pub fn cdf(&self, x: f64) -> f64 {
         self.cdf_both(x).0
     }
 
-    /// The fractions (at most `x`, beyond `x`), each to full precision.
+    /// Returns (P(X <= `x`), P(X > `x`)), each to full precision.
     pub fn cdf_both(&self, x: f64) -> (f64, f64) {
-        let step = |yes: bool| if yes { (1.0, 0.0) } else { (0.0, 1.0) };
+        let step = |is_reached: bool| if is_reached { (1.0, 0.0) } else { (0.0, 1.0) };
         match self {
             Dist::Constant(value) => step(x >= *value as f64),
             Dist::Uniform { min, max } => {
@@ -246,18 +245,18 @@ impl Dist {
             }
             Dist::Samples(values) => {
                 let is_within = |value: &u64| *value as f64 <= x;
-                let (at_most, all) = match SharedSamples::resolve(values) {
+                let (at_most, count) = match SharedSamples::resolve(values) {
                     Some(shared) => (shared.sorted.partition_point(is_within) as f64, shared.sorted.len() as f64),
                     None => (values.iter().copied().filter(is_within).count() as f64, values.len() as f64),
                 };
-                (at_most / all, (all - at_most) / all)
+                (at_most / count, (count - at_most) / count)
             }
             Dist::Quantiles(points) => {
                 let p = fraction_below(points, x);
                 (p, 1.0 - p)
             }
             _ if x < 0.0 => (0.0, 1.0),
-            Dist::Exponential { mean } => from_exponent(x / mean),
+            Dist::Exponential { mean } => exponential_cdf_both(x / mean),
             Dist::Normal { mean, sd } => {
                 let above = math::normal_cdf(mean / sd);
                 let q = math::normal_cdf((mean - x) / sd) / above;
@@ -269,13 +268,13 @@ impl Dist {
                 (math::normal_cdf(z), math::normal_cdf(-z))
             }
             Dist::Pareto { scale, .. } if x < *scale => (0.0, 1.0),
-            Dist::Pareto { scale, shape } => from_exponent(shape * math::ln(x / scale)),
-            Dist::Weibull { scale, shape } => from_exponent(math::pow(x / scale, *shape)),
+            Dist::Pareto { scale, shape } => exponential_cdf_both(shape * math::ln(x / scale)),
+            Dist::Weibull { scale, shape } => exponential_cdf_both(math::pow(x / scale, *shape)),
             Dist::Gamma { shape, mean } => math::gamma_p_q(*shape, x * shape / mean),
         }
     }
 
-    /// Compiles the sampler.
+    /// Builds a sampler for this distribution.
     ///
     /// # Panics
     /// If the parameters do not pass [`Dist::check`].
@@ -288,8 +287,8 @@ impl Dist {
 }
 
 fn check_positive(name: &str, value: f64) -> Result<(), String> {
-    let is_right = value > 0.0 && value.is_finite();
-    if is_right { Ok(()) } else { Err(format!("{name} is {value}, not a number above 0")) }
+    let is_valid = value > 0.0 && value.is_finite();
+    if is_valid { Ok(()) } else { Err(format!("{name} is {value}, not a number above 0")) }
 }
 
 /// Published fits of one-way delays at LinkedIn and Yammer, in nanoseconds.
@@ -297,29 +296,29 @@ fn check_positive(name: &str, value: f64) -> Result<(), String> {
 /// Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums",
 /// VLDB 2012, table 3.
 impl Dist {
-    /// LinkedIn on SSD, every leg; also the legs other than the write of LinkedIn on disk.
+    /// Returns the LinkedIn SSD fit for all legs. Also applies to the non-write legs on disk.
     pub fn lnkd_ssd() -> Dist {
         body_and_tail(0.9122, 0.235, 10.0, 1.66)
     }
 
-    /// LinkedIn on disk, the write leg.
+    /// Returns the LinkedIn disk fit for the write leg.
     pub fn lnkd_disk_write() -> Dist {
         body_and_tail(0.38, 1.05, 1.51, 0.183)
     }
 
-    /// Yammer's Riak, the write leg. The paper prints the exponent `alpha` as 3.35, but its results
-    /// were computed with 3.5.
+    /// Returns the Yammer Riak fit for the write leg. The paper gives the exponent `alpha` as 3.35, but computed its
+    /// results with 3.5.
     pub fn ymmr_write(alpha: f64) -> Dist {
         body_and_tail(0.939, 3.0, alpha, 0.0028)
     }
 
-    /// Yammer's Riak, the legs other than the write.
+    /// Returns the Yammer Riak fit for the non-write legs.
     pub fn ymmr_other() -> Dist {
         body_and_tail(0.982, 1.5, 3.8, 0.0217)
     }
 }
 
-/// `share` of a Pareto from `scale_ms`, and for the rest an exponential of `rate` per millisecond.
+/// Mixes a Pareto body of weight `share` with an exponential tail of `rate` per millisecond.
 fn body_and_tail(share: f64, scale_ms: f64, shape: f64, rate: f64) -> Dist {
     const MS: f64 = 1e6;
     Dist::Mixture(vec![
@@ -328,43 +327,43 @@ fn body_and_tail(share: f64, scale_ms: f64, shape: f64, rate: f64) -> Dist {
     ])
 }
 
-/// -ln(q) for q = 1 - p, from the more precise of the two.
-fn minus_ln(p: f64, q: f64) -> f64 {
-    // Adding 0 turns the -0 of an empty tail into 0.
+/// Computes -ln(q) for q = 1 - p, using whichever argument is more precise.
+fn neg_ln(p: f64, q: f64) -> f64 {
+    // Subtracting from 0 avoids returning -0.
     0.0 - if p < 0.5 { math::ln_1p(-p) } else { math::ln(q) }
 }
 
-/// (1 - exp(-x), exp(-x)).
-fn from_exponent(x: f64) -> (f64, f64) {
+/// Returns (1 - exp(-x), exp(-x)).
+fn exponential_cdf_both(x: f64) -> (f64, f64) {
     (-math::exp_m1(-x), math::exp(-x))
 }
 
 pub(super) fn total_weight(parts: &[(f64, Dist)]) -> f64 {
-    // Not `sum`, whose empty sum is -0.
+    // Avoid `sum`, which returns -0 for an empty iterator.
     parts.iter().fold(0.0, |sum, (weight, _)| sum + weight)
 }
 
-/// By bisection between the least and the greatest quantile of the parts.
-fn mixture_quantile(whole: &Dist, parts: &[(f64, Dist)], p: f64, q: f64) -> f64 {
-    let of_parts =
+/// Finds a mixture's quantile by bisecting between the smallest and largest component quantiles.
+fn mixture_quantile(mixture: &Dist, parts: &[(f64, Dist)], p: f64, q: f64) -> f64 {
+    let part_quantiles =
         || parts.iter().filter(|(weight, _)| *weight > 0.0).map(|(_, part)| part.quantile_with_complement(p, q));
-    let mut low = of_parts().fold(f64::INFINITY, f64::min);
-    let mut high = of_parts().fold(0.0, f64::max);
+    let mut low = part_quantiles().fold(f64::INFINITY, f64::min);
+    let mut high = part_quantiles().fold(0.0, f64::max);
     if !high.is_finite() {
         return high;
     }
-    // 200 halvings exhaust the digits of any pair of numbers.
+    // 200 iterations are enough to reach full `f64` precision.
     for _ in 0..200 {
         let middle = low + 0.5 * (high - low);
         if middle <= low || middle >= high {
             break;
         }
-        let (below, beyond) = whole.cdf_both(middle);
-        let enough = if p < 0.5 { below >= p } else { beyond <= q };
-        if enough { high = middle } else { low = middle }
+        let (below, beyond) = mixture.cdf_both(middle);
+        let reaches_target = if p < 0.5 { below >= p } else { beyond <= q };
+        if reaches_target { high = middle } else { low = middle }
     }
     // `low` is the quantile itself only if all parts agree.
-    let (below, beyond) = whole.cdf_both(low);
+    let (below, beyond) = mixture.cdf_both(low);
     if if p < 0.5 { below >= p } else { beyond <= q } { low } else { high }
 }
 
@@ -421,8 +420,8 @@ fn fraction_below(points: &[(f64, f64)], x: f64) -> f64 {
 mod tests {
     use super::*;
 
-    /// One of every kind, with parameters as delays in nanoseconds have them.
-    fn one_of_every_kind() -> Vec<Dist> {
+    /// Returns an example of each distribution, with parameters typical of delays in nanoseconds.
+    fn example_dists() -> Vec<Dist> {
         let exponential = Dist::Exponential { mean: 1e6 };
         vec![
             Dist::Constant(1_000_000),
@@ -454,37 +453,40 @@ mod tests {
     }
 
     #[track_caller]
-    fn close(got: f64, want: f64, relative: f64) {
-        assert!((got - want).abs() <= relative * want.abs(), "{got} should be {want} within {relative}");
+    fn assert_close(actual: f64, expected: f64, relative: f64) {
+        assert!(
+            (actual - expected).abs() <= relative * expected.abs(),
+            "{actual} should be {expected} within {relative}"
+        );
     }
 
     #[test]
-    fn an_exponential_has_the_quantiles_of_the_textbook() {
+    fn exponential_quantiles_match_known_values() {
         let dist = Dist::Exponential { mean: 1e6 };
-        close(dist.quantile(0.5), 693_147.180_56, 1e-10);
-        close(dist.quantile(0.999), 6_907_755.278_98, 1e-10);
-        close(dist.upper_quantile(1e-18), 41_446_531.673_9, 1e-10);
-        close(dist.cdf(1e6), 0.632_120_558_83, 1e-10);
+        assert_close(dist.quantile(0.5), 693_147.180_56, 1e-10);
+        assert_close(dist.quantile(0.999), 6_907_755.278_98, 1e-10);
+        assert_close(dist.upper_quantile(1e-18), 41_446_531.673_9, 1e-10);
+        assert_close(dist.cdf(1e6), 0.632_120_558_83, 1e-10);
     }
 
     #[test]
-    fn the_median_and_the_99th_percentile_make_a_lognormal() {
+    fn lognormal_by_p99_matches_both_quantiles() {
         let dist = Dist::lognormal_by_p99(1e6, 5e6);
-        close(dist.quantile(0.5), 1e6, 1e-12);
-        close(dist.quantile(0.99), 5e6, 1e-12);
+        assert_close(dist.quantile(0.5), 1e6, 1e-12);
+        assert_close(dist.quantile(0.99), 5e6, 1e-12);
     }
 
     #[test]
-    fn distribution_and_quantile_functions_undo_each_other() {
-        for dist in one_of_every_kind() {
+    fn cdf_inverts_quantile() {
+        for dist in example_dists() {
             for tail in [1e-7, 1e-4, 0.001, 0.01, 0.1, 0.2, 0.3, 0.45] {
                 let (p, q) = (dist.cdf(dist.quantile(tail)), dist.cdf_both(dist.upper_quantile(tail)).1);
-                // Where there are steps, a quantile is the first value that is enough.
+                // For a step CDF, the quantile is the first value that reaches the probability.
                 match dist {
                     Dist::Constant(_) | Dist::Samples(_) => {
                         assert!(p >= tail && q <= tail, "{dist:?} at {tail}: {p}, {q}");
                     }
-                    // A whole number of a million is a step of one in a million.
+                    // Integers around a million make CDF steps of about 1e-6.
                     Dist::Uniform { .. } | Dist::Mixture(_) => {
                         assert!((p - tail).abs() < 1e-6 && (q - tail).abs() < 1e-6, "{dist:?} at {tail}: {p}, {q}");
                     }
@@ -498,10 +500,10 @@ mod tests {
     }
 
     #[test]
-    fn the_mean_is_the_integral_of_the_quantile_function() {
-        for dist in one_of_every_kind() {
+    fn mean_equals_integral_of_quantile_function() {
+        for dist in example_dists() {
             let mut sum = 0.0;
-            // The middle of cells whose width halves towards the upper tail, down to 2^-60.
+            // Midpoint rule, with intervals that halve towards the upper tail, down to 2^-60.
             let mut width = 1.0;
             for _ in 0..60 {
                 width *= 0.5;
@@ -511,21 +513,24 @@ mod tests {
                     sum += dist.upper_quantile(q) * width / f64::from(CELLS);
                 }
             }
-            close(sum, dist.mean(), 5e-4);
+            assert_close(sum, dist.mean(), 5e-4);
         }
         assert_eq!(Dist::Pareto { scale: 1.0, shape: 1.0 }.mean(), f64::INFINITY);
     }
 
     #[test]
-    fn wrong_parameters_are_named() {
-        let wrong = |dist: Dist| dist.check().expect_err("the parameters are wrong");
-        assert_eq!(wrong(Dist::Exponential { mean: 0.0 }), "mean is 0, not a number above 0");
-        assert_eq!(wrong(Dist::Uniform { min: 2, max: 1 }), "min is 2, above max, which is 1");
-        assert_eq!(wrong(Dist::Samples(vec![])), "there are no samples");
-        assert_eq!(wrong(Dist::Mixture(vec![])), "the sum of the weights is 0, not a number above 0");
-        assert_eq!(wrong(Dist::Quantiles(vec![(0.5, 3.0), (0.9, 2.0)])), "the value at 0.5 is above the value at 0.9");
+    fn check_names_invalid_parameter() {
+        let error_for = |dist: Dist| dist.check().expect_err("the parameters are wrong");
+        assert_eq!(error_for(Dist::Exponential { mean: 0.0 }), "mean is 0, not a number above 0");
+        assert_eq!(error_for(Dist::Uniform { min: 2, max: 1 }), "min is 2, above max, which is 1");
+        assert_eq!(error_for(Dist::Samples(vec![])), "there are no samples");
+        assert_eq!(error_for(Dist::Mixture(vec![])), "the sum of the weights is 0, not a number above 0");
+        assert_eq!(
+            error_for(Dist::Quantiles(vec![(0.5, 3.0), (0.9, 2.0)])),
+            "the value at 0.5 is above the value at 0.9"
+        );
         assert!(Dist::Gamma { shape: f64::NAN, mean: 1.0 }.check().is_err(), "not a number is no shape");
-        for dist in one_of_every_kind() {
+        for dist in example_dists() {
             assert_eq!(dist.check(), Ok(()));
         }
     }

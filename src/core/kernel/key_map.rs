@@ -1,13 +1,13 @@
-//! State for the keys that something has happened to. Most keys of a large run are never written.
+//! Sparse per-key state. Most keys in a large run are never written.
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::prefetch::prefetch_entry;
 
-/// A value for some of the keys. The values lie side by side, on as few pages of memory as possible.
+/// A sparse map from keys to values. Values are stored contiguously, to touch few memory pages.
 #[derive(Clone, Debug)]
 pub(crate) struct KeyMap<T> {
-    /// By key: the index of its value plus 1; 0 for none.
-    places: Vec<u32>,
+    /// For each key, its index in `values` plus 1, or 0 if absent.
+    slots: Vec<u32>,
     values: Vec<T>,
     /// The key of each value.
     keys: Vec<KeyId>,
@@ -15,65 +15,65 @@ pub(crate) struct KeyMap<T> {
 
 impl<T> Default for KeyMap<T> {
     fn default() -> Self {
-        KeyMap { places: Vec::new(), values: Vec::new(), keys: Vec::new() }
+        KeyMap { slots: Vec::new(), values: Vec::new(), keys: Vec::new() }
     }
 }
 
 impl<T> KeyMap<T> {
-    /// Beyond the end of `values` for a key without a value.
+    /// Returns the key's index in `values`, which is out of bounds if the key is absent.
     #[inline(always)]
-    fn place(&self, key: KeyId) -> usize {
-        self.places.get(key.index()).map_or(0, |&place| place as usize).wrapping_sub(1)
+    fn value_index(&self, key: KeyId) -> usize {
+        self.slots.get(key.index()).map_or(0, |&slot| slot as usize).wrapping_sub(1)
     }
 
     #[inline(always)]
     pub fn get(&self, key: KeyId) -> Option<&T> {
-        self.values.get(self.place(key))
+        self.values.get(self.value_index(key))
     }
 
     pub fn get_mut(&mut self, key: KeyId) -> Option<&mut T> {
-        let place = self.place(key);
-        self.values.get_mut(place)
+        let slot = self.value_index(key);
+        self.values.get_mut(slot)
     }
 
     #[inline(always)]
     pub fn get_or_insert_with(&mut self, key: KeyId, new: impl FnOnce() -> T) -> &mut T {
-        let place = self.place(key);
-        if place < self.values.len() { &mut self.values[place] } else { self.insert(key, new) }
+        let slot = self.value_index(key);
+        if slot < self.values.len() { &mut self.values[slot] } else { self.insert(key, new) }
     }
 
     pub fn set(&mut self, key: KeyId, value: T) {
         match self.get_mut(key) {
-            Some(known) => *known = value,
+            Some(existing) => *existing = value,
             None => _ = self.insert(key, || value),
         }
     }
 
-    /// Makes room for the values of so many keys.
+    /// Reserves capacity for `keys` values in total.
     pub fn reserve(&mut self, keys: usize) {
         self.values.reserve_exact(keys.saturating_sub(self.values.len()));
     }
 
     #[cold]
     fn insert(&mut self, key: KeyId, new: impl FnOnce() -> T) -> &mut T {
-        let place = self.values.len();
+        let slot = self.values.len();
         self.values.push(new());
         self.keys.push(key);
-        self.places.resize(self.places.len().max(key.index() + 1), 0);
-        self.places[key.index()] = place as u32 + 1;
-        &mut self.values[place]
+        self.slots.resize(self.slots.len().max(key.index() + 1), 0);
+        self.slots[key.index()] = slot as u32 + 1;
+        &mut self.values[slot]
     }
 
-    /// In the order of keys.
+    /// Iterates in key order.
     pub fn iter(&self) -> impl Iterator<Item = (KeyId, &T)> {
-        let taken = (0..).map(KeyId).zip(&self.places).filter(|(_, place)| **place > 0);
-        taken.map(|(key, &place)| (key, &self.values[place as usize - 1]))
+        let occupied = (0..).map(KeyId).zip(&self.slots).filter(|(_, slot)| **slot > 0);
+        occupied.map(|(key, &slot)| (key, &self.values[slot as usize - 1]))
     }
 
-    /// Some of the keys, in order.
-    pub fn keys_where(&self, is_wanted: impl Fn(KeyId, &T) -> bool) -> Vec<KeyId> {
-        let wanted = self.keys.iter().zip(&self.values).filter(|(key, value)| is_wanted(**key, value));
-        let mut keys: Vec<KeyId> = wanted.map(|(key, _)| *key).collect();
+    /// Returns the sorted keys whose entries satisfy `predicate`.
+    pub fn keys_where(&self, predicate: impl Fn(KeyId, &T) -> bool) -> Vec<KeyId> {
+        let matching = self.keys.iter().zip(&self.values).filter(|(key, value)| predicate(**key, value));
+        let mut keys: Vec<KeyId> = matching.map(|(key, _)| *key).collect();
         keys.sort_unstable();
         keys
     }
@@ -84,11 +84,11 @@ impl<T> KeyMap<T> {
 
     #[inline(always)]
     pub fn prefetch_index(&self, key: KeyId) {
-        prefetch_entry(&self.places, key.index());
+        prefetch_entry(&self.slots, key.index());
     }
 
     #[inline(always)]
     pub fn prefetch(&self, key: KeyId) {
-        prefetch_entry(&self.values, self.place(key));
+        prefetch_entry(&self.values, self.value_index(key));
     }
 }

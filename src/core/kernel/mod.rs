@@ -1,7 +1,8 @@
-//! The kernel: virtual time, the event queue, random draws, distributions, mathematics, the digest.
+//! The simulation kernel: virtual time, the event queue, random numbers, distributions, portable maths and the run
+//! digest.
 //!
-//! All modules above are deterministic because this one is: integer time, a total order of events, randomness as a
-//! function of the seed and a key, and transcendental functions from one portable library.
+//! Higher layers derive their determinism from this module: time is an integer, events are totally ordered, randomness
+//! is a function of the seed and a key, and transcendental functions come from one portable library.
 
 pub mod agenda;
 pub mod digest;

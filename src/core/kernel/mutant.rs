@@ -1,8 +1,8 @@
-//! Seeded bugs in the real code, which show that the properties catch them.
+//! Mutation testing: bugs seeded in production code to show that the property checks catch them.
 //!
-//! In a release build [`is`] is a constant `false` and the program has no additional branches. In a debug build, one bug
-//! at a time can be active in the whole process. This file has the table; each bug is at its place in the code, and
-//! `tests/mutants` shows that it is caught.
+//! In release builds, [`is`] is a constant `false`, so the mutants add no branches. In debug builds, one mutant at a
+//! time can be enabled process-wide. This file lists the mutants. Each is implemented in the code that it affects, and
+//! `tests/mutants` verifies that it is caught.
 
 #[cfg(debug_assertions)]
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicU8, Ordering};
 /// How a bug is caught.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CaughtBy {
-    /// By a check of one function or a small example, without a search over seeds.
+    /// By a test of one function or a small example, without a search over seeds.
     Check(&'static str),
-    /// By this property in at least one of this number of seeds.
+    /// By the named property, within the given number of seeds.
     Seeds(&'static str, u32),
 }
 
@@ -282,47 +282,47 @@ mutants! {
 }
 
 impl Mutant {
-    /// The bug of this id, in upper or lower case.
+    /// Looks up a mutant by ID, ignoring case.
     pub fn from_id(id: &str) -> Option<Mutant> {
         Mutant::ALL.iter().copied().find(|mutant| mutant.id().eq_ignore_ascii_case(id))
     }
 }
 
-/// Whether this bug is active.
+/// Returns whether the mutant is active: never in release builds.
 #[cfg(not(debug_assertions))]
 #[inline(always)]
 pub const fn is(_: Mutant) -> bool {
     false
 }
 
-/// One more than the index in [`Mutant::ALL`] of the active bug; 0 for none.
+/// The active mutant's index in [`Mutant::ALL`] plus 1, or 0 for none.
 #[cfg(debug_assertions)]
-static PLANTED: AtomicU8 = AtomicU8::new(0);
+static ACTIVE_MUTANT: AtomicU8 = AtomicU8::new(0);
 
-/// Whether this bug is active.
+/// Returns whether `mutant` is active.
 #[cfg(debug_assertions)]
 #[inline]
 pub fn is(mutant: Mutant) -> bool {
-    PLANTED.load(Ordering::Relaxed) == mutant as u8 + 1
+    ACTIVE_MUTANT.load(Ordering::Relaxed) == mutant as u8 + 1
 }
 
-/// Activates a bug in the whole process instead of any other; `None` for none. No run may be in progress.
+/// Sets or clears the process-wide active mutant. Must not be called during a run.
 #[cfg(debug_assertions)]
 pub fn plant(mutant: Option<Mutant>) {
-    PLANTED.store(mutant.map_or(0, |mutant| mutant as u8 + 1), Ordering::Relaxed);
+    ACTIVE_MUTANT.store(mutant.map_or(0, |mutant| mutant as u8 + 1), Ordering::Relaxed);
 }
 
-/// The active bug.
+/// Returns the active mutant.
 pub fn planted() -> Option<Mutant> {
     Mutant::ALL.iter().copied().find(|&mutant| is(mutant))
 }
 
-/// The notice in results of a run with this bug.
+/// Returns the notice added to results while `mutant` is active.
 pub fn notice(mutant: Mutant) -> String {
     format!("planted bug {} ({}): {}", mutant.id(), mutant.place(), mutant.what())
 }
 
-/// The items in the random order of a hash set, for [`Mutant::GOSSIPS_IN_HASH_ORDER`].
+/// Returns the items in nondeterministic hash set order, for [`Mutant::GOSSIPS_IN_HASH_ORDER`].
 #[expect(clippy::disallowed_types, reason = "the bug is that its order varies")]
 pub fn in_no_order<T: std::hash::Hash + Eq>(items: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     items.collect::<std::collections::HashSet<T>>().into_iter()

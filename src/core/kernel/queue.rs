@@ -1,10 +1,11 @@
-//! The event queue: a hierarchical timing wheel that yields events in exact (time, number) order.
+//! The event queue behind `Agenda`: a hierarchical timing wheel that yields events in exact (time, sequence number)
+//! order.
 //!
-//! Five levels of 4 096 slots; a slot of the lowest level is a granule of 2^12 ns, a slot of the next is 4 096 of those,
-//! and so on beyond the end of time. A push finds its slot from the highest bit in which its granule differs from the
-//! current one, and a pop takes the last event of the current granule, which is sorted. An event stays in one cell of a
-//! slab from push to pop: slots are lists that run through the cells. Free cells are reused last in, first out, so that
-//! they stay in cache.
+//! The wheel has five levels of 4,096 slots, covering all of `SimTime`. A slot on the lowest level spans one granule of
+//! 2^12 ns, and each level is 4,096 times coarser. A push selects the level from the highest bit in which the event's
+//! granule differs from the current one. A pop takes from the sorted events of the current granule. Events stay in one
+//! slab cell from push to pop, and slots are linked lists of cells. Free cells are reused in LIFO order for cache
+//! locality.
 
 use super::prefetch::prefetch_entry;
 use super::time::SimTime;
@@ -17,10 +18,10 @@ const LEVELS: usize = (64 - GRANULE_BITS).div_ceil(SLOT_BITS) as usize;
 const SEQ_BITS: u32 = 40;
 const CELL_BITS: u32 = 24;
 
-/// Time (64 bits), number (40) and cell of the slab (24), so that one comparison decides the order.
+/// Packs time (64 bits), sequence number (40) and slab index (24), so that one comparison orders two events.
 pub(super) type SortKey = u128;
 
-/// Later than everything.
+/// A key that sorts after every event.
 pub(super) const NEVER: SortKey = SortKey::MAX;
 
 pub(super) fn sort_key(at: SimTime, seq: u64, cell: u32) -> SortKey {
@@ -32,46 +33,46 @@ pub(super) fn key_time(key: SortKey) -> SimTime {
 pub(super) fn key_seq(key: SortKey) -> u64 {
     key as u64 >> CELL_BITS
 }
-fn cell_of(key: SortKey) -> usize {
+fn key_cell(key: SortKey) -> usize {
     (key as u64 & ((1 << CELL_BITS) - 1)) as usize
 }
-fn granule_of(key: SortKey) -> u64 {
+fn key_granule(key: SortKey) -> u64 {
     (key >> (64 + GRANULE_BITS)) as u64
 }
 
 #[cold]
-fn lengthen(slots: &mut Vec<u32>, last: usize) {
+fn grow_slots(slots: &mut Vec<u32>, last: usize) {
     slots.resize((last + 1).next_power_of_two(), 0);
 }
 
 #[derive(Clone, Debug)]
 struct Cell<T> {
     key: SortKey,
-    /// The next cell of the same slot, or the cell that was freed before this one; 0 for none.
+    /// The next cell in the slot's list or the free list; 0 ends the list.
     next: u32,
     payload: Option<T>,
 }
 
-/// A set of slots of one level.
+/// A bitmap of one level's occupied slots.
 #[derive(Clone, Copy, Debug)]
-struct Slots {
+struct SlotBitmap {
     words: [u64; SLOTS / 64],
-    /// A bit for each word that is not 0.
-    any: u64,
+    /// One bit per non-zero word.
+    nonzero_words: u64,
 }
 
-impl Slots {
+impl SlotBitmap {
     #[inline]
     fn add(&mut self, slot: usize) {
         self.words[slot / 64] |= 1 << (slot % 64);
-        self.any |= 1 << (slot / 64);
+        self.nonzero_words |= 1 << (slot / 64);
     }
 
-    /// The first slot; 0 if there is none.
+    /// Returns the first occupied slot, or 0 if there is none.
     #[inline]
     fn first(&self) -> usize {
-        let place = self.any.trailing_zeros() as usize % 64;
-        place * 64 + self.words[place].trailing_zeros() as usize % 64
+        let word_index = self.nonzero_words.trailing_zeros() as usize % 64;
+        word_index * 64 + self.words[word_index].trailing_zeros() as usize % 64
     }
 
     #[inline]
@@ -80,25 +81,25 @@ impl Slots {
         let word = &mut self.words[slot / 64];
         *word &= word.wrapping_sub(1);
         if *word == 0 {
-            self.any &= self.any.wrapping_sub(1);
+            self.nonzero_words &= self.nonzero_words.wrapping_sub(1);
         }
         slot
     }
 }
 
-/// Events in the order of their time, and of their number where times are equal.
+/// A priority queue of events, ordered by time and then by sequence number.
 #[derive(Clone, Debug)]
 pub struct Queue<T> {
     /// The granule that `current` holds; the wheel holds later ones only.
     granule: u64,
     /// The events of the current granule, and any earlier ones that were added after a peek; latest first.
     current: Vec<SortKey>,
-    /// The first cell of each slot of the lowest level; 0 for none.
+    /// The list head of each slot on the lowest level, or 0 if empty.
     lowest: Box<[u32; SLOTS]>,
-    /// The first cells of the other levels, up to the last slot that was used. A short run uses few.
+    /// The list heads of the upper levels, grown on demand because short runs use few slots.
     upper: [Vec<u32>; LEVELS - 1],
-    occupied: [Slots; LEVELS],
-    /// The first is never used.
+    occupied: [SlotBitmap; LEVELS],
+    /// The slab. Cell 0 is an unused sentinel.
     cells: Vec<Cell<T>>,
     free: u32,
 }
@@ -110,20 +111,20 @@ impl<T> Default for Queue<T> {
 }
 
 impl<T> Queue<T> {
-    /// An empty queue.
+    /// Creates an empty queue.
     pub fn new() -> Queue<T> {
         Queue {
             granule: 0,
             current: Vec::new(),
             lowest: vec![0; SLOTS].try_into().expect("there is an entry for each slot"),
             upper: Default::default(),
-            occupied: [Slots { words: [0; SLOTS / 64], any: 0 }; LEVELS],
+            occupied: [SlotBitmap { words: [0; SLOTS / 64], nonzero_words: 0 }; LEVELS],
             cells: vec![Cell { key: 0, next: 0, payload: None }],
             free: 0,
         }
     }
 
-    /// Adds an event. `seq` decides between events of one instant; no two events may share both.
+    /// Adds an event. `seq` breaks ties between simultaneous events; (`at`, `seq`) must be unique.
     ///
     /// # Panics
     /// If `seq` is 2^40 or more, or nearly 2^24 events are pending.
@@ -132,7 +133,7 @@ impl<T> Queue<T> {
         self.push_with(at, seq, || payload);
     }
 
-    /// As [`Queue::push`]. The payload is made in its cell, which saves copies of a large one.
+    /// Like [`Queue::push`], but constructs the payload in place to avoid copying it.
     #[inline(always)]
     pub(super) fn push_with(&mut self, at: SimTime, seq: u64, payload: impl FnOnce() -> T) {
         assert!(seq < 1 << SEQ_BITS, "a run schedules fewer than 2^40 events");
@@ -141,19 +142,19 @@ impl<T> Queue<T> {
         }
         let cell = self.free;
         let key = sort_key(at, seq, cell);
-        let next = self.place(key);
-        let place = &mut self.cells[cell as usize];
-        self.free = std::mem::replace(&mut place.next, next);
-        place.key = key;
+        let next = self.insert_key(key);
+        let entry = &mut self.cells[cell as usize];
+        self.free = std::mem::replace(&mut entry.next, next);
+        entry.key = key;
         // A free cell has nothing to drop.
-        std::mem::forget(place.payload.replace(payload()));
+        std::mem::forget(entry.payload.replace(payload()));
     }
 
-    /// Time and number of the earliest event.
+    /// Returns the time and sequence number of the earliest event.
     #[inline]
     pub fn peek(&mut self) -> Option<(SimTime, u64)> {
-        let least = self.peek_key(NEVER);
-        (least != NEVER).then(|| (key_time(least), key_seq(least)))
+        let min_key = self.peek_key(NEVER);
+        (min_key != NEVER).then(|| (key_time(min_key), key_seq(min_key)))
     }
 
     /// Removes the earliest event.
@@ -163,27 +164,27 @@ impl<T> Queue<T> {
         Some((at, seq, self.pop_peeked()?))
     }
 
-    /// All events with their times, in no particular order.
+    /// Iterates over all events and their times, in arbitrary order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (SimTime, &T)> {
         self.cells.iter().filter_map(|cell| Some((key_time(cell.key), cell.payload.as_ref()?)))
     }
 
-    /// The key of the earliest event; it may be [`NEVER`] instead if that is later than `bound`. The wheel must not run far
-    /// ahead of a timer, or all that follows from the timer would be sorted into `current`.
+    /// Returns the earliest event's key, or possibly [`NEVER`] if that event is later than `bound`. The bound keeps the
+    /// wheel from running far past a timer, whose follow-up events would all need sorted insertion into `current`.
     #[inline(always)]
     pub(super) fn peek_key(&mut self, bound: SortKey) -> SortKey {
         if self.current.is_empty() {
-            self.turn(bound);
+            self.advance_wheel(bound);
         }
         self.current.last().copied().unwrap_or(NEVER)
     }
 
-    /// Removes the event that [`Queue::least`] has just found.
+    /// Removes the event that [`Queue::peek_key`] just found.
     #[inline(always)]
     pub(super) fn pop_peeked(&mut self) -> Option<T> {
-        let at = cell_of(self.current.pop().expect("an event was found"));
-        let cell = &mut self.cells[at];
-        cell.next = std::mem::replace(&mut self.free, at as u32);
+        let index = key_cell(self.current.pop().expect("an event was found"));
+        let cell = &mut self.cells[index];
+        cell.next = std::mem::replace(&mut self.free, index as u32);
         cell.payload.take()
     }
 
@@ -194,19 +195,19 @@ impl<T> Queue<T> {
         self.cells.push(Cell { key: 0, next: 0, payload: None });
     }
 
-    /// Gives an event its place in time. Returns the cell that comes after its own in the list of its slot.
+    /// Inserts `key` into a wheel slot or `current`. Returns the cell's new `next` link.
     #[inline(always)]
-    fn place(&mut self, key: SortKey) -> u32 {
-        let granule = granule_of(key);
+    fn insert_key(&mut self, key: SortKey) -> u32 {
+        let granule = key_granule(key);
         if granule > self.granule {
-            let apart = granule ^ self.granule;
-            if apart < SLOTS as u64 {
+            let differing_bits = granule ^ self.granule;
+            if differing_bits < SLOTS as u64 {
                 return self.link(0, granule, key);
             }
-            let level = apart.ilog2() / SLOT_BITS;
+            let level = differing_bits.ilog2() / SLOT_BITS;
             return self.link(level as usize, granule >> (level * SLOT_BITS), key);
         }
-        self.place_early(key);
+        self.insert_into_current(key);
         0
     }
 
@@ -215,76 +216,76 @@ impl<T> Queue<T> {
         let slot = slot as usize % SLOTS;
         self.occupied[level].add(slot);
         if level == 0 {
-            return std::mem::replace(&mut self.lowest[slot], cell_of(key) as u32);
+            return std::mem::replace(&mut self.lowest[slot], key_cell(key) as u32);
         }
         let slots = &mut self.upper[level - 1];
         if slots.len() <= slot {
-            lengthen(slots, slot);
+            grow_slots(slots, slot);
         }
-        std::mem::replace(&mut slots[slot], cell_of(key) as u32)
+        std::mem::replace(&mut slots[slot], key_cell(key) as u32)
     }
 
     #[inline(never)]
-    fn place_early(&mut self, key: SortKey) {
+    fn insert_into_current(&mut self, key: SortKey) {
         // Latest first: the next events are at the end, where an insertion is cheap.
-        let at = self.current.partition_point(|&other| other > key);
-        self.current.insert(at, key);
+        let index = self.current.partition_point(|&other| other > key);
+        self.current.insert(index, key);
     }
 
-    /// Advances to the next granule with events, if there is one.
+    /// Advances to the next non-empty granule, unless it starts after `bound`.
     #[inline(always)]
-    fn turn(&mut self, bound: SortKey) {
-        while self.occupied[0].any == 0 {
-            if !self.spread(bound) || !self.current.is_empty() {
+    fn advance_wheel(&mut self, bound: SortKey) {
+        while self.occupied[0].nonzero_words == 0 {
+            if !self.cascade(bound) || !self.current.is_empty() {
                 return;
             }
         }
         let granule = self.granule >> SLOT_BITS << SLOT_BITS | self.occupied[0].first() as u64;
-        if granule > granule_of(bound) {
+        if granule > key_granule(bound) {
             return;
         }
         self.granule = granule;
         let slot = self.occupied[0].take_first();
-        let mut at = std::mem::take(&mut self.lowest[slot]);
+        let mut index = std::mem::take(&mut self.lowest[slot]);
         prefetch_entry(&self.cells, self.lowest[self.occupied[0].first()] as usize);
-        while at != 0 {
-            let cell = &self.cells[at as usize];
+        while index != 0 {
+            let cell = &self.cells[index as usize];
             self.current.push(cell.key);
-            at = cell.next;
+            index = cell.next;
         }
-        let order =
+        let sort_pair =
             |left: &mut SortKey, right: &mut SortKey| (*left, *right) = ((*left).max(*right), (*left).min(*right));
         match &mut self.current[..] {
             [] | [_] => {}
-            [left, right] => order(left, right),
+            [left, right] => sort_pair(left, right),
             [first, second, third] => {
-                order(first, second);
-                order(second, third);
-                order(first, second);
+                sort_pair(first, second);
+                sort_pair(second, third);
+                sort_pair(first, second);
             }
-            several => several.sort_unstable_by(|a, b| b.cmp(a)),
+            keys => keys.sort_unstable_by(|a, b| b.cmp(a)),
         }
     }
 
-    /// Advances to the next slot with events of an upper level, and gives these their places on lower ones. Returns false
-    /// if there is none that begins by `bound`.
+    /// Advances to the next occupied upper-level slot and redistributes its events to lower levels. Returns false if no
+    /// such slot starts by `bound`.
     #[inline(never)]
-    fn spread(&mut self, bound: SortKey) -> bool {
+    fn cascade(&mut self, bound: SortKey) -> bool {
         // Lower levels have earlier events: their slots share all higher bits with the current time.
-        let Some(level) = self.occupied.iter().position(|slots| slots.any != 0) else { return false };
+        let Some(level) = self.occupied.iter().position(|slots| slots.nonzero_words != 0) else { return false };
         let shift = level as u32 * SLOT_BITS;
         let upper = self.granule >> (shift + SLOT_BITS);
         let granule = (upper << SLOT_BITS | self.occupied[level].first() as u64) << shift;
-        if granule > granule_of(bound) {
+        if granule > key_granule(bound) {
             return false;
         }
         self.granule = granule;
         let slot = self.occupied[level].take_first();
-        let mut at = std::mem::take(&mut self.upper[level - 1][slot]) as usize;
-        while at != 0 {
-            let Cell { key, next, .. } = self.cells[at];
-            self.cells[at].next = self.place(key);
-            at = next as usize;
+        let mut index = std::mem::take(&mut self.upper[level - 1][slot]) as usize;
+        while index != 0 {
+            let Cell { key, next, .. } = self.cells[index];
+            self.cells[index].next = self.insert_key(key);
+            index = next as usize;
         }
         true
     }
@@ -299,7 +300,7 @@ mod tests {
     use crate::kernel::rng::{Purpose, Stream};
 
     #[test]
-    fn events_come_out_by_time_then_by_number() {
+    fn pops_by_time_then_sequence_number() {
         let mut queue = Queue::new();
         queue.push(SimTime(20), 0, "third");
         queue.push(SimTime(10), 1, "first");
@@ -311,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_pushed_before_a_peeked_one_comes_first() {
+    fn earlier_event_pushed_after_peek_pops_first() {
         let mut queue = Queue::new();
         queue.push(SimTime(u64::MAX), 0, 'z');
         assert_eq!(queue.peek(), Some((SimTime(u64::MAX), 0)));
@@ -323,33 +324,33 @@ mod tests {
         assert_eq!(order, "acbz");
     }
 
-    /// Drives the wheel and a plain heap alike, with horizons from now to the end of time.
-    fn compare_with_heap(seed: u64, steps: u32, pending_aim: u64) {
-        let mut random = Stream::new(seed, Purpose::Chaos, 0);
+    /// Applies the same random operations to the wheel and a binary heap, with delays from zero to the maximum.
+    fn compare_with_heap(seed: u64, steps: u32, target_pending: u64) {
+        let mut rng = Stream::new(seed, Purpose::Chaos, 0);
         let mut queue = Queue::new();
         let mut heap = BinaryHeap::new();
         let (mut now, mut seq) = (0u64, 0u64);
         for _ in 0..steps {
             let pending = heap.len() as u64;
-            if random.below(2 * pending_aim) >= pending {
-                let ahead = match random.below(20) {
+            if rng.below(2 * target_pending) >= pending {
+                let delay = match rng.below(20) {
                     0 => 0,
-                    1..=4 => random.below(1 << 14),
-                    5..=12 => random.below(1 << 21),
-                    13..=17 => random.below(1 << 30),
-                    18 => random.bits() >> random.below(40),
+                    1..=4 => rng.below(1 << 14),
+                    5..=12 => rng.below(1 << 21),
+                    13..=17 => rng.below(1 << 30),
+                    18 => rng.bits() >> rng.below(40),
                     _ => u64::MAX,
                 };
-                let at = now.saturating_add(ahead);
+                let at = now.saturating_add(delay);
                 queue.push(SimTime(at), seq, seq);
                 heap.push(Reverse((at, seq)));
                 seq += 1;
             } else {
-                let want = heap.pop().map(|Reverse((at, seq))| (SimTime(at), seq, seq));
-                let got = queue.pop();
-                assert_eq!(got, want, "the wheel agrees with a heap (seed {seed})");
-                now = got.map_or(now, |(at, _, _)| at.0);
-                // The end of time was reached: begin again with an empty world.
+                let expected = heap.pop().map(|Reverse((at, seq))| (SimTime(at), seq, seq));
+                let actual = queue.pop();
+                assert_eq!(actual, expected, "the wheel agrees with a heap (seed {seed})");
+                now = actual.map_or(now, |(at, _, _)| at.0);
+                // Time is near its maximum, so drain both queues and restart.
                 if now > 1 << 62 {
                     while let Some(Reverse((at, seq))) = heap.pop() {
                         assert_eq!(queue.pop(), Some((SimTime(at), seq, seq)));
@@ -358,15 +359,15 @@ mod tests {
                     (now, queue) = (0, Queue::new());
                 }
             }
-            if random.below(3) == 0 {
-                let want = heap.peek().map(|&Reverse((at, seq))| (SimTime(at), seq));
-                assert_eq!(queue.peek(), want, "a peek shows what a pop would give (seed {seed})");
+            if rng.below(3) == 0 {
+                let expected = heap.peek().map(|&Reverse((at, seq))| (SimTime(at), seq));
+                assert_eq!(queue.peek(), expected, "a peek shows what a pop would give (seed {seed})");
             }
         }
     }
 
     #[test]
-    fn the_order_is_that_of_a_plain_heap() {
+    fn order_matches_binary_heap() {
         for seed in 0..40 {
             compare_with_heap(seed, 4_000, [1, 3, 30, 600][seed as usize % 4]);
         }
@@ -383,12 +384,12 @@ mod tests {
             queue.pop();
             queue.pop();
         }
-        assert_eq!(queue.cells.len(), 3, "two cells are enough for two pending events, beside the one that is none");
+        assert_eq!(queue.cells.len(), 3, "two pending events need two cells plus the sentinel");
         assert_eq!(Rc::strong_count(&token), 1, "a popped payload is gone from the slab");
     }
 
     #[test]
-    fn the_wheel_does_not_run_ahead_of_a_timer() {
+    fn wheel_does_not_advance_past_timer() {
         for far in [10_000_000, 60_000_000_000] {
             let mut queue = Queue::new();
             queue.push(SimTime(far), 0, "far");

@@ -1,8 +1,8 @@
-//! Sampling from a distribution: 64 random bits in, a whole number out.
+//! Inverse transform sampling: maps 64 random bits to an integer from a [`Dist`].
 //!
-//! The bits are a position between 0 and 1, and the sampler is the inverse distribution function in integers: a table
-//! of 4 096 cells, linear within a cell, and the exact function in the cells where linear interpolation is too coarse,
-//! always in the upper tail. A draw takes a few nanoseconds, and the tail is exact.
+//! The bits represent a position in [0, 1). The inverse CDF is tabulated in 4,096 linearly interpolated cells. The
+//! exact function is used in the upper tail, and in end cells where interpolation is too coarse. A draw takes a few
+//! nanoseconds.
 
 use super::dist::{Dist, VALUE_MAX, interpolate, sorted_samples, total_weight};
 use super::shared_samples::SharedSamples;
@@ -14,39 +14,39 @@ const CELLS: usize = 1 << CELL_BITS;
 /// The number of cells in the upper tail that are always exact: the last 1/64 of all draws.
 const TAIL_CELLS: usize = 64;
 /// A cell uses the exact function if the relative error of linear interpolation is greater than this.
-const LINE_ERROR: f64 = 1e-4;
+const MAX_INTERPOLATION_ERROR: f64 = 1e-4;
 /// The maximum number of exact cells at either end; beyond them the error is harmless.
-const EXACT_CELLS_MAX: usize = CELLS / 8;
-/// An edge that has not been worked out; greater than any value.
-const UNKNOWN: u64 = u64::MAX;
+const MAX_EXACT_CELLS: usize = CELLS / 8;
+/// The sentinel for an edge that is not yet computed. Exceeds every valid value.
+const UNCOMPUTED: u64 = u64::MAX;
 
-/// Draws from one distribution. Cloning is cheap: tables are shared.
+/// A sampler for one distribution. Cloning is cheap, because tables are shared.
 #[derive(Clone, Debug)]
 pub struct Sampler(Inner);
 
-/// Samplers that several runs share, so that the quantiles of their tables are worked out once.
+/// Samplers shared between runs, so that their quantile tables are computed only once.
 #[derive(Clone, Debug, Default)]
 pub struct SamplerCache(Vec<(Dist, Sampler)>);
 
 impl SamplerCache {
     /// Compiles each distinct distribution once.
     pub fn from_dists<'a>(dists: impl IntoIterator<Item = &'a Dist>) -> SamplerCache {
-        let mut all = SamplerCache::default();
+        let mut cache = SamplerCache::default();
         for dist in dists {
-            if all.find(dist).is_none() {
-                all.0.push((dist.clone(), dist.compile()));
+            if cache.find(dist).is_none() {
+                cache.0.push((dist.clone(), dist.compile()));
             }
         }
-        all
+        cache
     }
 
-    /// The shared sampler of a distribution, or a new one. Both draw the same values.
+    /// Returns the cached sampler for `dist`, or compiles a new one. Both yield identical values.
     pub fn get(&self, dist: &Dist) -> Sampler {
         self.find(dist).cloned().unwrap_or_else(|| dist.compile())
     }
 
     fn find(&self, dist: &Dist) -> Option<&Sampler> {
-        self.0.iter().find(|(known, _)| known == dist).map(|(_, sampler)| sampler)
+        self.0.iter().find(|(cached, _)| cached == dist).map(|(_, sampler)| sampler)
     }
 }
 
@@ -61,17 +61,17 @@ enum Inner {
     Points(Arc<[(f64, f64)]>),
     Pick(Arc<[u64]>),
     Mixture(Arc<[Component]>),
-    /// Shared samples are shifted and scaled after each draw, which spares a copy of them.
+    /// Shared samples are shifted or scaled after each draw, to avoid copying them.
     Shifted(u64, Arc<Sampler>),
     Scaled(f64, Arc<Sampler>),
 }
 
 #[derive(Debug)]
 struct Table {
-    /// The quantiles at the edges of the cells, each worked out when it is first needed: most runs need few. Threads that
-    /// share a table work out the same.
+    /// The quantiles at the cell edges, computed lazily because most runs need few. Racing threads compute identical
+    /// values.
     edges: [AtomicU64; CELLS + 1],
-    /// Bits below this, or at least that, go to the exact function.
+    /// Positions outside `exact_below..exact_from` use the exact quantile function.
     exact_below: u64,
     exact_from: u64,
     dist: Dist,
@@ -82,74 +82,73 @@ struct Component {
     /// The first position that selects this component.
     first: u64,
     last: u64,
-    /// 2^128 / (number of positions that choose this component), rounded down: stretches them to 64 bits.
+    /// 2^128 / (number of positions that select this component), rounded down. Rescales those positions to 64 bits.
     stretch: u128,
     sampler: Sampler,
 }
 
 impl Sampler {
     pub(super) fn new(dist: &Dist) -> Sampler {
-        Sampler::of_simple(&simple(dist))
+        Sampler::from_simplified(&simplify(dist))
     }
 
-    fn of_simple(dist: &Dist) -> Sampler {
+    fn from_simplified(dist: &Dist) -> Sampler {
         Sampler(match dist {
             Dist::Constant(value) => Inner::Constant((*value).min(VALUE_MAX)),
             Dist::Uniform { min, max } if min == max => Inner::Constant((*min).min(VALUE_MAX)),
             Dist::Uniform { min, max } => Inner::Uniform { min: *min, count_less_1: max - min },
             Dist::Mixture(parts) => return mixture(parts),
             Dist::Quantiles(points) => Inner::Points(points.as_slice().into()),
-            Dist::Samples(values) => return Sampler::of_rising(Inner::Pick(sorted_samples(values))),
-            Dist::Shifted { by, of } if is_of_samples(of) => {
-                return Sampler::of_rising(Inner::Shifted(*by, Sampler::of_simple(of).into()));
+            Dist::Samples(values) => return Sampler::from_monotonic(Inner::Pick(sorted_samples(values))),
+            Dist::Shifted { by, of } if is_empirical(of) => {
+                return Sampler::from_monotonic(Inner::Shifted(*by, Sampler::from_simplified(of).into()));
             }
-            Dist::Scaled { by, of } if is_of_samples(of) => {
-                return Sampler::of_rising(Inner::Scaled(*by, Sampler::of_simple(of).into()));
+            Dist::Scaled { by, of } if is_empirical(of) => {
+                return Sampler::from_monotonic(Inner::Scaled(*by, Sampler::from_simplified(of).into()));
             }
             _ => Inner::Table(Arc::new(Table::new(dist))),
         })
     }
 
-    /// A sampler whose values rise with the position is a constant if its two ends are equal.
-    fn of_rising(inner: Inner) -> Sampler {
+    /// Wraps a monotonic sampler, reducing it to a constant if its extremes are equal.
+    fn from_monotonic(inner: Inner) -> Sampler {
         let sampler = Sampler(inner);
-        let least = sampler.sample(0);
-        if least == sampler.sample(u64::MAX) { Sampler(Inner::Constant(least)) } else { sampler }
+        let min_value = sampler.sample(0);
+        if min_value == sampler.sample(u64::MAX) { Sampler(Inner::Constant(min_value)) } else { sampler }
     }
 
-    /// The value at this position between 0 and 2^64: nanoseconds or bytes, at most `i64::MAX`.
-    /// Equal bits give equal values.
+    /// Maps `bits` deterministically to a value in nanoseconds or bytes, at most `i64::MAX`.
     #[inline(always)]
     pub fn sample(&self, bits: u64) -> u64 {
         match &self.0 {
             Inner::Table(table) => table.sample(bits),
             Inner::Constant(value) => *value,
-            _ => self.sample_others(bits),
+            _ => self.sample_slow(bits),
         }
     }
 
-    fn sample_others(&self, bits: u64) -> u64 {
+    fn sample_slow(&self, bits: u64) -> u64 {
         match &self.0 {
-            Inner::Table(_) | Inner::Constant(_) => unreachable!("the usual ones have been sampled"),
+            Inner::Table(_) | Inner::Constant(_) => unreachable!("handled by `sample`"),
             Inner::Mixture(parts) => {
                 let index = parts.iter().position(|part| bits <= part.last);
                 let part = &parts[index.expect("the parts of a mixture cover all bits")];
                 part.sampler.sample(part.stretch(bits))
             }
-            Inner::Uniform { min, count_less_1 } => (*min + below_or_at(bits, *count_less_1)).min(VALUE_MAX),
-            Inner::Shifted(by, of) => of.sample(bits).saturating_add(*by).min(VALUE_MAX),
-            Inner::Scaled(by, of) => whole(of.sample(bits) as f64 * by),
-            Inner::Points(points) => whole(interpolate(points, position(bits).0)),
-            Inner::Pick(values) => values[below_or_at(bits, values.len() as u64 - 1) as usize],
+            Inner::Uniform { min, count_less_1 } => (*min + scale_to_range(bits, *count_less_1)).min(VALUE_MAX),
+            Inner::Shifted(amount, inner) => inner.sample(bits).saturating_add(*amount).min(VALUE_MAX),
+            Inner::Scaled(amount, inner) => round_and_clamp(inner.sample(bits) as f64 * amount),
+            Inner::Points(points) => round_and_clamp(interpolate(points, position(bits).0)),
+            Inner::Pick(values) => values[scale_to_range(bits, values.len() as u64 - 1) as usize],
         }
     }
 
-    /// Whether every draw is 0.
+    /// Returns whether every sample is 0.
     pub fn is_zero(&self) -> bool {
         self.constant() == Some(0)
     }
 
-    /// The value of every draw, if they are all the same.
+    /// Returns the value if the sampler is constant.
     #[inline]
     pub fn constant(&self) -> Option<u64> {
         match self.0 {
@@ -161,23 +160,24 @@ impl Sampler {
 
 impl Table {
     fn new(dist: &Dist) -> Table {
-        let edges = [const { AtomicU64::new(UNKNOWN) }; CELLS + 1];
+        let edges = [const { AtomicU64::new(UNCOMPUTED) }; CELLS + 1];
         let mut table = Table { edges, exact_below: 0, exact_from: 0, dist: dist.clone() };
-        let is_line = |cell: usize| {
-            let middle = table.at(cell as f64 + 0.5);
-            let line = 0.5 * (table.edge(cell) as f64 + table.edge(cell + 1) as f64);
-            (line - middle).abs() <= LINE_ERROR * middle + 1.0
+        let is_nearly_linear = |cell: usize| {
+            let middle = table.quantile_at(cell as f64 + 0.5);
+            let interpolated = 0.5 * (table.edge(cell) as f64 + table.edge(cell + 1) as f64);
+            (interpolated - middle).abs() <= MAX_INTERPOLATION_ERROR * middle + 1.0
         };
-        let low = (0..EXACT_CELLS_MAX).find(|&cell| is_line(cell)).unwrap_or(EXACT_CELLS_MAX);
-        let high = (TAIL_CELLS..EXACT_CELLS_MAX).find(|&cells| is_line(CELLS - cells - 1)).unwrap_or(EXACT_CELLS_MAX);
+        let low = (0..MAX_EXACT_CELLS).find(|&cell| is_nearly_linear(cell)).unwrap_or(MAX_EXACT_CELLS);
+        let high =
+            (TAIL_CELLS..MAX_EXACT_CELLS).find(|&cells| is_nearly_linear(CELLS - cells - 1)).unwrap_or(MAX_EXACT_CELLS);
         let edge_bits = |cell: usize| (cell as u64) << (64 - CELL_BITS);
         table.exact_below = edge_bits(low);
         table.exact_from = edge_bits(CELLS - high);
         table
     }
 
-    /// The quantile at a place counted in cells.
-    fn at(&self, cells: f64) -> f64 {
+    /// Returns the quantile at a position measured in cells.
+    fn quantile_at(&self, cells: f64) -> f64 {
         let p = cells / CELLS as f64;
         self.dist.quantile_with_complement(p, 1.0 - p)
     }
@@ -185,14 +185,14 @@ impl Table {
     #[inline]
     fn edge(&self, cell: usize) -> u64 {
         match self.edges[cell].load(Ordering::Relaxed) {
-            UNKNOWN => self.work_out(cell),
+            UNCOMPUTED => self.compute_edge(cell),
             edge => edge,
         }
     }
 
     #[cold]
-    fn work_out(&self, cell: usize) -> u64 {
-        let edge = whole(self.at(cell as f64));
+    fn compute_edge(&self, cell: usize) -> u64 {
+        let edge = round_and_clamp(self.quantile_at(cell as f64));
         self.edges[cell].store(edge, Ordering::Relaxed);
         edge
     }
@@ -208,13 +208,13 @@ impl Table {
         if low | high > VALUE_MAX {
             (low, high) = (self.edge(cell), self.edge(cell + 1));
         }
-        low + below_or_at(bits << CELL_BITS, high - low)
+        low + scale_to_range(bits << CELL_BITS, high - low)
     }
 
     #[cold]
     fn exact(&self, bits: u64) -> u64 {
         let (p, q) = position(bits);
-        whole(self.dist.quantile_with_complement(p, q))
+        round_and_clamp(self.dist.quantile_with_complement(p, q))
     }
 }
 
@@ -222,33 +222,37 @@ impl Component {
     /// Stretches the positions that select this component to all 64 bits.
     #[inline]
     fn stretch(&self, bits: u64) -> u64 {
-        let within = bits - self.first;
+        let offset = bits - self.first;
         // Below 2^128, because `within` is less than the number of positions.
-        (u128::from(within).wrapping_mul(self.stretch) >> 64) as u64
+        (u128::from(offset).wrapping_mul(self.stretch) >> 64) as u64
     }
 }
 
 fn mixture(parts: &[(f64, Dist)]) -> Sampler {
-    const ALL: u128 = 1 << 64;
+    const POSITION_COUNT: u128 = 1 << 64;
     let total = total_weight(parts);
-    let chosen: Vec<_> = parts.iter().filter(|(weight, _)| *weight > 0.0).collect();
-    if let [(_, only)] = chosen.as_slice() {
-        return Sampler::of_simple(only);
+    let nonzero_parts: Vec<_> = parts.iter().filter(|(weight, _)| *weight > 0.0).collect();
+    if let [(_, only)] = nonzero_parts.as_slice() {
+        return Sampler::from_simplified(only);
     }
     let mut table = Vec::new();
     let mut sum = 0.0;
     let mut first = 0u128;
-    for (index, (weight, dist)) in chosen.iter().enumerate() {
+    for (index, (weight, dist)) in nonzero_parts.iter().enumerate() {
         sum += weight / total;
         // The last part ends at the last position, whatever the rounding.
-        let end = if index + 1 == chosen.len() { ALL } else { ((sum * ALL as f64) as u128).min(ALL) };
+        let end = if index + 1 == nonzero_parts.len() {
+            POSITION_COUNT
+        } else {
+            ((sum * POSITION_COUNT as f64) as u128).min(POSITION_COUNT)
+        };
         // A weight too small for a single position is never drawn.
         if end > first {
             table.push(Component {
                 first: first as u64,
                 last: (end - 1) as u64,
                 stretch: two_to_128_over(end - first),
-                sampler: Sampler::of_simple(dist),
+                sampler: Sampler::from_simplified(dist),
             });
             first = end;
         }
@@ -256,78 +260,85 @@ fn mixture(parts: &[(f64, Dist)]) -> Sampler {
     Sampler(Inner::Mixture(table.into()))
 }
 
-/// 2^128 / count, rounded down; 0 for a count of 1, where nothing is stretched.
+/// Returns 2^128 / `count`, rounded down, or 0 for a count of 1, which needs no rescaling.
 fn two_to_128_over(count: u128) -> u128 {
     if count == 1 {
         return 0;
     }
     let quotient = u128::MAX / count;
-    let rest = u128::MAX % count;
-    quotient + u128::from(rest + 1 == count)
+    let remainder = u128::MAX % count;
+    quotient + u128::from(remainder + 1 == count)
 }
 
-/// Returns a distribution equivalent to `dist`, with shifts and factors moved into mixtures and lists, so that each
-/// part keeps the sampler that fits it.
-fn simple(dist: &Dist) -> Dist {
+/// Pushes shifts and scale factors down into mixtures and lists, so that each component keeps its specialised sampler.
+fn simplify(dist: &Dist) -> Dist {
     match dist {
-        Dist::Mixture(parts) => Dist::Mixture(parts.iter().map(|(weight, part)| (*weight, simple(part))).collect()),
+        Dist::Mixture(parts) => Dist::Mixture(parts.iter().map(|(weight, part)| (*weight, simplify(part))).collect()),
         Dist::Scaled { by: 0.0, .. } => Dist::Constant(0),
         Dist::Shifted { by, of } => {
-            carried(simple(of), |value| value.saturating_add(*by), &|value| value + *by as f64, &|of| Dist::Shifted {
-                by: *by,
-                of: Box::new(of),
+            push_transform(simplify(of), |value| value.saturating_add(*by), &|value| value + *by as f64, &|of| {
+                Dist::Shifted { by: *by, of: Box::new(of) }
             })
         }
-        Dist::Scaled { by, of } => carried(simple(of), |value| whole(value as f64 * by), &|value| value * by, &|of| {
-            Dist::Scaled { by: *by, of: Box::new(of) }
-        }),
+        Dist::Scaled { by, of } => {
+            push_transform(simplify(of), |value| round_and_clamp(value as f64 * by), &|value| value * by, &|of| {
+                Dist::Scaled { by: *by, of: Box::new(of) }
+            })
+        }
         _ => dist.clone(),
     }
 }
 
-fn is_of_samples(dist: &Dist) -> bool {
+fn is_empirical(dist: &Dist) -> bool {
     match dist {
-        Dist::Shifted { of, .. } | Dist::Scaled { of, .. } => is_of_samples(of),
+        Dist::Shifted { of, .. } | Dist::Scaled { of, .. } => is_empirical(of),
         _ => matches!(dist, Dist::Samples(_)),
     }
 }
 
-/// Carries one shift or factor into `of`: `count` moves a whole number, `real` any number, `wrap` a
-/// distribution that has no parts to carry it into.
-fn carried(of: Dist, count: impl Fn(u64) -> u64, real: &dyn Fn(f64) -> f64, wrap: &dyn Fn(Dist) -> Dist) -> Dist {
-    match of {
-        Dist::Constant(value) => Dist::Constant(count(value)),
+/// Pushes one shift or scale factor into `inner`. `map_int` and `map_float` transform values, and `wrap` transforms a
+/// distribution that cannot absorb the operation.
+fn push_transform(
+    inner: Dist,
+    map_int: impl Fn(u64) -> u64,
+    map_float: &dyn Fn(f64) -> f64,
+    wrap: &dyn Fn(Dist) -> Dist,
+) -> Dist {
+    match inner {
+        Dist::Constant(value) => Dist::Constant(map_int(value)),
         Dist::Samples(values) if SharedSamples::resolve(&values).is_none() => {
-            Dist::Samples(values.into_iter().map(count).collect())
+            Dist::Samples(values.into_iter().map(map_int).collect())
         }
-        Dist::Uniform { min, max } if count(max).saturating_sub(count(min)) == max - min => {
-            Dist::Uniform { min: count(min), max: count(max) }
+        Dist::Uniform { min, max } if map_int(max).saturating_sub(map_int(min)) == max - min => {
+            Dist::Uniform { min: map_int(min), max: map_int(max) }
         }
         // Linear interpolation would blur the steps of a short range.
-        Dist::Uniform { min, max } if max - min < CELLS as u64 => Dist::Samples((min..=max).map(count).collect()),
-        Dist::Quantiles(points) => Dist::Quantiles(points.into_iter().map(|(p, value)| (p, real(value))).collect()),
+        Dist::Uniform { min, max } if max - min < CELLS as u64 => Dist::Samples((min..=max).map(map_int).collect()),
+        Dist::Quantiles(points) => {
+            Dist::Quantiles(points.into_iter().map(|(p, value)| (p, map_float(value))).collect())
+        }
         Dist::Mixture(parts) => {
-            Dist::Mixture(parts.into_iter().map(|(weight, part)| (weight, simple(&wrap(part)))).collect())
+            Dist::Mixture(parts.into_iter().map(|(weight, part)| (weight, simplify(&wrap(part)))).collect())
         }
         other => wrap(other),
     }
 }
 
-/// A position as a fraction and its complement, each to full precision, neither of them 0.
+/// Converts `bits` to a probability and its complement, both non-zero and at full precision.
 fn position(bits: u64) -> (f64, f64) {
     const SCALE: f64 = 1.0 / (1u128 << 64) as f64;
     ((bits as f64 + 0.5) * SCALE, (!bits as f64 + 0.5) * SCALE)
 }
 
-/// A whole number from 0 to `most`, both included, that rises with the position.
+/// Maps `bits` monotonically to `0..=max`.
 #[inline]
-fn below_or_at(bits: u64, most: u64) -> u64 {
-    ((u128::from(bits) * (u128::from(most) + 1)) >> 64) as u64
+fn scale_to_range(bits: u64, max: u64) -> u64 {
+    ((u128::from(bits) * (u128::from(max) + 1)) >> 64) as u64
 }
 
-/// Rounded, and limited to the largest value.
-fn whole(value: f64) -> u64 {
-    // The conversion saturates, and infinity goes to the largest value.
+/// Rounds `value` and clamps it to `VALUE_MAX`.
+fn round_and_clamp(value: f64) -> u64 {
+    // The cast saturates, even for infinity.
     (value.round() as u64).min(VALUE_MAX)
 }
 
@@ -347,7 +358,7 @@ mod tests {
         assert!((mean - 1e6).abs() < 4.5 * 1e6 / math::sqrt(draws as f64), "the mean is 1 ms, not {mean} ns");
     }
 
-    /// Continuous kinds, and the ranges of positions where the table, its ends and its seams are.
+    /// Returns examples of the continuous distributions.
     fn continuous() -> Vec<Dist> {
         let exponential = Dist::Exponential { mean: 1e6 };
         vec![
@@ -369,61 +380,67 @@ mod tests {
     }
 
     #[test]
-    fn every_position_gives_the_quantile_there() {
-        let mut random = Stream::new(1, Purpose::Chaos, 3);
+    fn samples_match_exact_quantiles() {
+        let mut rng = Stream::new(1, Purpose::Chaos, 3);
         for dist in continuous() {
             let sampler = dist.compile();
             for step in 0..20_000 {
-                let shift = random.below(50);
+                let shift = rng.below(50);
                 let bits = match step % 4 {
-                    0 => random.bits(),
-                    1 => random.bits() >> shift,
-                    2 => !(random.bits() >> shift),
-                    _ => (random.below(CELLS as u64) << (64 - CELL_BITS)).wrapping_sub(random.below(3)),
+                    0 => rng.bits(),
+                    1 => rng.bits() >> shift,
+                    2 => !(rng.bits() >> shift),
+                    _ => (rng.below(CELLS as u64) << (64 - CELL_BITS)).wrapping_sub(rng.below(3)),
                 };
                 let (p, q) = position(bits);
-                let want = dist.quantile_with_complement(p, q).min(VALUE_MAX as f64);
-                let got = sampler.sample(bits) as f64;
-                assert!((got - want).abs() <= 2.0 * LINE_ERROR * want + 2.0, "{dist:?} at {p}: {got}, not {want}");
+                let expected = dist.quantile_with_complement(p, q).min(VALUE_MAX as f64);
+                let actual = sampler.sample(bits) as f64;
+                assert!(
+                    (actual - expected).abs() <= 2.0 * MAX_INTERPOLATION_ERROR * expected + 2.0,
+                    "{dist:?} at {p}: {actual}, not {expected}"
+                );
             }
         }
     }
 
     #[test]
-    fn draws_rise_with_the_position() {
+    fn samples_are_monotonic_in_bits() {
         for dist in continuous() {
             let sampler = dist.compile();
-            let mut before = 0;
+            let mut previous = 0;
             for i in 0..200_000u64 {
                 let value = sampler.sample(i * (u64::MAX / 200_000));
-                // At the seam a line may end a little above where the exact function begins.
-                assert!(value as f64 >= before as f64 * (1.0 - 2.0 * LINE_ERROR), "{dist:?} falls at {i}");
-                before = value;
+                // An interpolated cell may end slightly above the start of an adjacent exact cell.
+                assert!(
+                    value as f64 >= previous as f64 * (1.0 - 2.0 * MAX_INTERPOLATION_ERROR),
+                    "{dist:?} falls at {i}"
+                );
+                previous = value;
             }
         }
     }
 
-    /// Draws, and compares the shares beyond P50 … P99.99 with the distribution function.
-    fn tails_agree(dist: &Dist, draws: u64) {
+    /// Checks the sampled fractions above P50 to P99.99 against the CDF.
+    fn assert_tails_match(dist: &Dist, draws: u64) {
         let sampler = dist.compile();
-        let mut random = Stream::new(11, Purpose::Chaos, 4);
-        let mut values: Vec<u64> = (0..draws).map(|_| sampler.sample(random.bits())).collect();
+        let mut rng = Stream::new(11, Purpose::Chaos, 4);
+        let mut values: Vec<u64> = (0..draws).map(|_| sampler.sample(rng.bits())).collect();
         values.sort_unstable();
         for beyond in [0.5, 0.1, 0.01, 0.001, 0.0001] {
-            let mark = dist.upper_quantile(beyond).round();
-            let want = dist.cdf_both(mark).1;
-            let count = draws - values.partition_point(|&value| value as f64 <= mark) as u64;
+            let threshold = dist.upper_quantile(beyond).round();
+            let expected = dist.cdf_both(threshold).1;
+            let count = draws - values.partition_point(|&value| value as f64 <= threshold) as u64;
             let share = count as f64 / draws as f64;
             // Rounding to whole numbers is far below the sampling error.
             let tolerance = 4.5 * math::sqrt(beyond / draws as f64);
-            assert!((share - want).abs() <= tolerance, "{dist:?}: {share} lies beyond {mark}, not {want}");
+            assert!((share - expected).abs() <= tolerance, "{dist:?}: {share} lies beyond {threshold}, not {expected}");
         }
     }
 
     #[test]
-    fn shares_beyond_the_percentiles_agree_with_the_closed_form() {
+    fn tail_fractions_match_cdf() {
         for dist in continuous() {
-            tails_agree(&dist, 300_000);
+            assert_tails_match(&dist, 300_000);
         }
         for dist in [
             Dist::lnkd_ssd(),
@@ -433,12 +450,12 @@ mod tests {
             Dist::Shifted { by: 75_000_000, of: Box::new(Dist::lnkd_disk_write()) },
             Dist::Uniform { min: 5, max: 1_000_000 },
         ] {
-            tails_agree(&dist, 300_000);
+            assert_tails_match(&dist, 300_000);
         }
     }
 
     #[test]
-    fn the_fits_have_the_published_means() {
+    fn published_fits_have_expected_means() {
         // Share × scale × shape / (shape - 1) + share / rate, by hand, in milliseconds.
         for (dist, mean) in [
             (Dist::lnkd_ssd(), 0.291_077),
@@ -451,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn shapes_agree_with_another_library() {
+    fn cdfs_match_rand_distr() {
         use rand_distr::Distribution;
         let mut rng = <rand_chacha::ChaCha8Rng as rand_chacha::rand_core::SeedableRng>::seed_from_u64(5);
         let mut compare = |dist: Dist, other: &dyn Fn(&mut rand_chacha::ChaCha8Rng) -> f64| {
@@ -460,7 +477,7 @@ mod tests {
             values.sort_by(f64::total_cmp);
             let distance = values.iter().enumerate().map(|(i, &x)| (dist.cdf(x) - i as f64 / DRAWS as f64).abs());
             let distance = distance.fold(0.0, f64::max) * math::sqrt(DRAWS as f64);
-            // Kolmogorov and Smirnov: 2.3 is exceeded once in 20 000 times.
+            // Kolmogorov–Smirnov test: 2.3 is exceeded with probability 1/20,000.
             assert!(distance < 2.3, "{dist:?} is {distance} away");
         };
         let exponential = rand_distr::Exp::new(1e-6).expect("a rate");
@@ -487,13 +504,13 @@ mod tests {
     }
 
     #[test]
-    fn short_ranges_and_lists_are_fair() {
+    fn short_ranges_and_lists_are_unbiased() {
         let count = |dist: Dist, value: u64| {
             let sampler = dist.compile();
-            let mut random = Stream::new(3, Purpose::Chaos, 5);
-            (0..60_000).filter(|_| sampler.sample(random.bits()) == value).count() as f64
+            let mut rng = Stream::new(3, Purpose::Chaos, 5);
+            (0..60_000).filter(|_| sampler.sample(rng.bits()) == value).count() as f64
         };
-        // 4.5 standard deviations of 60 000 draws at a sixth are 411, at a half 551.
+        // For 60,000 draws, 4.5 standard deviations are 411 at p = 1/6 and 551 at p = 1/2.
         for face in 1..=6 {
             assert!((count(Dist::Uniform { min: 1, max: 6 }, face) - 1e4).abs() < 411.0);
             let dice = Dist::Scaled { by: 10.0, of: Box::new(Dist::Uniform { min: 1, max: 6 }) };
@@ -503,7 +520,7 @@ mod tests {
     }
 
     #[test]
-    fn every_part_of_a_mixture_gets_the_whole_of_its_range() {
+    fn mixture_components_cover_their_full_range() {
         let part = |min| Dist::Uniform { min, max: min + 999 };
         let weights = [(0.7, part(0)), (0.0, part(5_000)), (0.299, part(1_000)), (0.001, part(2_000))];
         let sampler = Dist::Mixture(weights.to_vec()).compile();
@@ -522,12 +539,13 @@ mod tests {
     }
 
     #[test]
-    fn constants_are_known_as_such_and_large_values_are_cut() {
+    fn constants_are_detected_and_large_values_clamped() {
         assert_eq!(Dist::Constant(5).compile().constant(), Some(5));
-        let nothing = Dist::Scaled { by: 0.0, of: Box::new(Dist::Exponential { mean: 1.0 }) };
-        assert!(nothing.compile().is_zero());
-        let moved = Dist::Scaled { by: 2.0, of: Box::new(Dist::Shifted { by: 5, of: Box::new(Dist::Constant(1)) }) };
-        assert_eq!(moved.compile().constant(), Some(12));
+        let zero = Dist::Scaled { by: 0.0, of: Box::new(Dist::Exponential { mean: 1.0 }) };
+        assert!(zero.compile().is_zero());
+        let transformed =
+            Dist::Scaled { by: 2.0, of: Box::new(Dist::Shifted { by: 5, of: Box::new(Dist::Constant(1)) }) };
+        assert_eq!(transformed.compile().constant(), Some(12));
         assert_eq!(Dist::Exponential { mean: 1.0 }.compile().constant(), None);
         assert_eq!(Dist::Pareto { scale: 1e9, shape: 0.1 }.compile().sample(u64::MAX), VALUE_MAX);
         assert_eq!(Dist::Uniform { min: 0, max: u64::MAX }.compile().sample(u64::MAX), VALUE_MAX);
@@ -535,9 +553,9 @@ mod tests {
         assert_eq!(far.compile().constant(), Some(VALUE_MAX));
     }
 
-    /// Every delay of every run rests on these: a change here changes all results.
+    /// Every simulated delay depends on these values, so changing them changes all results.
     #[test]
-    fn draws_are_as_they_have_always_been() {
+    fn samples_match_golden_values() {
         let golden: Vec<[u64; 4]> = vec![
             [0, 73_766, 1_112_036, 16_635_532],
             [7_310, 706_487, 1_088_597, 2_058_941],

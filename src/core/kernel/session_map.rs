@@ -1,80 +1,80 @@
-//! What is known of the operations in progress. A session nearly always has one, which is found without a search; under
-//! overload it may have millions.
+//! Per-session state of in-flight operations. A session nearly always has one operation, which is found by direct
+//! indexing, but may have millions under overload.
 
 use std::hash::Hash;
 
 use super::ids::SessionId;
 use super::map::Map;
 
-/// A map whose keys belong to sessions.
+/// A map with one directly indexed slot per session, and a shared overflow map.
 #[derive(Debug)]
 pub(crate) struct SessionMap<K, V> {
-    one: Vec<Option<(K, V)>>,
-    more: Map<K, V>,
+    slots: Vec<Option<(K, V)>>,
+    overflow: Map<K, V>,
 }
 
 impl<K, V> Default for SessionMap<K, V> {
     fn default() -> Self {
-        SessionMap { one: Vec::new(), more: Map::default() }
+        SessionMap { slots: Vec::new(), overflow: Map::default() }
     }
 }
 
 impl<K: Eq + Hash, V> SessionMap<K, V> {
-    /// Adds a key that it does not have.
+    /// Inserts an entry. `key` must not already be present.
     #[inline]
     pub fn insert(&mut self, session: SessionId, key: K, value: V) {
-        match self.one.get_mut(session.index()) {
+        match self.slots.get_mut(session.index()) {
             Some(free @ None) => *free = Some((key, value)),
-            _ => self.insert_elsewhere(session, key, value),
+            _ => self.insert_slow(session, key, value),
         }
     }
 
     #[inline(never)]
-    fn insert_elsewhere(&mut self, session: SessionId, key: K, value: V) {
-        if session.index() < self.one.len() {
-            self.more.insert(key, value);
+    fn insert_slow(&mut self, session: SessionId, key: K, value: V) {
+        if session.index() < self.slots.len() {
+            self.overflow.insert(key, value);
         } else {
-            self.one.resize_with(session.index(), || None);
-            self.one.push(Some((key, value)));
+            self.slots.resize_with(session.index(), || None);
+            self.slots.push(Some((key, value)));
         }
     }
 
     #[inline]
     pub fn get(&self, session: SessionId, key: K) -> Option<&V> {
-        match self.one.get(session.index())? {
+        match self.slots.get(session.index())? {
             Some((stored_key, value)) if *stored_key == key => Some(value),
-            _ if self.more.is_empty() => None,
-            _ => self.get_elsewhere(key),
+            _ if self.overflow.is_empty() => None,
+            _ => self.get_overflow(key),
         }
     }
 
     #[inline(never)]
-    fn get_elsewhere(&self, key: K) -> Option<&V> {
-        self.more.get(&key)
+    fn get_overflow(&self, key: K) -> Option<&V> {
+        self.overflow.get(&key)
     }
 
     pub fn get_mut(&mut self, session: SessionId, key: K) -> Option<&mut V> {
-        match self.one.get_mut(session.index())? {
+        match self.slots.get_mut(session.index())? {
             Some((stored_key, value)) if *stored_key == key => Some(value),
-            _ => self.more.get_mut(&key),
+            _ => self.overflow.get_mut(&key),
         }
     }
 
     #[inline]
     pub fn remove(&mut self, session: SessionId, key: K) -> Option<V> {
-        match self.one.get_mut(session.index())?.take_if(|(stored_key, _)| *stored_key == key) {
+        match self.slots.get_mut(session.index())?.take_if(|(stored_key, _)| *stored_key == key) {
             Some((_, value)) => Some(value),
-            None => self.remove_elsewhere(key),
+            None => self.remove_overflow(key),
         }
     }
 
     #[inline(never)]
-    fn remove_elsewhere(&mut self, key: K) -> Option<V> {
-        self.more.remove(&key)
+    fn remove_overflow(&mut self, key: K) -> Option<V> {
+        self.overflow.remove(&key)
     }
 
     pub fn count(&self) -> usize {
-        self.one.iter().flatten().count() + self.more.len()
+        self.slots.iter().flatten().count() + self.overflow.len()
     }
 }
 
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_session_has_any_number_of_entries() {
+    fn session_can_hold_multiple_entries() {
         let (mut map, session) = (SessionMap::default(), SessionId(2));
         for key in 0..5 {
             map.insert(session, key, 10 * key);

@@ -1,7 +1,7 @@
 //! A stable sort that is compiled once, for code that is not hot.
 //!
-//! The standard sorts are compiled anew for each type and each closure, which adds up to several seconds of the build. These
-//! sort indices by a dynamic comparison, so they allocate and are a few times slower.
+//! The standard sorts are monomorphised for each type and closure, which adds several seconds to the build. These
+//! functions sort indices through a dynamic comparator, so they allocate and are a few times slower.
 
 use std::cmp::Ordering;
 
@@ -21,7 +21,8 @@ pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
     permute(order, &mut |left, right| items.swap(left, right));
 }
 
-/// The exception, for the replicas of a request: a stable insertion sort that computes each key once.
+/// Sorts short slices on hot paths, such as a request's replicas, with a stable insertion sort that computes each key
+/// once.
 #[inline]
 pub(crate) fn insertion_sort_by_key<T: Copy, K: Ord + Copy + Default>(items: &mut [T], key: impl Fn(&T) -> K) {
     let mut keys = [K::default(); 12];
@@ -29,14 +30,14 @@ pub(crate) fn insertion_sort_by_key<T: Copy, K: Ord + Copy + Default>(items: &mu
     for next in 0..items.len() {
         let item = items[next];
         let next_key = key(&items[next]);
-        let mut at = next;
-        while at > 0 && keys[at - 1] > next_key {
-            items[at] = items[at - 1];
-            keys[at] = keys[at - 1];
-            at -= 1;
+        let mut index = next;
+        while index > 0 && keys[index - 1] > next_key {
+            items[index] = items[index - 1];
+            keys[index] = keys[index - 1];
+            index -= 1;
         }
-        items[at] = item;
-        keys[at] = next_key;
+        items[index] = item;
+        keys[index] = next_key;
     }
 }
 
@@ -47,18 +48,18 @@ fn sorted_indices(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> V
     order
 }
 
-/// Moves item `order[i]` to place `i`, cycle by cycle.
+/// Moves item `order[i]` to index `i` by following the permutation's cycles.
 #[inline(never)]
 fn permute(mut order: Vec<usize>, swap: &mut dyn FnMut(usize, usize)) {
     for first in 0..order.len() {
-        let mut place = first;
+        let mut index = first;
         loop {
-            let from = std::mem::replace(&mut order[place], place);
+            let from = std::mem::replace(&mut order[index], index);
             if from == first {
                 break;
             }
-            swap(place, from);
-            place = from;
+            swap(index, from);
+            index = from;
         }
     }
 }
@@ -69,13 +70,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_agrees_with_the_standard_stable_sort(mut ours in prop::collection::vec((0u8..8, any::<u8>()), 0..100)) {
-            let mut theirs = ours.clone();
-            super::by_key(&mut ours, |pair| pair.0);
-            theirs.sort_by_key(|pair| pair.0);
-            prop_assert_eq!(&ours, &theirs);
-            super::ascending(&mut ours);
-            prop_assert!(ours.is_sorted());
+        fn matches_std_stable_sort(mut actual in prop::collection::vec((0u8..8, any::<u8>()), 0..100)) {
+            let mut expected = actual.clone();
+            super::by_key(&mut actual, |pair| pair.0);
+            expected.sort_by_key(|pair| pair.0);
+            prop_assert_eq!(&actual, &expected);
+            super::ascending(&mut actual);
+            prop_assert!(actual.is_sorted());
         }
     }
 }

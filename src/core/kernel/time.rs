@@ -1,13 +1,14 @@
-//! Virtual time: whole nanoseconds since the run began.
+//! Virtual time, in integer nanoseconds since the start of the run.
 //!
-//! Later times are limited to the last instant, which no run reaches (`duration` and `settle` end at half of it). So a
-//! delay from a heavy tail is no error.
+//! Addition saturates at [`SimTime::MAX`], which no run reaches (`duration` and `settle` end by half of it). An extreme
+//! delay from a heavy tail is therefore not an error.
 
 use std::fmt;
 use std::ops::{Add, AddAssign, Mul, Sub};
 
-/// A length of virtual time in nanoseconds.
+/// A duration of virtual time, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[doc(alias = "Duration")]
 pub struct Span(pub u64);
 
 /// An instant: nanoseconds since the run began.
@@ -17,26 +18,26 @@ pub struct SimTime(pub u64);
 impl Span {
     /// The empty span.
     pub const ZERO: Span = Span(0);
-    /// The longest span that a scenario may name: 292 years.
+    /// The longest span allowed in a scenario: 292 years.
     pub const MAX: Span = Span(i64::MAX as u64);
 
-    /// Whole microseconds.
+    /// Creates a span from microseconds.
     pub const fn from_us(us: u64) -> Span {
         Span(us * 1_000)
     }
-    /// Whole milliseconds.
+    /// Creates a span from milliseconds.
     pub const fn from_ms(ms: u64) -> Span {
         Span(ms * 1_000_000)
     }
-    /// Whole seconds.
+    /// Creates a span from seconds.
     pub const fn from_secs(s: u64) -> Span {
         Span(s * 1_000_000_000)
     }
-    /// In milliseconds, as results are written.
+    /// Converts to milliseconds, the unit of results.
     pub fn as_ms(self) -> f64 {
         self.0 as f64 / 1e6
     }
-    /// In seconds.
+    /// Converts to seconds.
     pub fn as_secs(self) -> f64 {
         self.0 as f64 / 1e9
     }
@@ -48,11 +49,11 @@ impl SimTime {
     /// Never: later than every event.
     pub const MAX: SimTime = SimTime(u64::MAX);
 
-    /// The span from `earlier` to this instant; zero if `earlier` is later.
+    /// Returns the time elapsed since `earlier`, saturating at zero.
     pub const fn since(self, earlier: SimTime) -> Span {
         Span(self.0.saturating_sub(earlier.0))
     }
-    /// In milliseconds, as results are written.
+    /// Converts to milliseconds, the unit of results.
     pub fn as_ms(self) -> f64 {
         self.0 as f64 / 1e6
     }
@@ -89,8 +90,8 @@ impl Sub for Span {
 }
 impl Mul<u64> for Span {
     type Output = Span;
-    fn mul(self, times: u64) -> Span {
-        Span(self.0.saturating_mul(times))
+    fn mul(self, factor: u64) -> Span {
+        Span(self.0.saturating_mul(factor))
     }
 }
 
@@ -117,23 +118,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn instants_and_spans_add_up() {
-        let begun = SimTime::ZERO + Span::from_ms(2);
-        let ended = begun + Span::from_us(500) * 3;
-        assert_eq!(ended - begun, Span(1_500_000));
-        assert_eq!(ended.since(begun), Span::from_ms(2) - Span::from_us(500));
-        assert_eq!(begun.since(ended), Span::ZERO, "since does not go below zero");
-        assert_eq!(ended.to_string(), "3.500000ms");
+    fn instant_and_span_arithmetic() {
+        let start = SimTime::ZERO + Span::from_ms(2);
+        let end = start + Span::from_us(500) * 3;
+        assert_eq!(end - start, Span(1_500_000));
+        assert_eq!(end.since(start), Span::from_ms(2) - Span::from_us(500));
+        assert_eq!(start.since(end), Span::ZERO, "since does not go below zero");
+        assert_eq!(end.to_string(), "3.500000ms");
     }
 
     #[test]
-    fn spans_are_shown_in_the_unit_that_fits() {
-        let shown = [0, 7, 1_500, 2_000_000, 1_500_000_000].map(|ns| Span(ns).to_string());
-        assert_eq!(shown, ["0s", "7ns", "1.5us", "2ms", "1.5s"]);
+    fn span_display_picks_largest_unit() {
+        let formatted = [0, 7, 1_500, 2_000_000, 1_500_000_000].map(|ns| Span(ns).to_string());
+        assert_eq!(formatted, ["0s", "7ns", "1.5us", "2ms", "1.5s"]);
     }
 
     #[test]
-    fn what_is_too_late_never_comes() {
+    fn arithmetic_saturates() {
         assert_eq!(SimTime::MAX + Span(1), SimTime::MAX);
         assert_eq!((Span::MAX * 3, Span::MAX + Span::MAX + Span(7)), (Span(u64::MAX), Span(u64::MAX)));
     }

@@ -1,41 +1,42 @@
-//! Timeouts: one queue per length, first in, first out.
+//! The timers behind `Agenda`, kept in one FIFO queue (a lane) per duration.
 //!
-//! Timeouts of one length are due in the order in which they were set, so they need no sorting; and nearly all of them
-//! are obsolete long before they are due, so the obsolete ones at the head of a lane are dropped whenever it
-//! has grown to twice its length. In a general queue they would halve the speed of a run. Timers of random lengths belong in the event queue,
-//! since each length opens a lane.
+//! Timers of equal duration expire in the order in which they were set, so they need no sorting. Nearly all become
+//! obsolete long before they expire, so a lane drops obsolete timers from its head whenever it doubles in length.
+//! Keeping them in the event queue would halve the simulation speed. Timers with random durations do belong there,
+//! because each distinct duration opens a lane.
 
 use super::queue::{NEVER, SortKey, key_time, sort_key};
 use super::time::{SimTime, Span};
 use std::collections::VecDeque;
 
-/// Obsolete timeouts are dropped from lanes that have at least so many.
-const SEARCHED: usize = 32;
+/// The minimum lane length at which obsolete timers are pruned from the head.
+const MIN_PRUNE_LEN: usize = 32;
 
-/// With so many left they are also dropped from behind a live one: that of a lost message stays until it is due.
-const SIFTED: usize = 1024;
+/// If this many timers remain, the whole lane is pruned: the live timer of a lost message blocks the head until it
+/// expires.
+const FULL_PRUNE_LEN: usize = 1024;
 
-/// All timeouts of one length.
+/// The pending timers of one duration.
 #[derive(Clone, Debug)]
 struct Lane<T> {
     after: Span,
-    waiting: VecDeque<(SortKey, T)>,
-    /// At this length the obsolete timers at the head are dropped: twice what was left the last time.
-    full_at: usize,
+    pending: VecDeque<(SortKey, T)>,
+    /// The length that triggers the next pruning: twice the length after the previous one.
+    prune_at: usize,
 }
 
 impl<T> Lane<T> {
     fn head(&self) -> SortKey {
-        self.waiting.front().map_or(NEVER, |(key, _)| *key)
+        self.pending.front().map_or(NEVER, |(key, _)| *key)
     }
 }
 
-/// Timeouts in exact (time, number) order.
+/// Pending timers, ordered by (time, sequence number).
 #[derive(Clone, Debug)]
 pub struct Timers<T> {
     lanes: Vec<Lane<T>>,
-    /// The least head of all lanes, with its lane.
-    least: (SortKey, usize),
+    /// The smallest head key of any lane, and that lane's index.
+    min_head: (SortKey, usize),
 }
 
 impl<T> Default for Timers<T> {
@@ -45,79 +46,79 @@ impl<T> Default for Timers<T> {
 }
 
 impl<T> Timers<T> {
-    /// Without timers.
+    /// Creates an empty timer set.
     pub fn new() -> Timers<T> {
-        Timers { lanes: Vec::new(), least: (NEVER, 0) }
+        Timers { lanes: Vec::new(), min_head: (NEVER, 0) }
     }
 
-    /// Sets a timer for `now + after`. Timers of this length that `is_live` denies may be dropped and will never be due;
-    /// `seq` decides between timers of one instant.
+    /// Sets a timer for `now + after`. Timers of this duration that fail `is_live` may be dropped without firing. `seq`
+    /// breaks ties between simultaneous timers.
     ///
     /// # Panics
     /// If `now` goes backwards.
     #[inline(always)]
     pub fn set(&mut self, now: SimTime, after: Span, seq: u64, payload: T, is_live: impl Fn(&T) -> bool) {
-        let place = self.lanes.iter().position(|lane| lane.after == after).unwrap_or_else(|| {
-            self.lanes.push(Lane { after, waiting: VecDeque::new(), full_at: SEARCHED });
+        let lane_index = self.lanes.iter().position(|lane| lane.after == after).unwrap_or_else(|| {
+            self.lanes.push(Lane { after, pending: VecDeque::new(), prune_at: MIN_PRUNE_LEN });
             self.lanes.len() - 1
         });
-        if self.lanes[place].waiting.len() >= self.lanes[place].full_at {
-            self.drop_obsolete(place, is_live);
+        if self.lanes[lane_index].pending.len() >= self.lanes[lane_index].prune_at {
+            self.drop_obsolete(lane_index, is_live);
         }
-        let lane = &mut self.lanes[place];
+        let lane = &mut self.lanes[lane_index];
         let key = sort_key(now + after, seq, 0);
         assert!(
-            lane.waiting.back().is_none_or(|(last, _)| *last < key),
+            lane.pending.back().is_none_or(|(last, _)| *last < key),
             "timers of one length are set in the order of time"
         );
-        lane.waiting.push_back((key, payload));
-        if key < self.least.0 {
-            self.least = (key, place);
+        lane.pending.push_back((key, payload));
+        if key < self.min_head.0 {
+            self.min_head = (key, lane_index);
         }
     }
 
-    /// The key of the earliest timer.
+    /// Returns the earliest timer's key, or [`NEVER`].
     #[inline]
     pub(super) fn peek_key(&self) -> SortKey {
-        self.least.0
+        self.min_head.0
     }
 
     /// Removes the earliest timer, which may be obsolete.
     pub(super) fn pop_earliest(&mut self) -> T {
         let (_, payload) =
-            self.lanes[self.least.1].waiting.pop_front().expect("the lane with the least head has a head");
-        self.find_least();
+            self.lanes[self.min_head.1].pending.pop_front().expect("the lane with the least head has a head");
+        self.update_min_head();
         payload
     }
 
-    /// The time of the earliest timer that `is_wanted` accepts.
-    pub(super) fn earliest(&self, is_wanted: impl Fn(&T) -> bool) -> Option<SimTime> {
-        let first = self.lanes.iter().filter_map(|lane| lane.waiting.iter().find(|(_, payload)| is_wanted(payload)));
+    /// Returns the deadline of the earliest timer that satisfies `predicate`.
+    pub(super) fn earliest(&self, predicate: impl Fn(&T) -> bool) -> Option<SimTime> {
+        let first = self.lanes.iter().filter_map(|lane| lane.pending.iter().find(|(_, payload)| predicate(payload)));
         first.map(|(key, _)| key_time(*key)).min()
     }
 
-    /// Obsolete timers included.
+    /// Returns the number of timers, including obsolete ones.
     #[cfg(test)]
     fn len(&self) -> usize {
-        self.lanes.iter().map(|lane| lane.waiting.len()).sum()
+        self.lanes.iter().map(|lane| lane.pending.len()).sum()
     }
 
     #[inline(never)]
-    fn drop_obsolete(&mut self, place: usize, is_live: impl Fn(&T) -> bool) {
-        let lane = &mut self.lanes[place];
-        while lane.waiting.front().is_some_and(|(_, payload)| !is_live(payload)) {
-            lane.waiting.pop_front();
+    fn drop_obsolete(&mut self, lane_index: usize, is_live: impl Fn(&T) -> bool) {
+        let lane = &mut self.lanes[lane_index];
+        while lane.pending.front().is_some_and(|(_, payload)| !is_live(payload)) {
+            lane.pending.pop_front();
         }
-        if lane.waiting.len() >= SIFTED {
-            lane.waiting.retain(|(_, payload)| is_live(payload));
+        if lane.pending.len() >= FULL_PRUNE_LEN {
+            lane.pending.retain(|(_, payload)| is_live(payload));
         }
-        lane.full_at = SEARCHED.max(2 * lane.waiting.len());
-        self.find_least();
+        lane.prune_at = MIN_PRUNE_LEN.max(2 * lane.pending.len());
+        self.update_min_head();
     }
 
-    fn find_least(&mut self) {
-        let heads = self.lanes.iter().enumerate().map(|(place, lane)| (lane.head(), place));
-        self.least = heads.min().unwrap_or((NEVER, 0));
+    fn update_min_head(&mut self) {
+        let heads = self.lanes.iter().enumerate().map(|(lane_index, lane)| (lane.head(), lane_index));
+        self.min_head = heads.min().unwrap_or((NEVER, 0));
     }
 }
 
@@ -131,8 +132,8 @@ mod tests {
     const LIVE: fn(&u64) -> bool = |_| true;
 
     fn peek(timers: &Timers<u64>) -> Option<(SimTime, u64)> {
-        let least = timers.peek_key();
-        (least != NEVER).then(|| (key_time(least), key_seq(least)))
+        let min_head = timers.peek_key();
+        (min_head != NEVER).then(|| (key_time(min_head), key_seq(min_head)))
     }
 
     fn pop(timers: &mut Timers<u64>) -> Option<(SimTime, u64, u64)> {
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn timers_fall_due_in_the_order_of_time() {
+    fn timers_fire_in_deadline_order() {
         let mut timers = Timers::new();
         timers.set(SimTime(0), Span(100), 0, 7, LIVE);
         timers.set(SimTime(10), Span(20), 1, 8, LIVE);
@@ -156,41 +157,41 @@ mod tests {
         for seq in 0..1_000 {
             // Each timer is obsolete by the time that the next is set.
             timers.set(SimTime(seq), Span(1_000_000), seq, seq, |&payload| payload + 1 > seq);
-            assert!(timers.len() <= SEARCHED, "only the newest is live");
+            assert!(timers.len() <= MIN_PRUNE_LEN, "only the newest is live");
         }
     }
 
     #[test]
-    fn the_order_is_that_of_a_plain_sorted_map() {
+    fn order_matches_sorted_map() {
         for seed in 0..20 {
-            let mut random = Stream::new(seed, Purpose::Chaos, 1);
+            let mut rng = Stream::new(seed, Purpose::Chaos, 1);
             let mut timers = Timers::new();
-            let mut plain = BTreeMap::new();
+            let mut reference = BTreeMap::new();
             let mut now = SimTime(0);
             for seq in 0..3_000 {
-                now += Span(random.below(50));
+                now += Span(rng.below(50));
                 while peek(&timers).is_some_and(|(at, _)| at <= now) {
                     let (at, seq, payload) = pop(&mut timers).expect("what was peeked can be popped");
-                    assert_eq!(plain.pop_first(), Some(((at, seq), payload)), "seed {seed}");
+                    assert_eq!(reference.pop_first(), Some(((at, seq), payload)), "seed {seed}");
                 }
-                let after = Span([10, 1_000, 1_000, 5_000, 0][random.below(5) as usize]);
+                let after = Span([10, 1_000, 1_000, 5_000, 0][rng.below(5) as usize]);
                 timers.set(now, after, seq, seq, LIVE);
-                plain.insert((now + after, seq), seq);
-                assert_eq!(peek(&timers), plain.first_key_value().map(|(&key, _)| key), "seed {seed}");
+                reference.insert((now + after, seq), seq);
+                assert_eq!(peek(&timers), reference.first_key_value().map(|(&key, _)| key), "seed {seed}");
             }
-            assert_eq!(timers.len(), plain.len());
+            assert_eq!(timers.len(), reference.len());
         }
     }
 
     #[test]
-    fn live_timers_are_never_lost_whatever_is_dropped() {
+    fn pruning_never_drops_live_timers() {
         for seed in 0..20 {
-            let mut random = Stream::new(seed, Purpose::Chaos, 6);
+            let mut rng = Stream::new(seed, Purpose::Chaos, 6);
             let mut timers = Timers::new();
             let mut live = BTreeMap::new();
             let (mut now, mut dropped) = (SimTime(0), 0);
             for seq in 0..3_000u64 {
-                now += Span(random.below(50));
+                now += Span(rng.below(50));
                 while peek(&timers).is_some_and(|(at, _)| at <= now) {
                     let (at, seq, _) = pop(&mut timers).expect("what was peeked can be popped");
                     if live.first_key_value() == Some((&(at, seq), &seq)) {
@@ -201,15 +202,15 @@ mod tests {
                 }
                 assert!(live.first_key_value().is_none_or(|(key, _)| key.0 > now), "nothing live is overdue");
                 // Most timers become obsolete before they are due.
-                if random.chance(0.9) && !live.is_empty() {
-                    let nth = random.below(live.len() as u64) as usize;
+                if rng.chance(0.9) && !live.is_empty() {
+                    let nth = rng.below(live.len() as u64) as usize;
                     let key = *live.keys().nth(nth).expect("there are so many");
                     live.remove(&key);
                 }
-                let after = Span([10, 1_000, 5_000][random.below(3) as usize]);
-                let held = timers.len();
+                let after = Span([10, 1_000, 5_000][rng.below(3) as usize]);
+                let len_before = timers.len();
                 timers.set(now, after, seq, seq, |timer| live.values().any(|seq| seq == timer));
-                dropped += held + 1 - timers.len();
+                dropped += len_before + 1 - timers.len();
                 live.insert((now + after, seq), seq);
             }
             assert!(dropped > 500, "obsolete timers were dropped, {dropped} of them");
@@ -223,7 +224,7 @@ mod tests {
         for number in 0..20_000 {
             timers.set(SimTime(number), Span(1 << 20), number, number, is_live);
         }
-        assert!(timers.len() < 2 * SIFTED);
+        assert!(timers.len() < 2 * FULL_PRUNE_LEN);
         assert_eq!((0..timers.len()).map(|_| timers.pop_earliest()).filter(is_live).count(), 20);
     }
 }

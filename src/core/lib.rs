@@ -1,7 +1,7 @@
-//! The simulated cluster: protocol, network, event loop, and what measures and judges a run.
+//! The simulated cluster: protocol, network, event loop, metrics and checkers.
 //!
-//! A crate of its own so that it is built once, with every optimisation, while the code above it changes. The layers and
-//! the rules that they follow are described in the crate `dynamo-sim`, which exports all of this.
+//! This is a separate crate so that it is compiled once, fully optimised, while the code above it changes. The
+//! `dynamo-sim` crate re-exports all of it, and describes the layers and their rules.
 
 pub mod check;
 pub mod cluster;

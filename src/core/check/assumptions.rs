@@ -1,36 +1,37 @@
-//! What each property assumes of a configuration: a table of properties and of what threatens them.
+//! The preconditions of each property, as a table of the configuration features ([`Threat`]s) that violate them.
 //!
-//! `all` asserts the properties that nothing threatens and measures the rest. A property that is named is asserted also
-//! where nothing guarantees it, and is an error where it cannot hold. Whether a configuration has a threat is decided
-//! in `scenario`.
+//! An expectation on `all` asserts the properties whose preconditions hold, and only measures the rest. An explicitly
+//! named property is asserted even if it is not guaranteed, and is an error if it cannot hold. The `scenario` module
+//! decides which threats a configuration has.
 
 use super::properties::Property;
 
 /// Whether a configuration guarantees a property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Guarantee {
-    /// All assumptions of the property are met.
+    /// All preconditions of the property are met.
     Guaranteed,
-    /// The property may hold, but for this reason nothing guarantees it.
+    /// The property may hold, but is not guaranteed, for the given reason.
     NotGuaranteed(&'static str),
-    /// The property cannot hold, for this reason.
+    /// The property cannot hold, for the given reason.
     CannotHold(&'static str),
 }
 
 macro_rules! threats {
     ($( $variant:ident = $reason:literal, )+) => {
-        /// An element of a configuration that keeps a property from being guaranteed.
+        /// A feature of a configuration that violates a precondition of some property.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        #[allow(missing_docs, reason = "each is what its reason says")]
+        #[allow(missing_docs, reason = "each variant is described by its reason string")]
+        #[doc(alias = "ViolatedPrecondition")]
         pub enum Threat { $( $variant, )+ }
 
         impl Threat {
-            /// The name that result files store. Renaming a variant would make old baselines differ.
+            /// Returns the name stored in result files. Renaming a variant would make old baselines differ.
             pub const fn name(self) -> &'static str {
                 match self { $( Threat::$variant => stringify!($variant), )+ }
             }
 
-            /// The reason as people read it.
+            /// Returns a human-readable description.
             pub const fn reason(self) -> &'static str {
                 match self { $( Threat::$variant => $reason, )+ }
             }
@@ -137,8 +138,8 @@ threats! {
 use Threat::*;
 
 impl Threat {
-    /// The threats that act only in a run with a late write: a version of a write that failed, or a second version of
-    /// one. Its writer goes on without knowing it, and so is concurrent with itself.
+    /// Threats that matter only in a run with a late write, that is, a version created by a failed write, or a second
+    /// version of one write. The writer continues without knowing that version, so its own writes become concurrent.
     pub const OF_LATE_WRITES: [Threat; 3] = [WritesAbandoned, CoordinatedTwice, ServerIdsOfLateWrites];
 
     /// The threats that a longer `settle` removes.
@@ -146,13 +147,13 @@ impl Threat {
 }
 
 /// Threats that make replicas lose versions.
-const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChange];
-/// With clocks of server ids a write may appear to descend from a concurrent one if both have the same coordinator.
-/// With any clock it does if its context is that of another key.
-const ALIKE: &[Threat] =
+const DATA_LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChange];
+/// Threats that make a write appear to descend from a concurrent write. With vector clocks keyed by server ID, this can
+/// happen if both have the same coordinator. With any clock, it happens if the context belongs to another key.
+const FALSE_CAUSALITY: &[Threat] =
     &[ServerIdsOfSeveralWriters, ServerIdsOfOwnWrites, ServerIdsOfStaleReads, ServerIdsOfLateWrites, ForeignContexts];
-/// Under last write wins a version may have the greater timestamp without standing for the other.
-const MISORDERED: &[Threat] = &[
+/// Threats under which last-write-wins may give the greater timestamp to a version that does not supersede the other.
+const TIMESTAMP_MISORDERING: &[Threat] = &[
     SiblingsDiscarded,
     TimestampsDiscard,
     TimestampsSkewed,
@@ -162,11 +163,12 @@ const MISORDERED: &[Threat] = &[
     TimestampsRenewed,
 ];
 /// Threats that keep replicas from converging.
-const UNREPAIRED: &[Threat] = &[FaultsStay, NoAntiEntropy, FewRepairRounds, LossStays, ChangesUntold, FewGossipRounds];
+const INCOMPLETE_REPAIR: &[Threat] =
+    &[FaultsStay, NoAntiEntropy, FewRepairRounds, LossStays, ChangesUntold, FewGossipRounds];
 /// Threats that leave a write at a node that never hands it to the owners.
-const STRAYS: &[Threat] = &[CopiesBeyondOwners, NoHintScans];
+const STRAY_WRITES: &[Threat] = &[CopiesBeyondOwners, NoHintScans];
 /// Threats to every session guarantee.
-const SESSION: &[Threat] = &[
+const SESSION_THREATS: &[Threat] = &[
     SloppyQuorums,
     PartialQuorums,
     LevelsMiss,
@@ -188,7 +190,7 @@ const SESSION: &[Threat] = &[
 ];
 
 impl Property {
-    /// The threats under which the property cannot hold.
+    /// Returns the threats under which the property cannot hold.
     fn ruled_out_by(self) -> &'static [Threat] {
         match self {
             Property::NewestWriteWins => &[NoTimestamps],
@@ -201,78 +203,92 @@ impl Property {
         }
     }
 
-    /// The threats that the property assumes to be absent. The first one that a configuration has is reported.
+    /// Returns the threats that must be absent for the property to be guaranteed. The first one present is reported.
     fn threatened_by(self) -> &'static [&'static [Threat]] {
         use Property::*;
         match self {
-            // The copies of a node that never comes back are gone.
+            // A node that never recovers takes its replicas with it.
             NoLostAcknowledgedWrites => {
-                const GONE: &[Threat] = &[FaultsStay, AcksWithoutCopy, ReplacedNodesBanned];
+                const UNRECOVERABLE: &[Threat] = &[FaultsStay, AcksWithoutCopy, ReplacedNodesBanned];
                 const STRANDED: &[Threat] = &[HintsUndelivered, LeftoversKept, CopiesBeyondOwners];
-                &[ALIKE, MISORDERED, LOSS, &[HintsLimited, NoHints, TombstonesExpire], GONE, STRANDED]
+                &[
+                    FALSE_CAUSALITY,
+                    TIMESTAMP_MISORDERING,
+                    DATA_LOSS,
+                    &[HintsLimited, NoHints, TombstonesExpire],
+                    UNRECOVERABLE,
+                    STRANDED,
+                ]
             }
-            NewestWriteWins => &[LOSS, UNREPAIRED, &[TombstonesExpire, NoHints, StrandedCopies], STRAYS],
+            NewestWriteWins => {
+                &[DATA_LOSS, INCOMPLETE_REPAIR, &[TombstonesExpire, NoHints, StrandedCopies], STRAY_WRITES]
+            }
             Regular => &[
                 &[SloppyQuorums, NotFoundEarly],
-                LOSS,
+                DATA_LOSS,
                 &[MembersChange, TimestampsDecide, TombstonesExpire, ClocksTruncated, ClocksMerged, CopiesBeyondOwners],
             ],
             Linearizable => &[
                 &[SloppyQuorums, NotFoundEarly],
-                LOSS,
+                DATA_LOSS,
                 &[MembersChange, NoWriteBack, SeveralWriters, TimestampsDecide],
                 &[TombstonesExpire, ClocksTruncated, BlindWrites, CopiesBeyondOwners],
-                ALIKE,
+                FALSE_CAUSALITY,
                 &[WritesAbandoned, CoordinatedTwice],
             ],
-            ReadYourWrites => &[SESSION],
-            MonotonicReads => &[SESSION, &[NoWriteBack]],
-            MonotonicWrites => &[SESSION, &[BlindWrites, OwnWritesUnseen]],
-            WritesFollowReads => &[SESSION, &[NoWriteBack, BlindWrites]],
-            // A node that has stored a write may hand the range over before the other replicas have stored it.
-            // A truncated or merged clock may replace the version that covered it without covering it in turn.
+            ReadYourWrites => &[SESSION_THREATS],
+            MonotonicReads => &[SESSION_THREATS, &[NoWriteBack]],
+            MonotonicWrites => &[SESSION_THREATS, &[BlindWrites, OwnWritesUnseen]],
+            WritesFollowReads => &[SESSION_THREATS, &[NoWriteBack, BlindWrites]],
+            // A node that has stored a write may hand off the range before the other replicas have stored the write. A
+            // version with a truncated or merged clock may replace the version that superseded a write, without
+            // superseding that write itself.
             AcksAreHonest => &[
                 &[EarlyAcks, DisksLoseData, MembersChange, CopiesChange, ClocksTruncated, ClocksMerged, SharedNodes],
                 &[CopiesBeyondOwners],
             ],
-            // A coordinator that has not heard of a change may be sent on to a replica whose region does not count.
+            // A coordinator that is unaware of a membership change may be redirected to a replica whose region does not
+            // count.
             AvailableWhenReachable => &[
                 &[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly, RegionsMove, Shedding],
                 &[ShortRegions, PendingAwaited, CopiesChange, CpuQueues, ConnectionsStall, AdmissionLimited],
             ],
-            // Versions that one replica has lost, expired or handed over come back from another.
-            // The order of truncated clocks is not transitive.
-            ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire, ClocksTruncated]],
-            CausalityTracked => &[&[ServerIds, ForeignContexts], LOSS],
+            // Versions that a replica has lost, expired or handed off can return from another replica. The ordering of
+            // truncated clocks is not transitive.
+            ReplicasNeverGoBack | SecondExchangeIsQuiet => {
+                &[DATA_LOSS, &[MembersChange, TombstonesExpire, ClocksTruncated]]
+            }
+            CausalityTracked => &[&[ServerIds, ForeignContexts], DATA_LOSS],
             SiblingsBounded => &[&[FalseSiblings]],
             DotsUnique => &[&[OldIdentity, ClocksFromContext, CrashesLoseAcked]],
             TruncationDropsOldest => &[&[ClocksNeverTruncated]],
-            // The write that has replaced a value must not be lost itself. Until anti-entropy has run, replicas may
-            // agree on the old value while a stand-in holds the write that replaced it.
+            // The superseding write must not be lost itself. Until anti-entropy has run, replicas may agree on the old
+            // value while a stand-in holds the superseding write.
             NoResurrectedSiblings | NoResurrectedDeletes => &[
                 &[ClocksTruncated, ClocksMerged],
-                LOSS,
+                DATA_LOSS,
                 &[TombstonesExpire, TimestampsDecide, HintsLimited, NoHints, AcksWithoutCopy, StrandedCopies],
-                STRAYS,
-                ALIKE,
-                UNREPAIRED,
+                STRAY_WRITES,
+                FALSE_CAUSALITY,
+                INCOMPLETE_REPAIR,
             ],
-            TombstonesWin => &[LOSS, &[ClocksTruncated, ClocksMerged, TombstonesExpire, TimestampsDecide]],
-            RecreatedKeysSurvive => &[&[TombstonesExpire], LOSS, ALIKE, &[NoHints, TimestampsDecide]],
-            // Each replica expires a tombstone by its own clock. Counters from contexts give different writes one dot.
-            Convergence => &[UNREPAIRED, &[TombstonesExpireApart, ClocksFromContext]],
-            // The owner may lose the write after it has acknowledged the hint. Where clocks are merged or truncated, a
-            // version that covers the write may be replaced by one that does not.
-            HintsReachOwners => &[LOSS, &[TombstonesExpire, ClocksMerged, ClocksTruncated, StrandedCopies]],
-            // A node that has not learnt that an owner left keeps the hints for it.
+            TombstonesWin => &[DATA_LOSS, &[ClocksTruncated, ClocksMerged, TombstonesExpire, TimestampsDecide]],
+            RecreatedKeysSurvive => &[&[TombstonesExpire], DATA_LOSS, FALSE_CAUSALITY, &[NoHints, TimestampsDecide]],
+            // Each replica expires tombstones by its own clock. Counters derived from contexts can give different
+            // writes the same dot.
+            Convergence => &[INCOMPLETE_REPAIR, &[TombstonesExpireApart, ClocksFromContext]],
+            // The owner may lose the write after acknowledging the hint. With merged or truncated clocks, a version
+            // that supersedes the write may be replaced by one that does not.
+            HintsReachOwners => &[DATA_LOSS, &[TombstonesExpire, ClocksMerged, ClocksTruncated, StrandedCopies]],
+            // A node keeps its hints for a departed owner until it learns of the departure.
             HintsFindOwners => {
                 &[&[FaultsStayForHints, LossStaysForHints, HintsThrottled, FewHintScans, HintsOfLeavers]]
             }
             ViewsConverge => &[&[FaultsStay, NoGossip, NoSeeds, FewGossipRounds, LossWhileMoving]],
             DetectorIsSound => &[&[DelaysUnbounded]],
             NothingLeaks => &[&[FaultsStay, RequestsOpen]],
-            // The partitions of a leaver go to several nodes: where two of them are neighbours, two nodes enter the
-            // preference lists there at once, and a node that stays is pushed out.
+            // A leaving node's partitions go to several nodes. Where two such partitions are adjacent, two nodes enter
+            // the preference lists at once and displace a remaining node.
             MinimalMovement => &[&[
                 MembersStay,
                 LeaversScatter,
@@ -282,10 +298,13 @@ impl Property {
                 RingsReclaimed,
                 SharedNodes,
             ]],
-            OwnershipKept => &[LOSS, &[UnconfirmedWhileMoving, TombstonesExpireWhileMoving, ReshuffledWhileMoving]],
-            // A version that replaced a write at all owners may itself be replaced by one whose clock does not show it.
+            OwnershipKept => {
+                &[DATA_LOSS, &[UnconfirmedWhileMoving, TombstonesExpireWhileMoving, ReshuffledWhileMoving]]
+            }
+            // A version that replaced a write on all owners may itself be replaced by one whose clock does not cover
+            // the write.
             ReadyNodesAreWhole => {
-                &[&[MembersStay], LOSS, &[TombstonesExpire, Unconfirmed, Reshuffled, ClocksTruncated, EmptyJoins]]
+                &[&[MembersStay], DATA_LOSS, &[TombstonesExpire, Unconfirmed, Reshuffled, ClocksTruncated, EmptyJoins]]
             }
             ListsAreDistinct => &[&[FewNodes, SharedNodes]],
             PlacementIsFair => &[&[RingsReclaimed]],
@@ -301,17 +320,17 @@ impl Property {
         }
     }
 
-    /// All threats to the property, beginning with those under which it cannot hold.
+    /// Returns all threats to the property, starting with those under which it cannot hold.
     pub fn threats(self) -> impl Iterator<Item = Threat> {
         self.ruled_out_by().iter().chain(self.threatened_by().iter().copied().flatten()).copied()
     }
 
-    /// Whether the property is guaranteed in a configuration with these threats.
-    pub fn standing_under(self, is_there: impl Fn(Threat) -> bool) -> Guarantee {
-        if let Some(threat) = self.ruled_out_by().iter().find(|threat| is_there(**threat)) {
+    /// Returns whether the property is guaranteed, given a predicate that reports which threats are present.
+    pub fn standing_under(self, is_present: impl Fn(Threat) -> bool) -> Guarantee {
+        if let Some(threat) = self.ruled_out_by().iter().find(|threat| is_present(**threat)) {
             return Guarantee::CannotHold(threat.reason());
         }
-        match self.threatened_by().iter().copied().flatten().find(|threat| is_there(**threat)) {
+        match self.threatened_by().iter().copied().flatten().find(|threat| is_present(**threat)) {
             Some(threat) => Guarantee::NotGuaranteed(threat.reason()),
             None => Guarantee::Guaranteed,
         }

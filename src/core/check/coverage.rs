@@ -1,5 +1,7 @@
-//! The observer that counts which coverage points a run reaches: those that nodes report themselves, and those that
-//! follow from operations, node events, faults and totals. It never touches the run.
+//! Counts the coverage points that a run reaches.
+//!
+//! Nodes report some points directly. The rest are derived from operations, node events, faults and totals. The
+//! observer never affects the run.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -17,38 +19,39 @@ use crate::protocol::node_event::{AppliedBy, NodeEvent};
 use crate::protocol::operation::Outcome;
 use crate::version::Version;
 
-/// Finds the coverage points that a run reaches, as the run proceeds.
+/// An observer that records the coverage points reached during a run.
 #[derive(Debug)]
+#[doc(alias = "CoverageTracker")]
 pub struct Marker<'a> {
     config: &'a RunConfig,
-    marks: Coverage,
+    coverage: Coverage,
     down: BTreeSet<NodeId>,
-    /// False suspicions: observer and peer.
-    mistaken: BTreeSet<(NodeId, NodeId)>,
+    /// Current false suspicions, as `(observer, peer)`.
+    false_suspicions: BTreeSet<(NodeId, NodeId)>,
     /// Nodes that have lost all their data and recovered none yet.
-    emptied: BTreeSet<NodeId>,
-    /// Active cuts by step, and the side that first wrote each key meanwhile.
+    wiped: BTreeSet<NodeId>,
+    /// For each active network partition, by step index: the side that first wrote each key during the partition.
     cuts: BTreeMap<u32, BTreeMap<KeyId, usize>>,
-    cut_on_the_way: u64,
+    cut_in_flight: u64,
     duplicated: u64,
 }
 
 impl<'a> Marker<'a> {
-    /// For a run of this configuration.
+    /// Creates an observer for a run of `config`.
     pub fn new(config: &'a RunConfig) -> Marker<'a> {
         Marker {
             config,
-            marks: Coverage::default(),
+            coverage: Coverage::default(),
             down: BTreeSet::new(),
-            mistaken: BTreeSet::new(),
-            emptied: BTreeSet::new(),
+            false_suspicions: BTreeSet::new(),
+            wiped: BTreeSet::new(),
             cuts: BTreeMap::new(),
-            cut_on_the_way: 0,
+            cut_in_flight: 0,
             duplicated: 0,
         }
     }
 
-    /// Returns the coverage points that were reached, once the run is over.
+    /// Returns the coverage of the finished run.
     pub fn finish(mut self, end: &RunEnd) -> Coverage {
         for stats in &end.nodes {
             let totals = [
@@ -65,64 +68,64 @@ impl<'a> Marker<'a> {
                 (CoveragePoint::ExchangeSentEqual, stats.exchange_wasted),
                 (CoveragePoint::ExchangeCutShort, stats.exchanges_cut_short),
             ];
-            for (mark, times) in totals {
-                self.marks.add(mark, times);
+            for (point, count) in totals {
+                self.coverage.add(point, count);
             }
         }
-        self.marks.add(CoveragePoint::RingRefreshed, end.redirects);
-        self.marks.add(CoveragePoint::CutOnTheWay, self.cut_on_the_way);
-        self.marks.add(CoveragePoint::ArrivedTwice, self.duplicated);
-        self.marks
+        self.coverage.add(CoveragePoint::RingRefreshed, end.redirects);
+        self.coverage.add(CoveragePoint::CutOnTheWay, self.cut_in_flight);
+        self.coverage.add(CoveragePoint::ArrivedTwice, self.duplicated);
+        self.coverage
     }
 
-    fn reach(&mut self, mark: CoveragePoint) {
-        self.marks.add(mark, 1);
+    fn record_hit(&mut self, point: CoveragePoint) {
+        self.coverage.add(point, 1);
     }
 
     fn on_finished(&mut self, finished: &Finished<'_>) {
         match finished.outcome {
-            Outcome::TooFewReplicas => self.reach(CoveragePoint::TooFewReplicas),
-            Outcome::NoCoordinator => self.reach(CoveragePoint::NoCoordinator),
+            Outcome::TooFewReplicas => self.record_hit(CoveragePoint::TooFewReplicas),
+            Outcome::NoCoordinator => self.record_hit(CoveragePoint::NoCoordinator),
             Outcome::Ok if finished.written.is_some() && finished.context.len() > 1 => {
-                self.reach(CoveragePoint::SiblingsMerged);
+                self.record_hit(CoveragePoint::SiblingsMerged);
             }
             _ => {}
         }
         if finished.read.len() > 1 {
-            self.reach(CoveragePoint::SiblingsRead);
+            self.record_hit(CoveragePoint::SiblingsRead);
         }
         if finished.read.len() > 2 {
-            self.reach(CoveragePoint::ThreeSiblingsRead);
+            self.record_hit(CoveragePoint::ThreeSiblingsRead);
         }
     }
 
     fn on_node_event(&mut self, node: NodeId, node_event: &NodeEvent, nodes: Inspector<'_>) {
         match node_event {
-            NodeEvent::Reached(mark) => self.reach(*mark),
-            NodeEvent::HintStored { .. } => self.reach(CoveragePoint::HintStored),
-            NodeEvent::HintDelivered { .. } => self.reach(CoveragePoint::HintDelivered),
-            NodeEvent::HintDropped { expired: true, .. } => self.reach(CoveragePoint::HintExpired),
-            NodeEvent::HintDropped { expired: false, .. } => self.reach(CoveragePoint::HintDropped),
-            NodeEvent::Suspected { peer } if self.down.contains(peer) => self.reach(CoveragePoint::TrueSuspicion),
+            NodeEvent::Reached(point) => self.record_hit(*point),
+            NodeEvent::HintStored { .. } => self.record_hit(CoveragePoint::HintStored),
+            NodeEvent::HintDelivered { .. } => self.record_hit(CoveragePoint::HintDelivered),
+            NodeEvent::HintDropped { expired: true, .. } => self.record_hit(CoveragePoint::HintExpired),
+            NodeEvent::HintDropped { expired: false, .. } => self.record_hit(CoveragePoint::HintDropped),
+            NodeEvent::Suspected { peer } if self.down.contains(peer) => self.record_hit(CoveragePoint::TrueSuspicion),
             NodeEvent::Suspected { peer } => {
-                self.reach(CoveragePoint::FalseSuspicion);
-                self.mistaken.insert((node, *peer));
+                self.record_hit(CoveragePoint::FalseSuspicion);
+                self.false_suspicions.insert((node, *peer));
             }
             NodeEvent::Trusted { peer } => {
-                if self.mistaken.remove(&(node, *peer)) && !self.down.contains(peer) {
-                    self.reach(CoveragePoint::FalseSuspicionWithdrawn);
+                if self.false_suspicions.remove(&(node, *peer)) && !self.down.contains(peer) {
+                    self.record_hit(CoveragePoint::FalseSuspicionWithdrawn);
                 }
             }
-            NodeEvent::RangeArrived { .. } => self.reach(CoveragePoint::RangeArrived),
-            NodeEvent::Answered { attempt, .. } if *attempt > 0 => self.reach(CoveragePoint::SecondTryAnswered),
+            NodeEvent::RangeArrived { .. } => self.record_hit(CoveragePoint::RangeArrived),
+            NodeEvent::Answered { attempt, .. } if *attempt > 0 => self.record_hit(CoveragePoint::SecondTryAnswered),
             NodeEvent::Coordinated { key, version, context, .. } => self.on_write(node, *key, version, context),
             NodeEvent::Applied { key, by, .. } => {
-                if *by != AppliedBy::Write && self.emptied.remove(&node) {
-                    self.reach(CoveragePoint::LostDataRepaired);
+                if *by != AppliedBy::Write && self.wiped.remove(&node) {
+                    self.record_hit(CoveragePoint::LostDataRepaired);
                 }
-                let held = nodes.get(node).map_or(&[][..], |node| node.versions(*key));
-                if held.iter().any(Version::is_tombstone) && !held.iter().all(Version::is_tombstone) {
-                    self.reach(CoveragePoint::DeleteBesideWrite);
+                let versions = nodes.get(node).map_or(&[][..], |node| node.versions(*key));
+                if versions.iter().any(Version::is_tombstone) && !versions.iter().all(Version::is_tombstone) {
+                    self.record_hit(CoveragePoint::DeleteBesideWrite);
                 }
             }
             NodeEvent::Answered { .. }
@@ -160,21 +163,22 @@ impl<'a> Marker<'a> {
         }
     }
 
-    /// A coordinator has made a version.
+    /// Records the coverage points reached when coordinator `node` creates `version`.
     fn on_write(&mut self, node: NodeId, key: KeyId, version: &Version, context: &[Version]) {
         if !version.is_tombstone() && context.iter().any(Version::is_tombstone) {
-            self.reach(CoveragePoint::KeyRecreated);
+            self.record_hit(CoveragePoint::KeyRecreated);
         }
-        let mut met = 0;
+        let mut conflicts = 0;
         for (&step, sides) in &mut self.cuts {
             let Some(side) = side_of(self.config, step, node) else { continue };
-            met += u64::from(*sides.entry(key).or_insert(side) != side);
+            conflicts += u64::from(*sides.entry(key).or_insert(side) != side);
         }
-        self.marks.add(CoveragePoint::BothSidesWrote, met);
+        self.coverage.add(CoveragePoint::BothSidesWrote, conflicts);
     }
 }
 
-/// The side of a cut that a node is on; `None` if it reaches both, or if the cut has no two sides.
+/// Returns which side of the partition in `step` contains `node`, or `None` if the node is on no side or the partition
+/// has no distinct sides.
 fn side_of(config: &RunConfig, step: u32, node: NodeId) -> Option<usize> {
     let Action::Fault(Fault::Cut(cuts)) = &config.steps.get(step as usize)?.action else { return None };
     let [CutSpec::Between(groups)] = cuts.as_slice() else { return None };
@@ -215,16 +219,16 @@ impl Observer for Marker<'_> {
             }
             Observation::Up { node, .. } => {
                 self.down.remove(node);
-                self.mistaken.retain(|(by, _)| by != node);
+                self.false_suspicions.retain(|(observer, _)| observer != node);
             }
             Observation::DataLost { node, nodes, .. } => {
                 if nodes.get(*node).is_some_and(|node| node.table().is_empty()) {
-                    self.reach(CoveragePoint::AllDataLost);
-                    self.emptied.insert(*node);
+                    self.record_hit(CoveragePoint::AllDataLost);
+                    self.wiped.insert(*node);
                 }
             }
             Observation::WindowCloses { totals, .. } => {
-                self.cut_on_the_way = totals.network.cut_in_flight;
+                self.cut_in_flight = totals.network.cut_in_flight;
                 self.duplicated = totals.network.all().duplicated;
             }
             Observation::FirstValue { .. }

@@ -1,4 +1,4 @@
-//! Decides which copies and hints will still reach an owner of their key after the end of a run.
+//! Predicts which copies and hints would still reach an owner of their key after a run ends.
 //!
 //! Reads in a healthy cluster ask only owners, so a copy that never reaches one is *stranded*. The forecast assumes that
 //! active faults heal and that no new fault or command follows. It therefore ignores read repair, which sees a
@@ -24,7 +24,7 @@ impl<'a> DeliveryForecast<'a> {
         Some(DeliveryForecast { config, ending, placement: ending.placement? })
     }
 
-    /// Whether the copy of `key` in the table of `holder` is on an owner, or will be transferred to one.
+    /// Returns whether `holder`'s copy of `key` is already on an owner, or will be transferred to one.
     pub fn will_deliver_copy(self, holder: NodeId, key: KeyId) -> bool {
         let segment = self.ending.nodes.keys.segment(key);
         if self.is_owner(holder, segment) {
@@ -37,7 +37,7 @@ impl<'a> DeliveryForecast<'a> {
         self.may_hand_over(holder, segment) && (will_search || node.has_leftover(segment))
     }
 
-    /// Whether a hint for `target` that `holder` stores is readable on an owner of `key`, or will reach one.
+    /// Returns whether the hint that `holder` stores for `target` is readable on an owner of `key`, or will reach one.
     pub fn will_deliver_hint(self, holder: NodeId, target: NodeId, key: KeyId) -> bool {
         let Some(hints) = self.config.hints else { return false };
         let segment = self.ending.nodes.keys.segment(key);
@@ -52,20 +52,20 @@ impl<'a> DeliveryForecast<'a> {
         (has_route || self.is_owner(target, segment)) && self.will_send_hints(hints, holder, target, segment)
     }
 
-    /// The versions of `key` that are in flight to an owner, or queued there.
+    /// Returns the versions of `key` that are in flight to an owner, or queued there.
     pub fn in_flight_versions(self, key: KeyId) -> impl Iterator<Item = &'a Version> {
         let segment = self.ending.nodes.keys.segment(key);
         let writes = self.ending.writes_in_flight.get(&key).into_iter().flatten();
         writes.filter(move |(receiver, _)| self.is_owner(*receiver, segment)).map(|(_, version)| version)
     }
 
-    /// Whether `node` owns the segment, or will when the membership change in progress completes.
+    /// Returns whether `node` owns the segment, or will once the current membership change completes.
     fn is_owner(self, node: NodeId, segment: SegmentId) -> bool {
         let is_gaining = self.placement.gaining.get(&segment).is_some_and(|nodes| nodes.contains(&node));
         is_gaining || self.placement.ring.holds(node, segment)
     }
 
-    /// Whether `node` transfers its keys in a segment to their owners once it notices that it does not own them.
+    /// Returns whether `node` transfers its keys in `segment` to their owners on noticing that it does not own them.
     fn may_hand_over(self, node: NodeId, segment: SegmentId) -> bool {
         self.config.transfer.leftovers == LeftoverPolicy::HandedOver
             && !self.ending.nodes.node(node).has_surplus(segment)
@@ -74,8 +74,8 @@ impl<'a> DeliveryForecast<'a> {
     fn will_send_hints(self, hints: Hints, holder: NodeId, target: NodeId, segment: SegmentId) -> bool {
         let sender = self.ending.nodes.node(holder);
         let will_restart = self.ending.crashed[target.index()] && self.placement.ring.is_member(target);
-        let will_ask = will_restart && hints.recovered_node == RecoveredNode::Waits;
-        if will_ask || self.ending.nodes.node(target).waits_for_hints() || sender.is_sending_hints(target) {
+        let will_request_hints = will_restart && hints.recovered_node == RecoveredNode::Waits;
+        if will_request_hints || self.ending.nodes.node(target).waits_for_hints() || sender.is_sending_hints(target) {
             return true;
         }
         let is_scanned = hints.scan_every.is_some();

@@ -1,4 +1,5 @@
-//! Expectations of a set of runs as plain values. Settings and axes are numbers here, not names.
+//! Data types for expectations on a set of runs, which `evaluate` checks. Settings and axes are identified by index;
+//! `scenario` resolves their names.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -8,7 +9,7 @@ use crate::measure::number::plain;
 
 use super::properties::Property;
 
-/// A comparison with a number.
+/// The comparison operator of a bound.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BoundKind {
     AtLeast,
@@ -16,12 +17,12 @@ pub enum BoundKind {
     Above,
     Below,
     Equals,
-    /// Near this, by `within`.
+    /// Equal up to the tolerance given by `within`.
     CloseTo,
 }
 
 impl BoundKind {
-    /// The word in a scenario file.
+    /// Returns the keyword used in scenario files.
     pub const fn word(self) -> &'static str {
         match self {
             BoundKind::AtLeast => "at_least",
@@ -34,7 +35,7 @@ impl BoundKind {
     }
 }
 
-/// One bound, in the unit of what is compared.
+/// A bound, in the unit of the compared value.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Bound {
     pub kind: BoundKind,
@@ -44,51 +45,54 @@ pub struct Bound {
 
 /// The tolerance of `close_to`.
 #[derive(Clone, Copy, PartialEq, Debug)]
+#[doc(alias = "Tolerance")]
 pub enum Within {
     /// In the unit of the metric.
     Absolute(f64),
-    /// As a share of the bound.
+    /// As a fraction of the bound.
     Relative(f64),
     /// In standard errors of the mean over the seeds.
     StandardErrors(f64),
 }
 
-/// How the values of several seeds are judged.
+/// How an expectation aggregates over seeds.
 #[derive(Clone, Copy, PartialEq, Debug)]
+#[doc(alias = "SeedAggregation")]
 pub enum Over {
-    /// In each of them.
+    /// Must hold for every seed.
     Each,
-    /// In their mean.
+    /// Must hold for the mean across seeds.
     Mean,
     Median,
-    /// In at least one.
+    /// Must hold for at least one seed.
     Some,
-    /// In this share of them.
+    /// Must hold for at least this fraction of seeds.
     Share(f64),
 }
 
 /// How a value is compared with that of another setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Comparison {
-    /// The quotient of the two.
+    /// The value divided by the other value.
     Ratio,
     Difference,
 }
 
-/// The part of a run that a metric is restricted to, by the names in results.
+/// A filter that restricts a metric to part of a run, using the names in the results.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[doc(alias = "Filter")]
 pub struct Narrow {
-    /// A window; `all` if none.
+    /// The time window; `None` means `all`.
     pub window: Option<String>,
-    /// A group of clients.
+    /// A client group, or `region:NAME`.
     pub client: Option<String>,
-    /// Nodes; all if none are named.
+    /// The nodes; `None` means all nodes.
     pub nodes: Option<Vec<String>>,
     pub step: Option<String>,
 }
 
-/// The name of a number: a metric of a run, or of a part of it. It is parsed from and displayed as
-/// `METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE]`.
+/// A metric, optionally restricted to part of a run. Parsed from and displayed as `METRIC [in WINDOW] [of GROUP | of
+/// region:NAME | of STEP] [at NODE]`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Query {
     #[doc(hidden)]
@@ -97,11 +101,11 @@ pub struct Query {
     pub narrow: Narrow,
 }
 
-/// The other side of a comparison.
+/// The right-hand side of a comparison.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Versus {
     pub query: Query,
-    /// For each of [`Expectation::settings`] the setting that it is compared with, if that one exists.
+    /// For each of [`Expectation::settings`], the setting to compare with, if it exists.
     pub settings: Vec<Option<u32>>,
     pub comparison: Comparison,
 }
@@ -112,7 +116,7 @@ pub enum Subject {
     Metric {
         query: Query,
         versus: Option<Box<Versus>>,
-        /// All of them must hold.
+        /// The bounds, all of which must hold.
         bounds: Vec<Bound>,
         /// The tolerance of `close_to`.
         within: Option<Within>,
@@ -120,33 +124,33 @@ pub enum Subject {
     Property {
         /// For each of [`Expectation::settings`], the properties that are asserted there.
         properties: Vec<Vec<Property>>,
-        /// Whether the file says `all`.
+        /// Whether the scenario specifies `all` rather than one property.
         is_all: bool,
-        /// Whether the expectation is that a violation is found.
+        /// Whether a violation is expected.
         must_break: bool,
     },
 }
 
-/// What must come out.
+/// An assertion about a metric or property across a set of runs.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Expectation {
     pub subject: Subject,
-    /// Numbers of the settings that the expectation applies to.
+    /// Indices of the settings that the expectation applies to.
     pub settings: Vec<u32>,
-    /// For each setting its point on the axis, if bounds are lists; else empty.
+    /// Each setting's position on the axis if bounds are lists; otherwise empty.
     pub points: Vec<u32>,
-    /// `None` means each seed, or one of them where a property must break.
+    /// How to aggregate over seeds. The default is every seed, or at least one if a violation is expected.
     pub over: Option<Over>,
-    /// The claim of the ledger that the expectation decides.
+    /// The entry in the claims ledger that this expectation tests.
     pub claim: Option<String>,
 }
 
 impl Expectation {
-    /// The expectation in words, for the `place`-th of [`Expectation::settings`]: `stale.reads equals 1`.
-    pub fn text(&self, place: usize) -> String {
+    /// Formats the expectation for the setting at `position` in [`Expectation::settings`], e.g. `stale.reads equals 1`.
+    pub fn text(&self, position: usize) -> String {
         match &self.subject {
             Subject::Property { properties, is_all, must_break } => {
-                let name = match (is_all, properties.get(place).and_then(|list| list.first())) {
+                let name = match (is_all, properties.get(position).and_then(|list| list.first())) {
                     (false, Some(property)) => property.name(),
                     _ => "all properties",
                 };
@@ -156,26 +160,33 @@ impl Expectation {
                 let mut text = query.to_string();
                 let mut unit = query.metric.unit();
                 if let Some(versus) = versus {
-                    let word = match versus.comparison {
+                    let operator = match versus.comparison {
                         Comparison::Ratio => "divided by",
                         Comparison::Difference => "minus",
                     };
                     if versus.comparison == Comparison::Ratio {
                         unit = Unit::Ratio;
                     }
-                    let same = versus.query == *query;
-                    let other = if same { "that of the other setting".to_string() } else { versus.query.to_string() };
-                    text.push_str(&format!(" {word} {other}"));
+                    let is_same_query = versus.query == *query;
+                    let other =
+                        if is_same_query { "that of the other setting".to_string() } else { versus.query.to_string() };
+                    text.push_str(&format!(" {operator} {other}"));
                 }
                 let bounds = bounds.iter().filter_map(|bound| {
-                    let value = self.bound_at(bound, place)?;
-                    let near = match (bound.kind, within) {
-                        (BoundKind::CloseTo, Some(Within::Absolute(far))) => format!(" within {}", shown(*far, unit)),
-                        (BoundKind::CloseTo, Some(Within::Relative(far))) => format!(" within {}%", plain(far * 100.0)),
-                        (BoundKind::CloseTo, Some(Within::StandardErrors(far))) => format!(" within {}se", plain(*far)),
+                    let value = self.bound_at(bound, position)?;
+                    let tolerance = match (bound.kind, within) {
+                        (BoundKind::CloseTo, Some(Within::Absolute(margin))) => {
+                            format!(" within {}", shown(*margin, unit))
+                        }
+                        (BoundKind::CloseTo, Some(Within::Relative(margin))) => {
+                            format!(" within {}%", plain(margin * 100.0))
+                        }
+                        (BoundKind::CloseTo, Some(Within::StandardErrors(margin))) => {
+                            format!(" within {}se", plain(*margin))
+                        }
                         _ => String::new(),
                     };
-                    Some(format!(" {} {}{near}", bound.kind.word(), shown(value, unit)))
+                    Some(format!(" {} {}{tolerance}", bound.kind.word(), shown(value, unit)))
                 });
                 text.push_str(&bounds.collect::<Vec<_>>().join(" and"));
                 match self.over {
@@ -183,23 +194,25 @@ impl Expectation {
                     Some(Over::Mean) => text.push_str(", mean over seeds"),
                     Some(Over::Median) => text.push_str(", median over seeds"),
                     Some(Over::Some) => text.push_str(", in some seed"),
-                    Some(Over::Share(share)) => text.push_str(&format!(", in {}% of the seeds", plain(share * 100.0))),
+                    Some(Over::Share(fraction)) => {
+                        text.push_str(&format!(", in {}% of the seeds", plain(fraction * 100.0)))
+                    }
                 }
                 text
             }
         }
     }
 
-    /// The value of a bound for the `place`-th setting.
-    pub fn bound_at(&self, bound: &Bound, place: usize) -> Option<f64> {
+    /// Returns the value of `bound` for the setting at `position`, or `None` if the bound skips that setting.
+    pub fn bound_at(&self, bound: &Bound, position: usize) -> Option<f64> {
         match bound.values.as_slice() {
             [only] => *only,
-            many => many.get(*self.points.get(place)? as usize).copied().flatten(),
+            values => values.get(*self.points.get(position)? as usize).copied().flatten(),
         }
     }
 }
 
-/// A number with its unit.
+/// Formats `value` with its unit.
 pub fn shown(value: f64, unit: Unit) -> String {
     if value == f64::INFINITY {
         return "infinity".into();

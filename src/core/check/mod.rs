@@ -1,6 +1,6 @@
-//! Expectations and properties, judged over settings and seeds.
+//! Checks properties of runs, and evaluates expectations across settings and seeds.
 //!
-//! Judges read the results of runs and cannot touch them. The format of scenario files is unknown here.
+//! Checkers only observe runs and cannot affect them. The scenario file format is left to `scenario`.
 
 pub mod assumptions;
 pub mod audit;

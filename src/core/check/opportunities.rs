@@ -1,11 +1,12 @@
-//! Whether a run could have violated a property. One that had no such opportunity says nothing about it.
+//! Tracks whether a run could have violated each property. A run without such an opportunity satisfies the property
+//! only vacuously.
 
 use super::properties::Property;
 use crate::cluster::config::{Action, RunConfig};
 use crate::kernel::ids::GroupId;
 use crate::workload::OpKind;
 
-/// What must happen in a run for some properties to be tested.
+/// An event that must occur in a run for certain properties to be exercised.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Opportunity {
     Write,
@@ -34,8 +35,8 @@ impl Opportunity {
         Self::Merge,
     ];
 
-    /// `None` for a property that does not depend on what clients do.
-    fn of(property: Property) -> Option<Opportunity> {
+    /// Returns the opportunity that `property` needs, or `None` if it does not depend on client operations.
+    fn required_by(property: Property) -> Option<Opportunity> {
         use Property::*;
         Some(match property {
             NoLostAcknowledgedWrites | AcksAreHonest | NewestWriteWins | NoResurrectedSiblings => Self::Write,
@@ -51,8 +52,8 @@ impl Opportunity {
         })
     }
 
-    /// The kinds of operations that must succeed, and whether one group must have them all.
-    fn needs(self) -> (u8, bool) {
+    /// Returns the operation kinds that must succeed, and whether a single client group must perform them all.
+    fn required_kinds(self) -> (u8, bool) {
         match self {
             Self::Write => (WRITES, false),
             Self::Delete => (DELETES, false),
@@ -63,7 +64,7 @@ impl Opportunity {
         }
     }
 
-    fn absence(self) -> &'static str {
+    fn missing_reason(self) -> &'static str {
         match self {
             Self::Write => "no write was acknowledged",
             Self::Delete => "no delete was acknowledged",
@@ -81,20 +82,20 @@ impl Opportunity {
     }
 }
 
-/// Follows the operations of a run.
+/// Records the opportunities that arise from a run's operations.
 #[derive(Default)]
 pub(super) struct OpportunityTracker {
-    /// By group: the kinds of operations that it has begun, and those that have succeeded.
+    /// For each client group, bit masks of the operation kinds `[started, succeeded]`.
     groups: Vec<[u8; 2]>,
-    had: u8,
+    occurred: u8,
 }
 
 impl OpportunityTracker {
     pub fn new(groups: usize) -> OpportunityTracker {
-        OpportunityTracker { groups: vec![[0; 2]; groups], had: 0 }
+        OpportunityTracker { groups: vec![[0; 2]; groups], occurred: 0 }
     }
 
-    /// An operation has begun, or has succeeded.
+    /// Records that an operation has started or, if `has_succeeded`, succeeded.
     #[inline(always)]
     pub fn record_operation(&mut self, group: GroupId, kind: OpKind, has_succeeded: bool) {
         let kinds = match kind {
@@ -110,38 +111,41 @@ impl OpportunityTracker {
 
     #[inline(always)]
     pub fn is_missing(&self, opportunity: Opportunity) -> bool {
-        self.had & opportunity.bit() == 0
+        self.occurred & opportunity.bit() == 0
     }
 
-    /// Notes an opportunity, if the run has had it.
+    /// Records `opportunity` if `has_occurred` is true.
     #[inline(always)]
-    pub fn record_if(&mut self, opportunity: Opportunity, has_had_it: bool) {
-        self.had |= opportunity.bit() * u8::from(has_had_it);
+    pub fn record_if(&mut self, opportunity: Opportunity, has_occurred: bool) {
+        self.occurred |= opportunity.bit() * u8::from(has_occurred);
     }
 
     pub fn finish(&self, config: &RunConfig) -> Opportunities {
-        let all @ [begun, succeeded] =
-            self.groups.iter().fold([0; 2], |all, group| [all[0] | group[0], all[1] | group[1]]);
-        let mut found = Opportunities { had: self.had, failed: 0 };
+        let combined @ [started, succeeded] =
+            self.groups.iter().fold([0; 2], |masks, group| [masks[0] | group[0], masks[1] | group[1]]);
+        let mut result = Opportunities { occurred: self.occurred, failed: 0 };
         for opportunity in Opportunity::ALL {
-            let (kinds, is_of_one_group) = opportunity.needs();
-            let have_failed = |[begun, succeeded]: &[u8; 2]| begun & kinds == kinds && succeeded & kinds != kinds;
-            let has_failed = if is_of_one_group { self.groups.iter().any(have_failed) } else { have_failed(&all) };
-            found.failed |= opportunity.bit() * u8::from(has_failed);
-            found.had |= opportunity.bit()
+            let (kinds, needs_single_group) = opportunity.required_kinds();
+            let attempts_failed =
+                |[started, succeeded]: &[u8; 2]| started & kinds == kinds && succeeded & kinds != kinds;
+            let has_failed =
+                if needs_single_group { self.groups.iter().any(attempts_failed) } else { attempts_failed(&combined) };
+            result.failed |= opportunity.bit() * u8::from(has_failed);
+            result.occurred |= opportunity.bit()
                 * u8::from(
                     matches!(opportunity, Opportunity::Write | Opportunity::Delete) && succeeded & kinds == kinds,
                 );
         }
-        // A read that can miss an initial value needs no write to be tested.
-        let reads_initial_values =
-            succeeded & READS != 0 && begun == succeeded && config.steps.iter().any(|step| leaves_gaps(&step.action));
-        found.had |= Opportunity::ReadOfWrittenData.bit() * u8::from(reads_initial_values);
-        found
+        // No write is needed to test a read that can miss an initial value.
+        let reads_initial_values = succeeded & READS != 0
+            && started == succeeded
+            && config.steps.iter().any(|step| can_leave_replica_without_data(&step.action));
+        result.occurred |= Opportunity::ReadOfWrittenData.bit() * u8::from(reads_initial_values);
+        result
     }
 }
 
-fn leaves_gaps(action: &Action) -> bool {
+fn can_leave_replica_without_data(action: &Action) -> bool {
     match action {
         Action::Fault(fault) => fault.destroys_durable_data(),
         Action::Admin { .. } | Action::Replicate { .. } => true,
@@ -154,12 +158,12 @@ fn leaves_gaps(action: &Action) -> bool {
     }
 }
 
-/// The opportunities of one or more runs.
+/// The set of opportunities that occurred in one or more runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Opportunities {
-    had: u8,
-    /// Those for which clients tried, while all their operations of a kind failed.
+    occurred: u8,
+    /// Opportunities that clients attempted, but for which every operation of a required kind failed.
     failed: u8,
 }
 
@@ -167,34 +171,38 @@ pub struct Opportunities {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct UntestedReason {
-    /// What did not happen.
+    /// A description of the event that never occurred.
     pub reason: &'static str,
-    /// Whether the workload would have tested it, had its operations not failed.
+    /// Whether the workload would have tested the property if its operations had succeeded.
     pub is_due_to_failures: bool,
 }
 
 impl Opportunities {
-    /// Those of a run that has tested everything.
-    pub const ALL: Opportunities = Opportunities { had: u8::MAX, failed: 0 };
+    /// The set of all opportunities.
+    pub const ALL: Opportunities = Opportunities { occurred: u8::MAX, failed: 0 };
 
-    /// Those of two runs together.
+    /// Returns the combined opportunities of two runs.
     pub fn union(self, other: Opportunities) -> Opportunities {
-        Opportunities { had: self.had | other.had, failed: self.failed | other.failed }
+        Opportunities { occurred: self.occurred | other.occurred, failed: self.failed | other.failed }
     }
 
-    /// The form in which they are stored.
+    /// Encodes the set for storage.
     pub fn to_bits(self) -> u32 {
-        u32::from(self.had) | u32::from(self.failed) << 8
+        u32::from(self.occurred) | u32::from(self.failed) << 8
     }
 
-    /// The inverse of [`Opportunities::to_bits`].
+    /// Decodes the result of [`Opportunities::to_bits`].
     pub fn from_bits(bits: u32) -> Opportunities {
-        Opportunities { had: bits as u8, failed: (bits >> 8) as u8 }
+        Opportunities { occurred: bits as u8, failed: (bits >> 8) as u8 }
     }
 
-    /// `None` if the property was tested, or needs no operation for that.
+    /// Returns why `property` was not tested, or `None` if it was tested or needs no client operations.
     pub fn untested_reason(self, property: Property) -> Option<UntestedReason> {
-        let opportunity = Opportunity::of(property).filter(|opportunity| self.had & opportunity.bit() == 0)?;
-        Some(UntestedReason { reason: opportunity.absence(), is_due_to_failures: self.failed & opportunity.bit() != 0 })
+        let opportunity =
+            Opportunity::required_by(property).filter(|opportunity| self.occurred & opportunity.bit() == 0)?;
+        Some(UntestedReason {
+            reason: opportunity.missing_reason(),
+            is_due_to_failures: self.failed & opportunity.bit() != 0,
+        })
     }
 }

@@ -1,7 +1,7 @@
-//! The observer of a story of the exhaustive search: what its last operation has touched, and the state in which it leaves
-//! its key.
+//! Observes one execution of the exhaustive search. Reports the nodes that the last operation involved, and the
+//! resulting state of the key, to `campaign::stories`.
 //!
-//! The nodes that take part in a story are known by their places in a list.
+//! Nodes are identified by their index in the list of participants.
 
 use smallvec::SmallVec;
 
@@ -16,118 +16,122 @@ use crate::protocol::operation::Outcome;
 use crate::version::Version;
 use crate::workload::OpKind;
 
-/// A set of places, with a bit for each.
+/// A bit set of participant indices.
 pub type NodeMask = u128;
 
-/// The most nodes that can take part.
+/// The maximum number of participating nodes.
 pub const MAX_PROBED_NODES: usize = NodeMask::BITS as usize;
 
-/// A hash of numbers in their order.
+/// Returns an order-dependent hash of `values`.
 #[inline(never)]
-pub fn hash_ordered(numbers: &[u64]) -> u64 {
-    hash_all(numbers.iter().copied())
+pub fn hash_ordered(values: &[u64]) -> u64 {
+    hash_all(values.iter().copied())
 }
 
-fn hash_all(numbers: impl IntoIterator<Item = u64>) -> u64 {
-    numbers.into_iter().fold(1, |hash, number| derive(derive(hash, 1) ^ number, 2))
+fn hash_all(values: impl IntoIterator<Item = u64>) -> u64 {
+    values.into_iter().fold(1, |hash, value| derive(derive(hash, 1) ^ value, 2))
 }
 
-/// A hash of numbers in any order.
+/// Returns an order-independent hash of `values`.
 #[inline(never)]
-pub fn hash_unordered(numbers: &[u64]) -> u64 {
-    numbers.iter().fold(0, |sum: u64, number| sum.wrapping_add(derive(*number, 3)))
+pub fn hash_unordered(values: &[u64]) -> u64 {
+    values.iter().fold(0, |sum: u64, value| sum.wrapping_add(derive(*value, 3)))
 }
 
-/// What a node has of the key.
+/// One node's state with respect to the probed key.
 #[derive(Clone, Copy, Default, Debug)]
 #[non_exhaustive]
 pub struct NodeState {
-    /// Whether it holds more than the initial value, as a copy or as a hint.
+    /// Whether the node holds anything but the initial value, as a replica or a hint.
     pub has_write: bool,
-    /// Whether it holds a tombstone.
+    /// Whether the node holds a tombstone.
     pub has_tombstone: bool,
-    /// Whether it holds hints.
+    /// Whether the node holds hints.
     pub has_hints: bool,
-    /// Whether a power failure would undo something.
+    /// Whether a power failure would lose unflushed changes.
     pub is_unflushed: bool,
-    /// Whether it coordinates a request that some replica has not answered.
+    /// Whether the node is coordinating a request that some replica has not answered.
     pub is_coordinating: bool,
-    /// Whether a write is on its way to it.
+    /// Whether a write is in flight to the node.
     pub has_incoming_write: bool,
-    /// Whether it suspects any node.
+    /// Whether the node suspects any peer.
     pub has_suspects: bool,
-    /// A hash of what a read can meet: its versions and hints, and the suspicions that it has or is under.
+    /// A hash of the state that can affect a read: versions, hints, and suspicions by or of the node.
     pub visible_hash: u64,
-    /// A hash of that and of all the rest, without `view`.
+    /// A hash of `visible_hash` and all remaining state except the membership view.
     pub full_hash: u64,
-    /// The hash of its view of the members.
+    /// A hash of the node's membership view.
     pub view_hash: u64,
-    /// The nodes that it suspects, and those that it holds hints for.
+    /// The peers that the node suspects, and the peers that it holds hints for.
     related: [NodeMask; 2],
 }
 
-/// What a story has done until its key was inspected.
+/// A summary of an execution up to the inspection of its key.
 #[derive(Clone, Default, Debug)]
 #[non_exhaustive]
 pub struct ProbeReport {
     /// When the key was inspected; `None` if it never was.
     pub inspected_at: Option<Span>,
-    /// By place.
+    /// The state of each node, by participant index.
     pub nodes: Vec<NodeState>,
-    /// A hash of how often each write was coordinated, of how each operation has ended, and of what it has read.
+    /// A hash of how often each write was coordinated, and of each operation's outcome and read result.
     pub history_hash: u64,
-    /// The replicas whose answers have counted for the read in the last operation. One with several copies may repeat.
+    /// The replicas whose responses counted towards the last operation's read. A node with several copies may repeat.
     pub read_responders: Vec<usize>,
-    /// Likewise for its write.
+    /// The replicas whose responses counted towards the last operation's write.
     pub write_responders: Vec<usize>,
-    /// The node that has coordinated the last request.
+    /// The coordinator of the last request.
     pub coordinator: Option<usize>,
-    /// Whether the last operation had not ended when the key was inspected.
+    /// Whether the last operation was still in flight when the key was inspected.
     pub was_in_flight: bool,
     /// Whether any write was acknowledged.
     pub has_acknowledged_write: bool,
-    /// Whether the last acknowledged write is on no node, but still on its way to one.
+    /// Whether the last acknowledged write is stored on no node, but is still in flight.
     pub has_write_only_in_flight: bool,
-    /// Whether a write has begun at such a moment.
+    /// Whether a new write was coordinated while `has_write_only_in_flight` was true.
     pub has_overtaking_write: bool,
-    /// How many messages the script has made the network lose.
+    /// The number of messages that the script made the network drop.
     pub lost_messages: u32,
-    /// When a node has learnt of a step of a join.
+    /// The times at which a participant's membership view changed during a join.
     pub view_changes: Vec<Span>,
-    /// By leg: the replicas at one end of a message of the last operation.
+    /// For each leg, the replicas that sent or were sent a message in the last operation.
     messages: [NodeMask; Leg::ALL.len()],
 }
 
 impl ProbeReport {
-    /// The replicas that were sent, or have sent, a message of this leg in the last operation.
+    /// Returns the replicas that sent or were sent a message of `leg` in the last operation.
     #[inline(never)]
     pub fn messages(&self, leg: Leg) -> NodeMask {
         self.messages[leg as usize]
     }
 
-    /// The replicas that have had any message in the last operation.
+    /// Returns the replicas that sent or were sent any message in the last operation.
     #[inline(never)]
     pub fn contacted(&self) -> NodeMask {
-        self.messages.iter().fold(0, |all, places| all | places)
+        self.messages.iter().fold(0, |combined, mask| combined | mask)
     }
 
-    /// A hash of the nodes' `rows` in any order, with who suspects whom, and who holds hints for whom.
+    /// Combines per-node hashes with the history, the suspicions and the hint targets, independently of node order.
     #[inline(never)]
-    pub fn state_hash(&self, rows: &[u64]) -> u64 {
-        let with_relations = |(row, node): (&u64, &NodeState)| {
-            hash_ordered(&[*row, hash_of_places(rows, node.related[0]), hash_of_places(rows, node.related[1])])
+    pub fn state_hash(&self, node_hashes: &[u64]) -> u64 {
+        let with_relations = |(node_hash, node): (&u64, &NodeState)| {
+            hash_ordered(&[
+                *node_hash,
+                hash_subset(node_hashes, node.related[0]),
+                hash_subset(node_hashes, node.related[1]),
+            ])
         };
-        let all: SmallVec<[u64; 16]> = rows.iter().zip(&self.nodes).map(with_relations).collect();
-        hash_ordered(&[self.history_hash, hash_unordered(&all)])
+        let hashes: SmallVec<[u64; 16]> = node_hashes.iter().zip(&self.nodes).map(with_relations).collect();
+        hash_ordered(&[self.history_hash, hash_unordered(&hashes)])
     }
 }
 
-fn hash_of_places(rows: &[u64], places: NodeMask) -> u64 {
-    let members = rows.iter().enumerate().filter(|(place, _)| places >> place & 1 == 1);
-    members.fold(0, |sum: u64, (_, row)| sum.wrapping_add(derive(*row, 4)))
+fn hash_subset(node_hashes: &[u64], mask: NodeMask) -> u64 {
+    let members = node_hashes.iter().enumerate().filter(|(index, _)| mask >> index & 1 == 1);
+    members.fold(0, |sum: u64, (_, node_hash)| sum.wrapping_add(derive(*node_hash, 4)))
 }
 
-/// Watches one key.
+/// An observer that tracks a single key.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Probe<'a> {
@@ -136,82 +140,90 @@ pub struct Probe<'a> {
     /// The latest operation on the key, and whether its current request is a read.
     current: Option<(OpId, bool)>,
     in_flight: Vec<Header>,
-    /// The messages that wait for a paused node.
-    held: Vec<Header>,
+    /// Messages buffered for a paused node.
+    buffered: Vec<Header>,
     latest_write: Option<u64>,
-    /// What it has seen so far.
+    /// The observations so far.
     pub report: ProbeReport,
 }
 
 impl<'a> Probe<'a> {
-    /// `nodes` are those that take part, by place.
+    /// Creates a probe for `key`. `nodes` lists the participants in index order.
     pub fn new(key: KeyId, nodes: &'a [NodeId]) -> Probe<'a> {
-        let (current, in_flight, held, latest_write, seen) = Default::default();
-        Probe { key, nodes, current, in_flight, held, latest_write, report: seen }
+        let (current, in_flight, buffered, latest_write, report) = Default::default();
+        Probe { key, nodes, current, in_flight, buffered, latest_write, report }
     }
 
-    /// The two requests of an update count as one operation.
+    /// Returns whether `op` belongs to the latest operation. An update's two requests count as one operation.
     fn is_current(&self, op: OpId) -> bool {
         self.current.is_some_and(|(current, _)| current.0 | 1 == op.0 | 1)
     }
 
-    fn place(&self, node: NodeId) -> Option<usize> {
+    fn index_of(&self, node: NodeId) -> Option<usize> {
         self.nodes.iter().position(|listed| *listed == node)
     }
 
-    fn places(&self, nodes: impl Iterator<Item = NodeId>) -> NodeMask {
-        nodes.filter_map(|node| self.place(node)).fold(0, |all, place| all | 1 << place)
+    fn mask_of(&self, nodes: impl Iterator<Item = NodeId>) -> NodeMask {
+        nodes.filter_map(|node| self.index_of(node)).fold(0, |mask, index| mask | 1 << index)
     }
 
-    fn state_of(&self, id: NodeId, all: Inspector<'_>) -> Option<NodeState> {
-        let node = all.get(id)?;
+    fn state_of(&self, id: NodeId, inspector: Inspector<'_>) -> Option<NodeState> {
+        let node = inspector.get(id)?;
         let versions = node.versions(self.key);
         let hints = Vec::from_iter(node.hints().iter_key(self.key));
-        let awaited =
-            Vec::from_iter(self.held.iter().chain(&self.in_flight).filter(|header| header.to.as_node() == Some(id)));
-        let others = Vec::from_iter(self.nodes.iter().filter_map(|other| all.get(*other)));
-        let held_by_others =
-            others.iter().flat_map(|other| other.hints().iter_key(self.key)).filter(|(at, _)| at.owner == id);
-        let visible = hash_ordered(&[
+        let incoming = Vec::from_iter(
+            self.buffered.iter().chain(&self.in_flight).filter(|header| header.to.as_node() == Some(id)),
+        );
+        let participants = Vec::from_iter(self.nodes.iter().filter_map(|peer| inspector.get(*peer)));
+        let hints_for_node = participants
+            .iter()
+            .flat_map(|peer| peer.hints().iter_key(self.key))
+            .filter(|(hint_key, _)| hint_key.owner == id);
+        let visible_hash = hash_ordered(&[
             hash_all(versions.iter().map(|version| version.write().0)),
             hash_all(hints.iter().map(|(_, hint)| hint.version.write().0)),
-            hash_unordered(&Vec::from_iter(held_by_others.map(|(_, hint)| hint.version.write().0))),
+            hash_unordered(&Vec::from_iter(hints_for_node.map(|(_, hint)| hint.version.write().0))),
             node.suspects().count() as u64,
-            u64::from(others.iter().any(|other| other.suspects().any(|suspect| suspect == id))),
+            u64::from(participants.iter().any(|peer| peer.suspects().any(|suspect| suspect == id))),
         ]);
         let is_unflushed = node.undone_by_crash(self.key).is_some();
         let is_coordinating = node.requests_open() > 0;
-        let on_the_way = hash_all(awaited.iter().flat_map(|header| [header.op.0, header.leg as u64]));
+        let incoming_hash = hash_all(incoming.iter().flat_map(|header| [header.op.0, header.leg as u64]));
         Some(NodeState {
             has_write: !hints.is_empty() || !versions.iter().all(Version::is_initial),
             has_tombstone: versions.iter().any(Version::is_tombstone),
             has_hints: !hints.is_empty(),
             is_unflushed,
             is_coordinating,
-            has_incoming_write: !awaited.is_empty(),
+            has_incoming_write: !incoming.is_empty(),
             has_suspects: node.suspects().next().is_some(),
-            visible_hash: visible,
-            full_hash: hash_ordered(&[visible, u64::from(is_unflushed), u64::from(is_coordinating), on_the_way]),
+            visible_hash,
+            full_hash: hash_ordered(&[
+                visible_hash,
+                u64::from(is_unflushed),
+                u64::from(is_coordinating),
+                incoming_hash,
+            ]),
             view_hash: node.view().hash() as u64,
-            related: [self.places(node.suspects()), self.places(hints.iter().map(|(at, _)| at.owner))],
+            related: [self.mask_of(node.suspects()), self.mask_of(hints.iter().map(|(hint_key, _)| hint_key.owner))],
         })
     }
 
-    fn is_only_in_flight(&self, all: Inspector<'_>) -> bool {
-        let nodes = || self.nodes.iter().filter_map(|node| all.get(*node));
-        let is_held = |write: u64| {
+    fn is_only_in_flight(&self, inspector: Inspector<'_>) -> bool {
+        let nodes = || self.nodes.iter().filter_map(|node| inspector.get(*node));
+        let is_stored = |write: u64| {
             nodes().any(|node| {
                 let hints = node.hints().iter_key(self.key).map(|(_, hint)| &hint.version);
                 node.versions(self.key).iter().chain(hints).any(|version| version.write().0 == write)
             })
         };
-        let is_pending = self.in_flight.len() + self.held.len() > 0 || nodes().any(|node| node.requests_open() > 0);
-        is_pending && !self.latest_write.is_none_or(is_held)
+        let is_pending = self.in_flight.len() + self.buffered.len() > 0 || nodes().any(|node| node.requests_open() > 0);
+        is_pending && !self.latest_write.is_none_or(is_stored)
     }
 
-    fn inspect(&mut self, now: SimTime, all: Inspector<'_>) {
-        self.report.nodes = self.nodes.iter().map(|node| self.state_of(*node, all).unwrap_or_default()).collect();
-        self.report.has_write_only_in_flight = self.is_only_in_flight(all);
+    fn inspect(&mut self, now: SimTime, inspector: Inspector<'_>) {
+        self.report.nodes = self.nodes.iter().map(|node| self.state_of(*node, inspector).unwrap_or_default()).collect();
+        self.report.has_write_only_in_flight = self.is_only_in_flight(inspector);
         self.report.inspected_at = Some(Span(now.0));
         self.report.has_acknowledged_write = self.latest_write.is_some();
     }
@@ -219,14 +231,14 @@ impl<'a> Probe<'a> {
     fn on_sent(&mut self, header: Header, fate: MessageFate) {
         self.report.lost_messages +=
             u32::from(matches!(fate, MessageFate::Lost(DropReason::Script | DropReason::Chance)));
-        let is_to_a_replica = matches!(header.leg, Leg::WriteRequest | Leg::ReadRepair | Leg::Forward);
-        if is_to_a_replica && !matches!(fate, MessageFate::Lost(_)) {
+        let carries_write = matches!(header.leg, Leg::WriteRequest | Leg::ReadRepair | Leg::Forward);
+        if carries_write && !matches!(fate, MessageFate::Lost(_)) {
             self.in_flight.push(header);
         }
         let replica = if matches!(header.leg, Leg::WriteAck | Leg::ReadResponse) { header.from } else { header.to };
         let is_between_nodes = header.from.as_node().is_some() && header.to.as_node().is_some();
         if is_between_nodes && self.is_current(header.op) && self.report.inspected_at.is_none() {
-            self.report.messages[header.leg as usize] |= self.places(replica.as_node().into_iter());
+            self.report.messages[header.leg as usize] |= self.mask_of(replica.as_node().into_iter());
         }
     }
 }
@@ -249,14 +261,14 @@ impl Observer for Probe<'_> {
             Observation::Sent { header, fate, .. } if header.op.is_scripted() => self.on_sent(*header, *fate),
             _ if self.report.inspected_at.is_some() => {}
             Observation::Arrived { header, end, .. } if header.op.is_scripted() => {
-                let place = self.in_flight.iter().position(|message| message.number == header.number);
-                let arrived = place.map(|place| self.in_flight.remove(place));
+                let index = self.in_flight.iter().position(|message| message.number == header.number);
+                let arrived = index.map(|index| self.in_flight.remove(index));
                 self.report.has_write_only_in_flight &= arrived.is_none_or(|message| message.leg == Leg::Forward);
                 if *end == Reception::ReceiverPaused {
-                    self.held.extend(arrived);
+                    self.buffered.extend(arrived);
                 }
             }
-            Observation::Up { node, .. } => self.held.retain(|header| header.to.as_node() != Some(*node)),
+            Observation::Up { node, .. } => self.buffered.retain(|header| header.to.as_node() != Some(*node)),
             Observation::DataLost { nodes, .. } => {
                 self.report.has_write_only_in_flight = self.is_only_in_flight(*nodes)
             }
@@ -266,8 +278,9 @@ impl Observer for Probe<'_> {
             }
             Observation::Started { op, key, kind, .. } if *key == self.key => {
                 if !self.is_current(*op) {
-                    let seen = &mut self.report;
-                    (seen.messages, seen.read_responders, seen.write_responders, seen.coordinator) = Default::default();
+                    let report = &mut self.report;
+                    (report.messages, report.read_responders, report.write_responders, report.coordinator) =
+                        Default::default();
                 }
                 self.report.was_in_flight = true;
                 self.current = Some((*op, *kind == OpKind::Get));
@@ -276,15 +289,16 @@ impl Observer for Probe<'_> {
                 let written = if finished.outcome == Outcome::Ok { finished.written } else { None };
                 self.latest_write = written.map(|version| version.write().0).or(self.latest_write);
                 self.report.was_in_flight &= !self.is_current(finished.op);
-                let read = hash_all(finished.read.iter().map(|version| version.write().0));
+                let read_hash = hash_all(finished.read.iter().map(|version| version.write().0));
                 self.report.history_hash =
-                    hash_ordered(&[self.report.history_hash, finished.op.0, finished.outcome as u64, read]);
+                    hash_ordered(&[self.report.history_hash, finished.op.0, finished.outcome as u64, read_hash]);
             }
             Observation::Node { node, note: NodeEvent::Counted { op, from, .. }, .. } if self.is_current(*op) => {
-                let places = from.iter().filter_map(|replica| self.place(*replica)).collect();
+                let responders = from.iter().filter_map(|replica| self.index_of(*replica)).collect();
                 let is_read = matches!(self.current, Some((_, true)));
-                *(if is_read { &mut self.report.read_responders } else { &mut self.report.write_responders }) = places;
-                self.report.coordinator = self.place(*node);
+                *(if is_read { &mut self.report.read_responders } else { &mut self.report.write_responders }) =
+                    responders;
+                self.report.coordinator = self.index_of(*node);
             }
             Observation::Node { node, note: NodeEvent::ViewChanged, .. } if self.nodes.contains(node) => {
                 self.report.view_changes.push(Span(now.0));

@@ -1,6 +1,6 @@
-//! The properties by name, and the judgement of those that follow from the configuration alone.
+//! Defines the properties, and checks the ring properties, which depend only on the configuration.
 //!
-//! All others need the history of the run and are judged by [`super::judge`].
+//! All other properties need the run's history, and are checked by [`super::judge`].
 
 use std::cell::OnceCell;
 
@@ -13,16 +13,16 @@ use crate::kernel::ids::{NodeId, SegmentId};
 use crate::protocol::admin::Admin;
 use crate::ring::{Layout, Ring, RingKind, movement};
 
-/// What a property is about.
+/// The category of a property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PropertyGroup {
-    /// What clients see.
+    /// Guarantees visible to clients.
     Safety,
-    /// The versions of a key.
+    /// Versioning and causality.
     Versions,
     /// Repair and membership.
     Repair,
-    /// What one mechanism does when it acts.
+    /// The contract of a single mechanism.
     Contract,
     /// The ring and the simulated world.
     World,
@@ -30,23 +30,23 @@ pub enum PropertyGroup {
 
 macro_rules! properties {
     ($( $(#[doc = $doc:literal])+ $variant:ident = $name:literal, $group:ident; )+) => {
-        /// A property, named in an expectation.
+        /// A property that an expectation can assert.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Property { $( $(#[doc = $doc])+ $variant, )+ }
 
         impl Property {
-            /// All of them, in the order of the reference.
+            /// All properties, in the order of the reference manual.
             pub const ALL: &'static [Property] = &[$(Property::$variant),+];
 
-            /// The name in a file.
+            /// Returns the name used in scenario files.
             pub const fn name(self) -> &'static str {
                 match self { $( Property::$variant => $name, )+ }
             }
-            /// What it is about.
+            /// Returns the property's category.
             pub const fn group(self) -> PropertyGroup {
                 match self { $( Property::$variant => PropertyGroup::$group, )+ }
             }
-            /// The property of a name.
+            /// Looks up a property by name.
             pub fn from_name(name: &str) -> Option<Property> {
                 match name { $( $name => Some(Property::$variant), )+ _ => None }
             }
@@ -193,28 +193,29 @@ properties! {
     MergesKeepItems = "merges_keep_items", Versions;
 }
 
-/// The finding on a property in one run.
+/// The result of checking a property in one run.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "CheckResult")]
 pub enum Finding {
     /// No violation was found.
     Held,
     /// The property was violated.
     Violated {
-        /// How many.
+        /// The number of violations.
         violations: u64,
-        /// One of them.
+        /// A description of one violation.
         example: String,
     },
-    /// The property could not be judged, for this reason.
+    /// The check was inconclusive, for the given reason.
     NotJudged(&'static str),
 }
 
-/// Judges a property after the run, by the violations that the judge has found; without a judge only the rings can be
-/// judged.
+/// Returns the finding for `property` after a run. Without the checker's `violations`, only ring properties can be
+/// checked.
 pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violations>) -> Finding {
     match property {
-        Property::ListsAreDistinct => return over_rings(rings, lists_are_distinct),
-        Property::RangesCoverRing => return over_rings(rings, ranges_cover_ring),
+        Property::ListsAreDistinct => return check_each_ring(rings, lists_are_distinct),
+        Property::RangesCoverRing => return check_each_ring(rings, ranges_cover_ring),
         Property::MinimalMovement => return minimal_movement(rings),
         Property::PlacementIsFair => return placement_is_fair(rings),
         _ => {}
@@ -226,7 +227,7 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
         return Finding::NotJudged("the linearizability check exceeded measure.check_budget on a key");
     }
     match (violations.of(property), violations.backlog) {
-        (Some(_), Some(queue)) if may_come_true(property, queue) => Finding::NotJudged(match queue {
+        (Some(_), Some(backlog)) if may_hold_after_backlog(property, backlog) => Finding::NotJudged(match backlog {
             BacklogKind::Storage => "a node's storage queue was not empty at the end; raise `settle`",
             BacklogKind::Repair => {
                 "anti-entropy still waited for a disk, bandwidth or its throttle at the end; raise `settle`"
@@ -243,40 +244,39 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
     }
 }
 
-/// Whether work that still waits at the end of a run could make a property true.
-fn may_come_true(property: Property, queue: BacklogKind) -> bool {
+/// Returns whether work still pending at the end of a run could yet satisfy `property`.
+fn may_hold_after_backlog(property: Property, backlog: BacklogKind) -> bool {
     use Property::*;
     match property {
         HintsFindOwners => true,
-        Convergence | NewestWriteWins | NoResurrectedSiblings | NothingLeaks => queue != BacklogKind::Hints,
-        ViewsConverge => matches!(queue, BacklogKind::MembershipChanges | BacklogKind::Gossip),
+        Convergence | NewestWriteWins | NoResurrectedSiblings | NothingLeaks => backlog != BacklogKind::Hints,
+        ViewsConverge => matches!(backlog, BacklogKind::MembershipChanges | BacklogKind::Gossip),
         _ => false,
     }
 }
 
-/// A ring, and the command that made it; `None` for the initial ring.
-type RingAfter = (Option<Admin>, Ring);
+/// A ring and the command that produced it (`None` for the initial ring).
+type RingSnapshot = (Option<Admin>, Ring);
 
-/// The initial ring of a run, and the ring after each command of an administrator in the order of the script. They are
-/// worked out when a property asks for them.
+/// A run's initial ring and the ring after each admin command, in script order. Computed lazily.
 pub struct Rings<'a> {
     config: &'a RunConfig,
-    all: OnceCell<Option<(Layout, Vec<RingAfter>)>>,
+    cache: OnceCell<Option<(Layout, Vec<RingSnapshot>)>>,
 }
 
 impl Rings<'_> {
-    /// The rings of a run.
+    /// Creates the lazily computed rings for `config`.
     pub fn of(config: &RunConfig) -> Rings<'_> {
-        Rings { config, all: OnceCell::new() }
+        Rings { config, cache: OnceCell::new() }
     }
 
-    /// Nothing if no node is a member.
-    fn all(&self) -> Option<&(Layout, Vec<RingAfter>)> {
-        self.all.get_or_init(|| rings(self.config)).as_ref()
+    /// Returns the layout and rings, or `None` if there are no initial members.
+    fn get(&self) -> Option<&(Layout, Vec<RingSnapshot>)> {
+        self.cache.get_or_init(|| build_rings(self.config)).as_ref()
     }
 }
 
-fn rings(config: &RunConfig) -> Option<(Layout, Vec<RingAfter>)> {
+fn build_rings(config: &RunConfig) -> Option<(Layout, Vec<RingSnapshot>)> {
     if config.ring.initial_members.is_empty() {
         return None;
     }
@@ -284,9 +284,9 @@ fn rings(config: &RunConfig) -> Option<(Layout, Vec<RingAfter>)> {
     let mut rings = vec![(None, layout.initial_ring(&config.ring.initial_members))];
     for step in &config.steps {
         let Action::Admin { command, .. } = &step.action else { continue };
-        let before = &rings.last().expect("the first is there").1;
+        let before = &rings.last().expect("the initial ring is always present").1;
         let after = match *command {
-            // Random changes may have overtaken a scripted one, which the cluster then ignores.
+            // A random membership change may have pre-empted a scripted one, which the cluster then ignores.
             Admin::Join(node) | Admin::Replace { new: node, .. } if before.is_member(node) => continue,
             Admin::Leave(node) | Admin::Replace { old: node, .. } if !before.is_member(node) => continue,
             Admin::Leave(node) if before.holders() == [node] => continue,
@@ -299,7 +299,7 @@ fn rings(config: &RunConfig) -> Option<(Layout, Vec<RingAfter>)> {
     Some((layout, rings))
 }
 
-/// Counts violations, and describes only the first.
+/// A violation counter that keeps a description of only the first violation.
 #[derive(Default)]
 struct ViolationCount {
     count: u64,
@@ -317,126 +317,130 @@ impl ViolationCount {
     }
 }
 
-fn over_rings(rings: &Rings<'_>, wrong: fn(&Layout, &Ring) -> Vec<String>) -> Finding {
-    let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
-    let mut all = ViolationCount::default();
-    for text in rings.iter().flat_map(|(_, ring)| wrong(layout, ring)) {
-        all.add(|| text);
+fn check_each_ring(rings: &Rings<'_>, find_violations: fn(&Layout, &Ring) -> Vec<String>) -> Finding {
+    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("no node is a member") };
+    let mut violations = ViolationCount::default();
+    for message in rings.iter().flat_map(|(_, ring)| find_violations(layout, ring)) {
+        violations.add(|| message);
     }
-    all.finding()
+    violations.finding()
 }
 
-fn when(names: &[String], command: Option<Admin>) -> String {
+fn describe_when(names: &[String], command: Option<Admin>) -> String {
     command.map_or("at the start".into(), |command| format!("after {}", command.described(names)))
 }
 
-fn listed(names: &[String], nodes: &[NodeId]) -> String {
+fn format_nodes(names: &[String], nodes: &[NodeId]) -> String {
     let names: Vec<&str> = nodes.iter().map(|node| names[node.index()].as_str()).collect();
     if names.is_empty() { "no node".into() } else { names.join(", ") }
 }
 
-/// The nodes of a list that are in a region.
+/// Returns the subset of `nodes` in `region`.
 fn in_region(layout: &Layout, nodes: &[NodeId], region: u32) -> Vec<NodeId> {
     nodes.iter().copied().filter(|node| layout.config().nodes[node.index()].region == region).collect()
 }
 
 fn lists_are_distinct(layout: &Layout, ring: &Ring) -> Vec<String> {
     let n = ring.replicas();
-    let room = |(&copies, region): (&u32, u32)| in_region(layout, ring.holders(), region).len().min(copies as usize);
-    let wanted = match layout.per_region() {
+    let region_replicas =
+        |(&replicas, region): (&u32, u32)| in_region(layout, ring.holders(), region).len().min(replicas as usize);
+    let required = match layout.per_region() {
         [] => (n as usize).min(ring.holders().len()),
-        copies => copies.iter().zip(0..).map(room).sum(),
+        replicas => replicas.iter().zip(0..).map(region_replicas).sum(),
     };
-    let ends = ring.range_ends().iter().filter_map(|&end| {
+    let violations = ring.range_ends().iter().filter_map(|&end| {
         let list = ring.replicas_of(end, n);
-        let distinct = (0..list.len()).filter(|&at| !list[..at].contains(&list[at])).count();
+        let distinct = (0..list.len()).filter(|&index| !list[..index].contains(&list[index])).count();
         let length = list.len();
-        if distinct != length || length < wanted {
+        if distinct != length || length < required {
             Some(format!(
-                "the preference list of segment {end} has {distinct} distinct of {length} entries; it needs {wanted}"
+                "the preference list of segment {end} has {distinct} distinct of {length} entries; it needs {required}"
             ))
         } else {
             None
         }
     });
-    ends.collect()
+    violations.collect()
 }
 
 fn ranges_cover_ring(layout: &Layout, ring: &Ring) -> Vec<String> {
-    // With `modulo` a segment is a residue, not a range: neighbouring segments have no common end.
+    // With `modulo`, a segment is a residue class rather than a range, so adjacent segments share no boundary.
     let are_ranges = !matches!(layout.config().kind, RingKind::Modulo);
-    let mut wrong = Vec::new();
-    let mut next = None;
+    let mut violations = Vec::new();
+    let mut expected_start = None;
     for segment in (0..ring.segments()).map(SegmentId) {
         if ring.replicas_of(segment, 1).is_empty() {
-            wrong.push(format!("segment {segment} has no owner"));
+            violations.push(format!("segment {segment} has no owner"));
         }
-        // Each segment must begin where the one before ends; the first follows the last.
+        // Each segment must start where the previous one ends, wrapping around after the last.
         let bounds = layout.segment_bounds(segment);
-        if are_ranges && next.is_some_and(|next| next != bounds.start) {
-            wrong.push(format!("there is a gap or an overlap before segment {segment}"));
+        if are_ranges && expected_start.is_some_and(|expected_start| expected_start != bounds.start) {
+            violations.push(format!("there is a gap or an overlap before segment {segment}"));
         }
-        next = Some(bounds.end);
+        expected_start = Some(bounds.end);
     }
-    if are_ranges && ring.segments() > 0 && next != Some(layout.segment_bounds(SegmentId(0)).start) {
-        wrong.push("the last segment does not meet the first".to_string());
+    if are_ranges && ring.segments() > 0 && expected_start != Some(layout.segment_bounds(SegmentId(0)).start) {
+        violations.push("the last segment does not meet the first".to_string());
     }
-    wrong
+    violations
 }
 
-/// A joining node is the only one that gains segments, a leaving node the only one that loses them.
+/// Checks that only the joining node gains segments in a join, and only the leaving node loses them in a leave.
 fn minimal_movement(rings: &Rings<'_>) -> Finding {
     let names = &rings.config.node_names;
-    let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
+    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("no node is a member") };
     if rings.len() < 2 {
         return Finding::NotJudged("no node joins or leaves");
     }
-    let mut wrong = ViolationCount::default();
+    let mut violations = ViolationCount::default();
     for pair in rings.windows(2) {
         let [(_, before), (Some(command), after)] = pair else { continue };
         for change in movement(before, after, layout.config().replicas) {
-            let only = |nodes: &[NodeId], node: NodeId| nodes.iter().all(|other| *other == node);
-            let minimal = match *command {
-                Admin::Join(node) => only(&change.gainers, node),
-                Admin::Leave(node) => only(&change.losers, node),
-                Admin::Replace { old, new } => only(&change.gainers, new) && only(&change.losers, old),
+            let contains_only = |nodes: &[NodeId], node: NodeId| nodes.iter().all(|other| *other == node);
+            let is_minimal = match *command {
+                Admin::Join(node) => contains_only(&change.gainers, node),
+                Admin::Leave(node) => contains_only(&change.losers, node),
+                Admin::Replace { old, new } => {
+                    contains_only(&change.gainers, new) && contains_only(&change.losers, old)
+                }
             };
-            if !minimal {
-                wrong.add(|| {
-                    let new_owners = listed(names, &change.gainers);
-                    let losers = listed(names, &change.losers);
-                    let when = when(names, Some(*command));
+            if !is_minimal {
+                violations.add(|| {
+                    let new_owners = format_nodes(names, &change.gainers);
+                    let losers = format_nodes(names, &change.losers);
+                    let when = describe_when(names, Some(*command));
                     let segment = change.segment;
                     format!("{when} segment {segment} moves from {losers} to {new_owners}")
                 });
             }
         }
     }
-    wrong.finding()
+    violations.finding()
 }
 
-/// After every change, preference lists span as many racks as possible, and nodes own partitions by capacity.
+/// Checks that, in every ring, preference lists span as many racks as possible and partitions are shared by capacity.
 fn placement_is_fair(rings: &Rings<'_>) -> Finding {
     let names = &rings.config.node_names;
-    let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
+    let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("no node is a member") };
     let ring_config = layout.config();
-    let mut wrong = ViolationCount::default();
-    let mut is_replaced = false;
+    let mut violations = ViolationCount::default();
+    let mut has_replacement = false;
     for (command, ring) in rings {
-        is_replaced |= matches!(command, Some(Admin::Replace { .. }));
-        let mut check_list = |holders: &[NodeId], list: &[NodeId], copies: u32, end: SegmentId| {
-            let all = rack_count(layout, holders);
-            let wanted = holders.len().min(copies as usize);
-            let is_spread = !ring_config.spread.minds_racks() || rack_count(layout, list) >= all.min(list.len());
-            if !is_spread || list.len() != wanted {
-                wrong.add(|| {
-                    let when = when(names, *command);
-                    let owners = listed(names, list);
+        has_replacement |= matches!(command, Some(Admin::Replace { .. }));
+        let mut check_list = |holders: &[NodeId], list: &[NodeId], replicas: u32, end: SegmentId| {
+            let total_racks = rack_count(layout, holders);
+            let required = holders.len().min(replicas as usize);
+            let is_spread =
+                !ring_config.spread.minds_racks() || rack_count(layout, list) >= total_racks.min(list.len());
+            if !is_spread || list.len() != required {
+                violations.add(|| {
+                    let when = describe_when(names, *command);
+                    let owners = format_nodes(names, list);
                     let racks = rack_count(layout, list);
                     if is_spread {
-                        format!("{when} {owners} hold segment {end}, which needs {wanted} copies there")
+                        format!("{when} {owners} hold segment {end}, which needs {required} copies there")
                     } else {
-                        format!("{when} {owners} of segment {end} are in {racks} of {all} racks")
+                        format!("{when} {owners} of segment {end} are in {racks} of {total_racks} racks")
                     }
                 });
             }
@@ -446,30 +450,32 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
             if layout.per_region().is_empty() && ring_config.spread.minds_racks() {
                 check_list(ring.holders(), list, ring_config.replicas, end);
             }
-            for (&copies, region) in layout.per_region().iter().zip(0..) {
-                check_list(&in_region(layout, ring.holders(), region), &in_region(layout, list, region), copies, end);
+            for (&replicas, region) in layout.per_region().iter().zip(0..) {
+                check_list(&in_region(layout, ring.holders(), region), &in_region(layout, list, region), replicas, end);
             }
         }
-        // A replacement has its predecessor's part, whatever its own capacity is.
-        if matches!(ring_config.kind, RingKind::EqualPartitions { .. }) && !is_replaced {
-            let total: f64 = ring.members().iter().map(|&member| weight(layout, member)).sum();
-            // Moving no more than a change must leaves nodes of unequal capacity up to two off after many changes.
-            let off = if ring_config.by_capacity { 2.0 } else { 1.0 };
+        // A replacement inherits its predecessor's partitions, regardless of its own capacity.
+        if matches!(ring_config.kind, RingKind::EqualPartitions { .. }) && !has_replacement {
+            let total_weight: f64 = ring.members().iter().map(|&member| weight(layout, member)).sum();
+            // After many minimal-movement changes, nodes of unequal capacity can be off by up to two partitions.
+            let tolerance = if ring_config.by_capacity { 2.0 } else { 1.0 };
             for &member in ring.members() {
-                let fair = f64::from(ring.segments()) * weight(layout, member) / total;
-                let held = ring.partition_owners().iter().filter(|owner| **owner == member).count();
-                if (held as f64 - fair).abs() >= off {
-                    let when = when(names, *command);
+                let fair_share = f64::from(ring.segments()) * weight(layout, member) / total_weight;
+                let owned = ring.partition_owners().iter().filter(|owner| **owner == member).count();
+                if (owned as f64 - fair_share).abs() >= tolerance {
+                    let when = describe_when(names, *command);
                     let member = &names[member.index()];
-                    wrong.add(|| format!("{when} {member} owns {held} of the partitions; its fair share is {fair:.1}"));
+                    violations.add(|| {
+                        format!("{when} {member} owns {owned} of the partitions; its fair share is {fair_share:.1}")
+                    });
                 }
             }
         }
     }
-    wrong.finding()
+    violations.finding()
 }
 
-/// What a node counts for in the shares of partitions.
+/// Returns the weight that determines a node's fair share of partitions.
 fn weight(layout: &Layout, node: NodeId) -> f64 {
     match layout.config().nodes[node.index()].capacity {
         capacity if layout.config().by_capacity || capacity == 0.0 => capacity,
@@ -489,7 +495,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_property_is_known_by_its_name() {
+    fn property_names_round_trip() {
         assert_eq!(Property::from_name("minimal_movement"), Some(Property::MinimalMovement));
         for property in Property::ALL {
             assert_eq!(Property::from_name(property.name()), Some(*property));

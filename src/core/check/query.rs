@@ -1,4 +1,5 @@
-//! How a number is named: `METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE …]`.
+//! Parses, validates and formats metric queries: `METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE
+//! …]`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -6,26 +7,26 @@ use std::str::FromStr;
 use super::expectation::{Narrow, Query};
 use crate::measure::metrics::{Metric, Narrowing};
 
-/// What stands before a region in the place of a group of clients. No name has a colon. Alone it means the clients in
-/// no region.
+/// The prefix that selects a region instead of a client group. It is unambiguous because names cannot contain colons.
+/// On its own, it denotes clients without a region.
 pub const REGION_PREFIX: &str = "region:";
 
-/// Why a text names no number.
+/// An error from parsing or validating a [`Query`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum QueryError {
-    /// The words do not have the form of a name.
+    /// The text is not in query syntax.
     Form,
     /// No metric has this path.
     UnknownMetric(String),
-    /// The metric cannot be narrowed in this way.
+    /// The metric does not support this filter.
     NotMeasuredPer {
         /// The path of the metric.
         metric: String,
         /// `window`, `group`, `region` or `node`.
         part: &'static str,
     },
-    /// The metric with this path has a value only for named nodes.
+    /// The metric with this path requires an `at NODE` filter.
     NeedsNode(String),
 }
 
@@ -37,12 +38,12 @@ impl fmt::Display for QueryError {
             }
             QueryError::UnknownMetric(path) => write!(f, "unknown metric {path:?}"),
             QueryError::NotMeasuredPer { metric, part } => {
-                let place = if *part == "window" {
+                let problem = if *part == "window" {
                     "measured only over the whole run".into()
                 } else {
                     format!("not measured per {part}")
                 };
-                write!(f, "`{metric}` is {place}")?;
+                write!(f, "`{metric}` is {problem}")?;
                 Metric::from_path(metric).iter().try_for_each(|known| write!(f, ": {}", known.why_not_per(part)))
             }
             QueryError::NeedsNode(metric) => write!(f, "`{metric}` needs a node, as in `{metric} at n1`"),
@@ -53,7 +54,7 @@ impl fmt::Display for QueryError {
 impl std::error::Error for QueryError {}
 
 impl Narrow {
-    /// What a user must change for more samples. Only some windows grow with `duration`.
+    /// Returns advice on how to get more samples. Only some windows grow with `duration`.
     #[doc(hidden)]
     pub fn advice_for_more_samples(&self) -> String {
         match self.window.as_deref() {
@@ -63,10 +64,10 @@ impl Narrow {
         }
     }
 
-    /// Splits a name into its first word and the rest. Whatever follows `of` is taken for clients.
+    /// Splits a query into its first word and its filters. The name after `of` is always stored as `client`.
     ///
     /// # Errors
-    /// The text has another form.
+    /// Returns [`QueryError::Form`] if the text is not in query syntax.
     pub fn split(text: &str) -> Result<(&str, Narrow), QueryError> {
         let mut words = text.split_whitespace().peekable();
         let mut narrow = Narrow::default();
@@ -89,19 +90,20 @@ impl Narrow {
         Ok((first, narrow))
     }
 
-    /// The region whose clients it covers.
+    /// Returns the selected client region, if any.
     pub fn region(&self) -> Option<&str> {
         self.client.as_deref()?.strip_prefix(REGION_PREFIX)
     }
 
-    /// The group of clients that it covers.
+    /// Returns the selected client group, if any.
     pub fn group(&self) -> Option<&str> {
         if self.region().is_none() { self.client.as_deref() } else { None }
     }
 }
 
 impl Query {
-    /// Reads a name without asking whether runs measure that number. A metric may have the unit of its column.
+    /// Parses a query without checking that the metric supports its filters. The metric may carry the unit suffix of
+    /// its column name.
     #[doc(hidden)]
     pub fn as_written(text: &str) -> Result<Query, QueryError> {
         let (path, mut narrow) = Narrow::split(text)?;
@@ -112,7 +114,7 @@ impl Query {
         Ok(Query { metric, narrow })
     }
 
-    /// The query in its shortest spelling, if runs measure its number.
+    /// Checks that the metric supports the filters, and returns the query in canonical form.
     #[doc(hidden)]
     pub fn checked(mut self) -> Result<Query, QueryError> {
         self.narrow.window.take_if(|window| window == "all");
@@ -123,7 +125,7 @@ impl Query {
             ("region", narrow.region().is_some(), metric.has_groups()),
             ("node", narrow.nodes.is_some(), metric.has_nodes()),
         ];
-        match parts.into_iter().find(|(_, is_named, is_measured)| *is_named && !is_measured) {
+        match parts.into_iter().find(|(_, is_set, is_supported)| *is_set && !is_supported) {
             Some((part, ..)) => Err(QueryError::NotMeasuredPer { metric: metric.to_string(), part }),
             None if metric.needs_node() && narrow.nodes.is_none() => Err(QueryError::NeedsNode(metric.to_string())),
             None => Ok(self),
@@ -139,12 +141,14 @@ impl FromStr for Query {
     }
 }
 
-/// Each part has a space before it.
+/// Writes each filter with a leading space.
 impl fmt::Display for Narrow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nodes = self.nodes.as_ref().map(|nodes| nodes.join(" "));
         let parts = [("in", &self.window), ("of", &self.client), ("at", &nodes), ("of", &self.step)];
-        parts.into_iter().try_for_each(|(word, name)| name.iter().try_for_each(|name| write!(f, " {word} {name}")))
+        parts
+            .into_iter()
+            .try_for_each(|(keyword, name)| name.iter().try_for_each(|name| write!(f, " {keyword} {name}")))
     }
 }
 
@@ -158,26 +162,30 @@ impl fmt::Display for Query {
 mod tests {
     use super::*;
 
-    fn printed(text: &str) -> String {
+    fn parse_and_format(text: &str) -> String {
         text.parse::<Query>().map_or_else(|error| error.to_string(), |query| query.to_string())
     }
 
     #[test]
-    fn what_is_printed_can_be_typed_back() {
+    fn display_and_parse_round_trip() {
         for name in ["ops.success in cut of region:ap", "hints.created in in at n1 n2", "recovery.time of cut"] {
-            assert_eq!(printed(name), name);
+            assert_eq!(parse_and_format(name), name);
         }
-        assert_eq!(printed(" get.latency.p99_ms  of web in all"), "get.latency.p99 of web");
+        assert_eq!(parse_and_format(" get.latency.p99_ms  of web in all"), "get.latency.p99 of web");
         for metric in Metric::all().into_iter().filter(|metric| !metric.needs_node()) {
-            assert_eq!(printed(&metric.column()), metric.to_string());
+            assert_eq!(parse_and_format(&metric.column()), metric.to_string());
         }
     }
 
     #[test]
-    fn a_number_that_no_run_measures_is_refused() {
-        assert!(printed("lost.writes in cut").starts_with("`lost.writes` is measured only over the whole run: "));
-        assert!(printed("hints.created of region:ap").starts_with("`hints.created` is not measured per region: "));
-        assert!(printed("get.count at n1").starts_with("`get.count` is not measured per node: "));
+    fn unsupported_filters_and_bad_syntax_are_rejected() {
+        assert!(
+            parse_and_format("lost.writes in cut").starts_with("`lost.writes` is measured only over the whole run: ")
+        );
+        assert!(
+            parse_and_format("hints.created of region:ap").starts_with("`hints.created` is not measured per region: ")
+        );
+        assert!(parse_and_format("get.count at n1").starts_with("`get.count` is not measured per node: "));
         for text in ["", "get.count in", "get.count in a in b", "get.count during cut", "get.count of region:"] {
             assert_eq!(text.parse::<Query>(), Err(QueryError::Form), "{text}");
         }

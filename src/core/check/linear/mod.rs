@@ -1,8 +1,8 @@
-//! Whether a history of operations could have come from one object: linearizability, and regularity of registers.
+//! Consistency checkers for operation histories: linearizability, and regularity of registers.
 //!
-//! A history is a list of operations with the instants at which they were invoked and returned. A checker knows nothing
-//! of clusters, keys and files. The caller splits a history by key, since linearizability is local: a history is
-//! linearizable if and only if the part of each key is (Herlihy and Wing 1990).
+//! A history is a list of operations with their invocation and return times. The checkers know nothing about clusters
+//! or files. The caller splits a history by key, since linearizability is local: a history is linearizable if and only
+//! if each key's subhistory is (Herlihy and Wing 1990).
 
 pub mod models;
 pub mod online;
@@ -16,31 +16,32 @@ use std::hash::Hash;
 
 pub use search::check;
 
-/// An operation as its client saw it. Instants are whole numbers of any unit: nanoseconds, or lines of a log.
+/// An operation as observed by its client. Times are integers in any unit, such as nanoseconds or log lines.
 ///
 /// An operation precedes another if it returned before the other was invoked.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Operation<I> {
-    /// When it was invoked.
+    /// The invocation time.
     pub invoked: u64,
-    /// When it returned. `None` if its outcome is unknown: it may take effect at any time from `invoked` on, or never.
+    /// The return time, or `None` if the outcome is unknown. Such an *open* operation may take effect at any time from
+    /// `invoked` on, or never.
     pub returned: Option<u64>,
-    /// The request and its answer.
+    /// The request and its response.
     pub input: I,
 }
 
 impl<I> Operation<I> {
-    /// An operation that has returned.
+    /// Creates a completed operation.
     pub fn new(invoked: u64, returned: u64, input: I) -> Operation<I> {
         Operation { invoked, returned: Some(returned), input }
     }
 
-    /// An operation of unknown outcome.
+    /// Creates an operation with an unknown outcome.
     pub fn open(invoked: u64, input: I) -> Operation<I> {
         Operation { invoked, returned: None, input }
     }
 
-    /// Whether this operation precedes the other.
+    /// Returns whether this operation precedes `other`.
     pub fn is_before(&self, other: &Operation<I>) -> bool {
         self.returned.is_some_and(|returned| returned < other.invoked)
     }
@@ -48,54 +49,54 @@ impl<I> Operation<I> {
 
 /// The sequential specification of an object.
 pub trait Model {
-    /// All that the object remembers.
+    /// The complete state of the object.
     type State: Clone + Ord + Hash;
-    /// An operation with its answer.
+    /// A request together with its response.
     type Input;
-    /// The initial state.
+    /// Returns the initial state.
     fn initial(&self) -> Self::State;
-    /// The state after an operation; `None` if the object would not have given that answer.
+    /// Returns the state after applying `input`, or `None` if the object could not have given that response.
     fn step(&self, state: &Self::State, input: &Self::Input) -> Option<Self::State>;
-    /// Whether the operation never changes any state, as a read. A write of the current value does not qualify: placed
-    /// elsewhere in the order it would change the state.
+    /// Returns whether the operation is read-only in every state. A write of the current value does not qualify,
+    /// because it would change the state elsewhere in the order.
     fn observes(&self, input: &Self::Input) -> bool;
 }
 
 /// The verdict on a history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum HistoryVerdict {
-    /// The operations fit into one order.
+    /// The history is linearizable.
     Legal,
-    /// The operations fit into no order.
+    /// The history is not linearizable.
     Illegal {
-        /// Index of the first operation that cannot be placed: the history is legal until just before its return.
+        /// Index of the first operation that cannot be linearized: the history is legal until just before its return.
         witness: usize,
-        /// Indexes of related operations: the last one placed that changed the state, and concurrent ones that could
-        /// not be placed either.
+        /// Indices of related operations: the last linearized one that changed the state, and concurrent ones that
+        /// could not be linearized either.
         involved: Vec<usize>,
     },
-    /// The search was cut off.
+    /// The search exceeded its budget.
     Undecided {
-        /// Configurations that the search visited.
+        /// The number of configurations visited.
         states: u64,
     },
 }
 
 impl HistoryVerdict {
-    /// Whether the operations fit into one order.
+    /// Returns whether the history is linearizable.
     pub fn is_legal(&self) -> bool {
         *self == HistoryVerdict::Legal
     }
 }
 
-/// Splits a history by key in the order of operations, each with its index in the whole history.
+/// Splits a history by key, preserving order. Each operation is paired with its index in the full history.
 pub fn by_key<K: Ord, I: Clone>(
     history: &[Operation<I>],
     key: impl Fn(&I) -> K,
 ) -> BTreeMap<K, Vec<(usize, Operation<I>)>> {
-    let mut parts: BTreeMap<K, Vec<(usize, Operation<I>)>> = BTreeMap::new();
-    for (place, operation) in history.iter().enumerate() {
-        parts.entry(key(&operation.input)).or_default().push((place, operation.clone()));
+    let mut subhistories: BTreeMap<K, Vec<(usize, Operation<I>)>> = BTreeMap::new();
+    for (index, operation) in history.iter().enumerate() {
+        subhistories.entry(key(&operation.input)).or_default().push((index, operation.clone()));
     }
-    parts
+    subhistories
 }

@@ -4,7 +4,7 @@ use smallvec::SmallVec;
 
 use super::Model;
 
-/// A register of one value with read, write and compare-and-set. `None` is the absence of a value.
+/// A single-value register with read, write and compare-and-set. `None` means that there is no value.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Register {
     /// The initial value.
@@ -24,7 +24,7 @@ pub enum RegisterCall {
         from: Option<i64>,
         /// The new value.
         to: Option<i64>,
-        /// Whether the new value was written. If not, the register held another value, which is an observation.
+        /// Whether the swap succeeded. A failure shows that the register did not hold `from`.
         done: bool,
     },
 }
@@ -51,18 +51,18 @@ impl Model for Register {
     }
 }
 
-/// A text that can be appended to.
+/// A string that supports get, put and append.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Text;
 
 /// An operation on a [`Text`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TextCall {
-    /// A read that returned this text.
+    /// A read that returned this string.
     Get(String),
-    /// Replaced the text by this one.
+    /// A write that replaced the string.
     Put(String),
-    /// Appended this text.
+    /// An append of this suffix.
     Append(String),
 }
 
@@ -90,23 +90,23 @@ impl Model for Text {
 /// A multi-value register, as in Dynamo (§4.4): a write replaces the versions in its context and is concurrent with all
 /// others.
 ///
-/// The state is what a reader can see: a delete replaces versions and adds none.
+/// The state is the set of visible versions: a delete removes versions and adds none.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MultiValueRegister {
-    /// Whether every write replaces all versions, and there are no siblings.
+    /// Whether every write replaces all versions, so that there are no siblings.
     pub last_write_wins: bool,
 }
 
-/// An operation on [`MultiValueRegister`]; writes have numbers.
+/// An operation on a [`MultiValueRegister`]. Writes are identified by ID.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum MultiValueCall {
-    /// Returned exactly these writes, sorted, without deletes.
+    /// A read that returned exactly these write IDs, sorted and excluding deletes.
     Read(Vec<u64>),
     /// A write or a delete.
     Write {
-        /// The write's own number.
+        /// The ID of this write.
         id: u64,
-        /// The writes in its context, sorted.
+        /// The sorted IDs of the writes in its context.
         replaces: Vec<u64>,
         /// Whether the write is a delete.
         deletes: bool,
@@ -125,11 +125,11 @@ impl Model for MultiValueRegister {
         match input {
             MultiValueCall::Read(ids) => (ids[..] == state[..]).then(|| state.clone()),
             MultiValueCall::Write { id, replaces, deletes } => {
-                let stays = |held: &u64| !self.last_write_wins && replaces.binary_search(held).is_err();
+                let survives = |sibling: &u64| !self.last_write_wins && replaces.binary_search(sibling).is_err();
                 let mut next = SmallVec::with_capacity(state.len() + 1);
-                next.extend(state.iter().copied().filter(stays));
-                if let (false, Err(at)) = (deletes, next.binary_search(id)) {
-                    next.insert(at, *id);
+                next.extend(state.iter().copied().filter(survives));
+                if let (false, Err(index)) = (deletes, next.binary_search(id)) {
+                    next.insert(index, *id);
                 }
                 Some(next)
             }
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_exchange_tells_that_the_register_held_something_else() {
+    fn failed_cas_requires_different_value() {
         let register = Register { initial: None };
         let failed = |from| RegisterCall::Cas { from: Some(from), to: Some(9), done: false };
         assert_eq!(register.step(&Some(0), &failed(0)), None);
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_replaces_what_its_writer_saw_and_joins_the_rest() {
+    fn write_replaces_context_and_keeps_concurrent_siblings() {
         let write = |id, replaces: &[u64]| MultiValueCall::Write { id, replaces: replaces.to_vec(), deletes: false };
         let step = |state: &[u64], call: &MultiValueCall| {
             MultiValueRegister::default().step(&state.into(), call).map(SmallVec::into_vec)

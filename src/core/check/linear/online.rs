@@ -1,13 +1,13 @@
-//! Judges histories online, key by key, in bounded memory.
+//! Checks linearizability online, per key and in bounded memory, by running `search` on successive parts of a key.
 //!
-//! Whenever no operation of a key is in progress, all operations so far precede all later ones, so they can be judged
-//! as a part of their own. The result is the set of configurations in which the part may have ended: the state, and
-//! which operations of unknown outcome have taken effect. The next part begins from any of them. This is exact: a
-//! history judged in parts gets the verdict of the whole.
+//! Whenever a key has no operation in flight, all its past operations precede all future ones, so they can be checked
+//! as a separate *part*. The result is the set of configurations in which the part may have ended: the state, and which
+//! operations with unknown outcomes have taken effect. The next part may start from any of them. This is exact:
+//! checking in parts gives the same verdict as checking the whole history.
 //!
-//! An operation whose client gave up may create versions later, even after its part was judged. They then count as
-//! invoked at that time, which can only make a history harder to order. A key that is illegal after that is reported as
-//! undecided.
+//! An operation abandoned by its client may still create versions after its part was checked. These are treated as
+//! invoked when they appear, which can only make the history harder to linearize. If the key then fails the check, it
+//! is reported as undecided.
 
 use std::collections::BTreeMap;
 
@@ -16,10 +16,11 @@ use super::{HistoryVerdict, Model, Operation};
 use crate::kernel::ids::KeyId;
 use crate::kernel::map::Map;
 
-/// The end of an operation as its client observed it.
+/// The outcome of an operation as observed by its client.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "Completion")]
 pub enum Ended<I> {
-    /// The operation succeeded with this request and answer.
+    /// The operation succeeded with this request and response.
     Ok(I),
     /// The operation had no effect: a failed read, or a write that was refused before any message was sent.
     NeverHappened,
@@ -27,16 +28,16 @@ pub enum Ended<I> {
     Unknown,
 }
 
-/// Bounds on the memory and work of the judge.
+/// Limits on the checker's memory and work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// Operations of a key before a part is judged.
+    /// The number of operations that a key accumulates before a part is checked.
     pub part: usize,
-    /// Configurations that the search of a part may visit; if that is not enough, the part keeps growing.
+    /// The maximum number of configurations to visit per part. If it is exceeded, the part keeps growing.
     pub part_budget: u64,
     /// The maximum length of a part; a key that exceeds it is undecided.
     pub part_max: usize,
-    /// Configurations that the search of the last part may visit.
+    /// The maximum number of configurations to visit for the last part.
     pub budget: u64,
 }
 
@@ -49,39 +50,39 @@ impl Default for Limits {
 /// The verdict on a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum KeyVerdict {
-    /// Its operations fit into one order.
+    /// The key's history is linearizable.
     Legal,
-    /// The operations of the key fit into no order.
+    /// The key's history is not linearizable.
     Illegal {
-        /// The first operation that cannot be placed, by the number that the caller gave it.
+        /// The caller's ID for the first operation that cannot be linearized.
         witness: u64,
     },
     /// The search exceeded its budget, or a write appeared too late.
     Undecided,
 }
 
-/// The judge of all keys of a run.
+/// An online linearizability checker for all keys of a run.
 pub struct KeyHistories<M: Model> {
     model: M,
     limits: Limits,
     keys: BTreeMap<KeyId, KeyHistory<M>>,
-    /// A logical clock of invocations and returns, so that no two share an instant.
+    /// A logical clock that gives every invocation and return a distinct time.
     clock: u64,
 }
 
-/// The history of a key since its last part was judged.
+/// The history of a key since its last part was checked.
 struct KeyHistory<M: Model> {
     starts: Vec<Configuration<M::State>>,
     part: Vec<Operation<M::Input>>,
-    /// The caller's number of each operation of `part`.
-    names: Vec<u64>,
-    /// Operations in progress: when each was invoked, and whether it has created a version.
-    under_way: Map<u64, (u64, bool)>,
-    /// Operations of the current part whose clients gave up and whose writes may still appear.
-    given_up: Map<u64, u64>,
-    /// The length at which the part is judged next.
-    next_try: usize,
-    came_late: bool,
+    /// The caller's ID for each operation in `part`.
+    ids: Vec<u64>,
+    /// For each operation in flight, its invocation time and whether it has created a version.
+    in_flight: Map<u64, (u64, bool)>,
+    /// Invocation times of the current part's abandoned operations, whose writes may still appear.
+    abandoned: Map<u64, u64>,
+    /// The length of `part` that triggers the next check.
+    next_check_len: usize,
+    has_late_write: bool,
     verdict: Option<KeyVerdict>,
 }
 
@@ -89,7 +90,7 @@ impl<M: Model> KeyHistories<M>
 where
     M::Input: Clone + PartialEq,
 {
-    /// A judge without any history.
+    /// Creates a checker with an empty history.
     pub fn new(model: M, limits: Limits) -> KeyHistories<M> {
         KeyHistories { model, limits, keys: BTreeMap::new(), clock: 0 }
     }
@@ -99,148 +100,152 @@ where
         self.clock
     }
 
-    fn key(&mut self, key: KeyId) -> &mut KeyHistory<M> {
+    fn history_mut(&mut self, key: KeyId) -> &mut KeyHistory<M> {
         let model = &self.model;
         let limits = self.limits;
         self.keys.entry(key).or_insert_with(|| KeyHistory {
             starts: vec![Configuration { placed: Vec::new(), state: model.initial() }],
             part: Vec::new(),
-            names: Vec::new(),
-            under_way: Map::default(),
-            given_up: Map::default(),
-            next_try: limits.part,
-            came_late: false,
+            ids: Vec::new(),
+            in_flight: Map::default(),
+            abandoned: Map::default(),
+            next_check_len: limits.part,
+            has_late_write: false,
             verdict: None,
         })
     }
 
-    /// An operation has begun. Numbers are unique among the operations of a key.
+    /// Records the invocation of an operation. IDs must be unique per key.
     pub fn began(&mut self, key: KeyId, operation: u64) {
         let now = self.tick();
-        let key = self.key(key);
-        key.under_way.insert(operation, (now, false));
+        let history = self.history_mut(key);
+        history.in_flight.insert(operation, (now, false));
     }
 
-    /// An attempt of this operation has created a version. Its outcome is unknown unless [`KeyHistories::ended`] names
-    /// it as the one that the client was answered.
+    /// Records that an attempt of `operation` created a version. The attempt's outcome stays unknown unless
+    /// [`KeyHistories::ended`] reports it as the one acknowledged to the client.
     pub fn wrote(&mut self, key: KeyId, operation: u64, input: M::Input) {
         let now = self.tick();
-        let max = self.limits.part_max;
-        let key = self.key(key);
-        let under_way = key.under_way.get_mut(&operation).map(|(invoked, has_written)| {
+        let max_len = self.limits.part_max;
+        let history = self.history_mut(key);
+        let invoked_in_flight = history.in_flight.get_mut(&operation).map(|(invoked, has_written)| {
             *has_written = true;
             *invoked
         });
-        let invoked = under_way.or_else(|| key.given_up.get(&operation).copied());
-        key.came_late |= invoked.is_none();
-        key.push(operation, Operation::open(invoked.unwrap_or(now), input), max);
+        let invoked = invoked_in_flight.or_else(|| history.abandoned.get(&operation).copied());
+        history.has_late_write |= invoked.is_none();
+        history.push(operation, Operation::open(invoked.unwrap_or(now), input), max_len);
     }
 
-    /// An operation has ended, or its client has given up.
+    /// Records that an operation returned, or that its client gave up.
     ///
     /// # Panics
-    /// If it had not begun.
+    /// Panics if the operation was never started.
     pub fn ended(&mut self, key: KeyId, operation: u64, end: Ended<M::Input>) {
         let now = self.tick();
         let model = &self.model;
         let limits = self.limits;
-        let key = self.keys.get_mut(&key).expect("an operation begins before it ends");
-        let (invoked, has_written) = key.under_way.remove(&operation).expect("an operation begins before it ends");
+        let history = self.keys.get_mut(&key).expect("an operation begins before it ends");
+        let (invoked, has_written) = history.in_flight.remove(&operation).expect("an operation begins before it ends");
         match end {
             Ended::Ok(input) => {
-                let of_this = |(at, held): &(usize, &Operation<M::Input>)| {
-                    key.names[*at] == operation && held.returned.is_none() && held.input == input
+                let is_same_attempt = |(index, attempt): &(usize, &Operation<M::Input>)| {
+                    history.ids[*index] == operation && attempt.returned.is_none() && attempt.input == input
                 };
-                let known = if has_written { key.part.iter().enumerate().rev().find(of_this) } else { None };
-                match known.map(|(at, _)| at) {
-                    Some(at) => key.part[at].returned = Some(now),
-                    None => key.push(operation, Operation::new(invoked, now, input), limits.part_max),
+                let recorded =
+                    if has_written { history.part.iter().enumerate().rev().find(is_same_attempt) } else { None };
+                match recorded.map(|(index, _)| index) {
+                    Some(index) => history.part[index].returned = Some(now),
+                    None => history.push(operation, Operation::new(invoked, now, input), limits.part_max),
                 }
             }
             Ended::NeverHappened => {}
             Ended::Unknown => {
-                key.given_up.insert(operation, invoked);
+                history.abandoned.insert(operation, invoked);
             }
         }
-        if key.under_way.is_empty() && key.part.len() >= key.next_try && key.verdict.is_none() {
-            key.cut(model, &limits);
+        if history.in_flight.is_empty() && history.part.len() >= history.next_check_len && history.verdict.is_none() {
+            history.checkpoint(model, &limits);
         }
     }
 
-    /// The verdict on each key at the end of the run.
+    /// Returns the verdict for each key at the end of the run.
     pub fn finish(self) -> Vec<(KeyId, KeyVerdict)> {
-        let judge = |key: KeyHistory<M>| key.judge(&self.model, self.limits.budget);
-        self.keys.into_iter().map(|(id, mut key)| (id, key.verdict.take().unwrap_or_else(|| judge(key)))).collect()
+        let check = |history: KeyHistory<M>| history.check(&self.model, self.limits.budget);
+        self.keys
+            .into_iter()
+            .map(|(key, mut history)| (key, history.verdict.take().unwrap_or_else(|| check(history))))
+            .collect()
     }
 }
 
 impl<M: Model> KeyHistory<M> {
-    fn push(&mut self, name: u64, operation: Operation<M::Input>, max: usize) {
+    fn push(&mut self, id: u64, operation: Operation<M::Input>, max_len: usize) {
         if self.verdict.is_some() {
             return;
         }
-        if self.part.len() >= max {
+        if self.part.len() >= max_len {
             self.decide(KeyVerdict::Undecided);
             return;
         }
-        // A key with a few operations mostly gets more.
+        // A key that has had a few operations usually gets more.
         if self.part.len() == 4 {
             self.part.reserve(12);
-            self.names.reserve(12);
+            self.ids.reserve(12);
         }
         self.part.push(operation);
-        self.names.push(name);
+        self.ids.push(id);
     }
 
     /// Stores the verdict and frees the history.
     fn decide(&mut self, verdict: KeyVerdict) {
         self.verdict = Some(verdict);
         self.part = Vec::new();
-        self.names = Vec::new();
+        self.ids = Vec::new();
         self.starts = Vec::new();
     }
 
-    /// Judges the current part and begins a new one, if the budget allows.
-    fn cut(&mut self, model: &M, limits: &Limits) {
+    /// Checks the current part and starts a new one, if the budget allows.
+    fn checkpoint(&mut self, model: &M, limits: &Limits) {
         let Some(ends) = Search::new(model, &self.part, limits.part_budget).final_configurations(&self.starts) else {
-            self.next_try = self.part.len() * 2;
+            self.next_check_len = self.part.len() * 2;
             return;
         };
         if ends.is_empty() {
-            let verdict = self.judge(model, limits.budget);
+            let verdict = self.check(model, limits.budget);
             self.decide(verdict);
             return;
         }
-        // Operations of unknown outcome that some final configuration has not placed may take effect later.
-        let stays = |at: &usize| {
-            self.part[*at].returned.is_none() && ends.iter().any(|end| end.placed.binary_search(at).is_err())
+        // Carry over open operations that some final configuration has not linearized: they may take effect later.
+        let is_carried_over = |index: &usize| {
+            self.part[*index].returned.is_none() && ends.iter().any(|end| end.placed.binary_search(index).is_err())
         };
-        let left: Vec<usize> = (0..self.part.len()).filter(stays).collect();
-        if left.len() > self.part.len() / 2 {
-            self.next_try = self.part.len() * 2;
+        let carried_over: Vec<usize> = (0..self.part.len()).filter(is_carried_over).collect();
+        if carried_over.len() > self.part.len() / 2 {
+            self.next_check_len = self.part.len() * 2;
             return;
         }
         let renumber = |end: Configuration<M::State>| {
-            let placed = end.placed.iter().filter_map(|at| left.binary_search(at).ok()).collect();
+            let placed = end.placed.iter().filter_map(|index| carried_over.binary_search(index).ok()).collect();
             Configuration { placed, state: end.state }
         };
         self.starts = ends.into_iter().map(renumber).collect();
-        let mut at = 0;
+        let mut index = 0;
         self.part.retain(|_| {
-            at += 1;
-            left.binary_search(&(at - 1)).is_ok()
+            index += 1;
+            carried_over.binary_search(&(index - 1)).is_ok()
         });
-        self.names = left.iter().map(|&at| self.names[at]).collect();
-        self.given_up.clear();
-        self.next_try = self.part.len() + limits.part;
+        self.ids = carried_over.iter().map(|&index| self.ids[index]).collect();
+        self.abandoned.clear();
+        self.next_check_len = self.part.len() + limits.part;
     }
 
-    fn judge(&self, model: &M, budget: u64) -> KeyVerdict {
+    fn check(&self, model: &M, budget: u64) -> KeyVerdict {
         match Search::new(model, &self.part, budget).verdict(&self.starts) {
             HistoryVerdict::Legal => KeyVerdict::Legal,
             HistoryVerdict::Undecided { .. } => KeyVerdict::Undecided,
-            HistoryVerdict::Illegal { .. } if self.came_late => KeyVerdict::Undecided,
-            HistoryVerdict::Illegal { witness, .. } => KeyVerdict::Illegal { witness: self.names[witness] },
+            HistoryVerdict::Illegal { .. } if self.has_late_write => KeyVerdict::Undecided,
+            HistoryVerdict::Illegal { witness, .. } => KeyVerdict::Illegal { witness: self.ids[witness] },
         }
     }
 }
@@ -252,84 +257,85 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const K: KeyId = KeyId(0);
-    const SMALL: Limits = Limits { part: 3, part_budget: 5_000, part_max: 1_000, budget: 1_000_000 };
+    const KEY: KeyId = KeyId(0);
+    const SMALL_LIMITS: Limits = Limits { part: 3, part_budget: 5_000, part_max: 1_000, budget: 1_000_000 };
 
-    fn verdict_of<M: Model>(judge: KeyHistories<M>) -> KeyVerdict
+    fn verdict_of<M: Model>(checker: KeyHistories<M>) -> KeyVerdict
     where
         M::Input: Clone + PartialEq,
     {
-        judge.finish().remove(0).1
+        checker.finish().remove(0).1
     }
 
     #[test]
-    fn a_long_history_is_judged_in_parts() {
-        let mut judge = KeyHistories::new(Register::default(), SMALL);
-        for number in 0..1_000 {
-            let value = Some(number as i64 / 2);
-            judge.began(K, number);
-            let call = if number % 2 == 0 { RegisterCall::Write(value) } else { RegisterCall::Read(value) };
-            judge.ended(K, number, Ended::Ok(call));
-            assert!(judge.keys[&K].part.len() <= 4, "the memory is bounded");
+    fn long_history_is_checked_in_bounded_memory() {
+        let mut checker = KeyHistories::new(Register::default(), SMALL_LIMITS);
+        for id in 0..1_000 {
+            let value = Some(id as i64 / 2);
+            checker.began(KEY, id);
+            let call = if id % 2 == 0 { RegisterCall::Write(value) } else { RegisterCall::Read(value) };
+            checker.ended(KEY, id, Ended::Ok(call));
+            assert!(checker.keys[&KEY].part.len() <= 4, "the memory is bounded");
         }
-        judge.began(K, 1_000);
-        judge.ended(K, 1_000, Ended::Ok(RegisterCall::Read(Some(3))));
-        assert!(matches!(verdict_of(judge), KeyVerdict::Illegal { witness: 1_000, .. }));
+        checker.began(KEY, 1_000);
+        checker.ended(KEY, 1_000, Ended::Ok(RegisterCall::Read(Some(3))));
+        assert!(matches!(verdict_of(checker), KeyVerdict::Illegal { witness: 1_000, .. }));
     }
 
     #[test]
-    fn a_write_of_unknown_outcome_may_take_effect_after_a_cut() {
+    fn open_write_may_take_effect_after_checkpoint() {
         let run = |reads: &[i64]| {
-            let mut judge = KeyHistories::new(Register::default(), SMALL);
-            judge.began(K, 0);
-            judge.wrote(K, 0, RegisterCall::Write(Some(77)));
-            judge.ended(K, 0, Ended::Unknown);
-            for (number, &value) in (1..).zip(reads) {
-                judge.began(K, number);
+            let mut checker = KeyHistories::new(Register::default(), SMALL_LIMITS);
+            checker.began(KEY, 0);
+            checker.wrote(KEY, 0, RegisterCall::Write(Some(77)));
+            checker.ended(KEY, 0, Ended::Unknown);
+            for (id, &value) in (1..).zip(reads) {
+                checker.began(KEY, id);
                 let value = (value > 0).then_some(value);
-                judge.ended(K, number, Ended::Ok(RegisterCall::Read(value)));
+                checker.ended(KEY, id, Ended::Ok(RegisterCall::Read(value)));
             }
-            verdict_of(judge)
+            verdict_of(checker)
         };
         assert_eq!(run(&[0, 0, 0, 0, 0, 0, 77]), KeyVerdict::Legal);
         assert!(matches!(run(&[0, 77, 77, 77, 77, 77, 0]), KeyVerdict::Illegal { witness: 7, .. }));
     }
 
     #[test]
-    fn what_comes_to_light_after_a_cut_is_never_called_illegal() {
-        let mut judge = KeyHistories::new(Register::default(), SMALL);
-        judge.began(K, 0);
-        judge.ended(K, 0, Ended::Unknown);
-        for number in 1..6 {
-            judge.began(K, number);
-            judge.ended(K, number, Ended::Ok(RegisterCall::Write(Some(number as i64))));
+    fn late_write_after_checkpoint_yields_undecided() {
+        let mut checker = KeyHistories::new(Register::default(), SMALL_LIMITS);
+        checker.began(KEY, 0);
+        checker.ended(KEY, 0, Ended::Unknown);
+        for id in 1..6 {
+            checker.began(KEY, id);
+            checker.ended(KEY, id, Ended::Ok(RegisterCall::Write(Some(id as i64))));
         }
-        // A read that was under way all the time might have seen it before the writes; the cut forgot that.
-        judge.wrote(K, 0, RegisterCall::Write(Some(77)));
-        judge.began(K, 7);
-        judge.ended(K, 7, Ended::Ok(RegisterCall::Read(Some(78))));
-        assert_eq!(verdict_of(judge), KeyVerdict::Undecided);
+        // A long concurrent read might have seen this value before the other writes, but the checkpoint discarded that
+        // ordering.
+        checker.wrote(KEY, 0, RegisterCall::Write(Some(77)));
+        checker.began(KEY, 7);
+        checker.ended(KEY, 7, Ended::Ok(RegisterCall::Read(Some(78))));
+        assert_eq!(verdict_of(checker), KeyVerdict::Undecided);
     }
 
     #[test]
-    fn the_write_that_the_client_heard_of_is_closed_and_its_other_tries_stay_open() {
+    fn only_acknowledged_attempt_is_closed() {
         let write = |id| MultiValueCall::Write { id, replaces: vec![], deletes: false };
         let run = |read: Vec<u64>| {
-            let mut judge = KeyHistories::new(MultiValueRegister::default(), SMALL);
-            judge.began(K, 0);
-            judge.wrote(K, 0, write(1));
-            judge.wrote(K, 0, write(2));
-            judge.ended(K, 0, Ended::Ok(write(2)));
-            judge.began(K, 1);
-            judge.ended(K, 1, Ended::Ok(MultiValueCall::Read(read)));
-            verdict_of(judge)
+            let mut checker = KeyHistories::new(MultiValueRegister::default(), SMALL_LIMITS);
+            checker.began(KEY, 0);
+            checker.wrote(KEY, 0, write(1));
+            checker.wrote(KEY, 0, write(2));
+            checker.ended(KEY, 0, Ended::Ok(write(2)));
+            checker.began(KEY, 1);
+            checker.ended(KEY, 1, Ended::Ok(MultiValueCall::Read(read)));
+            verdict_of(checker)
         };
         assert_eq!(run(vec![2]), KeyVerdict::Legal);
         assert_eq!(run(vec![1, 2]), KeyVerdict::Legal);
         assert!(matches!(run(vec![1]), KeyVerdict::Illegal { .. }));
     }
 
-    /// One history told to both judges: a list of who does something next, and what.
+    /// One event of a random history that is fed to both the online and the offline checker.
     #[derive(Clone, Debug)]
     struct Step {
         client: u8,
@@ -347,44 +353,44 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { cases: 3000, failure_persistence: None, ..ProptestConfig::default() })]
         #[test]
-        fn parts_are_judged_as_the_whole_is(steps in steps()) {
-            let mut judge = KeyHistories::new(Register { initial: Some(0) }, SMALL);
-            let mut whole: Vec<Operation<RegisterCall>> = Vec::new();
-            let mut under_way: [Option<usize>; 3] = [None; 3];
-            // A register that answers as it should most of the time, so that histories are legal now and then.
-            let mut truth = Some(0);
-            for (at, step) in (1_u64..).zip(&steps) {
+        fn online_verdict_matches_offline_verdict(steps in steps()) {
+            let mut checker = KeyHistories::new(Register { initial: Some(0) }, SMALL_LIMITS);
+            let mut history: Vec<Operation<RegisterCall>> = Vec::new();
+            let mut in_flight: [Option<usize>; 3] = [None; 3];
+            // Responses mostly follow a correct register, so that some histories are legal.
+            let mut current = Some(0);
+            for (time, step) in (1_u64..).zip(&steps) {
                 let client = usize::from(step.client);
-                match under_way[client].take() {
+                match in_flight[client].take() {
                     None => {
                         let call = match step.call {
                             0 => RegisterCall::Write(Some(step.value)),
-                            1 => RegisterCall::Read(if step.unknown { Some(step.value) } else { truth }),
-                            _ => RegisterCall::Cas { from: truth, to: Some(step.value), done: true },
+                            1 => RegisterCall::Read(if step.unknown { Some(step.value) } else { current }),
+                            _ => RegisterCall::Cas { from: current, to: Some(step.value), done: true },
                         };
-                        truth = match call { RegisterCall::Write(to) | RegisterCall::Cas { to, .. } => to, _ => truth };
-                        under_way[client] = Some(whole.len());
-                        judge.began(K, whole.len() as u64);
-                        judge.wrote_if_write(whole.len() as u64, call);
-                        whole.push(Operation::open(at, call));
+                        current = match call { RegisterCall::Write(to) | RegisterCall::Cas { to, .. } => to, _ => current };
+                        in_flight[client] = Some(history.len());
+                        checker.began(KEY, history.len() as u64);
+                        checker.wrote_if_write(history.len() as u64, call);
+                        history.push(Operation::open(time, call));
                     }
-                    Some(place) => {
-                        let call = whole[place].input;
+                    Some(index) => {
+                        let call = history[index].input;
                         let unknown = step.unknown && !matches!(call, RegisterCall::Read(_));
-                        judge.ended(K, place as u64, if unknown { Ended::Unknown } else { Ended::Ok(call) });
+                        checker.ended(KEY, index as u64, if unknown { Ended::Unknown } else { Ended::Ok(call) });
                         if !unknown {
-                            whole[place].returned = Some(at);
+                            history[index].returned = Some(time);
                         }
                     }
                 }
             }
-            // A read that never returned says nothing.
-            whole.retain(|held| held.returned.is_some() || !matches!(held.input, RegisterCall::Read(_)));
-            let expected = check(&Register { initial: Some(0) }, &whole, u64::MAX);
-            match judge.finish().remove(0).1 {
+            // A read that never returned constrains nothing.
+            history.retain(|operation| operation.returned.is_some() || !matches!(operation.input, RegisterCall::Read(_)));
+            let expected = check(&Register { initial: Some(0) }, &history, u64::MAX);
+            match checker.finish().remove(0).1 {
                 KeyVerdict::Legal => prop_assert_eq!(expected, HistoryVerdict::Legal),
                 KeyVerdict::Illegal { .. } => prop_assert!(!expected.is_legal()),
-                KeyVerdict::Undecided => prop_assert!(false, "there was budget enough"),
+                KeyVerdict::Undecided => prop_assert!(false, "the budget should suffice"),
             }
         }
     }
@@ -392,7 +398,7 @@ mod tests {
     impl KeyHistories<Register> {
         fn wrote_if_write(&mut self, operation: u64, call: RegisterCall) {
             if !matches!(call, RegisterCall::Read(_)) {
-                self.wrote(K, operation, call);
+                self.wrote(KEY, operation, call);
             }
         }
     }

@@ -1,14 +1,14 @@
-//! The search for a linearization (Wing and Gong 1993, with the memoization of configurations by Lowe 2017).
+//! Searches for a linearization (Wing and Gong 1993, with Lowe's 2017 memoisation of configurations).
 //!
-//! Operations are placed one after another. An operation may come next if no other unplaced one returned before it was
-//! invoked. A configuration is the set of placed operations and the state of the object; none is visited twice. Three
-//! optimizations keep the number of configurations small, and all are exact:
+//! The search *places* (linearizes) one operation at a time. An operation may come next if no unplaced operation
+//! returned before it was invoked. A configuration is the set of placed operations plus the object's state, and is
+//! explored at most once. Three exact optimisations keep the number of configurations small:
 //!
-//! - An operation that never changes a state, such as a read, is placed as soon as it fits, without alternatives: in any
-//!   order it can be moved to the front.
-//! - An operation of unknown outcome need not be placed, so a configuration with fewer of them covers one with more (see
-//!   `seen`).
-//! - Placed operations are kept as a prefix and a window after it, which is as wide as operations overlap.
+//! - A read-only operation is placed as soon as it is legal, without branching, because any valid order can be
+//!   rearranged to start with it.
+//! - An open operation (one with an unknown outcome) need not be placed, so a configuration that has placed fewer of
+//!   them subsumes one that has placed more (see `visited`).
+//! - The placed set is identified by a prefix and a window after it, whose width depends on how far operations overlap.
 
 use smallvec::{SmallVec, smallvec};
 
@@ -17,22 +17,22 @@ use super::{HistoryVerdict, Model, Operation};
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::sort;
 
-/// How many related operations are reported beside the witness.
-const INVOLVED: usize = 8;
+/// The maximum number of related operations reported with the witness.
+const MAX_INVOLVED: usize = 8;
 
 /// The maximum number of final configurations from which a search continues.
-const ENDS: usize = 256;
+const MAX_FINAL_CONFIGURATIONS: usize = 256;
 
-/// The start or end of a search: the operations of unknown outcome that have been placed, and the state.
+/// A start or end point of a search: the placed open operations and the object's state.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Configuration<S> {
-    /// Indexes of the operations of unknown outcome that have been placed, sorted.
+    /// Sorted history indices of the open operations that have been placed.
     pub placed: Vec<usize>,
     /// The state of the object.
     pub state: S,
 }
 
-/// Judges a history, visiting no more than `budget` configurations.
+/// Checks whether `history` is linearizable, visiting at most `budget` configurations.
 pub fn check<M: Model>(model: &M, history: &[Operation<M::Input>], budget: u64) -> HistoryVerdict {
     let start = Configuration { placed: Vec::new(), state: model.initial() };
     Search::new(model, history, budget).verdict(&[start])
@@ -42,68 +42,68 @@ pub(crate) struct Search<'a, M: Model> {
     model: &'a M,
     history: &'a [Operation<M::Input>],
     budget: u64,
-    /// Indexes of the operations that returned, by invocation.
+    /// History indices of the completed operations, in invocation order.
     closed: Vec<usize>,
-    /// Indexes of those of unknown outcome, by invocation.
+    /// History indices of the open operations, in invocation order.
     open: Vec<usize>,
-    seen: VisitedSet,
+    visited: VisitedSet,
     states: u64,
-    now: Current<M::State>,
-    /// The operations that could be placed next, for the last configuration.
-    unplaced: Vec<usize>,
-    /// The latest return that an order has reached, with its operation and the related ones.
-    furthest: Option<(u64, usize, SmallVec<[usize; INVOLVED]>)>,
+    current: SearchState<M::State>,
+    /// Scratch buffer for the operations eligible to be placed next.
+    eligible: Vec<usize>,
+    /// The latest return time that any partial order has reached, with the returning operation and related ones.
+    furthest: Option<(u64, usize, SmallVec<[usize; MAX_INVOLVED]>)>,
 }
 
 /// The current configuration of the search.
-struct Current<S> {
-    /// A bit for each of `closed` that is placed.
+struct SearchState<S> {
+    /// Bit set of the placed entries of `closed`.
     placed: Vec<u64>,
-    /// All of `closed` before this one are placed.
+    /// All entries of `closed` before this index are placed.
     low: usize,
-    /// None of `closed` from this one on is placed.
+    /// No entry of `closed` at or after this index is placed.
     high: usize,
-    /// A bit for each of `open` that is placed.
+    /// Bit set of the placed entries of `open`.
     open: Vec<u64>,
     state: S,
     /// The last operation that changed the state.
-    writer: Option<usize>,
+    last_writer: Option<usize>,
 }
 
 /// An operation that can be placed next.
 struct Candidate<S> {
-    /// The index in `closed`; for one in `open`, its index there plus the length of `closed`.
-    number: usize,
+    /// The operation's index in the concatenation of `closed` and `open`.
+    op_index: usize,
     /// The state after the operation.
     state: S,
 }
 
-/// Nearly always there is one.
+/// A list of candidates, which nearly always has length one.
 type Candidates<S> = SmallVec<[Candidate<S>; 1]>;
 
-/// A placed operation, with the configuration before it.
+/// A backtracking frame: a placed operation and the configuration before it.
 struct Frame<S> {
-    number: usize,
+    op_index: usize,
     low: usize,
     high: usize,
     state: S,
-    writer: Option<usize>,
-    /// The alternatives to it.
-    others: Candidates<S>,
+    last_writer: Option<usize>,
+    /// The candidates not yet tried at this depth.
+    alternatives: Candidates<S>,
 }
 
 /// Why a search stopped.
-enum Stopped {
-    /// All operations are placed.
+enum StopReason {
+    /// All completed operations are placed, and the caller asked to stop.
     Placed,
     /// Every candidate was tried.
     Exhausted,
     /// The budget is spent.
-    CutOff,
+    BudgetExceeded,
 }
 
 impl<'a, M: Model> Search<'a, M> {
-    /// A new search.
+    /// Creates a search that visits at most `budget` configurations.
     pub fn new(model: &'a M, history: &'a [Operation<M::Input>], budget: u64) -> Search<'a, M> {
         let mut closed: Vec<usize> = (0..history.len()).filter(|&i| history[i].returned.is_some()).collect();
         let mut open: Vec<usize> = (0..history.len()).filter(|&i| history[i].returned.is_none()).collect();
@@ -112,53 +112,66 @@ impl<'a, M: Model> Search<'a, M> {
         }
         sort::by_key(&mut closed, |&i| (history[i].invoked, i));
         sort::by_key(&mut open, |&i| (history[i].invoked, i));
-        let now = Current {
+        let current = SearchState {
             placed: vec![0; closed.len().div_ceil(64)],
             low: 0,
             high: 0,
             open: vec![0; open.len().div_ceil(64)],
             state: model.initial(),
-            writer: None,
+            last_writer: None,
         };
-        let seen = VisitedSet::new(now.open.len());
-        Search { model, history, budget, closed, open, seen, states: 0, now, unplaced: Vec::new(), furthest: None }
+        let visited = VisitedSet::new(current.open.len());
+        Search {
+            model,
+            history,
+            budget,
+            closed,
+            open,
+            visited,
+            states: 0,
+            current,
+            eligible: Vec::new(),
+            furthest: None,
+        }
     }
 
-    /// Whether an order exists from one of these configurations.
+    /// Returns whether the history is linearizable from any of `starts`.
     pub fn verdict(mut self, starts: &[Configuration<M::State>]) -> HistoryVerdict {
         for start in starts {
             match self.run(start, &mut |_| true) {
-                Stopped::Placed => return HistoryVerdict::Legal,
-                Stopped::CutOff => return HistoryVerdict::Undecided { states: self.states },
-                Stopped::Exhausted => {}
+                StopReason::Placed => return HistoryVerdict::Legal,
+                StopReason::BudgetExceeded => return HistoryVerdict::Undecided { states: self.states },
+                StopReason::Exhausted => {}
             }
         }
-        let (_, witness, involved) = self.furthest.expect("what cannot be placed returned");
+        let (_, witness, involved) = self.furthest.expect("a failed search records the operation that blocked it");
         HistoryVerdict::Illegal { witness, involved: involved.into_vec() }
     }
 
-    /// All configurations in which every operation that returned is placed, without those that another covers. `None`
-    /// if the budget does not suffice, or there are too many. Empty if there is no order.
+    /// Returns all configurations in which every completed operation is placed, except subsumed ones.
+    ///
+    /// The list is empty if there is no linearization. Returns `None` if the budget is exceeded or there are too many
+    /// configurations.
     pub fn final_configurations(mut self, starts: &[Configuration<M::State>]) -> Option<Vec<Configuration<M::State>>> {
         let mut ends = Vec::new();
         for start in starts {
-            let end = self.run(start, &mut |end| {
+            let stop = self.run(start, &mut |end| {
                 ends.push(end);
-                ends.len() > ENDS
+                ends.len() > MAX_FINAL_CONFIGURATIONS
             });
-            if !matches!(end, Stopped::Exhausted) {
+            if !matches!(stop, StopReason::Exhausted) {
                 return None;
             }
         }
         sort::ascending(&mut ends);
-        let covered = |left: &Configuration<M::State>, right: &Configuration<M::State>| {
+        let is_subsumed_by = |left: &Configuration<M::State>, right: &Configuration<M::State>| {
             left != right
                 && left.state == right.state
-                && right.placed.iter().all(|place| left.placed.binary_search(place).is_ok())
+                && right.placed.iter().all(|history_index| left.placed.binary_search(history_index).is_ok())
         };
-        let keep: Vec<bool> = ends.iter().map(|end| !ends.iter().any(|other| covered(end, other))).collect();
+        let keep: Vec<bool> = ends.iter().map(|end| !ends.iter().any(|other| is_subsumed_by(end, other))).collect();
         let mut keep = keep.into_iter();
-        ends.retain(|_| keep.next().expect("one for each"));
+        ends.retain(|_| keep.next().expect("one flag per configuration"));
         ends.dedup();
         Some(ends)
     }
@@ -166,189 +179,196 @@ impl<'a, M: Model> Search<'a, M> {
     fn run(
         &mut self,
         start: &Configuration<M::State>,
-        found: &mut dyn FnMut(Configuration<M::State>) -> bool,
-    ) -> Stopped {
-        self.now.placed.fill(0);
-        self.now.low = 0;
-        self.now.high = 0;
-        self.now.writer = None;
-        self.now.open.fill(0);
-        self.now.state = start.state.clone();
-        for (number, place) in self.open.iter().enumerate() {
-            if start.placed.binary_search(place).is_ok() {
-                set(&mut self.now.open, number);
+        on_complete: &mut dyn FnMut(Configuration<M::State>) -> bool,
+    ) -> StopReason {
+        self.current.placed.fill(0);
+        self.current.low = 0;
+        self.current.high = 0;
+        self.current.last_writer = None;
+        self.current.open.fill(0);
+        self.current.state = start.state.clone();
+        for (op_index, history_index) in self.open.iter().enumerate() {
+            if start.placed.binary_search(history_index).is_ok() {
+                set_bit(&mut self.current.open, op_index);
             }
         }
         let mut stack: Vec<Frame<M::State>> = Vec::new();
-        if !self.enter() {
-            return Stopped::Exhausted;
+        if !self.mark_visited() {
+            return StopReason::Exhausted;
         }
         loop {
-            let mut ways = Candidates::new();
-            if self.now.low < self.closed.len() {
-                ways = self.ways();
-            } else if found(self.configuration()) {
-                return Stopped::Placed;
+            let mut candidates = Candidates::new();
+            if self.current.low < self.closed.len() {
+                candidates = self.next_candidates();
+            } else if on_complete(self.configuration()) {
+                return StopReason::Placed;
             }
-            // The next candidate here, or at the latest step that has another.
+            // Try the next candidate, backtracking to the most recent frame that has one.
             loop {
-                let Some(way) = ways.pop() else {
-                    let Some(frame) = stack.pop() else { return Stopped::Exhausted };
-                    ways = self.take_back(frame);
+                let Some(candidate) = candidates.pop() else {
+                    let Some(frame) = stack.pop() else { return StopReason::Exhausted };
+                    candidates = self.backtrack(frame);
                     continue;
                 };
-                let frame = self.place(way, ways);
+                let frame = self.place(candidate, candidates);
                 if self.states == self.budget {
-                    return Stopped::CutOff;
+                    return StopReason::BudgetExceeded;
                 }
-                if self.enter() {
+                if self.mark_visited() {
                     stack.push(frame);
                     break;
                 }
-                ways = self.take_back(frame);
+                candidates = self.backtrack(frame);
             }
         }
     }
 
-    /// Remembers the current configuration; false if it need not be searched.
-    fn enter(&mut self) -> bool {
+    /// Marks the current configuration as visited. Returns `false` if it need not be explored.
+    fn mark_visited(&mut self) -> bool {
         self.states += 1;
-        let now = &self.now;
-        // All before `low` and some before `high` are placed; together with the state this is the whole configuration.
-        let window = if now.high > now.low { &now.placed[now.low / 64..now.high.div_ceil(64)] } else { &[] };
-        self.seen.insert(&(now.low as u64, window, &now.state), &now.open)
+        let current = &self.current;
+        // `low`, the window up to `high` and the state identify the configuration, apart from its open operations.
+        let window =
+            if current.high > current.low { &current.placed[current.low / 64..current.high.div_ceil(64)] } else { &[] };
+        self.visited.insert(&(current.low as u64, window, &current.state), &current.open)
     }
 
-    /// The operations that may be placed next, with the states after them; the last is tried first.
-    fn ways(&mut self) -> Candidates<M::State> {
-        let mut list = std::mem::take(&mut self.unplaced);
-        let first = self.candidates(&mut list);
-        self.record_furthest(first, &list);
-        let ways = self.ways_of(&list);
-        self.unplaced = list;
-        ways
+    /// Returns the operations that can be placed next, with their resulting states. The last is tried first.
+    fn next_candidates(&mut self) -> Candidates<M::State> {
+        let mut eligible = std::mem::take(&mut self.eligible);
+        let first = self.collect_eligible(&mut eligible);
+        self.record_furthest(first, &eligible);
+        let candidates = self.legal_candidates(&eligible);
+        self.eligible = eligible;
+        candidates
     }
 
-    fn ways_of(&self, list: &[usize]) -> Candidates<M::State> {
-        let mut ways = Candidates::new();
-        for &number in list {
-            let place = self.place_of(number);
-            let Some(state) = self.model.step(&self.now.state, &self.history[place].input) else { continue };
-            let is_open = number >= self.closed.len();
-            if !is_open && self.model.observes(&self.history[place].input) {
-                // It fits and never changes a state: no other candidate needs to be tried.
-                return smallvec![Candidate { number, state }];
+    fn legal_candidates(&self, eligible: &[usize]) -> Candidates<M::State> {
+        let mut candidates = Candidates::new();
+        for &op_index in eligible {
+            let history_index = self.to_history_index(op_index);
+            let Some(state) = self.model.step(&self.current.state, &self.history[history_index].input) else {
+                continue;
+            };
+            let is_open = op_index >= self.closed.len();
+            if !is_open && self.model.observes(&self.history[history_index].input) {
+                // A legal read-only operation makes all other candidates redundant.
+                return smallvec![Candidate { op_index, state }];
             }
-            // An open operation need not be placed, so one without an effect here is deferred.
-            if !is_open || state != self.now.state {
-                ways.push(Candidate { number, state });
+            // An open operation is optional, so defer it if it has no effect here.
+            if !is_open || state != self.current.state {
+                candidates.push(Candidate { op_index, state });
             }
         }
-        ways
+        candidates
     }
 
-    /// The operation not placed that returns first. `list` gets all that were invoked before its return: only these may be
-    /// placed next.
-    fn candidates(&self, list: &mut Vec<usize>) -> usize {
-        let now = &self.now;
+    /// Returns the unplaced operation that returns first, and fills `eligible` with the unplaced operations invoked by
+    /// then. Only these may be placed next.
+    fn collect_eligible(&self, eligible: &mut Vec<usize>) -> usize {
+        let current = &self.current;
         let mut first_return = u64::MAX;
-        let mut first = now.low;
-        list.clear();
-        for number in now.low..self.closed.len() {
-            let operation = &self.history[self.closed[number]];
+        let mut first = current.low;
+        eligible.clear();
+        for op_index in current.low..self.closed.len() {
+            let operation = &self.history[self.closed[op_index]];
             if operation.invoked > first_return {
                 break;
             }
-            if !is_set(&now.placed, number) {
-                list.push(number);
-                let returned = operation.returned.expect("it is closed");
+            if !is_bit_set(&current.placed, op_index) {
+                eligible.push(op_index);
+                let returned = operation.returned.expect("closed operations have a return time");
                 if returned < first_return {
                     first_return = returned;
-                    first = number;
+                    first = op_index;
                 }
             }
         }
-        let open = self.open.iter().take_while(|&&place| self.history[place].invoked <= first_return);
-        let open = open.enumerate().filter(|(number, _)| !is_set(&now.open, *number));
-        list.extend(open.map(|(number, _)| self.closed.len() + number));
-        list.reverse();
+        let open = self.open.iter().take_while(|&&history_index| self.history[history_index].invoked <= first_return);
+        let open = open.enumerate().filter(|(op_index, _)| !is_bit_set(&current.open, *op_index));
+        eligible.extend(open.map(|(op_index, _)| self.closed.len() + op_index));
+        eligible.reverse();
         first
     }
 
-    /// Remembers the latest return that some order reaches, and the operations that block it.
-    fn record_furthest(&mut self, first: usize, list: &[usize]) {
+    /// Records the latest return that any partial order reaches, and the operations that block it.
+    fn record_furthest(&mut self, first: usize, eligible: &[usize]) {
         let first = self.closed[first];
-        let first_return = self.history[first].returned.expect("it is closed");
+        let first_return = self.history[first].returned.expect("closed operations have a return time");
         if self.furthest.as_ref().is_some_and(|(furthest, ..)| first_return <= *furthest) {
             return;
         }
-        let mut involved: SmallVec<[usize; INVOLVED]> = self.now.writer.into_iter().collect();
-        let beside = list.iter().rev().map(|&number| self.place_of(number)).filter(|&place| place != first);
-        involved.extend(beside.take(INVOLVED - involved.len()));
+        let mut involved: SmallVec<[usize; MAX_INVOLVED]> = self.current.last_writer.into_iter().collect();
+        let concurrent = eligible
+            .iter()
+            .rev()
+            .map(|&op_index| self.to_history_index(op_index))
+            .filter(|&history_index| history_index != first);
+        involved.extend(concurrent.take(MAX_INVOLVED - involved.len()));
         self.furthest = Some((first_return, first, involved));
     }
 
-    /// The index in the history of a number in `closed`, or beyond it in `open`.
-    fn place_of(&self, number: usize) -> usize {
-        self.closed.get(number).copied().unwrap_or_else(|| self.open[number - self.closed.len()])
+    /// Converts an index into the concatenation of `closed` and `open` to a history index.
+    fn to_history_index(&self, op_index: usize) -> usize {
+        self.closed.get(op_index).copied().unwrap_or_else(|| self.open[op_index - self.closed.len()])
     }
 
-    fn place(&mut self, way: Candidate<M::State>, others: Candidates<M::State>) -> Frame<M::State> {
-        let place = self.place_of(way.number);
-        let now = &mut self.now;
-        let closed = self.closed.len();
-        let writer = if way.state == now.state { now.writer } else { Some(place) };
+    fn place(&mut self, candidate: Candidate<M::State>, alternatives: Candidates<M::State>) -> Frame<M::State> {
+        let history_index = self.to_history_index(candidate.op_index);
+        let current = &mut self.current;
+        let closed_count = self.closed.len();
+        let last_writer = if candidate.state == current.state { current.last_writer } else { Some(history_index) };
         let frame = Frame {
-            number: way.number,
-            low: now.low,
-            high: now.high,
-            state: std::mem::replace(&mut now.state, way.state),
-            writer: std::mem::replace(&mut now.writer, writer),
-            others,
+            op_index: candidate.op_index,
+            low: current.low,
+            high: current.high,
+            state: std::mem::replace(&mut current.state, candidate.state),
+            last_writer: std::mem::replace(&mut current.last_writer, last_writer),
+            alternatives,
         };
-        if way.number >= closed {
-            set(&mut now.open, way.number - closed);
+        if candidate.op_index >= closed_count {
+            set_bit(&mut current.open, candidate.op_index - closed_count);
         } else {
-            set(&mut now.placed, way.number);
-            now.high = now.high.max(way.number + 1);
-            while now.low < closed && is_set(&now.placed, now.low) {
-                now.low += 1;
+            set_bit(&mut current.placed, candidate.op_index);
+            current.high = current.high.max(candidate.op_index + 1);
+            while current.low < closed_count && is_bit_set(&current.placed, current.low) {
+                current.low += 1;
             }
         }
         frame
     }
 
-    /// Undoes a step; returns the alternatives to it.
-    fn take_back(&mut self, frame: Frame<M::State>) -> Candidates<M::State> {
-        let now = &mut self.now;
-        if frame.number >= self.closed.len() {
-            clear(&mut now.open, frame.number - self.closed.len());
+    /// Undoes a placement and returns its untried alternatives.
+    fn backtrack(&mut self, frame: Frame<M::State>) -> Candidates<M::State> {
+        let current = &mut self.current;
+        if frame.op_index >= self.closed.len() {
+            clear_bit(&mut current.open, frame.op_index - self.closed.len());
         } else {
-            clear(&mut now.placed, frame.number);
+            clear_bit(&mut current.placed, frame.op_index);
         }
-        now.low = frame.low;
-        now.high = frame.high;
-        now.state = frame.state;
-        now.writer = frame.writer;
-        frame.others
+        current.low = frame.low;
+        current.high = frame.high;
+        current.state = frame.state;
+        current.last_writer = frame.last_writer;
+        frame.alternatives
     }
 
     fn configuration(&self) -> Configuration<M::State> {
-        let placed = self.open.iter().enumerate().filter(|(number, _)| is_set(&self.now.open, *number));
-        let mut placed: Vec<usize> = placed.map(|(_, &place)| place).collect();
+        let placed = self.open.iter().enumerate().filter(|(op_index, _)| is_bit_set(&self.current.open, *op_index));
+        let mut placed: Vec<usize> = placed.map(|(_, &history_index)| history_index).collect();
         placed.sort_unstable();
-        Configuration { placed, state: self.now.state.clone() }
+        Configuration { placed, state: self.current.state.clone() }
     }
 }
 
-fn set(bits: &mut [u64], number: usize) {
-    bits[number / 64] |= 1 << (number % 64);
+fn set_bit(bits: &mut [u64], index: usize) {
+    bits[index / 64] |= 1 << (index % 64);
 }
 
-fn clear(bits: &mut [u64], number: usize) {
-    bits[number / 64] &= !(1 << (number % 64));
+fn clear_bit(bits: &mut [u64], index: usize) {
+    bits[index / 64] &= !(1 << (index % 64));
 }
 
-fn is_set(bits: &[u64], number: usize) -> bool {
-    bits[number / 64] >> (number % 64) & 1 == 1
+fn is_bit_set(bits: &[u64], index: usize) -> bool {
+    bits[index / 64] >> (index % 64) & 1 == 1
 }

@@ -1,11 +1,10 @@
-//! How far a register's history is from being atomic, in time: the least span by which its reads would have to begin
-//! earlier. It is 0 for an atomic history, and otherwise a bound on how stale a read was.
+//! Measures how far a register's history is from atomic: the minimum time by which its reads would have to start
+//! earlier. This *widening* is 0 for an atomic history, and otherwise bounds the staleness of reads.
 //!
-//! Source: Golab, Li and Shah, "Analyzing Consistency Properties for Fun and Profit" (2011): Delta-atomicity, computed
-//! as the greatest of a cost of pairs of zones after Gibbons and Korach (1997). A zone is all there is of one value:
-//! the write and its reads. With `first` the earliest end in it and `last` the latest beginning, zone A must come
-//! before zone B if `A.first < B.last`; the history is atomic if and only if no two zones must each come before the
-//! other.
+//! Source: Delta-atomicity in Golab, Li and Shah, "Analyzing Consistency Properties for Fun and Profit" (2011),
+//! computed as the maximum cost over pairs of zones (Gibbons and Korach 1997). A zone consists of a write and the reads
+//! of its value. Zone A must precede zone B if `A.first_end < B.last_start`. The history is atomic if and only if no
+//! two zones must each precede the other.
 
 use super::Operation;
 use super::models::RegisterCall;
@@ -14,35 +13,37 @@ use crate::kernel::sort;
 /// The write of a value and its reads.
 #[derive(Clone, Copy, Debug)]
 struct Zone {
-    /// When the write began; −1 for the initial value.
-    written: i128,
-    first: i128,
-    last: i128,
+    /// When the write was invoked; −1 for the initial value.
+    write_start: i128,
+    first_end: i128,
+    last_start: i128,
 }
 
 impl Zone {
-    /// By how much this zone's reads must begin earlier for all of it to begin before the other's first end.
+    /// Returns how much earlier this zone's reads must start for the zone to precede `other`, or `None` if its write
+    /// starts too late for that.
     fn cost_before(&self, other: &Zone) -> Option<i128> {
-        (self.written <= other.first).then(|| self.last - other.first)
+        (self.write_start <= other.first_end).then(|| self.last_start - other.first_end)
     }
 }
 
-/// The result for a history.
+/// The result of [`least_widening`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(alias = "DeltaAtomicity")]
 pub enum Widening {
-    /// The least widening that suffices, in the unit of the instants.
+    /// The minimum sufficient widening, in the history's time unit.
     Enough(u64),
     /// No widening suffices: a read returned a value whose write had not begun.
     Never,
-    /// Writes have equal values, or there is a compare-and-set: values do not identify writes. Or an operation ends
+    /// The history is unsuitable: values do not identify writes (duplicates or compare-and-set), or an operation ends
     /// before it begins.
     CannotTell,
 }
 
-/// The least widening that makes a history of one register atomic.
+/// Returns the minimum widening that makes the history of one register atomic.
 pub fn least_widening(initial: Option<i64>, history: &[Operation<RegisterCall>]) -> Widening {
     const NEVER: i128 = i128::MAX;
-    let mut zones = vec![(initial, Zone { written: -1, first: -1, last: -1 })];
+    let mut zones = vec![(initial, Zone { write_start: -1, first_end: -1, last_start: -1 })];
     for operation in history {
         if operation.returned.is_some_and(|returned| returned < operation.invoked) {
             return Widening::CannotTell;
@@ -51,7 +52,7 @@ pub fn least_widening(initial: Option<i64>, history: &[Operation<RegisterCall>])
             RegisterCall::Write(value) => {
                 let began = i128::from(operation.invoked);
                 let ended = operation.returned.map_or(NEVER, i128::from);
-                zones.push((value, Zone { written: began, first: ended, last: began }));
+                zones.push((value, Zone { write_start: began, first_end: ended, last_start: began }));
             }
             RegisterCall::Read(_) => {}
             RegisterCall::Cas { .. } => return Widening::CannotTell,
@@ -63,32 +64,32 @@ pub fn least_widening(initial: Option<i64>, history: &[Operation<RegisterCall>])
     }
     for operation in history {
         if let (RegisterCall::Read(value), Some(returned)) = (operation.input, operation.returned) {
-            let Ok(at) = zones.binary_search_by_key(&value, |(value, _)| *value) else { return Widening::Never };
-            let zone = &mut zones[at].1;
-            if i128::from(returned) < zone.written {
+            let Ok(index) = zones.binary_search_by_key(&value, |(value, _)| *value) else { return Widening::Never };
+            let zone = &mut zones[index].1;
+            if i128::from(returned) < zone.write_start {
                 return Widening::Never;
             }
-            zone.first = zone.first.min(i128::from(returned));
-            zone.last = zone.last.max(i128::from(operation.invoked));
+            zone.first_end = zone.first_end.min(i128::from(returned));
+            zone.last_start = zone.last_start.max(i128::from(operation.invoked));
         }
     }
-    // Only zones that overlap can conflict: sweep over their beginnings.
+    // Only overlapping zones can conflict, so sweep over zones in order of their start.
     let mut zones: Vec<Zone> = zones.into_iter().map(|(_, zone)| zone).collect();
-    sort::by_key(&mut zones, |zone| zone.first.min(zone.last));
-    let mut under_way: Vec<Zone> = Vec::new();
-    let mut least = 0;
+    sort::by_key(&mut zones, |zone| zone.first_end.min(zone.last_start));
+    let mut active: Vec<Zone> = Vec::new();
+    let mut delta = 0;
     for zone in zones {
-        under_way.retain(|other| other.first.max(other.last) >= zone.first.min(zone.last));
-        for other in &under_way {
-            if zone.first < other.last && other.first < zone.last {
+        active.retain(|other| other.first_end.max(other.last_start) >= zone.first_end.min(zone.last_start));
+        for other in &active {
+            if zone.first_end < other.last_start && other.first_end < zone.last_start {
                 let costs = [zone.cost_before(other), other.cost_before(&zone)];
-                // If neither can go first, a read ended before its write began, which was seen above.
-                least = least.max(costs.into_iter().flatten().min().expect("one of two writes began first"));
+                // One order is always possible, since reads that ended before their write began were rejected above.
+                delta = delta.max(costs.into_iter().flatten().min().expect("one of two writes began first"));
             }
         }
-        under_way.push(zone);
+        active.push(zone);
     }
-    Widening::Enough(u64::try_from(least).expect("a difference of two instants"))
+    Widening::Enough(u64::try_from(delta).expect("the difference of two times fits in u64"))
 }
 
 #[cfg(test)]
@@ -98,16 +99,16 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn read(from: u64, to: u64, value: i64) -> Operation<RegisterCall> {
-        Operation::new(from, to, RegisterCall::Read(Some(value)))
+    fn read(start: u64, end: u64, value: i64) -> Operation<RegisterCall> {
+        Operation::new(start, end, RegisterCall::Read(Some(value)))
     }
 
-    fn write(from: u64, to: u64, value: i64) -> Operation<RegisterCall> {
-        Operation::new(from, to, RegisterCall::Write(Some(value)))
+    fn write(start: u64, end: u64, value: i64) -> Operation<RegisterCall> {
+        Operation::new(start, end, RegisterCall::Write(Some(value)))
     }
 
     #[test]
-    fn a_stale_read_must_begin_before_the_write_that_it_missed_was_over() {
+    fn stale_read_is_widened_to_end_of_missed_write() {
         let history = [write(0, 10, 1), write(20, 30, 2), read(47, 50, 1)];
         assert_eq!(least_widening(None, &history), Widening::Enough(17));
         assert_eq!(least_widening(None, &history[..2]), Widening::Enough(0));
@@ -118,43 +119,47 @@ mod tests {
         );
     }
 
-    /// Returns a copy of `history` in which every read begins earlier by `by`.
-    fn widened(history: &[Operation<RegisterCall>], by: u64) -> Vec<Operation<RegisterCall>> {
+    /// Returns a copy of `history` in which every read starts `delta` earlier.
+    fn widened(history: &[Operation<RegisterCall>], delta: u64) -> Vec<Operation<RegisterCall>> {
         let mut wider = history.to_vec();
         for operation in wider.iter_mut().filter(|operation| matches!(operation.input, RegisterCall::Read(_))) {
-            operation.invoked = operation.invoked.saturating_sub(by);
+            operation.invoked = operation.invoked.saturating_sub(delta);
         }
         wider
     }
 
-    /// Up to eight operations on one register; each value is written once.
+    /// Generates histories of up to eight operations on one register, with each value written at most once.
     fn histories() -> impl Strategy<Value = Vec<Operation<RegisterCall>>> {
         let operation = (any::<bool>(), 0_u64..40, 1_u64..12, 0_i64..4, 0_u8..8);
-        prop::collection::vec(operation, 1..9).prop_map(|list| {
+        prop::collection::vec(operation, 1..9).prop_map(|specs| {
             let mut written = 0;
-            let build = |(reads, from, lasts, value, fate): (bool, u64, u64, i64, u8)| {
-                if reads {
-                    return Operation::new(from, from + lasts, RegisterCall::Read((value > 0).then_some(value)));
+            let build = |(is_read, start, duration, value, outcome): (bool, u64, u64, i64, u8)| {
+                if is_read {
+                    return Operation::new(start, start + duration, RegisterCall::Read((value > 0).then_some(value)));
                 }
                 written += 1;
                 let input = RegisterCall::Write(Some(written));
-                if fate == 0 { Operation::open(from, input) } else { Operation::new(from, from + lasts, input) }
+                if outcome == 0 {
+                    Operation::open(start, input)
+                } else {
+                    Operation::new(start, start + duration, input)
+                }
             };
-            list.into_iter().map(build).collect()
+            specs.into_iter().map(build).collect()
         })
     }
 
     proptest! {
         #![proptest_config(ProptestConfig { cases: 1500, failure_persistence: None, ..ProptestConfig::default() })]
         #[test]
-        fn the_least_widening_is_what_the_search_finds(history in histories()) {
-            let legal = |by| check(&Register::default(), &widened(&history, by), u64::MAX) == HistoryVerdict::Legal;
+        fn least_widening_matches_linearizability_search(history in histories()) {
+            let is_legal = |delta| check(&Register::default(), &widened(&history, delta), u64::MAX) == HistoryVerdict::Legal;
             match least_widening(None, &history) {
-                Widening::Enough(by) => {
-                    prop_assert!(legal(by), "{by} is not enough");
-                    prop_assert!(by == 0 || !legal(by - 1), "{} would do", by - 1);
+                Widening::Enough(delta) => {
+                    prop_assert!(is_legal(delta), "{delta} is not enough");
+                    prop_assert!(delta == 0 || !is_legal(delta - 1), "{} is already enough", delta - 1);
                 }
-                Widening::Never => prop_assert!(!legal(1_000)),
+                Widening::Never => prop_assert!(!is_legal(1_000)),
                 Widening::CannotTell => prop_assert!(false, "all values differ"),
             }
         }

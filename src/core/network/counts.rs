@@ -1,38 +1,38 @@
-//! Counts of messages and bytes, leg by leg.
+//! Message and byte counters for each leg, updated by the network.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use super::envelope::{DropReason, MessageFate};
 use super::leg::{Leg, TrafficClass};
 
-/// Messages of one leg, or of several together.
+/// Traffic counters for one leg, or summed over several.
 ///
-/// Every copy ends in one way: `messages + duplicated` is the number of copies delivered to a node or client, running
-/// or not, plus [`TrafficCounts::lost`], plus those in flight.
+/// Every copy is accounted for: `messages + duplicated` equals the copies delivered (even to a crashed receiver), plus
+/// [`TrafficCounts::lost`], plus the copies in flight.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct TrafficCounts {
-    /// Messages to other endpoints.
+    /// Messages sent to other endpoints.
     pub messages: u64,
-    /// Their bytes, each message once.
+    /// Bytes sent, excluding duplicates.
     pub bytes: u64,
-    /// Second copies that the network created.
+    /// Duplicates created by the network.
     pub duplicated: u64,
     pub lost_by_chance: u64,
-    /// Dropped by a cut, at sending or in flight (then each copy counts).
+    /// Dropped by a partition, when sent or in flight. In flight, each copy counts separately.
     pub lost_by_cut: u64,
     /// Dropped by a script.
     pub lost_by_script: u64,
-    /// Messages of a node to itself, which are part of no other count.
+    /// Messages from a node to itself, which are excluded from all other counters.
     pub loopback: u64,
 }
 
 impl TrafficCounts {
-    /// Copies that never arrived.
+    /// Returns the number of copies that never arrived.
     pub const fn lost(&self) -> u64 {
         self.lost_by_chance + self.lost_by_cut + self.lost_by_script
     }
 
-    /// Adds other counts.
+    /// Adds `other` to these counters.
     pub fn add(&mut self, other: &TrafficCounts) {
         self.messages += other.messages;
         self.bytes += other.bytes;
@@ -52,34 +52,34 @@ impl TrafficCounts {
     }
 }
 
-/// The numbers of all legs.
+/// Traffic counters for all legs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct TrafficTotals {
     /// Indexed by [`Leg::index`].
     pub legs: [TrafficCounts; Leg::COUNT],
-    /// How many of the messages dropped by cuts were in flight when the cut began.
+    /// The number of messages that a partition dropped in flight rather than when sent.
     pub cut_in_flight: u64,
 }
 
 impl TrafficTotals {
-    /// Of one leg.
+    /// Returns the counters for `leg`.
     pub const fn leg(&self, leg: Leg) -> &TrafficCounts {
         &self.legs[leg.index()]
     }
 
-    /// All legs of a class together.
+    /// Returns the sum over all legs in `class`.
     pub fn class(&self, class: TrafficClass) -> TrafficCounts {
         self.sum(|leg| leg.class() == class)
     }
 
-    /// Of all legs.
+    /// Returns the sum over all legs.
     pub fn all(&self) -> TrafficCounts {
         self.sum(|_| true)
     }
 
-    fn sum(&self, which: impl Fn(Leg) -> bool) -> TrafficCounts {
+    fn sum(&self, include: impl Fn(Leg) -> bool) -> TrafficCounts {
         let mut sum = TrafficCounts::default();
-        for leg in Leg::ALL.into_iter().filter(|leg| which(*leg)) {
+        for leg in Leg::ALL.into_iter().filter(|leg| include(*leg)) {
             sum.add(self.leg(leg));
         }
         sum
@@ -108,7 +108,7 @@ mod tests {
     use crate::kernel::time::SimTime;
 
     #[test]
-    fn a_class_is_the_sum_of_its_legs() {
+    fn class_totals_sum_their_legs() {
         let mut totals = TrafficTotals::default();
         totals.record_sent(Leg::Gossip, 100);
         totals.record_fate(Leg::Gossip, MessageFate::Lost(DropReason::Cut));

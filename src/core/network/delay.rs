@@ -1,4 +1,4 @@
-//! How long a message takes from one endpoint to another: what [`super::Network::send`] draws when there is no fault.
+//! Exposes the fault-free delay distributions that [`super::Network::send`] samples, for use outside a simulation.
 
 use smallvec::SmallVec;
 
@@ -15,51 +15,53 @@ pub struct Path {
     hops: SmallVec<[u16; 4]>,
 }
 
-/// Draws the delay of a leg on a path.
+/// A sampler for the delay of one leg on one path.
 #[derive(Clone, Debug)]
 pub struct DelaySampler(SmallVec<[Sampler; 1]>);
 
 impl DelaySampler {
-    /// A sampler of this distribution, in nanoseconds.
+    /// Creates a sampler for `dist`, a distribution over nanoseconds.
     ///
     /// # Panics
-    /// If the distribution does not pass its check.
+    /// Panics if the distribution is invalid.
     pub fn of(dist: &Dist) -> DelaySampler {
         DelaySampler([dist.compile()].into_iter().collect())
     }
 
-    /// A delay in nanoseconds from 64 random bits.
+    /// Samples a delay in nanoseconds from 64 random bits.
     #[inline]
     pub fn sample(&self, bits: u64) -> u64 {
         sample_sum(self.0.iter(), bits)
     }
 
-    /// Whether every delay is zero.
+    /// Returns whether the delay is always zero.
     pub fn is_zero(&self) -> bool {
         self.0.iter().all(Sampler::is_zero)
     }
 }
 
 impl Network {
-    /// The path between two endpoints; `group` is that of the client. The path of a node to itself is that to another
-    /// node in its rack.
+    /// Returns the path between two endpoints; `group` is the client's group. A node's path to itself is the same as to
+    /// another node in its rack.
     pub fn path(&self, from: Endpoint, to: Endpoint, group: GroupId) -> Path {
-        Path { hops: self.terms_of(from, to, group).hops.iter().map(|&hop| self.map.canonical_hop(hop)).collect() }
+        Path {
+            hops: self.path_properties(from, to, group).hops.iter().map(|&hop| self.paths.canonical_hop(hop)).collect(),
+        }
     }
 
-    /// The loss of the path between two endpoints.
+    /// Returns the loss probability between two endpoints.
     pub fn loss(&self, from: Endpoint, to: Endpoint, group: GroupId) -> f64 {
-        self.terms_of(from, to, group).loss
+        self.path_properties(from, to, group).loss
     }
 
-    /// The delay of a leg on a path.
-    pub fn sampler(&self, way: &Path, leg: Leg) -> DelaySampler {
-        DelaySampler(self.map.samplers(&way.hops, leg).cloned().collect())
+    /// Returns a sampler for the delay of `leg` on `path`.
+    pub fn sampler(&self, path: &Path, leg: Leg) -> DelaySampler {
+        DelaySampler(self.paths.samplers(&path.hops, leg).cloned().collect())
     }
 
-    fn terms_of(&self, from: Endpoint, to: Endpoint, group: GroupId) -> PathProperties<'_> {
-        let (from, to) = self.spots(from, to, group);
-        PathProperties::resolve(&self.map, &self.overrides, from, to)
+    fn path_properties(&self, from: Endpoint, to: Endpoint, group: GroupId) -> PathProperties<'_> {
+        let (from, to) = self.locations(from, to, group);
+        PathProperties::resolve(&self.paths, &self.overrides, from, to)
     }
 }
 
@@ -72,7 +74,7 @@ mod tests {
     use crate::network::{Config, Delay, EndpointSet, Envelope, LinkRule, MessageFate, Place};
 
     #[test]
-    fn a_line_draws_what_a_message_takes() {
+    fn sampler_matches_delay_of_sent_message() {
         let delay = |mean| Delay::same(Dist::Exponential { mean });
         let link = |from, to| LinkRule {
             from: EndpointSet::of_regions([from]),
@@ -96,14 +98,17 @@ mod tests {
         };
         let mut network = Network::new(&config, 7);
         let group = GroupId(0);
-        let end = |node| Endpoint::node(NodeId(node));
-        assert_eq!((network.loss(end(0), end(1), group), network.loss(end(1), end(0), group)), (0.25, 0.0));
+        let endpoint = |node| Endpoint::node(NodeId(node));
+        assert_eq!(
+            (network.loss(endpoint(0), endpoint(1), group), network.loss(endpoint(1), endpoint(0), group)),
+            (0.25, 0.0)
+        );
         for (from, to) in [(0, 1), (1, 0), (0, 2), (3, 0)] {
-            let line = network.sampler(&network.path(end(from), end(to), group), Leg::WriteRequest);
+            let sampler = network.sampler(&network.path(endpoint(from), endpoint(to), group), Leg::WriteRequest);
             for op in 0..50 {
                 let envelope = Envelope {
-                    from: end(from),
-                    to: end(to),
+                    from: endpoint(from),
+                    to: endpoint(to),
                     group,
                     leg: Leg::WriteRequest,
                     op,
@@ -112,8 +117,8 @@ mod tests {
                     bytes: 0,
                 };
                 let bits = Keyed::new(7).bits(Purpose::Delay, op, tag(Leg::WriteRequest as u8, 3, 0));
-                if let MessageFate::Deliver(at) = network.send(SimTime::ZERO, &envelope) {
-                    assert_eq!(at, SimTime(line.sample(bits)), "{from} to {to}");
+                if let MessageFate::Deliver(arrival) = network.send(SimTime::ZERO, &envelope) {
+                    assert_eq!(arrival, SimTime(sampler.sample(bits)), "{from} to {to}");
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! Messages as the network sees them, and their fates.
+//! Message metadata passed to the network, and the delivery outcomes that it returns.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -7,7 +7,7 @@ use crate::kernel::time::SimTime;
 
 use super::leg::Leg;
 
-/// What the network sees of a message.
+/// The metadata of a message. The network never sees the payload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Envelope {
     pub from: Endpoint,
@@ -15,31 +15,32 @@ pub struct Envelope {
     /// The group of the client, if one endpoint is a client; otherwise ignored.
     pub group: GroupId,
     pub leg: Leg,
-    /// The operation or exchange that keys the random draws.
+    /// The operation or exchange ID, part of the key for the message's random samples.
     pub op: u64,
-    /// The replica at one end of the leg, part of the same key.
+    /// The replica at one end of the leg, also part of the key.
     pub replica: u32,
-    /// The attempt of the client, part of the same key.
+    /// The client's attempt number, also part of the key.
     pub attempt: u16,
     pub bytes: u64,
 }
 
-/// The fate of a message.
+/// The outcome of sending a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MessageFate {
-    /// It arrives at this time, unless a cut begins before: see [`super::Network::passes_at_delivery`].
+    /// The message arrives at this time, unless a partition starts first: see [`super::Network::passes_at_delivery`].
     Deliver(SimTime),
-    /// It arrives twice, in either order; the first time is that of the original.
+    /// The message is duplicated. The times are those of the original and the duplicate, either of which may be
+    /// earlier.
     Twice(SimTime, SimTime),
     /// The message never arrives.
     Lost(DropReason),
 }
 
 impl MessageFate {
-    /// When the last copy arrives; the beginning of the run if none does.
+    /// Returns the arrival time of the last copy, or time zero if the message is lost.
     pub(super) fn latest_arrival(self) -> SimTime {
         match self {
-            MessageFate::Deliver(at) => at,
+            MessageFate::Deliver(arrival) => arrival,
             MessageFate::Twice(first, second) => first.max(second),
             MessageFate::Lost(_) => SimTime::ZERO,
         }
@@ -49,9 +50,9 @@ impl MessageFate {
 /// Why a message is lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DropReason {
-    /// Random loss of a link.
+    /// Random loss on a link.
     Chance,
     Cut,
-    /// A script. The network itself never uses this reason.
+    /// Dropped by a script. The network itself never uses this reason.
     Script,
 }

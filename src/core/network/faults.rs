@@ -1,9 +1,9 @@
-//! Network faults: cuts, degraded links, slow nodes.
+//! Network faults: partitions (cuts), degraded links and slow nodes. `Network` consults them for each message.
 //!
-//! A cut is a directed set of pairs, which covers one-way, partial, bridge and ring-shaped partitions. A message that
-//! is in flight when a cut begins is dropped too, even if the cut heals before the message would have arrived.
-//! Therefore cuts are remembered until no message sent before their end can still be in flight. NetworkFaults may overlap, and
-//! each counts the messages that it affected.
+//! A cut is a set of directed endpoint pairs, which can express one-way, partial, bridge and ring partitions. It also
+//! drops messages already in flight, even if it heals before they would arrive. A healed cut is therefore retained
+//! until every message sent before it healed has arrived. Faults may overlap, and each counts the messages that it
+//! affected (its *hits*).
 
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
@@ -15,14 +15,15 @@ use crate::kernel::time::{SimTime, Span};
 use super::config::EndpointSet;
 use super::path_table::{LocationSet, PathTable};
 
-/// A fault, numbered from 0 by the caller that injects it.
+/// A fault's identifier, assigned from 0 by the caller that injects it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct FaultId(pub u32);
 
-/// Which directions a cut or a link fault affects. A node always reaches itself.
+/// The directions affected by a cut or link fault. A node can always reach itself.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "Partition")]
 pub enum CutSpec {
-    /// From each group to each other group. Endpoints in no group reach everybody; none is in two groups.
+    /// Between every two groups, in both directions. Groups must be disjoint; endpoints in no group are unaffected.
     Between(Vec<EndpointSet>),
     /// From one set to another, but not back.
     OneWay {
@@ -34,7 +35,8 @@ pub enum CutSpec {
 }
 
 impl CutSpec {
-    /// Whether it affects the direction between two endpoints, each of which says whether it is in a set.
+    /// Returns whether messages from a sender to a receiver are affected. Each predicate tests whether its endpoint is
+    /// in a set.
     pub(crate) fn affects(
         &self,
         sender: impl Fn(&EndpointSet) -> bool,
@@ -49,7 +51,7 @@ impl CutSpec {
         }
     }
 
-    /// The sets of endpoints that it lies between.
+    /// Returns the endpoint sets on each side.
     pub(crate) fn sides(&self) -> Vec<&EndpointSet> {
         match self {
             CutSpec::OneWay { from, to } => vec![from, to],
@@ -61,13 +63,13 @@ impl CutSpec {
 /// The effect of a link fault on each message.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Degrade {
-    /// Chance of loss, beside and independent of the link's own.
+    /// Loss probability, in addition to and independent of the link's own.
     pub loss: f64,
-    /// Chance of a second copy, beside and independent of the link's own.
+    /// Duplication probability, in addition to and independent of the link's own.
     pub duplicate: f64,
-    /// The delay is multiplied by this.
+    /// The factor by which the delay is multiplied.
     pub slower: f64,
-    /// Additional delay in nanoseconds, drawn for each message.
+    /// Additional delay in nanoseconds, sampled per message.
     pub extra: Dist,
 }
 
@@ -77,10 +79,10 @@ impl Default for Degrade {
     }
 }
 
-/// A [`CutSpec`] over spots.
+/// A [`CutSpec`] resolved to [`PathTable`] locations.
 #[derive(Clone, Debug)]
 enum Directions {
-    /// The group of each spot, from 1; 0 for none.
+    /// The one-based group number of each location, or 0 for none.
     Between(Vec<u16>),
     OneWay {
         from: LocationSet,
@@ -89,16 +91,16 @@ enum Directions {
 }
 
 impl Directions {
-    fn new(map: &PathTable, spec: &CutSpec) -> Directions {
+    fn new(paths: &PathTable, spec: &CutSpec) -> Directions {
         match spec {
-            CutSpec::OneWay { from, to } => Directions::OneWay { from: map.locations(from), to: map.locations(to) },
+            CutSpec::OneWay { from, to } => Directions::OneWay { from: paths.locations(from), to: paths.locations(to) },
             CutSpec::Between(groups) => {
-                let mut group_of = vec![0; map.location_count()];
-                for (number, group) in groups.iter().enumerate() {
-                    let members = map.locations(group);
-                    for spot in (0..group_of.len()).filter(|spot| members.contains(*spot as u32)) {
-                        assert!(group_of[spot] == 0, "an end is in one group of a cut at most");
-                        group_of[spot] = number as u16 + 1;
+                let mut group_of = vec![0; paths.location_count()];
+                for (index, group) in groups.iter().enumerate() {
+                    let members = paths.locations(group);
+                    for location in (0..group_of.len()).filter(|location| members.contains(*location as u32)) {
+                        assert!(group_of[location] == 0, "the groups of a cut must be disjoint");
+                        group_of[location] = index as u16 + 1;
                     }
                 }
                 Directions::Between(group_of)
@@ -106,11 +108,12 @@ impl Directions {
         }
     }
 
-    fn affect(&self, from: u32, to: u32) -> bool {
+    fn affects(&self, from: u32, to: u32) -> bool {
         match self {
             Directions::OneWay { from: senders, to: receivers } => {
-                let back = mutant::is(Mutant::CUTS_BOTH_DIRECTIONS) && senders.contains(to) && receivers.contains(from);
-                back || senders.contains(from) && receivers.contains(to)
+                let is_reversed =
+                    mutant::is(Mutant::CUTS_BOTH_DIRECTIONS) && senders.contains(to) && receivers.contains(from);
+                is_reversed || senders.contains(from) && receivers.contains(to)
             }
             Directions::Between(group_of) => {
                 let (from, to) = (group_of[from as usize], group_of[to as usize]);
@@ -124,10 +127,10 @@ impl Directions {
 struct Cut {
     id: FaultId,
     directions: Directions,
-    /// When it healed; [`SimTime::MAX`] while it is active.
+    /// When the cut healed; [`SimTime::MAX`] while it is active.
     ended_at: SimTime,
-    /// When the last message sent before it healed arrives.
-    forgotten_after: SimTime,
+    /// The latest arrival time of any message sent before the cut healed.
+    retain_until: SimTime,
 }
 
 #[derive(Clone, Debug)]
@@ -139,9 +142,9 @@ struct LinkFault {
 }
 
 #[derive(Clone, Debug)]
-struct Slow {
+struct SlowNodes {
     id: FaultId,
-    /// By node.
+    /// Whether each node is slow, by node index.
     nodes: Vec<bool>,
     factor: f64,
 }
@@ -154,47 +157,47 @@ pub(super) struct Slowdown {
 }
 
 impl Slowdown {
-    /// The delay under this slowdown.
+    /// Returns `delay_ns` with the slowdown applied.
     pub fn apply(self, delay_ns: u64) -> Span {
-        let stretched = if self.factor == 1.0 { delay_ns } else { (delay_ns as f64 * self.factor).round() as u64 };
-        Span(stretched.saturating_add(self.extra.0)).min(Span::MAX)
+        let scaled = if self.factor == 1.0 { delay_ns } else { (delay_ns as f64 * self.factor).round() as u64 };
+        Span(scaled.saturating_add(self.extra.0)).min(Span::MAX)
     }
 }
 
-/// All active faults, and the recent cuts.
+/// The active faults, and healed cuts that can still affect in-flight messages.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NetworkFaults {
     cuts: Vec<Cut>,
     links: Vec<LinkFault>,
-    slow: Vec<Slow>,
+    slow: Vec<SlowNodes>,
     hits: Vec<u64>,
 }
 
 impl NetworkFaults {
-    pub fn add_cut(&mut self, map: &PathTable, id: FaultId, spec: &CutSpec) {
-        let directions = Directions::new(map, spec);
-        self.cuts.push(Cut { id, directions, ended_at: SimTime::MAX, forgotten_after: SimTime::MAX });
+    pub fn add_cut(&mut self, paths: &PathTable, id: FaultId, spec: &CutSpec) {
+        let directions = Directions::new(paths, spec);
+        self.cuts.push(Cut { id, directions, ended_at: SimTime::MAX, retain_until: SimTime::MAX });
     }
 
-    pub fn add_link_fault(&mut self, map: &PathTable, id: FaultId, spec: &CutSpec, degrade: Degrade) {
+    pub fn add_link_fault(&mut self, paths: &PathTable, id: FaultId, spec: &CutSpec, degrade: Degrade) {
         assert!(
             (0.0..=1.0).contains(&degrade.loss)
                 && (0.0..=1.0).contains(&degrade.duplicate)
                 && degrade.slower >= 0.0
                 && degrade.slower.is_finite(),
-            "a link fault has fractions, a factor and a span: {degrade:?}"
+            "link fault needs probabilities in [0, 1] and a finite, non-negative factor: {degrade:?}"
         );
         let extra = degrade.extra.compile();
-        self.links.push(LinkFault { id, directions: Directions::new(map, spec), degrade, extra });
+        self.links.push(LinkFault { id, directions: Directions::new(paths, spec), degrade, extra });
     }
 
     pub fn add_slow_nodes(&mut self, node_count: usize, id: FaultId, nodes: &[NodeId], factor: f64) {
-        assert!(factor >= 0.0 && factor.is_finite(), "a slow node's delays are multiplied by a number: {factor}");
+        assert!(factor >= 0.0 && factor.is_finite(), "slowdown factor must be finite and non-negative, got {factor}");
         let mut is_slow = vec![false; node_count];
         for node in nodes {
             is_slow[node.index()] = true;
         }
-        self.slow.push(Slow { id, nodes: is_slow, factor });
+        self.slow.push(SlowNodes { id, nodes: is_slow, factor });
     }
 
     /// Heals a fault. `latest_arrival` is when the last message in flight arrives.
@@ -203,17 +206,17 @@ impl NetworkFaults {
         self.slow.retain(|fault| fault.id != id);
         for cut in self.cuts.iter_mut().filter(|cut| cut.id == id && cut.ended_at == SimTime::MAX) {
             cut.ended_at = now;
-            cut.forgotten_after = latest_arrival;
+            cut.retain_until = latest_arrival;
         }
-        self.cuts.retain(|cut| cut.forgotten_after >= now);
+        self.cuts.retain(|cut| cut.retain_until >= now);
     }
 
-    /// Whether there is no fault now, and no message in flight can have met a cut.
+    /// Returns whether no fault is active and no healed cut can affect a message in flight.
     pub fn is_empty(&self) -> bool {
         self.cuts.is_empty() && self.links.is_empty() && self.slow.is_empty()
     }
 
-    /// Whether no cut can affect any message, in flight or not.
+    /// Returns whether there are no cuts, either active or retained for in-flight messages.
     #[inline]
     pub fn has_no_cuts(&self) -> bool {
         self.cuts.is_empty()
@@ -224,28 +227,28 @@ impl NetworkFaults {
     }
 
     pub fn is_cut(&self, from: u32, to: u32) -> bool {
-        self.cuts.iter().any(|cut| cut.ended_at == SimTime::MAX && cut.directions.affect(from, to))
+        self.cuts.iter().any(|cut| cut.ended_at == SimTime::MAX && cut.directions.affects(from, to))
     }
 
-    /// Whether a cut drops a message that is sent now. Counts a hit for each such cut.
+    /// Returns whether a cut drops a message sent now. Counts a hit for each such cut.
     pub fn drops_at_send(&mut self, from: u32, to: u32) -> bool {
         self.drops(SimTime::MAX, from, to)
     }
 
-    /// Whether a cut has dropped a message in flight. Counts a hit for each such cut.
+    /// Returns whether a cut dropped a message while it was in flight. Counts a hit for each such cut.
     pub fn drops_in_flight(&mut self, now: SimTime, sent_at: SimTime, from: u32, to: u32) -> bool {
         // A cut that healed at the instant of sending did not drop the message.
-        let next = SimTime(sent_at.0 + 1);
-        let dropped = self.drops(next, from, to);
-        self.cuts.retain(|cut| cut.forgotten_after >= now);
+        let after_send = SimTime(sent_at.0 + 1);
+        let dropped = self.drops(after_send, from, to);
+        self.cuts.retain(|cut| cut.retain_until >= now);
         dropped
     }
 
-    /// Counts a hit for each cut in this direction that did not end before `end`.
-    fn drops(&mut self, end: SimTime, from: u32, to: u32) -> bool {
+    /// Counts a hit for each cut in this direction that did not heal before `since`, and returns whether there was any.
+    fn drops(&mut self, since: SimTime, from: u32, to: u32) -> bool {
         let mut dropped = false;
         for cut in &self.cuts {
-            if cut.ended_at >= end && cut.directions.affect(from, to) {
+            if cut.ended_at >= since && cut.directions.affects(from, to) {
                 count_hit(&mut self.hits, cut.id);
                 dropped = true;
             }
@@ -253,38 +256,44 @@ impl NetworkFaults {
         dropped
     }
 
-    /// Whether a message is lost by chance, given the path's own loss and a uniform draw in [0, 1).
+    /// Returns whether a message is randomly lost, given the path's loss probability and a uniform sample in [0, 1).
     ///
-    /// The losses combine: the path's own comes first, and each fault takes its share of the rest. So a higher loss
-    /// drops the same messages and additional ones.
-    pub fn should_drop(&mut self, base_chance: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
-        self.claims(base_chance, draw, from, to, |degrade| degrade.loss)
+    /// The path's own loss applies first, and each fault drops its fraction of the remainder. Raising the loss
+    /// therefore drops a superset of the same messages.
+    pub fn should_drop(&mut self, base_probability: f64, sample: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
+        self.sample_event(base_probability, sample, from, to, |degrade| degrade.loss)
     }
 
-    /// Whether a message arrives twice; as [`NetworkFaults::should_drop`].
-    pub fn should_duplicate(&mut self, base_chance: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
-        self.claims(base_chance, draw, from, to, |degrade| degrade.duplicate)
-    }
-
-    fn claims(
+    /// Returns whether a message is duplicated. Probabilities combine as in [`NetworkFaults::should_drop`].
+    pub fn should_duplicate(
         &mut self,
-        base_chance: f64,
-        draw: impl FnOnce() -> f64,
+        base_probability: f64,
+        sample: impl FnOnce() -> f64,
         from: u32,
         to: u32,
-        chance: fn(&Degrade) -> f64,
     ) -> bool {
-        if base_chance == 0.0 && self.links.is_empty() {
+        self.sample_event(base_probability, sample, from, to, |degrade| degrade.duplicate)
+    }
+
+    fn sample_event(
+        &mut self,
+        base_probability: f64,
+        sample: impl FnOnce() -> f64,
+        from: u32,
+        to: u32,
+        probability_of: fn(&Degrade) -> f64,
+    ) -> bool {
+        if base_probability == 0.0 && self.links.is_empty() {
             return false;
         }
-        let mut claimed = base_chance;
-        let draw = draw();
-        if draw < claimed {
+        let mut cumulative = base_probability;
+        let sample = sample();
+        if sample < cumulative {
             return true;
         }
-        for fault in self.links.iter().filter(|fault| fault.directions.affect(from, to)) {
-            claimed += (1.0 - claimed) * chance(&fault.degrade);
-            if draw < claimed {
+        for fault in self.links.iter().filter(|fault| fault.directions.affects(from, to)) {
+            cumulative += (1.0 - cumulative) * probability_of(&fault.degrade);
+            if sample < cumulative {
                 count_hit(&mut self.hits, fault.id);
                 return true;
             }
@@ -292,20 +301,20 @@ impl NetworkFaults {
         false
     }
 
-    /// The slowdown of a message from `from` to `to`. Additional delays are drawn from numbers derived from `draw`,
-    /// that of the message, so that they do not change its own delay.
-    pub fn slowdown(&self, from: u32, to: u32, draw: u64) -> Slowdown {
+    /// Returns the slowdown of a message from `from` to `to`. Extra delays use bits derived from the message's
+    /// `delay_bits`, so they leave its base delay unchanged.
+    pub fn slowdown(&self, from: u32, to: u32, delay_bits: u64) -> Slowdown {
         let mut slowdown = Slowdown { factor: 1.0, extra: Span::ZERO };
-        for fault in self.links.iter().filter(|fault| fault.directions.affect(from, to)) {
+        for fault in self.links.iter().filter(|fault| fault.directions.affects(from, to)) {
             slowdown.factor *= fault.degrade.slower;
             if !fault.extra.is_zero() {
-                // Small numbers are used for the hops of a path.
-                let bits = derive(draw, 1 << 32 | u64::from(fault.id.0));
+                // Set bit 32, because small indices are used for the hops of a path.
+                let bits = derive(delay_bits, 1 << 32 | u64::from(fault.id.0));
                 let extra = Span(fault.extra.sample(bits)).min(Span::MAX);
                 slowdown.extra = Span(slowdown.extra.0.saturating_add(extra.0)).min(Span::MAX);
             }
         }
-        for slow in self.slow.iter().filter(|slow| slow.concerns(from) || slow.concerns(to)) {
+        for slow in self.slow.iter().filter(|slow| slow.contains(from) || slow.contains(to)) {
             slowdown.factor *= slow.factor;
         }
         slowdown
@@ -314,23 +323,23 @@ impl NetworkFaults {
     /// Counts a hit for each fault that slows the message down. A factor has no effect on a delay of zero.
     pub fn count_slowdown(&mut self, delay_ns: u64, from: u32, to: u32) {
         for fault in &self.links {
-            let stretches = (fault.degrade.slower != 1.0 && delay_ns > 0) || !fault.extra.is_zero();
-            if stretches && fault.directions.affect(from, to) {
+            let adds_delay = (fault.degrade.slower != 1.0 && delay_ns > 0) || !fault.extra.is_zero();
+            if adds_delay && fault.directions.affects(from, to) {
                 count_hit(&mut self.hits, fault.id);
             }
         }
         for slow in &self.slow {
-            if slow.factor != 1.0 && delay_ns > 0 && (slow.concerns(from) || slow.concerns(to)) {
+            if slow.factor != 1.0 && delay_ns > 0 && (slow.contains(from) || slow.contains(to)) {
                 count_hit(&mut self.hits, slow.id);
             }
         }
     }
 }
 
-impl Slow {
-    /// Spots beyond the nodes are clients.
-    fn concerns(&self, spot: u32) -> bool {
-        self.nodes.get(spot as usize).copied().unwrap_or(false)
+impl SlowNodes {
+    /// Returns whether `location` is a slow node. Locations past the last node are clients.
+    fn contains(&self, location: u32) -> bool {
+        self.nodes.get(location as usize).copied().unwrap_or(false)
     }
 }
 

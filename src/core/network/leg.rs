@@ -1,19 +1,20 @@
-//! Legs: the purposes of messages, the only thing that the network knows of their contents.
+//! Message legs. A leg is the purpose of a message, and is all that the network knows about its contents.
 //!
-//! They include the four legs of the WARS model (write request, acknowledgement, read request, response: Bailis et al.,
-//! "Probabilistically Bounded Staleness", §5.1). Delays and counts are kept by leg.
+//! The legs include the four of the WARS model (write request, acknowledgement, read request, response: Bailis et al.,
+//! "Probabilistically Bounded Staleness", §5.1). Delays and counters are kept per leg.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-/// The purpose of a message. The numbers are fixed, because they are part of every keyed draw.
+/// The purpose of a message. The discriminants must not change, because they key each message's random samples.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(u8)]
+#[doc(alias = "MessageKind")]
 pub enum Leg {
     /// From a client to the node it contacts.
     ClientRequest = 0,
-    /// The answer to the client.
+    /// The response to the client.
     ClientResponse = 1,
-    /// From the contacted node to the coordinator, and its answer.
+    /// From the contacted node to the coordinator, and the response.
     Forward = 2,
     /// From the coordinator to a replica: W of the WARS model.
     WriteRequest = 3,
@@ -21,19 +22,19 @@ pub enum Leg {
     WriteAck = 4,
     /// From the coordinator to a replica: R.
     ReadRequest = 5,
-    /// The replica's answer: S.
+    /// The replica's response: S.
     ReadResponse = 6,
     /// A newer version for a stale replica (Dynamo §5).
     ReadRepair = 7,
     /// A hinted write handed to its owner, and its acknowledgement (Dynamo §4.6).
     Hint = 8,
-    /// Trees, keys and versions of anti-entropy (Dynamo §4.7).
+    /// Merkle trees, keys and versions exchanged by anti-entropy (Dynamo §4.7).
     AntiEntropy = 9,
-    /// Ranges moved by a change of membership (Dynamo §4.9).
+    /// Ranges moved by a membership change (Dynamo §4.9).
     Transfer = 10,
-    /// Views of the membership (Dynamo §4.8).
+    /// Membership views (Dynamo §4.8).
     Gossip = 11,
-    /// Heartbeats and probes of suspects (Dynamo §4.8.3).
+    /// Heartbeats, and probes of suspected nodes (Dynamo §4.8.3).
     Probe = 12,
 }
 
@@ -41,7 +42,7 @@ impl Leg {
     /// The number of legs.
     pub const COUNT: usize = 13;
 
-    /// All legs in the order of their numbers.
+    /// All legs, in index order.
     pub const ALL: [Leg; Leg::COUNT] = [
         Leg::ClientRequest,
         Leg::ClientResponse,
@@ -58,12 +59,12 @@ impl Leg {
         Leg::Probe,
     ];
 
-    /// The index in a table of [`Leg::COUNT`] entries.
+    /// Returns the index into a table of [`Leg::COUNT`] entries.
     pub const fn index(self) -> usize {
         self as usize
     }
 
-    /// The name in scenarios and results.
+    /// Returns the name used in scenarios and results.
     pub const fn name(self) -> &'static str {
         match self {
             Leg::ClientRequest => "client_request",
@@ -82,12 +83,12 @@ impl Leg {
         }
     }
 
-    /// The leg with this name.
+    /// Looks up a leg by name.
     pub fn named(name: &str) -> Option<Leg> {
         Leg::ALL.into_iter().find(|leg| leg.name() == name)
     }
 
-    /// The class under which its messages and bytes are reported.
+    /// Returns the traffic class under which this leg is reported.
     pub const fn class(self) -> TrafficClass {
         match self {
             Leg::ClientRequest
@@ -120,10 +121,10 @@ pub enum TrafficClass {
 }
 
 impl TrafficClass {
-    /// The number of legs.
+    /// The number of traffic classes.
     pub const COUNT: usize = 6;
 
-    /// All classes in the order of their numbers.
+    /// All classes, in index order.
     pub const ALL: [TrafficClass; TrafficClass::COUNT] = [
         TrafficClass::Foreground,
         TrafficClass::Hint,
@@ -133,12 +134,12 @@ impl TrafficClass {
         TrafficClass::Transfer,
     ];
 
-    /// The index in a table of [`TrafficClass::COUNT`] entries.
+    /// Returns the index into a table of [`TrafficClass::COUNT`] entries.
     pub const fn index(self) -> usize {
         self as usize
     }
 
-    /// The name in results.
+    /// Returns the name used in results.
     pub const fn name(self) -> &'static str {
         match self {
             TrafficClass::Foreground => "foreground",
@@ -156,18 +157,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_leg_stands_at_its_number_and_is_found_by_its_name() {
-        for (number, leg) in Leg::ALL.into_iter().enumerate() {
-            assert_eq!(leg.index(), number);
+    fn leg_indices_and_names_round_trip() {
+        for (index, leg) in Leg::ALL.into_iter().enumerate() {
+            assert_eq!(leg.index(), index);
             assert_eq!(Leg::named(leg.name()), Some(leg));
         }
         assert_eq!(Leg::named("letter"), None);
     }
 
     #[test]
-    fn every_class_stands_at_its_number_and_has_a_leg() {
-        for (number, class) in TrafficClass::ALL.into_iter().enumerate() {
-            assert_eq!(class.index(), number);
+    fn every_class_matches_its_index_and_has_a_leg() {
+        for (index, class) in TrafficClass::ALL.into_iter().enumerate() {
+            assert_eq!(class.index(), index);
             assert!(Leg::ALL.into_iter().any(|leg| leg.class() == class), "{} has no leg", class.name());
         }
         assert_eq!(Leg::Probe.class(), TrafficClass::Gossip);

@@ -1,7 +1,6 @@
-//! Links between endpoints that are not whole regions: overrides for single nodes and clients.
+//! Link overrides for individual nodes and client groups, applied on top of the path table.
 //!
-//! There are few of them, so they are searched linearly. Links between whole regions are wires of the map and belong to
-//! `topology`.
+//! Overrides are few, so they are searched linearly. Links between whole regions are handled by `topology`.
 
 use std::slice;
 
@@ -22,19 +21,19 @@ pub(super) struct LinkOverride {
     fifo: Option<bool>,
 }
 
-/// Compiles the links of a configuration that are not wires, in their order.
-pub(super) fn compile_overrides(config: &Config, map: &mut PathTable, shared: &SamplerCache) -> Vec<LinkOverride> {
+/// Compiles all links other than region links, in configuration order.
+pub(super) fn compile_overrides(config: &Config, paths: &mut PathTable, samplers: &SamplerCache) -> Vec<LinkOverride> {
     let mut overrides = Vec::new();
     for rule in config.links.iter().filter(|rule| !is_region_link(rule)) {
-        let delay = rule.delay.as_ref().map(|delay| map.add_delay(delay, shared));
-        let mut lay = |from, to| {
+        let delay = rule.delay.as_ref().map(|delay| paths.add_delay(delay, samplers));
+        let mut add_direction = |from, to| {
             let pipe = rule.bandwidth.map(|bandwidth| {
-                map.pipes.push(bandwidth);
-                map.pipes.len() as u32 - 1
+                paths.pipes.push(bandwidth);
+                paths.pipes.len() as u32 - 1
             });
             overrides.push(LinkOverride {
-                from: map.locations(from),
-                to: map.locations(to),
+                from: paths.locations(from),
+                to: paths.locations(to),
                 delay,
                 loss: rule.loss,
                 duplicate: rule.duplicate,
@@ -42,44 +41,44 @@ pub(super) fn compile_overrides(config: &Config, map: &mut PathTable, shared: &S
                 fifo: rule.fifo,
             });
         };
-        lay(&rule.from, &rule.to);
+        add_direction(&rule.from, &rule.to);
         if rule.symmetric {
-            lay(&rule.to, &rule.from);
+            add_direction(&rule.to, &rule.from);
         }
     }
     overrides
 }
 
-/// Delays, losses and bandwidth between two spots, without faults.
+/// The fault-free properties of the path between two locations.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PathProperties<'a> {
     pub hops: &'a [u16],
     pub loss: f64,
     pub duplicate: f64,
-    /// Pipes on the path; if empty, the sender's own.
+    /// The pipes (bandwidth limits) on the path. If empty, the sender's own limit applies.
     pub pipes: &'a [u32],
     pub fifo: bool,
 }
 
 impl<'a> PathProperties<'a> {
     #[inline(always)]
-    pub fn resolve(map: &'a PathTable, overrides: &'a [LinkOverride], from: u32, to: u32) -> PathProperties<'a> {
-        let class = map.path_class(from, to);
-        let general = map.properties(class);
-        let mut terms = PathProperties {
-            hops: map.hops(class),
-            loss: general.loss,
-            duplicate: general.duplicate,
-            pipes: &general.pipes,
-            fifo: general.fifo,
+    pub fn resolve(paths: &'a PathTable, overrides: &'a [LinkOverride], from: u32, to: u32) -> PathProperties<'a> {
+        let class = paths.path_class(from, to);
+        let defaults = paths.properties(class);
+        let mut properties = PathProperties {
+            hops: paths.hops(class),
+            loss: defaults.loss,
+            duplicate: defaults.duplicate,
+            pipes: &defaults.pipes,
+            fifo: defaults.fifo,
         };
         for link in overrides.iter().filter(|link| link.from.contains(from) && link.to.contains(to)) {
-            terms.hops = link.delay.as_ref().map_or(terms.hops, slice::from_ref);
-            terms.pipes = link.pipe.as_ref().map_or(terms.pipes, slice::from_ref);
-            terms.loss = link.loss.unwrap_or(terms.loss);
-            terms.duplicate = link.duplicate.unwrap_or(terms.duplicate);
-            terms.fifo = link.fifo.unwrap_or(terms.fifo);
+            properties.hops = link.delay.as_ref().map_or(properties.hops, slice::from_ref);
+            properties.pipes = link.pipe.as_ref().map_or(properties.pipes, slice::from_ref);
+            properties.loss = link.loss.unwrap_or(properties.loss);
+            properties.duplicate = link.duplicate.unwrap_or(properties.duplicate);
+            properties.fifo = link.fifo.unwrap_or(properties.fifo);
         }
-        terms
+        properties
     }
 }

@@ -1,8 +1,9 @@
-//! The topology compiled into tables by class of path, not by pair of nodes.
+//! Compiles the topology into lookup tables indexed by path class rather than by node pair.
 //!
-//! A spot is a node, or a group of clients in one region. Spots lie in zones, and a pair of zones (or a rack) is a
-//! class of paths with common delays, loss and pipes. Finding the class of a message takes two loads and a
-//! multiplication. Faults and links between single nodes are not part of the map.
+//! A *location* is a node, or the sessions of a client group in one region. Locations belong to *zones*. Each pair of
+//! zones forms a *path class* with shared delays, loss and pipes (bandwidth limits), as do the intra-rack paths of each
+//! region. Finding a message's class takes two loads and a multiplication. Faults and link overrides are handled by
+//! `faults` and `links`.
 
 use std::collections::BTreeSet;
 
@@ -17,55 +18,55 @@ use super::config::{Config, Delay, EndpointSet, Site};
 use super::leg::Leg;
 use super::topology::{CLIENT_DELAY, RegionLink, Topology, WITHIN_RACK_DELAY, WITHIN_REGION_DELAY};
 
-/// A sender or receiver of messages: a node, or a group of clients in one region.
+/// The zone and rack of a node, or of a client group's sessions in one region.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct EndpointLocation {
-    /// First one zone for the nodes of each region, then one for the clients of each region, then one for clients in no
-    /// region.
+    /// The zone index. Zones are ordered: each region's nodes, each region's clients, then clients without a region.
     zone: u32,
     rack: u32,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct GroupSpots {
+struct GroupLocations {
     first: u32,
-    /// The number of spots over which its sessions are spread.
-    spread: u32,
+    /// The number of locations over which the group's sessions are spread.
+    count: u32,
 }
 
-/// The properties of a class of paths, except for its delays.
+/// The properties of a path class, other than its delays.
 #[derive(Clone, Debug)]
 pub(super) struct ClassProperties {
     pub loss: f64,
     pub duplicate: f64,
-    /// Numbers of the pipes on the path; if empty, the sender's own.
+    /// Indices of the pipes on the path. If empty, the sender's own limit applies.
     pub pipes: SmallVec<[u32; 2]>,
     pub fifo: bool,
 }
 
-/// The numbers of the delays on a path, in order.
+/// The delay index of each hop on a path, in order.
 pub(super) type Hops = SmallVec<[u16; 4]>;
 
-/// In place of a sampler: the path has several delays, or none.
-const SEVERAL: u16 = u16::MAX;
+/// The sentinel sampler index for a path that does not have exactly one hop.
+const NOT_SINGLE_HOP: u16 = u16::MAX;
 
-/// Spots, classes of paths and samplers.
+/// Lookup tables for locations, path classes and delay samplers.
 #[derive(Clone, Debug)]
 pub(super) struct PathTable {
-    nodes: u32,
-    spots: Vec<EndpointLocation>,
-    groups: Vec<GroupSpots>,
-    zones: u32,
-    /// By class (zone × zone, then one for each region's racks) and leg, the number of the sampler; or [`SEVERAL`].
-    direct: Vec<[u16; Leg::COUNT]>,
+    node_count: u32,
+    locations: Vec<EndpointLocation>,
+    groups: Vec<GroupLocations>,
+    zone_count: u32,
+    /// The sampler index by class and leg, or [`NOT_SINGLE_HOP`]. Classes are zone × zone, then one intra-rack class
+    /// per region.
+    single_hop_samplers: Vec<[u16; Leg::COUNT]>,
     /// Indexed by class.
     hops: Vec<Hops>,
-    terms: Vec<ClassProperties>,
-    /// By delay and leg, the number of its sampler. Equal distributions share one.
+    properties: Vec<ClassProperties>,
+    /// The sampler index by delay and leg. Equal distributions share a sampler.
     legs: Vec<[u16; Leg::COUNT]>,
     samplers: Vec<Sampler>,
     dists: Vec<Dist>,
-    /// Of each distribution, in nanoseconds.
+    /// The mean of each distribution, in nanoseconds.
     means: Vec<f64>,
     /// Bytes per second of each pipe.
     pub pipes: Vec<f64>,
@@ -73,19 +74,23 @@ pub(super) struct PathTable {
 
 impl PathTable {
     /// # Panics
-    /// If two regions are not connected, which `check` reports before.
-    pub fn new(config: &Config, topology: &Topology, shared: &SamplerCache) -> PathTable {
+    /// Panics if two regions are not connected, which `check` reports earlier.
+    pub fn new(config: &Config, topology: &Topology, cache: &SamplerCache) -> PathTable {
         let unrouted = topology.unrouted();
-        assert!(unrouted.is_empty(), "every region can be reached from every other: {unrouted:?}");
+        assert!(unrouted.is_empty(), "no route between regions: {unrouted:?}");
         let regions = config.regions;
-        let mut map = PathTable {
-            nodes: config.nodes.len() as u32,
-            spots: config.nodes.iter().map(|place| EndpointLocation { zone: place.region, rack: place.rack }).collect(),
+        let mut table = PathTable {
+            node_count: config.nodes.len() as u32,
+            locations: config
+                .nodes
+                .iter()
+                .map(|place| EndpointLocation { zone: place.region, rack: place.rack })
+                .collect(),
             groups: Vec::new(),
-            zones: 2 * regions + 1,
-            direct: Vec::new(),
+            zone_count: 2 * regions + 1,
+            single_hop_samplers: Vec::new(),
             hops: Vec::new(),
-            terms: Vec::new(),
+            properties: Vec::new(),
             legs: Vec::new(),
             samplers: Vec::new(),
             dists: Vec::new(),
@@ -93,81 +98,81 @@ impl PathTable {
             pipes: Vec::new(),
         };
         for site in &config.groups {
-            map.add_group(*site, regions);
+            table.add_group(*site, regions);
         }
         for delay in &topology.delays {
-            map.add_delay(delay, shared);
+            table.add_delay(delay, cache);
         }
-        map.add_classes(config, topology);
-        map
+        table.add_classes(config, topology);
+        table
     }
 
     fn add_group(&mut self, site: Site, regions: u32) {
         // A client is in no rack, so its rack number differs from that of any node.
         let client = |zone| EndpointLocation { zone, rack: u32::MAX };
-        let first = self.spots.len() as u32;
-        let spread = if site == Site::Spread { regions } else { 1 };
-        self.groups.push(GroupSpots { first, spread });
+        let first = self.locations.len() as u32;
+        let count = if site == Site::Spread { regions } else { 1 };
+        self.groups.push(GroupLocations { first, count });
         match site {
-            Site::Region(region) => self.spots.push(client(regions + region)),
-            Site::Rack(place) => self.spots.push(client(regions + place.region)),
-            Site::Nowhere => self.spots.push(client(2 * regions)),
-            Site::Spread => self.spots.extend((0..regions).map(|region| client(regions + region))),
+            Site::Region(region) => self.locations.push(client(regions + region)),
+            Site::Rack(place) => self.locations.push(client(regions + place.region)),
+            Site::Nowhere => self.locations.push(client(2 * regions)),
+            Site::Spread => self.locations.extend((0..regions).map(|region| client(regions + region))),
         }
     }
 
-    /// The mean delay of a leg between two spots, in nanoseconds.
+    /// Returns the mean delay of `leg` between two locations, in nanoseconds.
     pub fn mean_delay(&self, from: u32, to: u32, leg: Leg) -> f64 {
         self.mean_delay_for_hops(self.hops(self.path_class(from, to)), leg)
     }
 
-    /// The mean delay of a message over these hops, in nanoseconds.
+    /// Returns the mean delay of `leg` over `hops`, in nanoseconds.
     pub fn mean_delay_for_hops(&self, hops: &[u16], leg: Leg) -> f64 {
         let sampler = |hop: &u16| usize::from(self.legs[usize::from(*hop)][leg.index()]);
         hops.iter().map(|hop| self.means[sampler(hop)]).sum()
     }
 
-    /// Upper estimates of the round trip of a read, but for the chance `tail`, in nanoseconds. The rows are the zones
-    /// of the coordinator, and one more has the round trips within a rack. The columns are the regions of the replica.
+    /// Returns read round-trip times, in nanoseconds, that are exceeded with at most about probability `tail`. Rows are
+    /// the coordinator's zone, plus one row for intra-rack round trips. Columns are the replica's region.
     pub fn tail_round_trips(&self, tail: f64) -> Vec<Vec<u64>> {
         let quantiles = Vec::from_iter(self.dists.iter().map(|dist| dist.upper_quantile(tail)));
-        let slow = |class: usize, leg: Leg| -> f64 {
+        let tail_delay = |class: usize, leg: Leg| -> f64 {
             self.hops(class).iter().map(|&hop| quantiles[usize::from(self.legs[usize::from(hop)][leg.index()])]).sum()
         };
-        let zones = self.zones as usize;
+        let zones = self.zone_count as usize;
         let round_trip = |zone: usize, region: usize| {
-            let back = if zone < zones { region * zones + zone } else { zone * zones + region };
-            (slow(zone * zones + region, Leg::ReadRequest) + slow(back, Leg::ReadResponse)) as u64
+            let return_class = if zone < zones { region * zones + zone } else { zone * zones + region };
+            (tail_delay(zone * zones + region, Leg::ReadRequest) + tail_delay(return_class, Leg::ReadResponse)) as u64
         };
         (0..=zones).map(|zone| (0..zones / 2).map(|region| round_trip(zone, region)).collect()).collect()
     }
 
-    /// Adds a delay and returns its number.
-    pub fn add_delay(&mut self, delay: &Delay, shared: &SamplerCache) -> u16 {
-        let mut last = None;
+    /// Adds a delay and returns its index.
+    pub fn add_delay(&mut self, delay: &Delay, cache: &SamplerCache) -> u16 {
+        let mut previous = None;
         let legs: [usize; Leg::COUNT] = std::array::from_fn(|leg| {
             let dist = &delay.legs[leg];
             // Most delays are the same for all legs.
-            let as_before = if leg > 0 && *dist == delay.legs[leg - 1] { last } else { None };
-            let known = as_before.or_else(|| self.dists.iter().position(|other| other == dist));
-            let sampler = known.unwrap_or_else(|| {
+            let same_as_previous = if leg > 0 && *dist == delay.legs[leg - 1] { previous } else { None };
+            let existing = same_as_previous.or_else(|| self.dists.iter().position(|other| other == dist));
+            let sampler = existing.unwrap_or_else(|| {
                 self.dists.push(dist.clone());
                 self.means.push(dist.mean());
-                self.samplers.push(shared.get(dist));
+                self.samplers.push(cache.get(dist));
                 self.samplers.len() - 1
             });
-            last = Some(sampler);
+            previous = Some(sampler);
             sampler
         });
-        assert!(self.samplers.len() < SEVERAL as usize, "fewer than 65 535 distributions are given");
+        assert!(self.samplers.len() < NOT_SINGLE_HOP as usize, "too many distinct delay distributions for a u16 index");
         let legs = legs.map(|sampler| sampler as u16);
         self.legs.push(legs);
-        u16::try_from(self.legs.len() - 1).expect("fewer than 65 536 delays are given")
+        u16::try_from(self.legs.len() - 1).expect("too many delays for a u16 index")
     }
 
     fn add_classes(&mut self, config: &Config, topology: &Topology) {
         let regions = config.regions;
-        // One pipe for each direction of each wire with a bandwidth.
+        // Create one pipe per direction of each region link with a bandwidth limit.
         let mut pipes = vec![None; (regions * regions) as usize];
         for from in 0..regions {
             for to in 0..regions {
@@ -177,60 +182,60 @@ impl PathTable {
                 }
             }
         }
-        let pipe = |from: u32, to: u32| pipes[(from * regions + to) as usize];
-        for from in 0..self.zones {
-            for to in 0..self.zones {
-                let (hops, terms) = path(config, topology, &pipe, from, to);
+        let pipe_index = |from: u32, to: u32| pipes[(from * regions + to) as usize];
+        for from in 0..self.zone_count {
+            for to in 0..self.zone_count {
+                let (hops, properties) = build_path(config, topology, &pipe_index, from, to);
                 self.hops.push(hops);
-                self.terms.push(terms);
+                self.properties.push(properties);
             }
         }
         for region in 0..regions {
-            let (mut hops, terms) = path(config, topology, &pipe, region, region);
+            let (mut hops, properties) = build_path(config, topology, &pipe_index, region, region);
             if !topology.region_link(region, region).has_explicit_delay {
                 hops = Hops::from_slice(&[WITHIN_RACK_DELAY as u16]);
             }
             self.hops.push(hops);
-            self.terms.push(terms);
+            self.properties.push(properties);
         }
         for hops in &self.hops {
-            let several = [SEVERAL; Leg::COUNT];
-            self.direct.push(if let [hop] = hops[..] { self.legs[hop as usize] } else { several });
+            let no_samplers = [NOT_SINGLE_HOP; Leg::COUNT];
+            self.single_hop_samplers.push(if let [hop] = hops[..] { self.legs[hop as usize] } else { no_samplers });
         }
     }
 
-    /// The spot of an endpoint; `group` is that of the client.
+    /// Returns the location of an endpoint; `group` is the client's group.
     #[inline]
-    pub fn location(&self, end: Endpoint, group: GroupId) -> u32 {
-        match (end.as_node(), end.as_client()) {
+    pub fn location(&self, endpoint: Endpoint, group: GroupId) -> u32 {
+        match (endpoint.as_node(), endpoint.as_client()) {
             (Some(node), _) => {
-                debug_assert!(node.0 < self.nodes, "a message has an end that is a node of the network");
+                debug_assert!(node.0 < self.node_count, "endpoint is not a node of this network");
                 node.0
             }
             (_, Some(session)) => {
                 let group = self.groups[group.index()];
-                if group.spread == 1 { group.first } else { group.first + session.0 % group.spread }
+                if group.count == 1 { group.first } else { group.first + session.0 % group.count }
             }
-            (None, None) => unreachable!("an end is a node or a client"),
+            (None, None) => unreachable!("an endpoint is a node or a client"),
         }
     }
 
-    /// The region of a spot; `None` for a client in no region.
+    /// Returns the region of a location, or `None` for a client without a region.
     #[inline]
-    pub fn region(&self, spot: u32) -> Option<u32> {
-        let regions = (self.zones - 1) / 2;
-        let zone = self.spots[spot as usize].zone;
+    pub fn region(&self, location: u32) -> Option<u32> {
+        let regions = (self.zone_count - 1) / 2;
+        let zone = self.locations[location as usize].zone;
         if zone < regions { Some(zone) } else { Some(zone - regions).filter(|&region| region < regions) }
     }
 
-    /// The class of the path between two spots.
+    /// Returns the class of the path between two locations.
     #[inline]
     pub fn path_class(&self, from: u32, to: u32) -> usize {
-        let (from, to) = (self.spots[from as usize], self.spots[to as usize]);
+        let (from, to) = (self.locations[from as usize], self.locations[to as usize]);
         if from.zone == to.zone && from.rack == to.rack {
-            self.zones as usize * self.zones as usize + from.zone as usize
+            self.zone_count as usize * self.zone_count as usize + from.zone as usize
         } else {
-            from.zone as usize * self.zones as usize + to.zone as usize
+            from.zone as usize * self.zone_count as usize + to.zone as usize
         }
     }
 
@@ -240,182 +245,186 @@ impl PathTable {
     }
 
     pub fn properties(&self, class: usize) -> &ClassProperties {
-        &self.terms[class]
+        &self.properties[class]
     }
 
     pub fn is_lossless(&self) -> bool {
-        self.terms.iter().all(|terms| terms.loss == 0.0)
+        self.properties.iter().all(|properties| properties.loss == 0.0)
     }
 
-    /// The chance of a loss, if it is the same on all paths and nothing else but a delay happens to messages.
+    /// Returns the loss probability if all paths share it and none has duplication, bandwidth limits or FIFO order.
     pub fn uniform_loss(&self) -> Option<f64> {
-        let loss = self.terms.first().map_or(0.0, |terms| terms.loss);
-        let mut all = self.terms.iter();
-        if !all.all(|terms| terms.loss == loss && terms.duplicate == 0.0 && terms.pipes.is_empty() && !terms.fifo) {
+        let loss = self.properties.first().map_or(0.0, |properties| properties.loss);
+        let mut classes = self.properties.iter();
+        if !classes.all(|properties| {
+            properties.loss == loss && properties.duplicate == 0.0 && properties.pipes.is_empty() && !properties.fifo
+        }) {
             return None;
         }
         Some(loss)
     }
 
-    /// By leg, between nodes or between a node and a client: the sampler of its delay, if that is the same on all paths.
+    /// Returns each leg's delay sampler, if all paths share it. Considers node-client paths if `with_client`, and
+    /// node-node paths otherwise.
     pub fn uniform_samplers(&self, with_client: bool) -> [Option<Sampler>; Leg::COUNT] {
-        let zones = self.zones as usize;
-        let (nodes, clients) = self.spots.split_at(self.nodes as usize);
-        let [nodes, clients] =
-            [nodes, clients].map(|spots| BTreeSet::from_iter(spots.iter().map(|spot| spot.zone as usize)));
+        let zones = self.zone_count as usize;
+        let (nodes, clients) = self.locations.split_at(self.node_count as usize);
+        let [nodes, clients] = [nodes, clients]
+            .map(|locations| BTreeSet::from_iter(locations.iter().map(|location| location.zone as usize)));
         let others = if with_client { &clients } else { &nodes };
-        let across = nodes
+        let zone_pairs = nodes
             .iter()
             .flat_map(|node| others.iter().flat_map(move |other| [node * zones + other, other * zones + node]));
-        let mut classes: Vec<usize> = across.collect();
+        let mut classes: Vec<usize> = zone_pairs.collect();
         if !with_client {
             classes.extend(nodes.iter().map(|zone| zones * zones + zone));
         }
         std::array::from_fn(|leg| {
-            let mut samplers = classes.iter().map(|&class| self.direct[class][leg]);
-            let first = samplers.next().filter(|&first| first != SEVERAL)?;
+            let mut samplers = classes.iter().map(|&class| self.single_hop_samplers[class][leg]);
+            let first = samplers.next().filter(|&first| first != NOT_SINGLE_HOP)?;
             samplers.all(|other| other == first).then(|| self.samplers[usize::from(first)].clone())
         })
     }
 
-    /// Draws the delay of a path of this class in nanoseconds.
+    /// Samples the delay of a path in `class`, in nanoseconds.
     #[inline(always)]
     pub fn sample_class(&self, class: usize, leg: Leg, bits: u64) -> u64 {
-        match self.direct[class][leg.index()] {
-            SEVERAL => self.sample(&self.hops[class], leg, bits),
+        match self.single_hop_samplers[class][leg.index()] {
+            NOT_SINGLE_HOP => self.sample(&self.hops[class], leg, bits),
             sampler => self.samplers[sampler as usize].sample(bits),
         }
     }
 
-    /// Draws the sum of these delays in nanoseconds. The first uses `bits`, each further one bits derived from them.
+    /// Samples the total delay over `hops`, in nanoseconds. The first hop uses `bits`; later hops use derived bits.
     pub fn sample(&self, hops: &[u16], leg: Leg, bits: u64) -> u64 {
-        debug_assert!(!hops.is_empty(), "a message goes between two nodes, or a client and a node");
+        debug_assert!(!hops.is_empty(), "client-to-client paths are not supported");
         match hops {
             [hop] => self.samplers[usize::from(self.legs[usize::from(*hop)][leg.index()])].sample(bits),
             _ => sample_sum(self.samplers(hops, leg), bits),
         }
     }
 
-    /// The first delay that is equal to this one.
+    /// Returns the index of the first delay equal to `hop`.
     pub fn canonical_hop(&self, hop: u16) -> u16 {
         let legs = &self.legs[hop as usize];
         let first = self.legs.iter().position(|other| other == legs);
         first.map_or(hop, |first| first as u16)
     }
 
-    /// The samplers of a leg over these delays, in order.
+    /// Returns the sampler of `leg` for each hop, in order.
     pub fn samplers(&self, hops: &[u16], leg: Leg) -> impl Iterator<Item = &Sampler> {
         hops.iter().map(move |&hop| &self.samplers[self.legs[hop as usize][leg.index()] as usize])
     }
 
-    pub fn locations(&self, ends: &EndpointSet) -> LocationSet {
-        let mut spots = LocationSet(vec![0; self.spots.len().div_ceil(64)]);
-        for node in &ends.nodes {
-            assert!(node.0 < self.nodes, "a fault or link names nodes of the network");
-            spots.add(node.0);
+    pub fn locations(&self, endpoints: &EndpointSet) -> LocationSet {
+        let mut set = LocationSet(vec![0; self.locations.len().div_ceil(64)]);
+        for node in &endpoints.nodes {
+            assert!(node.0 < self.node_count, "fault or link names an unknown node");
+            set.add(node.0);
         }
-        for group in &ends.groups {
+        for group in &endpoints.groups {
             let group = self.groups[group.index()];
-            for spot in group.first..group.first + group.spread {
-                spots.add(spot);
+            for location in group.first..group.first + group.count {
+                set.add(location);
             }
         }
-        if !ends.regions.is_empty() {
-            for spot in 0..self.spots.len() as u32 {
-                if self.region(spot).is_some_and(|region| ends.regions.contains(&region)) {
-                    spots.add(spot);
+        if !endpoints.regions.is_empty() {
+            for location in 0..self.locations.len() as u32 {
+                if self.region(location).is_some_and(|region| endpoints.regions.contains(&region)) {
+                    set.add(location);
                 }
             }
         }
-        spots
+        set
     }
 
     pub fn location_count(&self) -> usize {
-        self.spots.len()
+        self.locations.len()
     }
 }
 
-/// The sum of a draw from each sampler. The first uses `bits`, each further one bits derived from them.
+/// Sums one sample from each sampler. The first uses `bits`; the others use derived bits.
 #[inline]
 pub(super) fn sample_sum<'a>(samplers: impl Iterator<Item = &'a Sampler>, bits: u64) -> u64 {
     let mut total = 0;
-    for (number, sampler) in samplers.enumerate() {
-        let bits = if number == 0 { bits } else { derive(bits, number as u64) };
-        // Each draw and the sum are at most half of the largest number, so the addition cannot overflow.
+    for (index, sampler) in samplers.enumerate() {
+        let bits = if index == 0 { bits } else { derive(bits, index as u64) };
+        // Each sample and the running total are at most half of `u64::MAX`, so the addition cannot overflow.
         total = (total + sampler.sample(bits)).min(VALUE_MAX);
     }
     total
 }
 
-/// A set of spots, one bit each.
+/// A bit set of locations.
 #[derive(Clone, Debug)]
 pub(super) struct LocationSet(Vec<u64>);
 
 impl LocationSet {
-    fn add(&mut self, spot: u32) {
-        self.0[spot as usize / 64] |= 1 << (spot % 64);
+    fn add(&mut self, location: u32) {
+        self.0[location as usize / 64] |= 1 << (location % 64);
     }
 
     #[inline]
-    pub fn contains(&self, spot: u32) -> bool {
-        self.0[spot as usize / 64] >> (spot % 64) & 1 == 1
+    pub fn contains(&self, location: u32) -> bool {
+        self.0[location as usize / 64] >> (location % 64) & 1 == 1
     }
 }
 
-/// Hops and terms of the path between two zones.
-fn path(
+/// Computes the hops and properties of the path between two zones.
+fn build_path(
     config: &Config,
     topology: &Topology,
-    pipe: &impl Fn(u32, u32) -> Option<u32>,
+    pipe_index: &impl Fn(u32, u32) -> Option<u32>,
     from: u32,
     to: u32,
 ) -> (Hops, ClassProperties) {
     let regions = config.regions;
-    let general =
+    let defaults =
         ClassProperties { loss: config.loss, duplicate: config.duplicate, pipes: SmallVec::new(), fifo: config.fifo };
-    let nowhere = 2 * regions;
-    let client = regions..2 * regions + 1;
-    let clients = u32::from(client.contains(&from)) + u32::from(client.contains(&to));
-    if clients == 2 {
-        // Clients send each other no messages.
-        return (Hops::new(), general);
+    let regionless_zone = 2 * regions;
+    let client_zones = regions..2 * regions + 1;
+    let client_count = u32::from(client_zones.contains(&from)) + u32::from(client_zones.contains(&to));
+    if client_count == 2 {
+        // Clients never message each other.
+        return (Hops::new(), defaults);
     }
-    if from == nowhere || to == nowhere {
-        return (Hops::from_slice(&[CLIENT_DELAY as u16]), general);
+    if from == regionless_zone || to == regionless_zone {
+        return (Hops::from_slice(&[CLIENT_DELAY as u16]), defaults);
     }
     let (from, to) = (from % regions, to % regions);
     let mut hops = Hops::new();
-    if clients == 1 {
+    if client_count == 1 {
         hops.push(CLIENT_DELAY as u16);
     } else if from == to {
         hops.push(topology.region_link(from, to).delay.unwrap_or(WITHIN_REGION_DELAY) as u16);
     }
     let route = topology.route(from, to);
-    let mut taken: SmallVec<[(u32, u32); 4]> = route.windows(2).map(|pair| (pair[0], pair[1])).collect();
-    for &(from, to) in &taken {
-        hops.push(topology.region_link(from, to).delay.expect("a route leads over wires") as u16);
+    let mut route_links: SmallVec<[(u32, u32); 4]> = route.windows(2).map(|pair| (pair[0], pair[1])).collect();
+    for &(from, to) in &route_links {
+        hops.push(topology.region_link(from, to).delay.expect("every hop of a route has a delay") as u16);
     }
-    // A link between these two regions applies even if the route does not use it, or needs no wire.
+    // A direct link between the two regions applies even if the route bypasses it or stays within one region.
     let direct = topology.region_link(from, to);
-    if taken.is_empty() {
-        taken.push((from, to));
+    if route_links.is_empty() {
+        route_links.push((from, to));
     }
-    let along_path = |term: fn(&RegionLink) -> Option<f64>| {
-        // Losses on wires are independent.
-        let given = taken.iter().filter_map(|&(from, to)| term(topology.region_link(from, to)));
-        let passed = given.fold(None, |passed: Option<f64>, chance| Some(passed.unwrap_or(1.0) * (1.0 - chance)));
-        term(direct).or(if taken.len() == 1 { None } else { passed.map(|passed| 1.0 - passed) })
+    let combined_probability = |field: fn(&RegionLink) -> Option<f64>| {
+        // Each link loses or duplicates messages independently.
+        let probabilities = route_links.iter().filter_map(|&(from, to)| field(topology.region_link(from, to)));
+        let complement = probabilities
+            .fold(None, |complement: Option<f64>, probability| Some(complement.unwrap_or(1.0) * (1.0 - probability)));
+        field(direct).or(if route_links.len() == 1 { None } else { complement.map(|complement| 1.0 - complement) })
     };
-    let terms = ClassProperties {
-        loss: along_path(|wire| wire.loss).unwrap_or(general.loss),
-        duplicate: along_path(|wire| wire.duplicate).unwrap_or(general.duplicate),
-        pipes: taken.iter().filter_map(|&(from, to)| pipe(from, to)).collect(),
+    let properties = ClassProperties {
+        loss: combined_probability(|link| link.loss).unwrap_or(defaults.loss),
+        duplicate: combined_probability(|link| link.duplicate).unwrap_or(defaults.duplicate),
+        pipes: route_links.iter().filter_map(|&(from, to)| pipe_index(from, to)).collect(),
         fifo: direct
             .fifo
             .or_else(|| {
-                taken.iter().filter_map(|&(from, to)| topology.region_link(from, to).fifo).reduce(|a, b| a && b)
+                route_links.iter().filter_map(|&(from, to)| topology.region_link(from, to).fifo).reduce(|a, b| a && b)
             })
-            .unwrap_or(general.fifo),
+            .unwrap_or(defaults.fifo),
     };
-    (hops, terms)
+    (hops, properties)
 }

@@ -1,8 +1,8 @@
 //! The topology: regions, racks, nodes and client sites, and the shortest routes between regions.
 //!
-//! It is built once, as a petgraph graph. A node is a member of its rack, a rack of its region; regions are joined by
-//! wires with delays. Where two regions have no wire, a message takes the route with the least mean delay, so a WAN may be
-//! a few edges or a matrix. Faults are not part of it.
+//! The topology is a petgraph graph, built once and compiled into lookup tables by `path_table`. Nodes belong to racks
+//! and racks to regions, and regions are joined by links with delays. Regions without a direct link use the route with
+//! the lowest mean delay, so a WAN can be a few edges or a full matrix. Faults are handled by `faults`.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -21,13 +21,13 @@ use super::leg::Leg;
 /// A vertex of the graph.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Vertex {
-    /// A region, by number.
+    /// A region, by index.
     Region(u32),
     /// A rack of a region.
     Rack { region: u32, rack: u32 },
-    /// A node, by number.
+    /// A node, by index.
     Node(u32),
-    /// A group of clients, by number.
+    /// A client group, by index.
     Site(u16),
 }
 
@@ -36,21 +36,21 @@ pub enum Vertex {
 pub enum Edge {
     /// Membership of a node in its rack, of a rack or client site in its region. No delay.
     Member,
-    /// From a region to another.
+    /// A directed link between two regions.
     Wire {
-        /// Number in [`Topology::delays`].
+        /// Index into [`Topology::delays`].
         delay: usize,
-        /// Mean over all legs, in nanoseconds: the weight of the edge.
+        /// The edge weight: the mean delay over all legs, in nanoseconds.
         mean_ns: u64,
     },
 }
 
-/// The settings of the connection between two regions, or within one.
+/// The properties of the link between two regions, or within one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RegionLink {
-    /// Number of the delay; `None` if the regions are not connected directly.
+    /// Index into [`Topology::delays`]; `None` if the regions are not directly connected.
     pub delay: Option<usize>,
-    /// Whether the delay comes from a link.
+    /// Whether a link rule set the delay.
     pub has_explicit_delay: bool,
     pub loss: Option<f64>,
     pub duplicate: Option<f64>,
@@ -58,21 +58,21 @@ pub(super) struct RegionLink {
     pub fifo: Option<bool>,
 }
 
-/// The graph, the delays on its edges and the routes over it.
+/// The network graph, with its edge delays and precomputed routes.
 #[derive(Clone, Debug)]
 pub struct Topology {
-    /// Wires join regions only.
+    /// The graph. [`Edge::Wire`] edges join only regions.
     pub graph: Graph<Vertex, Edge>,
     pub delays: Vec<Delay>,
-    /// Of each delay over all legs, in nanoseconds.
+    /// The mean of each delay over all legs, in nanoseconds.
     means: Vec<u64>,
     regions: usize,
-    wires: Vec<RegionLink>,
+    region_links: Vec<RegionLink>,
     /// The regions on the route of each ordered pair, both ends included; empty if there is no route.
     routes: Vec<Vec<u32>>,
 }
 
-/// Numbers of the general delays in [`Topology::delays`].
+/// Indices of the default delays in [`Topology::delays`].
 pub(super) const WITHIN_REGION_DELAY: usize = 0;
 pub(super) const WITHIN_RACK_DELAY: usize = 1;
 pub(super) const CLIENT_DELAY: usize = 2;
@@ -81,7 +81,7 @@ impl Topology {
     /// Builds the graph of a configuration and finds the shortest routes.
     ///
     /// # Panics
-    /// If the configuration refers to something that does not exist, which `check` reports before.
+    /// Panics if the configuration refers to something that does not exist, which `check` reports earlier.
     pub fn new(config: &Config) -> Topology {
         let mut delays = vec![
             config.within_region.clone(),
@@ -89,11 +89,11 @@ impl Topology {
             config.client.clone().unwrap_or_else(|| config.within_region.clone()),
         ];
         let regions = config.regions as usize;
-        let wires = wires(config, &mut delays);
+        let region_links = build_region_links(config, &mut delays);
         let means: Vec<u64> = delays.iter().map(mean_ns).collect();
 
         let mut graph = Graph::new();
-        // Regions first, so that a region's vertex has the region's number.
+        // Add regions first, so that vertex indices equal region indices.
         for region in 0..config.regions {
             graph.add_node(Vertex::Region(region));
         }
@@ -101,85 +101,86 @@ impl Topology {
         for from in 0..regions {
             for to in 0..regions {
                 if from != to
-                    && let Some(delay) = wires[from * regions + to].delay
+                    && let Some(delay) = region_links[from * regions + to].delay
                 {
                     let edge = Edge::Wire { delay, mean_ns: means[delay] };
                     graph.add_edge(NodeIndex::new(from), NodeIndex::new(to), edge);
                 }
             }
         }
-        let mut topology = Topology { graph, delays, means, regions, wires, routes: Vec::new() };
+        let mut topology = Topology { graph, delays, means, regions, region_links, routes: Vec::new() };
         topology.find_routes();
         topology
     }
 
-    /// The regions from `from` to `to`, both included; empty if there is no route.
+    /// Returns the regions on the route, including `from` and `to`; empty if there is no route.
     pub fn route(&self, from: u32, to: u32) -> &[u32] {
         &self.routes[from as usize * self.regions + to as usize]
     }
 
-    /// The ordered pairs of regions without a route.
+    /// Returns the ordered region pairs that have no route.
     pub fn unrouted(&self) -> Vec<(u32, u32)> {
-        let all = (0..self.regions as u32).flat_map(|from| (0..self.regions as u32).map(move |to| (from, to)));
-        all.filter(|&(from, to)| self.route(from, to).is_empty()).collect()
+        let pairs = (0..self.regions as u32).flat_map(|from| (0..self.regions as u32).map(move |to| (from, to)));
+        pairs.filter(|&(from, to)| self.route(from, to).is_empty()).collect()
     }
 
     pub(super) fn region_link(&self, from: u32, to: u32) -> &RegionLink {
-        &self.wires[from as usize * self.regions + to as usize]
+        &self.region_links[from as usize * self.regions + to as usize]
     }
 
-    /// The mean time from one region to another in nanoseconds.
+    /// Returns the mean delay from one region to another, in nanoseconds.
     pub fn mean_ns(&self, from: u32, to: u32) -> u64 {
-        let wires = self.route(from, to).windows(2).map(|pair| self.region_link(pair[0], pair[1]));
-        wires.filter_map(|wire| Some(self.means[wire.delay?])).sum()
+        let hops = self.route(from, to).windows(2).map(|pair| self.region_link(pair[0], pair[1]));
+        hops.filter_map(|link| Some(self.means[link.delay?])).sum()
     }
 
-    /// The greatest quantile of the one-way delays between nodes, in nanoseconds. For a route over several wires it is
-    /// the sum of their quantiles.
+    /// Returns the maximum over node pairs of the given one-way delay quantile, in nanoseconds. A multi-hop route
+    /// counts as the sum of its links' quantiles.
     pub fn slowest_between_nodes(&self, config: &Config, quantile: f64) -> f64 {
         let quantiles = Vec::from_iter(self.delays.iter().map(|delay| slowest_leg_between_nodes(quantile, delay)));
         let regions = BTreeSet::from_iter(config.nodes.iter().map(|place| place.region));
         let racks = BTreeSet::from_iter(config.nodes.iter().map(|place| (place.region, place.rack)));
-        let mut all = Vec::new();
+        let mut candidates = Vec::new();
         if racks.len() > regions.len() {
-            all.push(quantiles[WITHIN_REGION_DELAY]);
+            candidates.push(quantiles[WITHIN_REGION_DELAY]);
         }
         if config.nodes.len() > racks.len() {
-            all.push(quantiles[WITHIN_RACK_DELAY]);
+            candidates.push(quantiles[WITHIN_RACK_DELAY]);
         }
         for &from in &regions {
-            all.extend(self.region_link(from, from).delay.map(|delay| quantiles[delay]));
+            candidates.extend(self.region_link(from, from).delay.map(|delay| quantiles[delay]));
             for &to in &regions {
-                let wires = self.route(from, to).windows(2).filter_map(|pair| self.region_link(pair[0], pair[1]).delay);
-                all.push(wires.map(|delay| quantiles[delay]).sum());
+                let hops = self.route(from, to).windows(2).filter_map(|pair| self.region_link(pair[0], pair[1]).delay);
+                candidates.push(hops.map(|delay| quantiles[delay]).sum());
             }
         }
-        let has_nodes =
-            |end: &EndpointSet| !end.nodes.is_empty() || end.regions.iter().any(|region| regions.contains(region));
+        let has_nodes = |endpoints: &EndpointSet| {
+            !endpoints.nodes.is_empty() || endpoints.regions.iter().any(|region| regions.contains(region))
+        };
         let links =
             config.links.iter().filter(|link| !is_region_link(link) && has_nodes(&link.from) && has_nodes(&link.to));
         links
             .filter_map(|link| link.delay.as_ref())
             .map(|delay| slowest_leg_between_nodes(quantile, delay))
-            .chain(all)
+            .chain(candidates)
             .fold(0.0, f64::max)
     }
 
-    /// Links between regions that take longer than the way over a third region: from, that region, to.
+    /// Returns the region links that are slower than routing through a third region, as `[from, via, to]`.
     pub fn detours(&self) -> Vec<[u32; 3]> {
         let regions = 0..self.regions as u32;
         let pairs = regions.clone().flat_map(|from| regions.clone().map(move |to| (from, to)));
         let linked = pairs.filter(|&(from, to)| from != to && self.region_link(from, to).has_explicit_delay);
-        let shorter = |(from, to)| {
-            let others = regions.clone().filter(|over| *over != from && *over != to);
-            let (time, over) = others.map(|over| (self.mean_ns(from, over) + self.mean_ns(over, to), over)).min()?;
-            (time < self.mean_ns(from, to)).then_some([from, over, to])
+        let find_detour = |(from, to)| {
+            let others = regions.clone().filter(|via| *via != from && *via != to);
+            let (delay, via) = others.map(|via| (self.mean_ns(from, via) + self.mean_ns(via, to), via)).min()?;
+            (delay < self.mean_ns(from, to)).then_some([from, via, to])
         };
-        linked.filter_map(shorter).collect()
+        linked.filter_map(find_detour).collect()
     }
 
-    /// Two regions with a wire have exactly its delay: a slow link is not bypassed. Between others messages take the
-    /// shortest route over the wires.
+    /// Computes all routes. Directly linked regions always use their link, even if it is slow; other pairs use the
+    /// shortest route.
     fn find_routes(&mut self) {
         let regions = self.regions as u32;
         let mut routes = vec![Vec::new(); self.regions * self.regions];
@@ -191,49 +192,51 @@ impl Topology {
                 } else if self.region_link(from, to).delay.is_some() {
                     vec![from, to]
                 } else {
-                    self.cheapest(from, to, costs.get_or_insert_with(|| self.costs_to(to)))
+                    self.shortest_route(from, to, costs.get_or_insert_with(|| self.costs_to(to)))
                 };
             }
         }
         self.routes = routes;
     }
 
-    /// The cost of the shortest route from each region to `goal`: mean nanoseconds, then the number of wires. This is
-    /// Dijkstra's algorithm against the direction of the wires; that of petgraph returns a hash map.
+    /// Returns the cost of the shortest route from each region to `goal`: mean nanoseconds, then hop count.
+    ///
+    /// Runs Dijkstra's algorithm on the reversed edges. The petgraph implementation is avoided because it returns a
+    /// hash map.
     fn costs_to(&self, goal: u32) -> Vec<Option<u128>> {
         let mut costs = vec![None; self.regions];
-        let mut reached = BinaryHeap::from([Reverse((0, goal))]);
-        while let Some(Reverse((cost, region))) = reached.pop() {
+        let mut frontier = BinaryHeap::from([Reverse((0, goal))]);
+        while let Some(Reverse((cost, region))) = frontier.pop() {
             if costs[region as usize].is_some() {
                 continue;
             }
             costs[region as usize] = Some(cost);
             for edge in self.graph.edges_directed(NodeIndex::new(region as usize), Incoming) {
                 if let Edge::Wire { mean_ns, .. } = *edge.weight() {
-                    reached.push(Reverse((cost + price(mean_ns), edge.source().index() as u32)));
+                    frontier.push(Reverse((cost + edge_cost(mean_ns), edge.source().index() as u32)));
                 }
             }
         }
         costs
     }
 
-    /// The shortest route; among equals the one with the fewest wires, then the lowest numbers of regions.
-    fn cheapest(&self, from: u32, to: u32, costs: &[Option<u128>]) -> Vec<u32> {
+    /// Returns the shortest route, breaking ties by hop count and then by lowest region index.
+    fn shortest_route(&self, from: u32, to: u32, costs: &[Option<u128>]) -> Vec<u32> {
         let Some(mut cost) = costs[from as usize] else {
             return Vec::new();
         };
         let mut route = vec![from];
-        let mut at = from;
-        while at != to {
-            let wires = self.graph.edges(NodeIndex::new(at as usize));
-            let next = wires.filter_map(|edge| {
+        let mut current = from;
+        while current != to {
+            let edges = self.graph.edges(NodeIndex::new(current as usize));
+            let next = edges.filter_map(|edge| {
                 let Edge::Wire { mean_ns, .. } = *edge.weight() else { return None };
                 let next = edge.target().index();
-                let rest = costs[next]?;
-                (rest + price(mean_ns) == cost).then_some((next as u32, rest))
+                let remaining = costs[next]?;
+                (remaining + edge_cost(mean_ns) == cost).then_some((next as u32, remaining))
             });
-            (at, cost) = next.min().expect("a region with a cost has a wire on a cheapest chain");
-            route.push(at);
+            (current, cost) = next.min().expect("a reachable region has an edge on a shortest route");
+            route.push(current);
         }
         route
     }
@@ -246,15 +249,15 @@ fn slowest_leg_between_nodes(quantile: f64, delay: &Delay) -> f64 {
     dists.into_iter().map(|dist| dist.quantile(quantile)).fold(0.0, f64::max)
 }
 
-/// The cost of a wire: its mean delay in the high bits, a count of 1 in the low ones.
-fn price(mean_ns: u64) -> u128 {
+/// Returns the cost of an edge: its mean delay in the high bits, and a hop count of 1 in the low bits.
+fn edge_cost(mean_ns: u64) -> u128 {
     u128::from(mean_ns) << 32 | 1
 }
 
-/// The longest mean delay that counts, 104 days: those of a whole route still add up.
+/// The cap on mean delays, in nanoseconds (104 days), so that the sum over a route cannot overflow.
 pub const LONGEST: u64 = 1 << 53;
 
-/// The mean over all legs, in nanoseconds. A distribution without a mean counts as the longest delay.
+/// Returns the mean over all legs, in nanoseconds. A distribution without a finite mean counts as [`LONGEST`].
 fn mean_ns(delay: &Delay) -> u64 {
     let mean = delay.legs.iter().map(Dist::mean).sum::<f64>() / Leg::COUNT as f64;
     if mean < LONGEST as f64 { mean as u64 } else { LONGEST }
@@ -285,43 +288,43 @@ fn add_members(config: &Config, graph: &mut Graph<Vertex, Edge>) {
     }
 }
 
-/// The table of wires: the general settings, overridden by the links between whole regions in their order.
-fn wires(config: &Config, delays: &mut Vec<Delay>) -> Vec<RegionLink> {
+/// Builds the region link matrix from the defaults, then applies the region link rules in order.
+fn build_region_links(config: &Config, delays: &mut Vec<Delay>) -> Vec<RegionLink> {
     let regions = config.regions as usize;
-    let between = config.between_regions.as_ref().map(|delay| add(delays, delay));
-    let mut wires = vec![RegionLink { delay: between, ..RegionLink::default() }; regions * regions];
+    let between = config.between_regions.as_ref().map(|delay| push_delay(delays, delay));
+    let mut region_links = vec![RegionLink { delay: between, ..RegionLink::default() }; regions * regions];
     for region in 0..regions {
-        wires[region * regions + region].delay = None;
+        region_links[region * regions + region].delay = None;
     }
     for rule in config.links.iter().filter(|rule| is_region_link(rule)) {
-        let delay = rule.delay.as_ref().map(|delay| add(delays, delay));
-        let mut lay = |from: &EndpointSet, to: &EndpointSet| {
+        let delay = rule.delay.as_ref().map(|delay| push_delay(delays, delay));
+        let mut apply_rule = |from: &EndpointSet, to: &EndpointSet| {
             for &from in &from.regions {
                 for &to in &to.regions {
-                    let wire = &mut wires[from as usize * regions + to as usize];
-                    wire.has_explicit_delay |= delay.is_some();
-                    wire.delay = delay.or(wire.delay);
-                    wire.loss = rule.loss.or(wire.loss);
-                    wire.duplicate = rule.duplicate.or(wire.duplicate);
-                    wire.bandwidth = rule.bandwidth.or(wire.bandwidth);
-                    wire.fifo = rule.fifo.or(wire.fifo);
+                    let link = &mut region_links[from as usize * regions + to as usize];
+                    link.has_explicit_delay |= delay.is_some();
+                    link.delay = delay.or(link.delay);
+                    link.loss = rule.loss.or(link.loss);
+                    link.duplicate = rule.duplicate.or(link.duplicate);
+                    link.bandwidth = rule.bandwidth.or(link.bandwidth);
+                    link.fifo = rule.fifo.or(link.fifo);
                 }
             }
         };
-        lay(&rule.from, &rule.to);
+        apply_rule(&rule.from, &rule.to);
         if rule.symmetric {
-            lay(&rule.to, &rule.from);
+            apply_rule(&rule.to, &rule.from);
         }
     }
-    wires
+    region_links
 }
 
-/// Whether a link is a wire of the map: both its ends are whole regions.
+/// Returns whether both ends of `rule` are whole regions.
 pub(super) fn is_region_link(rule: &LinkRule) -> bool {
     rule.from.is_regional() && rule.to.is_regional()
 }
 
-fn add(delays: &mut Vec<Delay>, delay: &Delay) -> usize {
+fn push_delay(delays: &mut Vec<Delay>, delay: &Delay) -> usize {
     delays.push(delay.clone());
     delays.len() - 1
 }
@@ -331,7 +334,7 @@ mod tests {
     use super::*;
     use crate::network::config::{Place, check};
 
-    fn world(regions: u32, links: &[(u32, u32, u64)]) -> Config {
+    fn config_with_links(regions: u32, links: &[(u32, u32, u64)]) -> Config {
         let constant = |ns| Delay::same(Dist::Constant(ns));
         let link = |&(from, to, ns): &(u32, u32, u64)| LinkRule {
             from: EndpointSet::of_regions([from]),
@@ -349,52 +352,52 @@ mod tests {
     }
 
     #[test]
-    fn a_route_is_the_link_of_its_pair_or_the_cheapest_chain() {
-        let map = Topology::new(&world(4, &[(0, 1, 30), (1, 2, 30), (0, 2, 100), (2, 3, 5)]));
-        assert_eq!(map.route(0, 2), [0, 2], "also where a chain would be shorter");
-        assert_eq!((map.mean_ns(0, 2), map.detours()), (100, vec![[0, 1, 2], [2, 1, 0]]));
-        assert_eq!(map.route(3, 0), [3, 2, 1, 0]);
-        assert_eq!(map.route(1, 1), [1]);
-        assert!(map.unrouted().is_empty());
+    fn route_uses_direct_link_or_else_shortest_path() {
+        let topology = Topology::new(&config_with_links(4, &[(0, 1, 30), (1, 2, 30), (0, 2, 100), (2, 3, 5)]));
+        assert_eq!(topology.route(0, 2), [0, 2], "the direct link is used even if a detour is shorter");
+        assert_eq!((topology.mean_ns(0, 2), topology.detours()), (100, vec![[0, 1, 2], [2, 1, 0]]));
+        assert_eq!(topology.route(3, 0), [3, 2, 1, 0]);
+        assert_eq!(topology.route(1, 1), [1]);
+        assert!(topology.unrouted().is_empty());
     }
 
     #[test]
-    fn equally_cheap_routes_are_told_apart_by_wires_and_then_by_numbers() {
-        let map = Topology::new(&world(4, &[(0, 2, 10), (2, 3, 10), (0, 1, 10), (1, 3, 10)]));
-        assert_eq!(map.route(0, 3), [0, 1, 3]);
-        assert_eq!(map.route(3, 0), [3, 1, 0]);
-        let map = Topology::new(&world(3, &[(0, 1, 10), (1, 2, 10), (0, 2, 20)]));
-        assert_eq!(map.route(0, 2), [0, 2], "fewer wires");
+    fn route_ties_break_by_hop_count_then_id() {
+        let topology = Topology::new(&config_with_links(4, &[(0, 2, 10), (2, 3, 10), (0, 1, 10), (1, 3, 10)]));
+        assert_eq!(topology.route(0, 3), [0, 1, 3]);
+        assert_eq!(topology.route(3, 0), [3, 1, 0]);
+        let topology = Topology::new(&config_with_links(3, &[(0, 1, 10), (1, 2, 10), (0, 2, 20)]));
+        assert_eq!(topology.route(0, 2), [0, 2], "fewer hops");
     }
 
     #[test]
-    fn where_a_delay_between_regions_is_given_there_are_no_chains() {
-        let mut config = world(3, &[(0, 1, 200)]);
+    fn default_inter_region_delay_makes_all_routes_direct() {
+        let mut config = config_with_links(3, &[(0, 1, 200)]);
         config.between_regions = Some(Delay::same(Dist::Constant(50)));
         assert_eq!(Topology::new(&config).route(0, 1), [0, 1]);
-        config.links = world(3, &[(0, 1, 10), (1, 2, 10)]).links;
+        config.links = config_with_links(3, &[(0, 1, 10), (1, 2, 10)]).links;
         assert_eq!(Topology::new(&config).route(0, 2), [0, 2]);
     }
 
     #[test]
-    fn regions_without_a_way_between_them_are_found() {
-        let mut config = world(3, &[(0, 1, 30)]);
+    fn unrouted_lists_disconnected_region_pairs() {
+        let mut config = config_with_links(3, &[(0, 1, 30)]);
         assert_eq!(Topology::new(&config).unrouted(), [(0, 2), (1, 2), (2, 0), (2, 1)]);
         assert_eq!(check(&config).len(), 4);
-        config.links = world(3, &[(0, 1, 30), (1, 2, 30)]).links;
+        config.links = config_with_links(3, &[(0, 1, 30), (1, 2, 30)]).links;
         config.links[1].symmetric = false;
-        assert_eq!(Topology::new(&config).unrouted(), [(2, 0), (2, 1)], "one way is not two");
+        assert_eq!(Topology::new(&config).unrouted(), [(2, 0), (2, 1)], "an asymmetric link has no return route");
     }
 
     #[test]
-    fn routes_agree_with_trying_every_chain() {
-        // Every graph over four regions with links of two lengths or none, against exhaustive search.
+    fn routes_match_brute_force_search() {
+        // Compare with brute force on every four-region graph whose links are absent or have one of two lengths.
         let pairs = [(0, 1), (0, 2), (0, 3), (1, 2), (1, 3), (2, 3)];
         for choice in 0..3u32.pow(6) {
             let length = |index: usize| [None, Some(10), Some(25)][(choice / 3u32.pow(index as u32) % 3) as usize];
             let links: Vec<_> =
                 pairs.iter().enumerate().filter_map(|(i, &(from, to))| Some((from, to, length(i)?))).collect();
-            let map = Topology::new(&world(4, &links));
+            let topology = Topology::new(&config_with_links(4, &links));
             let hop = |a: u32, b: u32| {
                 links.iter().find(|(from, to, _)| (*from, *to) == (a, b) || (*to, *from) == (a, b)).map(|link| link.2)
             };
@@ -402,21 +405,22 @@ mod tests {
             for (from, to) in pairs {
                 let others: Vec<u32> = (0..4).filter(|other| ![from, to].contains(other)).collect();
                 let (a, b) = (others[0], others[1]);
-                let chains: [&[u32]; 5] =
+                let candidates: [&[u32]; 5] =
                     [&[from, to], &[from, a, to], &[from, b, to], &[from, a, b, to], &[from, b, a, to]];
-                let best = hop(from, to).or_else(|| chains.iter().filter_map(|chain| total(chain)).min());
-                let route = map.route(from, to);
+                let best = hop(from, to).or_else(|| candidates.iter().filter_map(|candidate| total(candidate)).min());
+                let route = topology.route(from, to);
                 assert_eq!(if route.is_empty() { None } else { total(route) }, best, "{links:?}: {from} to {to}");
             }
         }
     }
 
     #[test]
-    fn the_map_has_a_vertex_for_everything_that_has_a_place() {
-        let mut config = world(2, &[(0, 1, 30)]);
+    fn graph_has_vertex_per_region_rack_node_and_group() {
+        let mut config = config_with_links(2, &[(0, 1, 30)]);
         config.groups = vec![Site::Spread, Site::Region(1)];
-        let map = Topology::new(&config);
-        let count = |which: fn(&Vertex) -> bool| map.graph.node_weights().filter(|vertex| which(vertex)).count();
+        let topology = Topology::new(&config);
+        let count =
+            |predicate: fn(&Vertex) -> bool| topology.graph.node_weights().filter(|vertex| predicate(vertex)).count();
         assert_eq!(count(|vertex| matches!(vertex, Vertex::Region(_))), 2);
         assert_eq!(count(|vertex| matches!(vertex, Vertex::Rack { .. })), 2, "rack 0 of two regions is two racks");
         assert_eq!(count(|vertex| matches!(vertex, Vertex::Node(_))), 2);

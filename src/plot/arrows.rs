@@ -1,4 +1,4 @@
-//! Arrows at the edge of a panel, for values beyond any scale, such as a time that had not ended with its run.
+//! Arrows at the edge of a panel that mark infinite values, such as a duration that outlasted its run.
 
 use crate::canvas::{At, Canvas, Color, WHOLE};
 use crate::clip::PlotArea;
@@ -17,12 +17,12 @@ pub struct Arrow {
 }
 
 impl Arrow {
-    /// Returns the arrow of a point that has one infinite coordinate. `position` gives the other one in pixels.
-    pub fn for_point(point: &Point, position: At, plane: &PlotArea) -> Option<Arrow> {
-        if point.x == f64::INFINITY && plane.y.contains(point.y) {
-            Some(Arrow { tip: (plane.x.to_pixel(point.x), position.1), direction: (1.0, 0.0) })
-        } else if point.y == f64::INFINITY && plane.x.contains(point.x) {
-            Some(Arrow { tip: (position.0, plane.y.to_pixel(point.y)), direction: (0.0, -1.0) })
+    /// Returns the arrow for a point with one infinite coordinate. `position` gives the finite coordinate in pixels.
+    pub fn for_point(point: &Point, position: At, plot_area: &PlotArea) -> Option<Arrow> {
+        if point.x == f64::INFINITY && plot_area.y.contains(point.y) {
+            Some(Arrow { tip: (plot_area.x.to_pixel(point.x), position.1), direction: (1.0, 0.0) })
+        } else if point.y == f64::INFINITY && plot_area.x.contains(point.x) {
+            Some(Arrow { tip: (position.0, plot_area.y.to_pixel(point.y)), direction: (0.0, -1.0) })
         } else {
             None
         }
@@ -32,7 +32,7 @@ impl Arrow {
         self.offset(LENGTH, 0.0)
     }
 
-    /// The area that labels must avoid.
+    /// Returns the area that labels must avoid.
     pub fn bounds(self) -> Rect {
         let (width, height) = if self.direction.1 == 0.0 { (LENGTH, HEAD_WIDTH) } else { (HEAD_WIDTH, LENGTH) };
         Rect::centered_at(self.offset(LENGTH / 2.0, 0.0), width, height)
@@ -44,7 +44,7 @@ impl Arrow {
         canvas.area(&[self.tip, left, right], color);
     }
 
-    /// A position relative to the tip.
+    /// Returns a position relative to the tip.
     fn offset(self, back: f64, sideways: f64) -> At {
         let (dx, dy) = self.direction;
         (self.tip.0 - back * dx - sideways * dy, self.tip.1 - back * dy + sideways * dx)

@@ -7,45 +7,45 @@ use std::convert::Infallible;
 
 use plotters_backend::{BackendColor, BackendCoord, BackendStyle, DrawingBackend, DrawingErrorKind, rasterizer};
 
-/// The samples along each side of a tile. A pixel of the picture is the mean of two by two samples.
-const SIDE: usize = 8;
+/// The number of samples along each side of a tile. An output pixel is the mean of 2×2 samples.
+const TILE_SIZE: usize = 8;
 
-/// A colour as `0xRRGGBB`. Red and blue have room above them, so one addition or multiplication serves both.
+/// A colour as `0xRRGGBB`. Red and blue have spare bits above them, so one addition or multiplication handles both.
 type Sample = u32;
 const RED_AND_BLUE: Sample = 0xff_00ff;
 const GREEN: Sample = 0x00_ff00;
 const WHITE: Sample = 0xff_ffff;
 const OPAQUE: u32 = 256;
 
-type Tile = [[Sample; SIDE]; SIDE];
-type Drawn = Result<(), DrawingErrorKind<Infallible>>;
+type Tile = [[Sample; TILE_SIZE]; TILE_SIZE];
+type DrawResult = Result<(), DrawingErrorKind<Infallible>>;
 
 pub struct Bitmap {
     /// The size of the picture, in pixels.
     pub width: usize,
     pub height: usize,
     tiles_across: usize,
-    /// Row by row; `None` for a tile that is still white.
+    /// The tiles in row-major order; `None` for a tile that is still white.
     tiles: Vec<Option<Box<Tile>>>,
 }
 
 impl Bitmap {
     pub fn white(width: usize, height: usize) -> Bitmap {
-        let tiles_across = (2 * width).div_ceil(SIDE);
-        let tiles = vec![None; tiles_across * (2 * height).div_ceil(SIDE)];
+        let tiles_across = (2 * width).div_ceil(TILE_SIZE);
+        let tiles = vec![None; tiles_across * (2 * height).div_ceil(TILE_SIZE)];
         Bitmap { width, height, tiles_across, tiles }
     }
 
     /// Writes the red, green and blue of each pixel in row `y` of the picture.
     pub fn read_row(&self, y: usize, pixels: &mut [[u8; 3]]) {
         pixels.as_flattened_mut().fill(255);
-        let tiles = &self.tiles[2 * y / SIDE * self.tiles_across..][..self.tiles_across];
+        let tiles = &self.tiles[2 * y / TILE_SIZE * self.tiles_across..][..self.tiles_across];
         for (column, tile) in tiles.iter().enumerate() {
             let Some(tile) = tile else { continue };
-            let upper = &tile[2 * y % SIDE];
-            let lower = &tile[2 * y % SIDE + 1];
-            for x in 0..SIDE / 2 {
-                if let Some(pixel) = pixels.get_mut(column * SIDE / 2 + x) {
+            let upper = &tile[2 * y % TILE_SIZE];
+            let lower = &tile[2 * y % TILE_SIZE + 1];
+            for x in 0..TILE_SIZE / 2 {
+                if let Some(pixel) = pixels.get_mut(column * TILE_SIZE / 2 + x) {
                     *pixel = mean([upper[2 * x], upper[2 * x + 1], lower[2 * x], lower[2 * x + 1]]);
                 }
             }
@@ -65,26 +65,26 @@ impl Bitmap {
         let (left, right) = (left as usize, right as usize);
         let (paint, opacity) = paint_and_opacity(color);
         for y in top..bottom + 1 {
-            for column in left / SIDE..right / SIDE + 1 {
-                let start = column * SIDE;
+            for column in left / TILE_SIZE..right / TILE_SIZE + 1 {
+                let start = column * TILE_SIZE;
                 let Some(samples) = self.samples_to_paint(start, y as usize, paint) else { continue };
-                for sample in &mut samples[left.saturating_sub(start)..SIDE.min(right + 1 - start)] {
+                for sample in &mut samples[left.saturating_sub(start)..TILE_SIZE.min(right + 1 - start)] {
                     *sample = blend(*sample, paint, opacity);
                 }
             }
         }
     }
 
-    /// Row `y` in the tile of this sample; `None` if `paint` would not change that tile.
+    /// Returns the tile row that contains sample `(x, y)`, or `None` if `paint` would not change the tile.
     #[inline(always)]
-    fn samples_to_paint(&mut self, x: usize, y: usize, paint: Sample) -> Option<&mut [Sample; SIDE]> {
-        let tile = &mut self.tiles[y / SIDE * self.tiles_across + x / SIDE];
+    fn samples_to_paint(&mut self, x: usize, y: usize, paint: Sample) -> Option<&mut [Sample; TILE_SIZE]> {
+        let tile = &mut self.tiles[y / TILE_SIZE * self.tiles_across + x / TILE_SIZE];
         let tile = match tile {
             Some(tile) => tile,
             None if paint == WHITE => return None,
-            None => tile.insert(Box::new([[WHITE; SIDE]; SIDE])),
+            None => tile.insert(Box::new([[WHITE; TILE_SIZE]; TILE_SIZE])),
         };
-        Some(&mut tile[y % SIDE])
+        Some(&mut tile[y % TILE_SIZE])
     }
 }
 
@@ -120,29 +120,29 @@ impl DrawingBackend for &mut Bitmap {
         (2 * self.width as u32, 2 * self.height as u32)
     }
 
-    fn ensure_prepared(&mut self) -> Drawn {
+    fn ensure_prepared(&mut self) -> DrawResult {
         Ok(())
     }
 
-    fn present(&mut self) -> Drawn {
+    fn present(&mut self) -> DrawResult {
         Ok(())
     }
 
     #[inline(always)]
-    fn draw_pixel(&mut self, (x, y): BackendCoord, color: BackendColor) -> Drawn {
+    fn draw_pixel(&mut self, (x, y): BackendCoord, color: BackendColor) -> DrawResult {
         let (paint, opacity) = paint_and_opacity(color);
         let is_inside = (0..2 * self.width as i32).contains(&x) && (0..2 * self.height as i32).contains(&y);
         if opacity == 0 || !is_inside {
             return Ok(());
         }
         if let Some(samples) = self.samples_to_paint(x as usize, y as usize, paint) {
-            let sample = &mut samples[x as usize % SIDE];
+            let sample = &mut samples[x as usize % TILE_SIZE];
             *sample = blend(*sample, paint, opacity);
         }
         Ok(())
     }
 
-    fn draw_line<S: BackendStyle>(&mut self, from: BackendCoord, to: BackendCoord, style: &S) -> Drawn {
+    fn draw_line<S: BackendStyle>(&mut self, from: BackendCoord, to: BackendCoord, style: &S) -> DrawResult {
         let is_slanted = from.0 != to.0 && from.1 != to.1;
         if is_slanted || style.stroke_width() != 1 {
             return rasterizer::draw_line(self, from, to, style);
@@ -151,8 +151,12 @@ impl DrawingBackend for &mut Bitmap {
         Ok(())
     }
 
-    /// Bars, cells and grid lines are upright rectangles, which need no sweep.
-    fn fill_polygon<S: BackendStyle, I: IntoIterator<Item = BackendCoord>>(&mut self, corners: I, style: &S) -> Drawn {
+    /// Fills axis-aligned rectangles (bars, cells and grid lines) directly, without a scanline sweep.
+    fn fill_polygon<S: BackendStyle, I: IntoIterator<Item = BackendCoord>>(
+        &mut self,
+        corners: I,
+        style: &S,
+    ) -> DrawResult {
         let corners = Vec::from_iter(corners);
         if let [first, second, third, fourth] = corners[..] {
             let other_corners = [(first.0, third.1), (third.0, first.1)];
@@ -170,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pixel_is_the_mean_of_its_four_samples() {
+    fn pixel_is_mean_of_four_samples() {
         let mut bitmap = Bitmap::white(5, 1);
         bitmap.fill((-9, -9), (2, 9), BackendColor { rgb: (1, 101, 201), alpha: 1.0 });
         bitmap.fill((99, 1), (8, 0), BackendColor { rgb: (55, 155, 255), alpha: 0.5 });

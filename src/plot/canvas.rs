@@ -1,6 +1,7 @@
-//! What a figure is drawn on: an SVG, a PDF, or pixels by `plotters`.
+//! The drawing interface that the SVG, PDF and raster backends implement.
 
 /// A position in pixels from the upper left corner of the figure.
+#[doc(alias = "Position")]
 pub type At = (f64, f64);
 
 /// A colour.
@@ -9,25 +10,26 @@ pub struct Color {
     /// The CSS variable of this colour on a page, which differs in dark mode; empty if the colour is the same in both
     /// modes.
     pub variable: &'static str,
-    /// Red, green and blue in a file.
+    /// The RGB value used in standalone files.
     pub rgb: (u8, u8, u8),
     /// The opacity, from 0 to 1.
     pub alpha: f64,
 }
 
 impl Color {
-    /// Makes an opaque colour.
+    /// Creates an opaque colour.
     pub const fn solid(variable: &'static str, rgb: (u8, u8, u8)) -> Color {
         Color { variable, rgb, alpha: 1.0 }
     }
 
     /// Returns this colour with the opacity `alpha`.
+    #[doc(alias = "with_alpha")]
     pub const fn clear(self, alpha: f64) -> Color {
         Color { alpha, ..self }
     }
 }
 
-/// The horizontal alignment of a text relative to its anchor point.
+/// The horizontal alignment of text relative to its anchor point.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Align {
     /// The text begins at the anchor.
@@ -39,7 +41,7 @@ pub enum Align {
 }
 
 impl Align {
-    /// The left edge of a text of this width that is anchored at `x`.
+    /// Returns the left edge of text of this width that is anchored at `x`.
     pub fn left(self, x: f64, width: f64) -> f64 {
         match self {
             Align::Left => x,
@@ -52,29 +54,30 @@ impl Align {
 /// The lengths of a dash and of the gap after it, in pixels; (0, 0) is a solid line.
 pub type Dashes = (u8, u8);
 /// The dash pattern of a solid line.
+#[doc(alias = "SOLID")]
 pub const WHOLE: Dashes = (0, 0);
 
 /// A surface for shapes and texts. Later calls draw over earlier ones.
 pub trait Canvas {
-    /// Begins a group, whose attributes tell the script of a page what its shapes mean. Other canvases need no groups.
+    /// Opens a group whose attributes describe its shapes to the HTML page's script. Other canvases ignore groups.
     fn open(&mut self, _attributes: &dyn Fn() -> String) {}
 
-    /// Ends the last group that was begun.
+    /// Closes the innermost open group.
     fn close(&mut self) {}
 
     /// Fills a polygon.
     fn area(&mut self, corners: &[At], color: Color);
 
-    /// Draws a line of a width in pixels.
+    /// Draws a polyline that is `width` pixels wide.
     fn line(&mut self, points: &[At], color: Color, width: f64, dashes: Dashes);
 
     /// Draws the marker of a series. `number` is an index into `draw::MARKERS`.
     fn mark(&mut self, at: At, number: usize, is_small: bool, fill: Color, edge: Color);
 
-    /// Draws a text with its baseline at `at`.
+    /// Draws text with its baseline at `at`.
     fn text(&mut self, text: &str, at: At, align: Align, size: f64, color: Color);
 
-    /// Draws a text that reads upwards, with the middle of its baseline at `at`. A canvas that cannot rotate text draws
+    /// Draws text that reads upwards, with the middle of its baseline at `at`. A canvas that cannot rotate text draws
     /// it horizontally.
     fn vertical_text(&mut self, text: &str, at: At, size: f64, color: Color) {
         self.text(text, at, Align::Left, size, color);

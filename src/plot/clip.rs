@@ -15,43 +15,43 @@ pub struct PlotArea<'a> {
 type Edge = Box<dyn Fn(At) -> f64>;
 
 impl PlotArea<'_> {
-    /// Whether a point lies within both axes.
+    /// Returns whether a point lies within both axes.
     pub fn contains(&self, point: &Point) -> bool {
         self.x.contains(point.x) && self.y.contains(point.y)
     }
 
-    /// The position of a point, even if it lies beyond the axes.
+    /// Returns the position of a point, even if it lies beyond the axes.
     pub fn to_pixel(&self, point: &Point) -> At {
         (self.x.to_pixel_unclamped(point.x), self.y.to_pixel_unclamped(point.y))
     }
 
-    /// The four edges of the panel. `floor` replaces the lower edge of the vertical axis.
+    /// Returns the four edges of the panel. `floor` replaces the lower edge of the vertical axis.
     fn edges(&self, floor: Option<f64>) -> [Edge; 4] {
         let (left, right) = self.x.pixel_range();
         let (top, bottom) = self.y.pixel_range();
         let bottom = floor.unwrap_or(bottom);
         [
-            Box::new(move |at| at.0 - left),
-            Box::new(move |at| right - at.0),
-            Box::new(move |at| at.1 - top),
-            Box::new(move |at| bottom - at.1),
+            Box::new(move |position| position.0 - left),
+            Box::new(move |position| right - position.0),
+            Box::new(move |position| position.1 - top),
+            Box::new(move |position| bottom - position.1),
         ]
     }
 
-    /// The parts of a line that lie within the axes, or above `floor` if it is given.
+    /// Returns the parts of a line that lie within the axes, or above `floor` if it is given.
     pub fn clip_line(&self, line: &[At], floor: Option<f64>) -> Vec<Vec<At>> {
-        let cut = |parts: Vec<Vec<At>>, edge: &Edge| parts.iter().flat_map(|part| inside(part, edge)).collect();
-        self.edges(floor).iter().fold(vec![line.to_vec()], cut).into_iter().filter(|part| part.len() > 1).collect()
+        let clip = |parts: Vec<Vec<At>>, edge: &Edge| parts.iter().flat_map(|part| clip_to_edge(part, edge)).collect();
+        self.edges(floor).iter().fold(vec![line.to_vec()], clip).into_iter().filter(|part| part.len() > 1).collect()
     }
 
-    /// The polygons of the intervals along a line. There is a gap where a point has none, since a band of no width would
-    /// claim certainty.
+    /// Returns the polygons of the interval band along a line. A point without an interval leaves a gap, since a
+    /// zero-width band would imply certainty.
     pub fn interval_bands<'a>(&self, points: impl Iterator<Item = &'a Point>) -> Vec<Vec<At>> {
         let intervals = Vec::from_iter(points.map(|point| self.interval_ends(point)));
         let mut bands = Vec::new();
-        for stretch in intervals.split(Option::is_none) {
-            let upper = stretch.iter().flatten().map(|[_, high]| *high);
-            let lower = stretch.iter().flatten().map(|[low, _]| *low);
+        for run in intervals.split(Option::is_none) {
+            let upper = run.iter().flatten().map(|[_, high]| *high);
+            let lower = run.iter().flatten().map(|[low, _]| *low);
             let corners = self.clipped_polygon(upper.chain(lower.rev()).collect());
             if corners.len() > 2 {
                 bands.push(corners);
@@ -70,21 +70,21 @@ impl PlotArea<'_> {
             if corners.iter().any(|corner| edge(*corner) < 0.0) {
                 corners.push(corners[0]);
             }
-            corners = inside(&corners, edge).concat();
+            corners = clip_to_edge(&corners, edge).concat();
         }
         corners
     }
 }
 
-/// The parts of a line on the inner side of an edge.
-fn inside(line: &[At], edge: &Edge) -> Vec<Vec<At>> {
+/// Returns the parts of a line on the inner side of an edge.
+fn clip_to_edge(line: &[At], edge: &Edge) -> Vec<Vec<At>> {
     let mut parts = Vec::new();
     let mut part = Vec::new();
-    for (number, &to) in line.iter().enumerate() {
-        let from = line[number.saturating_sub(1)];
+    for (index, &to) in line.iter().enumerate() {
+        let from = line[index.saturating_sub(1)];
         if (edge(from) < 0.0) != (edge(to) < 0.0) {
-            let share = edge(from) / (edge(from) - edge(to));
-            part.push((from.0 + share * (to.0 - from.0), from.1 + share * (to.1 - from.1)));
+            let fraction = edge(from) / (edge(from) - edge(to));
+            part.push((from.0 + fraction * (to.0 - from.0), from.1 + fraction * (to.1 - from.1)));
         }
         if edge(to) >= 0.0 {
             part.push(to);
@@ -103,16 +103,16 @@ mod tests {
     use crate::figure::{Axis, Form, Scale};
 
     #[test]
-    fn a_line_keeps_its_slope_where_it_leaves_the_axes() {
+    fn clipping_preserves_slope() {
         let axis =
             Axis { label: String::new(), scale: Scale::Linear, form: Form::Plain, least: Some(0.0), most: Some(100.0) };
-        let ruler = AxisMapping::new(&axis, &[], 0.0, 100.0, AxisPadding::default());
-        let plane = PlotArea { x: &ruler, y: &ruler };
+        let mapping = AxisMapping::new(&axis, &[], 0.0, 100.0, AxisPadding::default());
+        let plot_area = PlotArea { x: &mapping, y: &mapping };
         let peak = [(0.0, 0.0), (40.0, 200.0), (80.0, 0.0)].map(|(x, y)| Point { x, y, ..Point::default() });
-        assert_eq!(peak.each_ref().map(|point| plane.contains(point)), [true, false, true]);
-        let whole = |part: Vec<At>| part.iter().map(|(x, y)| (x.round(), y.round())).collect::<Vec<_>>();
+        assert_eq!(peak.each_ref().map(|point| plot_area.contains(point)), [true, false, true]);
+        let rounded = |part: Vec<At>| part.iter().map(|(x, y)| (x.round(), y.round())).collect::<Vec<_>>();
         let parts: Vec<_> =
-            plane.clip_line(&peak.map(|point| plane.to_pixel(&point)), None).into_iter().map(whole).collect();
+            plot_area.clip_line(&peak.map(|point| plot_area.to_pixel(&point)), None).into_iter().map(rounded).collect();
         assert_eq!(parts, [[(0.0, 0.0), (20.0, 100.0)], [(60.0, 100.0), (80.0, 0.0)]]);
     }
 }

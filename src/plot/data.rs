@@ -1,6 +1,6 @@
-//! The data behind a drawing, with a record for each point, bar or cell.
+//! Exports the data behind a drawing, with one record per point, bar or cell.
 
-#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+#![allow(missing_docs, reason = "the field names are self-explanatory")]
 
 use crate::drawing::Drawing;
 use crate::figure::{Axis, Point, Scale, Series, SeriesStyle};
@@ -20,13 +20,13 @@ pub struct DataRecord {
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Coordinate {
-    /// What the axis is called.
+    /// The axis label.
     pub label: String,
     pub value: Option<f64>,
     /// The name that replaces the value on a categorical axis.
     pub name: Option<String>,
     pub interval: Option<(f64, f64)>,
-    /// Whether it lies beyond the limits of the axis.
+    /// Whether the value lies outside the axis limits.
     pub is_out_of_range: bool,
 }
 
@@ -39,27 +39,27 @@ impl Coordinate {
         Coordinate { label: label.into(), name: name.cloned(), ..Coordinate::default() }
     }
 
-    fn on(axis: &Axis, value: f64, interval: Option<(f64, f64)>) -> Coordinate {
+    fn on_axis(axis: &Axis, value: f64, interval: Option<(f64, f64)>) -> Coordinate {
         if let Scale::Names(names) = &axis.scale {
             return Coordinate::named(&axis.label, names.get(value as usize));
         }
         let is_below = axis.least.is_some_and(|least| value < least) && (value > 0.0 || axis.scale != Scale::Log);
-        let is_outside = is_below || axis.most.is_some_and(|most| value > most && value.is_finite());
-        Coordinate { is_out_of_range: is_outside, ..Coordinate::number(&axis.label, Some(value), interval) }
+        let is_out_of_range = is_below || axis.most.is_some_and(|most| value > most && value.is_finite());
+        Coordinate { is_out_of_range, ..Coordinate::number(&axis.label, Some(value), interval) }
     }
 }
 
-/// Whether a line only guides the eye, as that at a ratio of 1 does.
+/// Returns whether a series is only a visual guide, such as the line at a ratio of 1.
 fn is_guide(series: &Series) -> bool {
     series.mark == SeriesStyle::Dashed && series.name.is_empty()
 }
 
-fn joined(first: &str, other: &str) -> String {
-    if first.is_empty() || other.is_empty() { format!("{first}{other}") } else { format!("{first}, {other}") }
+fn join_labels(first: &str, second: &str) -> String {
+    if first.is_empty() || second.is_empty() { format!("{first}{second}") } else { format!("{first}, {second}") }
 }
 
 impl Drawing {
-    /// The drawing's points, bars and cells, panel by panel.
+    /// Returns the drawing's points, bars and cells, panel by panel.
     pub fn data(&self) -> Vec<DataRecord> {
         let mut records = Vec::new();
         let mut add = |panel: &str, series: &str, setting, (x, y)| {
@@ -78,7 +78,7 @@ impl Drawing {
                     for (line, dot) in pairs(&panel.lines, |line| &line.dots) {
                         let (x, mut y) = coordinates(&dot.point, &figure.x[panel.x_axis_index], &figure.y);
                         y.is_out_of_range &= dot.zero_band.is_none();
-                        add(&joined(&row.title, &panel.title), &line.name, dot.point.setting, (x, y));
+                        add(&join_labels(&row.title, &panel.title), &line.name, dot.point.setting, (x, y));
                     }
                 }
             }
@@ -97,9 +97,9 @@ impl Drawing {
                 }
             }
             Drawing::Scorecard(card) => {
-                for (number, column) in card.columns.iter().enumerate() {
-                    let label = joined(&column.title, &column.details.join(", "));
-                    for (row, cell) in card.rows.iter().map(|row| (row, &row.cells[number])) {
+                for (index, column) in card.columns.iter().enumerate() {
+                    let label = join_labels(&column.title, &column.details.join(", "));
+                    for (row, cell) in card.rows.iter().map(|row| (row, &row.cells[index])) {
                         let y = Coordinate::named(&card.label_headings.join("/"), Some(&row.labels.join("/")));
                         add(&column.title, "", row.setting, (Coordinate::number(&label, cell.value, cell.interval), y));
                     }
@@ -140,11 +140,11 @@ impl Drawing {
     }
 }
 
-/// Each whole with each of its parts.
-fn pairs<'a, W, P: 'a>(wholes: &'a [W], parts: fn(&W) -> &Vec<P>) -> impl Iterator<Item = (&'a W, &'a P)> {
-    wholes.iter().flat_map(move |whole| parts(whole).iter().map(move |part| (whole, part)))
+/// Pairs each parent with each of its children.
+fn pairs<'a, W, P: 'a>(parents: &'a [W], children: fn(&W) -> &Vec<P>) -> impl Iterator<Item = (&'a W, &'a P)> {
+    parents.iter().flat_map(move |parent| children(parent).iter().map(move |child| (parent, child)))
 }
 
 fn coordinates(point: &Point, x: &Axis, y: &Axis) -> (Coordinate, Coordinate) {
-    (Coordinate::on(x, point.x, point.x_interval), Coordinate::on(y, point.y, point.y_interval))
+    (Coordinate::on_axis(x, point.x, point.x_interval), Coordinate::on_axis(y, point.y, point.y_interval))
 }

@@ -1,35 +1,35 @@
-//! Leaves out the points of a long line that no zoom would show apart.
+//! Downsamples long lines by dropping points that are indistinguishable at any zoom level.
 
 use std::borrow::Cow;
 
 use crate::figure::{Panel, Point, Series, SeriesStyle};
 
-/// Lines with up to this many points stay whole. A page's closest zoom has about as many pixels.
-const WHOLE_UP_TO: usize = 12_000;
+/// Lines with up to this many points are not downsampled. A page is about this many pixels wide at maximum zoom.
+const DOWNSAMPLE_THRESHOLD: usize = 12_000;
 
 /// The width of a column, in pixels.
-const COLUMN: f64 = 0.25;
+const COLUMN_WIDTH: f64 = 0.25;
 
 fn is_long(series: &Series) -> bool {
-    series.points.len() > WHOLE_UP_TO && !matches!(series.mark, SeriesStyle::Bars | SeriesStyle::Dots)
+    series.points.len() > DOWNSAMPLE_THRESHOLD && !matches!(series.mark, SeriesStyle::Bars | SeriesStyle::Dots)
 }
 
-/// `left` gives the pixel of a value on the horizontal axis.
-pub(crate) fn downsample_panel<'a>(panel: &'a Panel, left: &dyn Fn(f64) -> f64) -> Cow<'a, Panel> {
+/// Downsamples the long lines of a panel. `x_to_pixel` maps a value on the horizontal axis to its pixel.
+pub(crate) fn downsample_panel<'a>(panel: &'a Panel, x_to_pixel: &dyn Fn(f64) -> f64) -> Cow<'a, Panel> {
     if !panel.series.iter().any(is_long) {
         return Cow::Borrowed(panel);
     }
     let mut panel = panel.clone();
     for line in panel.series.iter_mut().filter(|series| is_long(series)) {
-        line.points = outline(&line.points, left);
+        line.points = downsample_m4(&line.points, x_to_pixel);
     }
     Cow::Owned(panel)
 }
 
-/// The first, lowest, highest and last point of each column (Jugel et al. 2014, "M4"), so that no spike is lost. A gap
-/// stays if it fills a column.
-fn outline(points: &[Point], left: &dyn Fn(f64) -> f64) -> Vec<Point> {
-    let column = |point: &Point| (left(point.x) / COLUMN).floor();
+/// Keeps the first, lowest, highest and last point of each column (Jugel et al. 2014, "M4"), so that no spike is lost.
+/// Labelled points and gaps that fill a column are also kept.
+fn downsample_m4(points: &[Point], x_to_pixel: &dyn Fn(f64) -> f64) -> Vec<Point> {
+    let column = |point: &Point| (x_to_pixel(point.x) / COLUMN_WIDTH).floor();
     let mut kept = Vec::new();
     for points in points.chunk_by(|point, next| column(point) == column(next)) {
         let chosen = ends_and_extremes(points);
@@ -42,7 +42,8 @@ fn outline(points: &[Point], left: &dyn Fn(f64) -> f64) -> Vec<Point> {
     kept
 }
 
-/// The indices of the first and the last point with a value, and of those whose value or interval is highest or lowest.
+/// Returns the indices of the first and the last point with a value, and of those whose value or interval is highest or
+/// lowest.
 fn ends_and_extremes(points: &[Point]) -> Vec<usize> {
     let mut drawn = Vec::new();
     for (index, point) in points.iter().enumerate().filter(|(_, point)| point.y.is_finite()) {
@@ -63,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spikes_and_wide_gaps_stay() {
+    fn downsampling_keeps_spikes_and_wide_gaps() {
         let height = |x| match x {
             150 => 9.0,
             160 => -9.0,
@@ -72,7 +73,7 @@ mod tests {
         };
         let points: Vec<Point> = (0..400).map(|x| Point { x: x.into(), y: height(x), ..Point::default() }).collect();
         // A column has 100 points.
-        let kept: Vec<f64> = outline(&points, &|x| x / 400.0).iter().map(|point| point.x).collect();
+        let kept: Vec<f64> = downsample_m4(&points, &|x| x / 400.0).iter().map(|point| point.x).collect();
         assert_eq!(kept, [0.0, 99.0, 100.0, 150.0, 160.0, 199.0, 200.0, 300.0, 399.0]);
     }
 }

@@ -1,4 +1,4 @@
-//! Every kind of figure, behind one interface.
+//! [`Drawing`], the common interface for laying out and rendering every kind of figure.
 
 use std::borrow::Cow;
 
@@ -17,11 +17,11 @@ use crate::{draw, element, line_labels, svg_of};
 /// A figure that can be drawn.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Drawing {
-    /// Series over axes.
+    /// Data series plotted on axes.
     Chart(Figure),
     /// A table of bars.
     Scorecard(Scorecard),
-    /// Timelines below each other.
+    /// Vertically stacked timelines.
     Strips(StripChart),
     /// Panels in rows and columns.
     Facets(Facets),
@@ -46,11 +46,11 @@ pub struct Caption<'a> {
     pub notes: &'a [String],
 }
 
-/// Draws something whose layout is known.
+/// A closure that draws a laid-out figure.
 type Painter<'a> = Box<dyn Fn(&mut dyn Canvas) + 'a>;
 
 impl Drawing {
-    /// The stem of the drawing's file names.
+    /// Returns the stem of the drawing's file names.
     pub fn name_mut(&mut self) -> &mut String {
         match self {
             Drawing::Chart(figure) => &mut figure.name,
@@ -63,22 +63,22 @@ impl Drawing {
         }
     }
 
-    /// The drawing's name, title, subtitle and notes.
+    /// Returns the drawing's name, title, subtitle and notes.
     pub fn caption(&self) -> Caption<'_> {
         match self {
-            Drawing::Chart(Figure { name, title, about, notes, .. })
-            | Drawing::Facets(Facets { name, title, subtitle: about, notes, .. })
-            | Drawing::Grids(Grids { name, title, subtitle: about, notes, .. })
-            | Drawing::Table(Table { name, title, subtitle: about, notes, .. })
-            | Drawing::Stacks(StackedBarChart { name, title, subtitle: about, notes, .. })
-            | Drawing::Strips(StripChart { name, title, subtitle: about, notes, .. })
-            | Drawing::Scorecard(Scorecard { name, title, subtitle: about, notes, .. }) => {
-                Caption { name, title, subtitle: about, notes }
+            Drawing::Chart(Figure { name, title, about: subtitle, notes, .. })
+            | Drawing::Facets(Facets { name, title, subtitle, notes, .. })
+            | Drawing::Grids(Grids { name, title, subtitle, notes, .. })
+            | Drawing::Table(Table { name, title, subtitle, notes, .. })
+            | Drawing::Stacks(StackedBarChart { name, title, subtitle, notes, .. })
+            | Drawing::Strips(StripChart { name, title, subtitle, notes, .. })
+            | Drawing::Scorecard(Scorecard { name, title, subtitle, notes, .. }) => {
+                Caption { name, title, subtitle, notes }
             }
         }
     }
 
-    /// The heading of the drawing.
+    /// Returns the heading of the drawing.
     pub fn title_mut(&mut self) -> &mut String {
         match self {
             Drawing::Chart(Figure { title, .. })
@@ -91,7 +91,7 @@ impl Drawing {
         }
     }
 
-    /// The notes below the drawing.
+    /// Returns the notes below the drawing.
     pub fn notes_mut(&mut self) -> &mut Vec<String> {
         match self {
             Drawing::Chart(Figure { notes, .. })
@@ -104,40 +104,44 @@ impl Drawing {
         }
     }
 
-    /// Puts title and notes around a body, which is scaled to the sheet's height as far as it stays legible. `body`
-    /// draws with a factor for its height, and returns its bottom edge.
-    fn framed<'a>(&self, sheet: &Sheet, body: impl Fn(&Frame, f64, &mut dyn Canvas) -> f64 + 'a) -> (At, Painter<'a>) {
-        const TO_NOTES: f64 = 24.0;
-        let Caption { title, subtitle: about, notes, .. } = self.caption();
-        let frame = Frame::new(title, about, notes, sheet);
+    /// Adds the title and notes around a body, which is stretched to the sheet's height as far as it stays legible.
+    /// `body` takes a vertical stretch factor, draws the content and returns its bottom edge.
+    fn with_frame<'a>(
+        &self,
+        sheet: &Sheet,
+        body: impl Fn(&Frame, f64, &mut dyn Canvas) -> f64 + 'a,
+    ) -> (At, Painter<'a>) {
+        const NOTES_GAP: f64 = 24.0;
+        let Caption { title, subtitle, notes, .. } = self.caption();
+        let frame = Frame::new(title, subtitle, notes, sheet);
         let height = |stretch: f64| {
             let end = body(&frame, stretch, &mut NullCanvas);
-            frame.total_height(end, end + TO_NOTES)
+            frame.total_height(end, end + NOTES_GAP)
         };
-        let wanted = sheet.height.map(|height| height / sheet.scale());
-        // A binary search for the greatest stretch that fits the wanted height.
+        let target_height = sheet.height.map(|height| height / sheet.scale());
+        // A binary search for the largest stretch that fits the wanted height.
         let mut stretch = 1.0;
-        if let Some(wanted) = wanted {
+        if let Some(target_height) = target_height {
             stretch = 0.0;
             let mut step = 16.0;
             for _ in 0..12 {
-                if height(stretch + step) <= wanted {
+                if height(stretch + step) <= target_height {
                     stretch += step;
                 }
                 step /= 2.0;
             }
         }
 
-        let size = (frame.width, height(stretch).max(wanted.unwrap_or(0.0)));
+        let size = (frame.width, height(stretch).max(target_height.unwrap_or(0.0)));
         let paint = move |canvas: &mut dyn Canvas| {
             draw::heading(&frame, canvas);
             let end = body(&frame, stretch, canvas);
-            draw::notes(&frame, end + TO_NOTES, canvas);
+            draw::notes(&frame, end + NOTES_GAP, canvas);
         };
         (size, Box::new(paint))
     }
 
-    /// Whether names at the ends of its lines would not tell these apart.
+    /// Returns whether labels at the line ends would be ambiguous, so that a legend is needed.
     pub fn needs_legend(&self, sheet: &Sheet) -> bool {
         match self {
             Drawing::Chart(figure) => line_labels::needs_legend(figure, sheet.width / sheet.scale()),
@@ -146,42 +150,42 @@ impl Drawing {
         }
     }
 
-    fn laid_out(&self, RenderOptions { sheet, force_legend: has_legend }: RenderOptions) -> (At, Painter<'_>) {
+    fn lay_out(&self, RenderOptions { sheet, force_legend }: RenderOptions) -> (At, Painter<'_>) {
         let sheet = &sheet;
         match self {
             Drawing::Facets(figure) => {
                 let original = *sheet;
-                let mut figure = if has_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
+                let mut figure = if force_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
                 if sheet.is_slide()
                     && figure.label_placement == LabelPlacement::Start
                     && let Some(transposed) = figure.transposed()
                 {
                     figure = Cow::Owned(transposed);
                 }
-                self.framed(sheet, move |frame, stretch, canvas| {
+                self.with_frame(sheet, move |frame, stretch, canvas| {
                     facets::paint(&figure, frame, &original, stretch, canvas)
                 })
             }
             Drawing::Grids(figure) => {
                 let original = *sheet;
-                self.framed(sheet, move |frame, stretch, canvas| {
+                self.with_frame(sheet, move |frame, stretch, canvas| {
                     grids::paint(figure, frame, &original, stretch, canvas)
                 })
             }
             Drawing::Stacks(figure) => {
-                self.framed(sheet, move |frame, stretch, canvas| stacks::paint(figure, frame, stretch, canvas))
+                self.with_frame(sheet, move |frame, stretch, canvas| stacks::paint(figure, frame, stretch, canvas))
             }
-            Drawing::Table(table) => self.framed(sheet, move |frame, _, canvas| table::paint(table, frame, canvas)),
+            Drawing::Table(table) => self.with_frame(sheet, move |frame, _, canvas| table::paint(table, frame, canvas)),
             Drawing::Chart(figure) => {
-                let layout = Layout::with_options(figure, RenderOptions { sheet: *sheet, force_legend: has_legend });
+                let layout = Layout::with_options(figure, RenderOptions { sheet: *sheet, force_legend });
                 (layout.size, Box::new(move |canvas| draw::figure(figure, &layout, canvas)))
             }
             Drawing::Scorecard(card) => {
                 if let Some(tables) = scorecard::wrap::split(card, sheet) {
-                    let (size, paint) = self.framed(sheet, move |frame, stretch, canvas| {
+                    let (size, paint) = self.with_frame(sheet, move |frame, stretch, canvas| {
                         scorecard::wrap::paint(&tables, frame, stretch, canvas)
                     });
-                    // Where only one table has room, its words are cut off instead.
+                    // If the split tables exceed the sheet's height, fall back to one table with truncated text.
                     if sheet.height.is_none_or(|height| size.1 <= height / sheet.scale()) {
                         return (size, paint);
                     }
@@ -196,43 +200,43 @@ impl Drawing {
         }
     }
 
-    /// The drawing's height in pixels, which exceeds the sheet's height if the content does not fit.
-    pub fn height(&self, presentation: impl Into<RenderOptions>) -> f64 {
-        let presentation = presentation.into();
-        self.laid_out(presentation).0.1 * presentation.sheet.scale()
+    /// Returns the drawing's height in pixels, which exceeds the sheet's height if the content does not fit.
+    pub fn height(&self, options: impl Into<RenderOptions>) -> f64 {
+        let options = options.into();
+        self.lay_out(options).0.1 * options.sheet.scale()
     }
 
     /// Paints the drawing on any canvas, and returns its size.
     pub fn paint(&self, sheet: &Sheet, canvas: &mut dyn Canvas) -> At {
-        let (size, paint) = self.laid_out(sheet.into());
+        let (size, paint) = self.lay_out(sheet.into());
         paint(canvas);
         size
     }
 
-    /// The drawing as a PDF file.
+    /// Returns the drawing as a PDF file.
     #[cfg(not(target_family = "wasm"))]
-    pub fn pdf(&self, presentation: impl Into<RenderOptions>) -> Vec<u8> {
-        let presentation = presentation.into();
-        let (size, paint) = self.laid_out(presentation);
-        crate::pdf::render(self.caption().title, size, presentation.sheet.scale(), paint)
+    pub fn pdf(&self, options: impl Into<RenderOptions>) -> Vec<u8> {
+        let options = options.into();
+        let (size, paint) = self.lay_out(options);
+        crate::pdf::render(self.caption().title, size, options.sheet.scale(), paint)
     }
 
-    /// The drawing as an SVG file.
-    pub fn svg(&self, presentation: impl Into<RenderOptions>) -> Vec<u8> {
-        let presentation = presentation.into();
-        let (size, paint) = self.laid_out(presentation);
-        svg_of(self.caption().title, size, &presentation.sheet, paint)
+    /// Returns the drawing as an SVG file.
+    pub fn svg(&self, options: impl Into<RenderOptions>) -> Vec<u8> {
+        let options = options.into();
+        let (size, paint) = self.lay_out(options);
+        svg_of(self.caption().title, size, &options.sheet, paint)
     }
 
-    /// The drawing as a PNG file, at twice the resolution of the SVG.
+    /// Returns the drawing as a PNG file, at twice the resolution of the SVG.
     #[cfg(not(target_family = "wasm"))]
-    pub fn png(&self, presentation: impl Into<RenderOptions>) -> Vec<u8> {
-        let presentation = presentation.into();
-        let (size, mut paint) = self.laid_out(presentation);
-        crate::png_on_sheet(size, &presentation.sheet, &mut paint)
+    pub fn png(&self, options: impl Into<RenderOptions>) -> Vec<u8> {
+        let options = options.into();
+        let (size, mut paint) = self.lay_out(options);
+        crate::png_on_sheet(size, &options.sheet, &mut paint)
     }
 
-    /// The drawing as an SVG element for a page, without its caption.
+    /// Returns the drawing as an SVG element for a page, without its caption.
     pub fn svg_element(&self) -> String {
         if let Drawing::Chart(figure) = self {
             return element(figure);
@@ -240,7 +244,7 @@ impl Drawing {
         self.svg_element_with_width(Sheet::default().width)
     }
 
-    /// As [`Drawing::element`], laid out for a width in pixels.
+    /// Like [`Drawing::svg_element`], but laid out for a width in pixels.
     pub fn svg_element_with_width(&self, width: f64) -> String {
         let mut svg = Svg::embedded();
         let size = self.paint(&Sheet { width, has_title: false, ..Sheet::default() }, &mut svg);

@@ -1,4 +1,4 @@
-//! What a user changes in a drawing: its labels, its styles and its axes.
+//! Mutable access to the labels, styles and axes of a drawing, for user customisation.
 
 use crate::drawing::Drawing;
 use crate::facets::{Facets, Line, LineKind};
@@ -10,7 +10,7 @@ use crate::stacks::{Layer, StackedBarChart};
 use crate::strips::StripChart;
 use crate::table::Table;
 
-fn of_axis(axis: &mut Axis) -> impl Iterator<Item = &mut String> {
+fn axis_labels(axis: &mut Axis) -> impl Iterator<Item = &mut String> {
     let names = if let Scale::Names(names) = &mut axis.scale { &mut names[..] } else { &mut [] };
     names.iter_mut().chain([&mut axis.label])
 }
@@ -20,26 +20,24 @@ pub(crate) fn is_numeric(axis: &Axis) -> bool {
 }
 
 impl Drawing {
-    /// All texts of the drawing except the numbers on its axes.
+    /// Returns all text in the drawing except the numbers on its axes.
     pub fn labels_mut(&mut self) -> Vec<&mut String> {
         let mut labels: Vec<&mut String> = Vec::new();
         match self {
-            Drawing::Chart(Figure { name: _, title, about, x, panels, shades, notes }) => {
-                labels.extend([title, about].into_iter().chain(notes).chain(of_axis(x)));
+            Drawing::Chart(Figure { name: _, title, about: subtitle, x, panels, shades, notes }) => {
+                labels.extend([title, subtitle].into_iter().chain(notes).chain(axis_labels(x)));
                 labels.extend(shades.iter_mut().map(|shade| &mut shade.label));
                 for panel in panels {
-                    labels.extend(of_axis(&mut panel.y).chain([&mut panel.title]));
+                    labels.extend(axis_labels(&mut panel.y).chain([&mut panel.title]));
                     for Series { name, points, .. } in &mut panel.series {
                         labels.extend(points.iter_mut().flat_map(|point| &mut point.label).chain([name]));
                     }
                 }
             }
-            Drawing::Facets(Facets {
-                title, subtitle: about, x, y, rows, zero_bands: shelves, legend, notes, ..
-            }) => {
-                labels.extend([title, about].into_iter().chain(notes).chain(shelves));
+            Drawing::Facets(Facets { title, subtitle, x, y, rows, zero_bands, legend, notes, .. }) => {
+                labels.extend([title, subtitle].into_iter().chain(notes).chain(zero_bands));
                 labels.extend(
-                    x.iter_mut().chain([y]).flat_map(of_axis).chain(legend.iter_mut().map(|key| &mut key.text)),
+                    x.iter_mut().chain([y]).flat_map(axis_labels).chain(legend.iter_mut().map(|entry| &mut entry.text)),
                 );
                 for row in rows {
                     labels.push(&mut row.title);
@@ -52,9 +50,10 @@ impl Drawing {
                     }
                 }
             }
-            Drawing::Grids(Grids { title, subtitle: about, sections, legend, notes, .. }) => {
-                labels
-                    .extend([title, about].into_iter().chain(notes).chain(legend.iter_mut().map(|key| &mut key.text)));
+            Drawing::Grids(Grids { title, subtitle, sections, legend, notes, .. }) => {
+                labels.extend(
+                    [title, subtitle].into_iter().chain(notes).chain(legend.iter_mut().map(|entry| &mut entry.text)),
+                );
                 for section in sections {
                     labels.extend([&mut section.title, &mut section.margin_note]);
                     for grid in &mut section.grids {
@@ -65,16 +64,8 @@ impl Drawing {
                     }
                 }
             }
-            Drawing::Scorecard(Scorecard {
-                name: _,
-                title,
-                subtitle: about,
-                label_headings: keys,
-                columns,
-                rows,
-                notes,
-            }) => {
-                labels.extend([title, about].into_iter().chain(notes).chain(keys));
+            Drawing::Scorecard(Scorecard { name: _, title, subtitle, label_headings, columns, rows, notes }) => {
+                labels.extend([title, subtitle].into_iter().chain(notes).chain(label_headings));
                 labels
                     .extend(columns.iter_mut().flat_map(|column| column.details.iter_mut().chain([&mut column.title])));
                 for row in rows {
@@ -83,28 +74,19 @@ impl Drawing {
                     labels.extend(row.labels.iter_mut().chain([&mut row.remark]));
                 }
             }
-            Drawing::Table(Table { name: _, title, subtitle: about, label_headings: keys, columns, rows, notes }) => {
-                labels.extend([title, about].into_iter().chain(notes).chain(keys));
+            Drawing::Table(Table { name: _, title, subtitle, label_headings, columns, rows, notes }) => {
+                labels.extend([title, subtitle].into_iter().chain(notes).chain(label_headings));
                 labels.extend(columns.iter_mut().map(|column| &mut column.heading));
                 labels.extend(rows.iter_mut().flat_map(|row| &mut row.labels));
             }
-            Drawing::Stacks(StackedBarChart {
-                name: _,
-                title,
-                subtitle: about,
-                x_label,
-                layers,
-                rows,
-                panels,
-                notes,
-            }) => {
-                labels.extend([title, about, x_label].into_iter().chain(notes));
+            Drawing::Stacks(StackedBarChart { name: _, title, subtitle, x_label, layers, rows, panels, notes }) => {
+                labels.extend([title, subtitle, x_label].into_iter().chain(notes));
                 labels.extend(layers.iter_mut().map(|layer| &mut layer.name));
                 labels.extend(rows.iter_mut().map(|row| &mut row.label));
                 labels.extend(panels.iter_mut().map(|panel| &mut panel.title));
             }
-            Drawing::Strips(StripChart { name: _, title, subtitle: about, legend, groups, notes }) => {
-                labels.extend([title, about].into_iter().chain(notes).chain(legend));
+            Drawing::Strips(StripChart { name: _, title, subtitle, legend, groups, notes }) => {
+                labels.extend([title, subtitle].into_iter().chain(notes).chain(legend));
                 for group in groups {
                     labels.extend(group.strips.iter_mut().map(|strip| &mut strip.label).chain([&mut group.x_label]));
                 }
@@ -113,8 +95,8 @@ impl Drawing {
         labels
     }
 
-    /// The name and the number of the [`Style`](crate::Style) of each series, and of each key of a legend to one. Bounds and
-    /// references are no series.
+    /// Returns the name and [`Style`](crate::Style) index of each series and of its legend entries. Bounds and
+    /// reference curves are excluded.
     pub fn styles_mut(&mut self) -> Vec<(&str, &mut usize)> {
         let mut styles: Vec<(&str, &mut usize)> = Vec::new();
         match self {
@@ -131,8 +113,8 @@ impl Drawing {
                 {
                     styles.push((name, style));
                 }
-                for LegendEntry { symbol: sign, text } in legend {
-                    if let LegendSymbol::Series(style) = sign {
+                for LegendEntry { symbol, text } in legend {
+                    if let LegendSymbol::Series(style) = symbol {
                         styles.push((text, style));
                     }
                 }
@@ -147,7 +129,7 @@ impl Drawing {
         styles
     }
 
-    /// The drawing's numeric axes: the horizontal ones, and the vertical ones.
+    /// Returns the drawing's numeric axes: the horizontal ones, and the vertical ones.
     pub fn axes_mut(&mut self) -> [Vec<&mut Axis>; 2] {
         let all: [Vec<&mut Axis>; 2] = match self {
             Drawing::Chart(Figure { x, panels, .. }) => {

@@ -1,7 +1,7 @@
-//! A grid of panels that share a vertical axis. Lines are labelled directly, and zeros lie on "shelves": separate
-//! strips below the axis.
+//! A grid of panels that share a vertical axis. Lines are labelled directly, and zeros are drawn in zero bands:
+//! separate strips below the axis.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "the field and variant names are self-explanatory")]
 
 mod layout;
 mod lines;
@@ -22,30 +22,30 @@ pub struct Facets {
     pub title: String,
     /// One line below the title.
     pub subtitle: String,
-    /// The horizontal axes. Panels of one axis are drawn to one scale.
+    /// The horizontal axes. Panels with the same axis share a scale.
     pub x: Vec<Axis>,
     pub y: Axis,
     /// The rows of panels. A row that is too wide for the sheet is wrapped, and rows without titles are joined on a
     /// wide sheet.
     pub rows: Vec<PanelRow>,
-    /// The names of the shelves (strips for zeros) below the vertical axis, from the top. An empty shelf is not drawn.
+    /// The labels of the zero bands below the vertical axis, from the top. An empty band is not drawn.
     pub zero_bands: Vec<String>,
     pub label_placement: LabelPlacement,
     pub legend: Vec<LegendEntry>,
     pub notes: Vec<String>,
 }
 
-/// Where the name of a line stands.
+/// The position of a line's label.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum LabelPlacement {
-    /// Before its first point.
+    /// Before the line's first point.
     Start,
-    /// After its last point.
+    /// After the line's last point.
     End,
-    /// Wherever there is room along it.
+    /// At any free position along the line.
     AlongLine,
-    /// In the legend, for lines that may lie on each other.
+    /// In the legend, for lines that may overlap.
     Legend,
 }
 
@@ -62,25 +62,25 @@ pub struct Facet {
     pub x_axis_index: usize,
     pub guides: Vec<Guide>,
     pub lines: Vec<Line>,
-    /// Texts that are shown on a shelf instead of markers, each with the index of its shelf.
+    /// Texts that are shown on a zero band instead of markers, each with the index of its zero band.
     pub annotations: Vec<(usize, String)>,
     pub shades: Vec<crate::figure::Shade>,
 }
 
-/// A vertical line that is named above the panel.
+/// A vertical line with a label above the panel.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Guide {
-    /// Infinite for a guide beyond the axis, on which its dots lie whatever their own `x`.
+    /// The position; infinite for an off-axis guide, whose dots are drawn on it regardless of their own `x`.
     pub x: f64,
     pub label: String,
-    /// What stands below a guide beyond the axis, in place of a tick, with a line for each word.
+    /// The text that replaces the tick below an off-axis guide, one word per line.
     pub tick_label: String,
 }
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Line {
     pub name: String,
-    /// The number of its [`Style`](crate::Style), or of the dashes of a reference.
+    /// The index of the line's [`Style`](crate::Style), or of the dash pattern for a reference curve.
     pub style: usize,
     pub kind: LineKind,
     pub dots: Vec<Dot>,
@@ -89,9 +89,9 @@ pub struct Line {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum LineKind {
-    /// Marks with bars for their intervals, and a line through them.
+    /// Markers with error bars, connected by a line.
     ConnectedMarkers,
-    /// Markers with bars for their intervals, and no connecting line.
+    /// Markers with error bars and no connecting line.
     Markers,
     /// A line with a band for its intervals.
     Band,
@@ -108,7 +108,7 @@ pub struct Dot {
     /// The point. Its label is drawn only if the point is nearer to another guide than to its own.
     pub point: Point,
     pub is_hollow: bool,
-    /// The index of the shelf that the dot lies on, if its value is zero.
+    /// The index of the zero band that the dot lies on, if its value is zero.
     pub zero_band: Option<usize>,
     /// The index of the guide that the dot belongs to.
     pub guide: Option<usize>,
@@ -125,25 +125,26 @@ impl Facets {
         self.rows.iter().flat_map(|row| &row.panels)
     }
 
-    /// A key for each name of a line.
-    fn line_keys(&self) -> Vec<LegendEntry> {
-        let mut keys = Vec::new();
-        for key in self
+    /// Returns one legend entry per distinct line name and style.
+    fn line_legend_entries(&self) -> Vec<LegendEntry> {
+        let mut entries = Vec::new();
+        for entry in self
             .panels()
             .flat_map(Facet::named_lines)
             .map(|line| LegendSymbol::Series(line.style).with_label(&line.name))
         {
-            if !keys.contains(&key) {
-                keys.push(key);
+            if !entries.contains(&entry) {
+                entries.push(entry);
             }
         }
-        keys
+        entries
     }
 
-    /// Whether it has a legend for its lines, or a line ends on another. On a shelf, the names have room beside their line.
+    /// Returns whether several lines are already in the legend, or one line ends on another. Figures with zero bands
+    /// are exempt from the latter, because a band has room for labels beside their lines.
     pub(crate) fn needs_legend(&self) -> bool {
         match self.label_placement {
-            LabelPlacement::Legend => self.line_keys().len() > 1,
+            LabelPlacement::Legend => self.line_legend_entries().len() > 1,
             LabelPlacement::End => {
                 self.zero_bands.is_empty() && self.panels().any(|panel| self.has_ambiguous_line_ends(panel))
             }
@@ -156,14 +157,14 @@ impl Facets {
         has_overlapping_ends([&self.x[panel.x_axis_index], &self.y], &Vec::from_iter(lines))
     }
 
-    /// The figure with a legend in place of the names at the ends of its lines.
+    /// Returns the figure with a legend in place of the names at the ends of its lines.
     pub(crate) fn with_legend(&self) -> Cow<'_, Facets> {
-        if self.label_placement != LabelPlacement::End || self.line_keys().len() < 2 {
+        if self.label_placement != LabelPlacement::End || self.line_legend_entries().len() < 2 {
             return Cow::Borrowed(self);
         }
         Cow::Owned(Facets {
             label_placement: LabelPlacement::Legend,
-            legend: [self.line_keys(), self.legend.clone()].concat(),
+            legend: [self.line_legend_entries(), self.legend.clone()].concat(),
             ..self.clone()
         })
     }

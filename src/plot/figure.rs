@@ -1,13 +1,13 @@
-//! A figure as data: what a reader is shown, before anything is drawn.
+//! The data model of a chart, independent of layout and output format.
 //!
-//! Files and pages show the same drawing of it.
+//! Files and HTML pages render it in the same way.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "the field and variant names are self-explanatory")]
 
 #[doc(hidden)]
 pub use crate::released::figure::*;
 
-/// One figure: panels below each other that share the horizontal axis.
+/// A chart of vertically stacked panels that share the horizontal axis.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Figure {
     /// The stem of the figure's file names, such as `trade-off`.
@@ -26,7 +26,7 @@ pub struct Figure {
     pub notes: Vec<String>,
 }
 
-/// Series over one vertical axis.
+/// A set of series that share a vertical axis.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Panel {
     /// The heading above the panel; empty if the figure has only one panel.
@@ -46,7 +46,7 @@ pub struct Axis {
     pub form: Form,
     /// The lower limit; by default the smallest value.
     pub least: Option<f64>,
-    /// The upper limit; by default the greatest value.
+    /// The upper limit; by default the largest value.
     pub most: Option<f64>,
 }
 
@@ -60,21 +60,22 @@ pub enum Scale {
     Names(Vec<String>),
 }
 
-/// How values of an axis are written.
+/// The number format of an axis.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(alias = "NumberFormat")]
 pub enum Form {
     Plain,
     /// A fraction as a percentage.
     Percent,
 }
 
-/// Points that belong together.
+/// A set of points drawn in one style.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Series {
     /// The label of the series. Series of one colour may share a name, which is then written once.
     pub name: String,
-    /// Number in the palette (Okabe and Ito 2008), modulo its length. The shape of dots and the dashes of lines follow
-    /// it, for readers without colours.
+    /// The index into the palette (Okabe and Ito 2008), modulo its length. It also selects the marker shape and dash
+    /// pattern, so that the figure is readable without colour.
     pub color: usize,
     /// Whether the series is drawn paler than others, as dominated settings are.
     pub pale: bool,
@@ -89,7 +90,7 @@ pub struct Series {
 pub enum SeriesStyle {
     /// A line through the points; a band if they have intervals.
     Line,
-    /// Stairs: a value holds until the next.
+    /// A step line: each value holds until the next point.
     Step,
     /// A dot for each point, with bars for intervals.
     Dots,
@@ -101,9 +102,9 @@ pub enum SeriesStyle {
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Point {
-    /// Along the horizontal axis. A point with an infinite coordinate is drawn as an arrow at the edge.
+    /// The horizontal coordinate. A point with an infinite coordinate is drawn as an arrow at the edge.
     pub x: f64,
-    /// Along the vertical axis; NaN interrupts a line.
+    /// The vertical coordinate; NaN interrupts a line.
     pub y: f64,
     /// Interval along the horizontal axis.
     pub x_interval: Option<(f64, f64)>,
@@ -122,19 +123,19 @@ pub struct Shade {
     pub label: String,
 }
 
-/// The corners of a step line through the points, on which each value holds until the next point.
+/// Returns the corners of a step line through the points, on which each value holds until the next point.
 pub fn stairs(points: &[(f64, f64)]) -> Vec<(f64, f64)> {
     let steps = points.windows(2).flat_map(|pair| [pair[0], (pair[1].0, pair[0].1)]);
     steps.chain(points.last().copied()).collect()
 }
-/// The corners of a line. A point with a horizontal interval is a level step across it.
+/// Returns the vertices of a line. A point with a horizontal interval becomes a flat segment across that interval.
 pub(crate) fn line_vertices<'a>(points: impl Iterator<Item = &'a Point>) -> Vec<Point> {
-    let of = |point: &'a Point| {
+    let vertices = |point: &'a Point| {
         point
             .x_interval
             .map_or(vec![point.x], |(from, to)| vec![from, to])
             .into_iter()
             .map(|x| Point { x, ..point.clone() })
     };
-    points.flat_map(of).collect()
+    points.flat_map(vertices).collect()
 }

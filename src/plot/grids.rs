@@ -1,6 +1,6 @@
-//! Tables of shaded numbers, with a heavy line between two kinds of cells and further numbers in the margins.
+//! Heat maps with numeric cells, a heavy boundary line between two classes of cells, and extra values in the margins.
 
-#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+#![allow(missing_docs, reason = "the field names are self-explanatory")]
 
 mod draw;
 
@@ -14,7 +14,7 @@ pub struct Grids {
     pub scale_max: f64,
     /// The value that gets the lightest shade.
     pub scale_min: f64,
-    /// Whether the values are shares.
+    /// Whether the values are fractions.
     pub is_percent: bool,
     /// The stem of the figure's file names.
     pub name: String,
@@ -30,7 +30,7 @@ pub struct Grids {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Section {
     pub title: String,
-    /// A text that explains the margins. The text is drawn beside the title if it fits there, and otherwise below.
+    /// Text that explains the margins. The text is drawn beside the title if it fits there, and otherwise below.
     pub margin_note: String,
     pub grids: Vec<Grid>,
 }
@@ -47,7 +47,7 @@ pub struct Grid {
 /// The rows or the columns of a grid.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct GridAxis {
-    /// The name of the parameter whose values the labels are.
+    /// The name of the parameter that varies along this axis.
     pub key: String,
     pub labels: Vec<String>,
     pub margin_title: String,
@@ -61,7 +61,7 @@ pub struct Cell {
     pub value: Option<f64>,
     pub interval: Option<(f64, f64)>,
     pub text: String,
-    /// The interval in words, for a second line; may be empty.
+    /// The formatted interval, shown on a second line; may be empty.
     pub detail: String,
     /// Whether the cell lies beyond the heavy line that divides the grid, as where quorums overlap.
     pub is_past_boundary: bool,

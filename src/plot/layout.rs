@@ -1,4 +1,5 @@
-//! The layout of a chart, in pixels from the upper left corner.
+//! Computes the layout of a chart, in pixels from the upper left corner, for [`crate::draw`]. Also defines the sheet
+//! and frame that all drawings share.
 
 use super::axis::{AxisMapping, AxisPadding};
 use super::font::{BODY_SIZE, SMALL, TITLE, fitting, width, wrapped};
@@ -6,25 +7,26 @@ use super::labels::Rect;
 use super::line_labels::{can_use_legend, is_line, needs_legend, truncate_line_name};
 use crate::figure::{Axis, Figure, Panel, Point, Scale, Series, SeriesStyle};
 
-/// The width of a figure for a screen. Panels grow with the figure up to this width.
-const WIDTH: f64 = 960.0;
-const GROWN: f64 = 680.0;
+/// The default figure width, for screens.
+const DEFAULT_WIDTH: f64 = 960.0;
+/// Panels grow with the figure up to this width.
+const FULL_SIZE_WIDTH: f64 = 680.0;
 /// The line height of small text.
 pub const LINE_HEIGHT: f64 = 17.0;
 /// The distance between two lines of small text within one label.
 pub const TIGHT_LINE_HEIGHT: f64 = 14.0;
-/// Names of settings are shortened to this part of the width.
-const NAME_WIDTH: f64 = 0.45;
-/// The greatest length of a name that is turned upright.
-const UPRIGHT_NAME: f64 = 130.0;
-const LEGEND_WIDTH: f64 = 0.72;
+/// The maximum width of a setting's name, as a fraction of the figure width.
+const NAME_WIDTH_FRACTION: f64 = 0.45;
+/// The maximum length of a rotated category label.
+const MAX_ROTATED_LABEL_LENGTH: f64 = 130.0;
+const LEGEND_WIDTH_FRACTION: f64 = 0.72;
 /// The smallest height of a panel in a figure whose height is given.
 const PANEL_HEIGHT_MIN: f64 = 40.0;
 /// The smallest height of a row on a categorical vertical axis. A row with several series may be higher.
-const ROW: f64 = 28.0;
-const DOT_ROW: f64 = 12.0;
-/// The largest number of rows for the names of faults.
-const SHADE_ROWS: usize = 3;
+const MIN_ROW_HEIGHT: f64 = 28.0;
+const ROW_HEIGHT_PER_SERIES: f64 = 12.0;
+/// The maximum number of rows of fault labels.
+const MAX_SHADE_LABEL_ROWS: usize = 3;
 
 /// The page geometry of a figure, such as a screen or a column of a paper.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -43,33 +45,33 @@ pub struct Sheet {
 
 impl Default for Sheet {
     fn default() -> Sheet {
-        Sheet { width: WIDTH, height: None, text: SMALL, has_title: true, has_text: false }
+        Sheet { width: DEFAULT_WIDTH, height: None, text: SMALL, has_title: true, has_text: false }
     }
 }
 
 impl Sheet {
-    /// The number of sheet pixels for each layout pixel. The layout's small text always has the same size.
+    /// Returns the number of sheet pixels for each layout pixel. The layout's small text always has the same size.
     pub fn scale(&self) -> f64 {
         self.text / SMALL
     }
 
-    /// Whether the sheet is at least 200 mm wide, like a slide or a screen.
+    /// Returns whether the sheet is at least 200 mm wide, like a slide or a screen.
     pub fn is_wide(&self) -> bool {
         self.width * 25.4 / 96.0 > 199.99
     }
 
-    /// Whether the sheet is wide and has a fixed height in landscape format, so that height is scarce.
+    /// Returns whether the sheet is wide and has a fixed height in landscape format, so that height is scarce.
     pub fn is_slide(&self) -> bool {
         self.is_wide() && self.height.is_some_and(|height| height < self.width)
     }
 }
 
-/// How a drawing is put on a sheet.
+/// Options for rendering a drawing.
 #[derive(Clone, Copy, Debug)]
 pub struct RenderOptions {
     /// The sheet.
     pub sheet: Sheet,
-    /// Whether lines are named in a legend even if names at their ends would do, as in the other figures of a set.
+    /// Whether to use a legend even if end labels would suffice, to match the other figures of a set.
     pub force_legend: bool,
 }
 
@@ -79,7 +81,7 @@ impl From<&Sheet> for RenderOptions {
     }
 }
 
-/// The texts above and below a drawing, in lines.
+/// The title, subtitle and notes around a drawing, wrapped into lines.
 #[derive(Clone)]
 pub struct Frame {
     pub width: f64,
@@ -93,28 +95,31 @@ pub struct Frame {
 }
 
 impl Frame {
-    pub fn new(title: &str, about: &str, notes: &[String], sheet: &Sheet) -> Frame {
+    pub fn new(title: &str, subtitle: &str, notes: &[String], sheet: &Sheet) -> Frame {
         let width = sheet.width / sheet.scale();
         if !sheet.has_title {
             return Frame { width, margin: 6.0, title: Vec::new(), subtitle: Vec::new(), notes: Vec::new(), top: 6.0 };
         }
-        let margin = if width >= GROWN { 24.0 } else { 12.0 };
-        let room = width - 2.0 * margin;
-        let title = wrapped(title, TITLE, room);
-        let about = wrapped(about, BODY_SIZE, room);
+        let margin = if width >= FULL_SIZE_WIDTH { 24.0 } else { 12.0 };
+        let available_width = width - 2.0 * margin;
+        let title = wrapped(title, TITLE, available_width);
+        let subtitle = wrapped(subtitle, BODY_SIZE, available_width);
         let notes = if sheet.is_slide() {
-            wrapped(&notes.join(" "), SMALL, room)
+            wrapped(&notes.join(" "), SMALL, available_width)
         } else {
-            notes.iter().flat_map(|note| wrapped(note, SMALL, room)).collect()
+            notes.iter().flat_map(|note| wrapped(note, SMALL, available_width)).collect()
         };
-        let top = margin + TITLE + (title.len().max(1) - 1) as f64 * 26.0 + about.len() as f64 * 19.0 + 16.0;
-        Frame { width, margin, title, subtitle: about, notes, top }
+        let top = margin + TITLE + (title.len().max(1) - 1) as f64 * 26.0 + subtitle.len() as f64 * 19.0 + 16.0;
+        Frame { width, margin, title, subtitle, notes, top }
     }
 
-    /// The height of the picture, from the end of the drawing and the base line of the first note.
-    pub fn total_height(&self, drawing: f64, first_note: f64) -> f64 {
-        let end =
-            if self.notes.is_empty() { drawing } else { first_note + (self.notes.len() - 1) as f64 * LINE_HEIGHT };
+    /// Returns the total height, given the bottom edge of the drawing and the baseline of the first note.
+    pub fn total_height(&self, drawing_bottom: f64, notes_baseline: f64) -> f64 {
+        let end = if self.notes.is_empty() {
+            drawing_bottom
+        } else {
+            notes_baseline + (self.notes.len() - 1) as f64 * LINE_HEIGHT
+        };
         (end + self.margin * 0.75).ceil()
     }
 }
@@ -128,41 +133,41 @@ pub struct Layout {
     pub legend: Vec<(f64, f64, usize, usize)>,
     /// The panels, from the top.
     pub panels: Vec<PanelLayout>,
-    /// The labels of shades: the index of the shade, and the position at which its text begins.
+    /// The labels of shades: the shade's index, the text's left edge and its vertical offset.
     pub shade_labels: Vec<(usize, f64, f64)>,
     /// The approximate distance between ticks of the horizontal axis.
     pub x_tick_spacing: f64,
     /// The names on the horizontal axis, if they do not fit side by side in one line.
     pub x_categories: Option<CategoryLabels>,
-    /// Base line of the horizontal axis' name.
+    /// The baseline of the horizontal axis label.
     pub x_label_baseline: f64,
-    /// Base line of the first note.
+    /// The baseline of the first note.
     pub notes_baseline: f64,
 }
 
-/// The names of a categorical axis, each in short lines or else turned upright. A bar without its name means nothing.
+/// The labels of a categorical axis, wrapped or else rotated, because an unlabelled bar is meaningless.
 pub struct CategoryLabels {
     pub lines: Vec<Vec<String>>,
     pub is_rotated: bool,
 }
 
 impl CategoryLabels {
-    /// `None` if the names need no such help, or are too many for it.
-    fn new(axis: &Axis, ruler: &AxisMapping, full: f64) -> Option<CategoryLabels> {
-        let (Scale::Names(names), Some(room)) = (&axis.scale, ruler.category_width()) else { return None };
-        if !(TIGHT_LINE_HEIGHT..x_apart(axis, full)).contains(&room) {
+    /// Returns `None` if the labels already fit on one line, or if there are too many to fit even when rotated.
+    fn new(axis: &Axis, mapping: &AxisMapping, figure_width: f64) -> Option<CategoryLabels> {
+        let (Scale::Names(names), Some(available_width)) = (&axis.scale, mapping.category_width()) else { return None };
+        if !(TIGHT_LINE_HEIGHT..x_tick_spacing(axis, figure_width)).contains(&available_width) {
             return None;
         }
-        let mut lines = Vec::from_iter(names.iter().map(|name| wrapped(name, SMALL, room - 4.0)));
-        let are_upright =
+        let mut lines = Vec::from_iter(names.iter().map(|name| wrapped(name, SMALL, available_width - 4.0)));
+        let is_rotated =
             lines.iter().any(|wrapped| wrapped.len() > 3 || wrapped.iter().any(|line| line.ends_with('…')));
-        if are_upright {
-            lines = names.iter().map(|name| vec![fitting(name, SMALL, UPRIGHT_NAME)]).collect();
+        if is_rotated {
+            lines = names.iter().map(|name| vec![fitting(name, SMALL, MAX_ROTATED_LABEL_LENGTH)]).collect();
         }
-        Some(CategoryLabels { lines, is_rotated: are_upright })
+        Some(CategoryLabels { lines, is_rotated })
     }
 
-    /// How much higher they are than one line.
+    /// Returns the height that the labels need beyond a single line.
     fn extra_height(&self) -> f64 {
         let height = |lines: &Vec<String>| {
             if self.is_rotated { width(&lines[0], SMALL) } else { lines.len() as f64 * TIGHT_LINE_HEIGHT }
@@ -177,53 +182,54 @@ pub struct PanelLayout {
     pub figure_width: f64,
     /// The area of the data.
     pub area: Rect,
-    /// Base line of the name of the vertical axis.
+    /// The baseline of the vertical axis label.
     pub label_baseline: f64,
     pub x: AxisMapping,
     pub y: AxisMapping,
     /// The approximate distance between ticks of the vertical axis.
     pub y_tick_spacing: f64,
-    /// Whether lines are named at their ends.
+    /// Whether lines are labelled at their ends.
     pub has_end_labels: bool,
 }
 
-/// The width of the symbol of a series in the legend, and its name there.
-pub fn legend_entry(series: &Series, full: f64) -> (f64, String) {
+/// Returns the width of the symbol of a series in the legend, and its name there.
+pub fn legend_entry(series: &Series, figure_width: f64) -> (f64, String) {
     if is_line(series) {
-        (28.0, fitting(&series.name, SMALL, LEGEND_WIDTH * full))
+        (28.0, fitting(&series.name, SMALL, LEGEND_WIDTH_FRACTION * figure_width))
     } else if series.mark == SeriesStyle::Bars {
-        (16.0, fitting(&series.name, SMALL, LEGEND_WIDTH * full))
+        (16.0, fitting(&series.name, SMALL, LEGEND_WIDTH_FRACTION * figure_width))
     } else {
-        (16.0, truncate_line_name(&series.name, full))
+        (16.0, truncate_line_name(&series.name, figure_width))
     }
 }
 
 /// A value of a point and its interval.
 type ValueWithInterval = (f64, Option<(f64, f64)>);
 
-/// The values that an axis must cover: those of the points, and the ends of their intervals.
-fn values<'a>(points: impl Iterator<Item = &'a Point>, of: fn(&Point) -> ValueWithInterval) -> Vec<f64> {
+/// Returns the values that an axis must cover: those of the points, and the ends of their intervals.
+fn values<'a>(points: impl Iterator<Item = &'a Point>, coordinate: fn(&Point) -> ValueWithInterval) -> Vec<f64> {
     points
         .flat_map(|point| {
-            let (value, interval) = of(point);
+            let (value, interval) = coordinate(point);
             let (low, high) = interval.unwrap_or((value, value));
             [value, low, high]
         })
         .collect()
 }
 
-/// The points of a panel.
+/// Returns the points of a panel.
 fn points(panel: &Panel) -> impl Iterator<Item = &Point> {
     panel.series.iter().flat_map(|series| &series.points)
 }
 
-/// The values on the vertical axis of a panel. Panels of one axis are drawn to one scale, so that they can be compared.
+/// Returns the values that a panel's vertical axis must cover. Panels with equal axes share a scale, so that they can
+/// be compared.
 fn y_values(figure: &Figure, panel: &Panel) -> Vec<f64> {
-    let of_one_axis = figure.panels.iter().filter(|other| other.y == panel.y);
-    values(of_one_axis.flat_map(points), |point| (point.y, point.y_interval))
+    let same_axis_panels = figure.panels.iter().filter(|other| other.y == panel.y);
+    values(same_axis_panels.flat_map(points), |point| (point.y, point.y_interval))
 }
 
-/// The vertical axis of a panel, extended to include the base of any bars.
+/// Returns the vertical axis of a panel, extended to include the base of any bars.
 fn y_axis_with_default_limit(panel: &Panel) -> Axis {
     let has_bars = panel.series.iter().any(|series| series.mark == SeriesStyle::Bars);
     let least = if has_bars && panel.y.scale == Scale::Linear { panel.y.least.or(Some(0.0)) } else { panel.y.least };
@@ -236,40 +242,40 @@ impl Layout {
         Layout::with_options(figure, sheet.into())
     }
 
-    /// As [`Layout::new`], perhaps with a legend that only another figure needs.
-    pub fn with_options(figure: &Figure, RenderOptions { sheet, force_legend: has_legend }: RenderOptions) -> Layout {
-        let has_legend = has_legend && can_use_legend(figure) || needs_legend(figure, sheet.width / sheet.scale());
+    /// Like [`Layout::new`], but can force a legend that only another figure needs.
+    pub fn with_options(figure: &Figure, RenderOptions { sheet, force_legend }: RenderOptions) -> Layout {
+        let has_legend = force_legend && can_use_legend(figure) || needs_legend(figure, sheet.width / sheet.scale());
         let sheet = &sheet;
-        let names_ends = !has_legend;
-        let free = Layout::stretched(figure, sheet, names_ends, 1.0);
-        let Some(height) = sheet.height.map(|height| height / sheet.scale()) else { return free };
-        let heights = || free.panels.iter().map(|place| place.area.height);
+        let has_end_labels = !has_legend;
+        let natural = Layout::stretched(figure, sheet, has_end_labels, 1.0);
+        let Some(height) = sheet.height.map(|height| height / sheet.scale()) else { return natural };
+        let heights = || natural.panels.iter().map(|place| place.area.height);
         let panels: f64 = heights().sum();
-        let least = PANEL_HEIGHT_MIN / heights().fold(f64::INFINITY, f64::min);
-        let stretch = (panels + height - free.size.1) / panels;
-        let layout = Layout::stretched(figure, sheet, names_ends, stretch.max(least));
-        if stretch < least { layout } else { Layout { size: (free.size.0, height), ..layout } }
+        let min_stretch = PANEL_HEIGHT_MIN / heights().fold(f64::INFINITY, f64::min);
+        let stretch = (panels + height - natural.size.1) / panels;
+        let layout = Layout::stretched(figure, sheet, has_end_labels, stretch.max(min_stretch));
+        if stretch < min_stretch { layout } else { Layout { size: (natural.size.0, height), ..layout } }
     }
 
-    fn stretched(figure: &Figure, sheet: &Sheet, names_ends: bool, stretch: f64) -> Layout {
+    fn stretched(figure: &Figure, sheet: &Sheet, has_end_labels: bool, stretch: f64) -> Layout {
         let frame = Frame::new(&figure.title, &figure.about, &figure.notes, sheet);
-        let Frame { width: full, margin, top: y, .. } = frame;
-        let height = |panel: &Panel| height(figure, panel, full) * stretch;
-        let left = margin + left_width(figure, full, &height);
-        let right = full - margin - if names_ends { right_width(figure, full) } else { 12.0 };
-        let (legend, y) = legend(figure, names_ends, (left, y), &frame);
+        let Frame { width: figure_width, margin, top: y, .. } = frame;
+        let height = |panel: &Panel| height(figure, panel, figure_width) * stretch;
+        let left = margin + left_width(figure, figure_width, &height);
+        let right = figure_width - margin - if has_end_labels { right_width(figure, figure_width) } else { 12.0 };
+        let (legend, y) = place_legend(figure, has_end_labels, (left, y), &frame);
         let x_values = values(figure.panels.iter().flat_map(points), |point| (point.x, point.x_interval));
-        let x = AxisMapping::new(&figure.x, &x_values, left, right, x_room(&figure.x));
-        let (shades, rows) = shades(figure, &x, right, full);
+        let x = AxisMapping::new(&figure.x, &x_values, left, right, x_padding(&figure.x));
+        let (shade_labels, rows) = place_shade_labels(figure, &x, right, figure_width);
         let mut panels = Vec::new();
         let mut top = y;
-        for (number, panel) in figure.panels.iter().enumerate() {
-            let label = top + BODY_SIZE;
-            let above = if number == 0 { rows as f64 * LINE_HEIGHT } else { 0.0 };
-            let area = Rect { x: left, y: label + 9.0 + above, width: right - left, height: height(panel) };
+        for (index, panel) in figure.panels.iter().enumerate() {
+            let label_baseline = top + BODY_SIZE;
+            let above = if index == 0 { rows as f64 * LINE_HEIGHT } else { 0.0 };
+            let area = Rect { x: left, y: label_baseline + 9.0 + above, width: right - left, height: height(panel) };
             let axis = y_axis_with_default_limit(panel);
             let before = if axis.least == Some(0.0) { 0.0 } else { 7.0 };
-            let room = AxisPadding { before, after: 7.0, zero_band: (area.height * 0.3).clamp(28.0, 100.0) };
+            let padding = AxisPadding { before, after: 7.0, zero_band: (area.height * 0.3).clamp(28.0, 100.0) };
             let y_values = y_values(figure, panel);
             let (from, to) = (area.y + area.height, area.y);
             let y = match axis.scale {
@@ -281,59 +287,59 @@ impl Layout {
                     from,
                     AxisPadding { before: 4.0, after: 4.0, zero_band: 0.0 },
                 ),
-                _ => AxisMapping::new(&axis, &y_values, from, to, room),
+                _ => AxisMapping::new(&axis, &y_values, from, to, padding),
             };
-            let y_apart = y_apart(&axis, area.height);
+            let y_tick_spacing = y_tick_spacing(&axis, area.height);
             top = area.y + area.height + 16.0;
             panels.push(PanelLayout {
-                figure_width: full,
+                figure_width,
                 area,
-                label_baseline: label,
+                label_baseline,
                 x: x.clone(),
                 y,
-                y_tick_spacing: y_apart,
-                has_end_labels: names_ends,
+                y_tick_spacing,
+                has_end_labels,
             });
         }
-        let x_names = CategoryLabels::new(&figure.x, &x, full);
-        let x_label = top - 16.0
+        let x_categories = CategoryLabels::new(&figure.x, &x, figure_width);
+        let x_label_baseline = top - 16.0
             + 20.0
             + if figure.x.label.is_empty() { 0.0 } else { 22.0 }
-            + x_names.as_ref().map_or(0.0, CategoryLabels::extra_height);
-        let notes = x_label + 26.0;
-        let size = (full, frame.total_height(x_label, notes));
-        let x_apart = x_apart(&figure.x, full);
+            + x_categories.as_ref().map_or(0.0, CategoryLabels::extra_height);
+        let notes_baseline = x_label_baseline + 26.0;
+        let size = (figure_width, frame.total_height(x_label_baseline, notes_baseline));
+        let x_tick_spacing = x_tick_spacing(&figure.x, figure_width);
         Layout {
             size,
             frame,
             legend,
             panels,
-            shade_labels: shades,
-            x_tick_spacing: x_apart,
-            x_categories: x_names,
-            x_label_baseline: x_label,
-            notes_baseline: notes,
+            shade_labels,
+            x_tick_spacing,
+            x_categories,
+            x_label_baseline,
+            notes_baseline,
         }
     }
 }
 
-/// Height of a panel's area in a figure of a width.
-fn height(figure: &Figure, panel: &Panel, full: f64) -> f64 {
+/// Returns the height of a panel's plot area for the given figure width.
+fn height(figure: &Figure, panel: &Panel, figure_width: f64) -> f64 {
     if let Scale::Names(names) = &panel.y.scale {
-        let row = ROW.max(panel.series.len() as f64 * DOT_ROW);
+        let row = MIN_ROW_HEIGHT.max(panel.series.len() as f64 * ROW_HEIGHT_PER_SERIES);
         return (names.len() as f64 * row + 8.0).max(80.0);
     }
-    let high = match figure.panels.len() {
+    let panel_height = match figure.panels.len() {
         1 => 420.0,
         2 => 260.0,
         3 => 210.0,
         _ => 120.0,
     };
-    (high * (full / GROWN).min(1.0)).max(90.0)
+    (panel_height * (figure_width / FULL_SIZE_WIDTH).min(1.0)).max(90.0)
 }
 
-/// The approximate distance between ticks of a vertical axis.
-fn y_apart(axis: &Axis, height: f64) -> f64 {
+/// Returns the approximate distance between ticks of a vertical axis.
+fn y_tick_spacing(axis: &Axis, height: f64) -> f64 {
     match axis.scale {
         Scale::Names(_) => 1.0,
         _ if height < 150.0 => 26.0,
@@ -341,19 +347,20 @@ fn y_apart(axis: &Axis, height: f64) -> f64 {
     }
 }
 
-/// The approximate distance between ticks of the horizontal axis. On a categorical axis it is the width of the names.
-fn x_apart(axis: &Axis, full: f64) -> f64 {
+/// Returns the approximate distance between ticks of the horizontal axis. On a categorical axis it is the width of the
+/// names.
+fn x_tick_spacing(axis: &Axis, figure_width: f64) -> f64 {
     match &axis.scale {
         Scale::Names(names) => {
-            names.iter().map(|name| width(&truncate_setting_name(name, full), SMALL)).fold(0.0, f64::max) + 14.0
+            names.iter().map(|name| width(&truncate_setting_name(name, figure_width), SMALL)).fold(0.0, f64::max) + 14.0
         }
         // Ticks are closer on a narrow sheet, but the longest numbers still fit.
-        _ => (78.0 * full / GROWN).clamp(52.0, 78.0),
+        _ => (78.0 * figure_width / FULL_SIZE_WIDTH).clamp(52.0, 78.0),
     }
 }
 
-/// The free space at both ends of the horizontal axis.
-fn x_room(axis: &Axis) -> AxisPadding {
+/// Returns the free space at both ends of the horizontal axis.
+fn x_padding(axis: &Axis) -> AxisPadding {
     match axis.scale {
         Scale::Names(_) => AxisPadding::default(),
         _ => AxisPadding {
@@ -364,40 +371,41 @@ fn x_room(axis: &Axis) -> AxisPadding {
     }
 }
 
-/// Shortens the name of a setting for a figure of width `full`.
-pub fn truncate_setting_name(name: &str, full: f64) -> String {
-    fitting(name, SMALL, NAME_WIDTH * full)
+/// Shortens the name of a setting for a figure of width `figure_width`.
+pub fn truncate_setting_name(name: &str, figure_width: f64) -> String {
+    fitting(name, SMALL, NAME_WIDTH_FRACTION * figure_width)
 }
 
-/// The width that the tick labels of the vertical axes need.
-fn left_width(figure: &Figure, full: f64, height: &dyn Fn(&Panel) -> f64) -> f64 {
-    let of_panel = |panel: &Panel| {
+/// Returns the width that the tick labels of the vertical axes need.
+fn left_width(figure: &Figure, figure_width: f64, height: &dyn Fn(&Panel) -> f64) -> f64 {
+    let tick_label_width = |panel: &Panel| {
         let y_values = y_values(figure, panel);
         let axis = y_axis_with_default_limit(panel);
-        let high = height(panel);
-        let ticks = AxisMapping::new(&axis, &y_values, high, 0.0, AxisPadding::default()).ticks(y_apart(&axis, high));
+        let panel_height = height(panel);
+        let ticks = AxisMapping::new(&axis, &y_values, panel_height, 0.0, AxisPadding::default())
+            .ticks(y_tick_spacing(&axis, panel_height));
         let texts: Vec<String> = match &panel.y.scale {
-            Scale::Names(names) => names.iter().map(|name| truncate_setting_name(name, full)).collect(),
+            Scale::Names(names) => names.iter().map(|name| truncate_setting_name(name, figure_width)).collect(),
             _ => ticks.into_iter().map(|tick| tick.text).collect(),
         };
         texts.iter().map(|text| width(text, SMALL)).fold(0.0, f64::max)
     };
-    figure.panels.iter().map(of_panel).fold(0.0, f64::max) + 10.0
+    figure.panels.iter().map(tick_label_width).fold(0.0, f64::max) + 10.0
 }
 
-/// The width that the names at the ends of lines need.
-fn right_width(figure: &Figure, full: f64) -> f64 {
+/// Returns the width that the names at the ends of lines need.
+fn right_width(figure: &Figure, figure_width: f64) -> f64 {
     let series = figure.panels.iter().flat_map(|panel| &panel.series);
     let named = series.filter(|series| is_line(series) && !series.name.is_empty());
-    let widest = named.map(|series| width(&truncate_line_name(&series.name, full), SMALL)).fold(0.0, f64::max);
+    let widest = named.map(|series| width(&truncate_line_name(&series.name, figure_width), SMALL)).fold(0.0, f64::max);
     if widest > 0.0 { widest + 12.0 } else { 12.0 }
 }
 
 /// Lays out one legend entry for each series that is not labelled at its end. Returns the entries and the legend's
 /// bottom edge.
-fn legend(
+fn place_legend(
     figure: &Figure,
-    names_ends: bool,
+    has_end_labels: bool,
     (left, top): (f64, f64),
     frame: &Frame,
 ) -> (Vec<(f64, f64, usize, usize)>, f64) {
@@ -405,29 +413,29 @@ fn legend(
     let mut items = Vec::new();
     let mut seen: Vec<(&str, usize)> = Vec::new();
     let (mut x, mut y) = (left, top + 8.0);
-    for (panel_number, panel) in figure.panels.iter().enumerate() {
+    for (panel_index, panel) in figure.panels.iter().enumerate() {
         if crate::bars::are_labeled_by_axis(panel, &figure.x) {
             continue;
         }
         // If a pale and a normal series share a name, the legend shows the normal one.
         let mut order: Vec<usize> = (0..panel.series.len()).collect();
         let first = |series: &Series| panel.series.iter().position(|other| other.name == series.name);
-        order.sort_by_key(|number| (first(&panel.series[*number]), panel.series[*number].pale));
-        for number in order {
-            let series = &panel.series[number];
+        order.sort_by_key(|index| (first(&panel.series[*index]), panel.series[*index].pale));
+        for index in order {
+            let series = &panel.series[index];
             let key = (series.name.as_str(), series.color);
-            if names_ends && is_line(series) || series.name.is_empty() || seen.contains(&key) {
+            if has_end_labels && is_line(series) || series.name.is_empty() || seen.contains(&key) {
                 continue;
             }
             seen.push(key);
             let (indent, name) = legend_entry(series, frame.width);
-            let wide = indent + width(&name, SMALL) + 6.0;
-            if x + wide > right && x > left {
+            let entry_width = indent + width(&name, SMALL) + 6.0;
+            if x + entry_width > right && x > left {
                 x = left;
                 y += LINE_HEIGHT;
             }
-            items.push((x, y, panel_number, number));
-            x += wide + 22.0;
+            items.push((x, y, panel_index, index));
+            x += entry_width + 22.0;
         }
     }
     if items.len() < 2 { (Vec::new(), top) } else { (items, y + LINE_HEIGHT) }
@@ -435,25 +443,30 @@ fn legend(
 
 /// Arranges the labels of shades in rows without overlaps, relative to the top of the first panel. Also returns the
 /// number of rows.
-fn shades(figure: &Figure, x: &AxisMapping, right: f64, full: f64) -> (Vec<(usize, f64, f64)>, usize) {
-    let mut ends: Vec<f64> = Vec::new();
+fn place_shade_labels(
+    figure: &Figure,
+    x: &AxisMapping,
+    right: f64,
+    figure_width: f64,
+) -> (Vec<(usize, f64, f64)>, usize) {
+    let mut row_ends: Vec<f64> = Vec::new();
     let mut places = Vec::new();
-    for (number, shade) in figure.shades.iter().enumerate() {
-        let wide = width(&truncate_line_name(&shade.label, full), SMALL);
-        let from = (x.to_pixel(shade.from) + 3.0).min(right - wide);
-        let free = (0..SHADE_ROWS).find(|row| ends.get(*row).is_none_or(|end| *end + 6.0 <= from));
+    for (index, shade) in figure.shades.iter().enumerate() {
+        let label_width = width(&truncate_line_name(&shade.label, figure_width), SMALL);
+        let from = (x.to_pixel(shade.from) + 3.0).min(right - label_width);
+        let free_row = (0..MAX_SHADE_LABEL_ROWS).find(|row| row_ends.get(*row).is_none_or(|end| *end + 6.0 <= from));
         // A label that fits into no row is omitted, but its shade is still drawn.
-        let Some(row) = free else { continue };
-        if row == ends.len() {
-            ends.push(0.0);
+        let Some(row) = free_row else { continue };
+        if row == row_ends.len() {
+            row_ends.push(0.0);
         }
-        ends[row] = from + wide;
-        places.push((number, from, row));
+        row_ends[row] = from + label_width;
+        places.push((index, from, row));
     }
     // The first row is the lowest, next to the shades.
-    let rows = ends.len();
+    let rows = row_ends.len();
     (
-        places.into_iter().map(|(number, x, row)| (number, x, (rows - 1 - row) as f64 * LINE_HEIGHT + SMALL)).collect(),
+        places.into_iter().map(|(index, x, row)| (index, x, (rows - 1 - row) as f64 * LINE_HEIGHT + SMALL)).collect(),
         rows,
     )
 }

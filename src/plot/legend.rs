@@ -21,26 +21,26 @@ pub struct LegendEntry {
 pub enum LegendSymbol {
     /// No symbol.
     None,
-    /// A hollow mark.
+    /// A hollow marker.
     Hollow,
-    /// A filled mark.
+    /// A filled marker.
     Filled,
     /// A line with its band.
     Band,
     /// A cross.
     Cross,
-    /// The reference curve of this number.
+    /// The reference curve with this index.
     Reference(usize),
     /// The heavy line of a grid.
     Border,
-    /// The series of this number.
+    /// The series with this style index.
     Series(usize),
     /// A shaded interval of time.
     Shade,
 }
 
 impl LegendSymbol {
-    /// Makes the legend entry that explains this symbol.
+    /// Creates the legend entry that explains this symbol.
     pub fn with_label(self, text: impl Into<String>) -> LegendEntry {
         LegendEntry { symbol: self, text: text.into() }
     }
@@ -48,20 +48,20 @@ impl LegendSymbol {
 
 pub(crate) const BORDER_WIDTH: f64 = 2.4;
 
-pub(crate) fn draw_reference_line(line: &[At], number: usize, canvas: &mut dyn Canvas) {
+pub(crate) fn draw_reference_line(line: &[At], index: usize, canvas: &mut dyn Canvas) {
     const DASHES: [Dashes; 4] = [(5, 3), (2, 2), (11, 3), WHOLE];
-    canvas.line(line, BLACK, 1.1, DASHES[number % DASHES.len()]);
+    canvas.line(line, BLACK, 1.1, DASHES[index % DASHES.len()]);
 }
 
-/// The colour and the width of a simulated line. It is wide and pale if there are references, so that a reference on
-/// top of it stays visible.
-pub(crate) fn line_style(color: Color, keys: &[LegendEntry]) -> (Color, f64) {
-    let has_reference = keys.iter().any(|key| matches!(key.symbol, LegendSymbol::Reference(_)));
+/// Returns the colour and the width of a simulated line. It is wide and pale if there are references, so that a
+/// reference on top of it stays visible.
+pub(crate) fn line_style(color: Color, entries: &[LegendEntry]) -> (Color, f64) {
+    let has_reference = entries.iter().any(|entry| matches!(entry.symbol, LegendSymbol::Reference(_)));
     if has_reference { (color.clear(0.25), 4.5) } else { (color, 1.5) }
 }
 
-pub(crate) fn draw_series_line(line: &[At], number: usize, canvas: &mut dyn Canvas) {
-    let style = Style::from_index(number);
+pub(crate) fn draw_series_line(line: &[At], index: usize, canvas: &mut dyn Canvas) {
+    let style = Style::from_index(index);
     canvas.line(line, style.color(), 1.8, style.dashes());
 }
 
@@ -70,12 +70,12 @@ pub(crate) fn draw_cross((x, y): At, color: Color, canvas: &mut dyn Canvas) {
     canvas.line(&[(x, y - 3.5), (x, y + 3.5)], color, 1.2, WHOLE);
 }
 
-/// Draws the keys in rows below `top`, and returns the last base line.
-pub(crate) fn draw(keys: &[LegendEntry], frame: &Frame, top: f64, canvas: &mut dyn Canvas) -> f64 {
+/// Draws the entries in rows below `top`, and returns the last baseline.
+pub(crate) fn draw(entries: &[LegendEntry], frame: &Frame, top: f64, canvas: &mut dyn Canvas) -> f64 {
     let (left, right) = (frame.margin, frame.width - frame.margin);
     let (mut x, mut y) = (f64::INFINITY, top + 5.0);
-    for LegendEntry { symbol: sign, text } in keys.iter().filter(|key| !key.text.is_empty()) {
-        let indent = match sign {
+    for LegendEntry { symbol, text } in entries.iter().filter(|entry| !entry.text.is_empty()) {
+        let indent = match symbol {
             LegendSymbol::None => 0.0,
             LegendSymbol::Hollow | LegendSymbol::Filled | LegendSymbol::Cross => 14.0,
             LegendSymbol::Band
@@ -88,9 +88,9 @@ pub(crate) fn draw(keys: &[LegendEntry], frame: &Frame, top: f64, canvas: &mut d
             x = left;
             y += LINE_HEIGHT;
         }
-        draw_sign(sign, keys, (x, y), canvas);
-        for (number, part) in wrapped(text, SMALL, right - left - indent).iter().enumerate() {
-            if number > 0 {
+        draw_symbol(symbol, entries, (x, y), canvas);
+        for (index, part) in wrapped(text, SMALL, right - left - indent).iter().enumerate() {
+            if index > 0 {
                 y += LINE_HEIGHT - 2.0;
             }
             canvas.text(part, (x + indent, y), Align::Left, SMALL, GRAY);
@@ -100,21 +100,21 @@ pub(crate) fn draw(keys: &[LegendEntry], frame: &Frame, top: f64, canvas: &mut d
     y
 }
 
-fn draw_sign(sign: &LegendSymbol, keys: &[LegendEntry], (x, y): (f64, f64), canvas: &mut dyn Canvas) {
+fn draw_symbol(symbol: &LegendSymbol, entries: &[LegendEntry], (x, y): (f64, f64), canvas: &mut dyn Canvas) {
     let middle = (x + 5.0, y - 4.0);
     let line = [(x, y - 4.0), (x + 22.0, y - 4.0)];
-    match sign {
+    match symbol {
         LegendSymbol::None => {}
         LegendSymbol::Hollow => canvas.mark(middle, 0, true, PAPER, BLACK),
         LegendSymbol::Filled => canvas.mark(middle, 0, true, BLACK, BLACK),
         LegendSymbol::Cross => draw_cross(middle, BLACK, canvas),
-        LegendSymbol::Reference(number) => draw_reference_line(&line, *number, canvas),
+        LegendSymbol::Reference(index) => draw_reference_line(&line, *index, canvas),
         LegendSymbol::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
-        LegendSymbol::Series(number) => draw_series_line(&line, *number, canvas),
+        LegendSymbol::Series(index) => draw_series_line(&line, *index, canvas),
         LegendSymbol::Shade => fill_rect((x, y - 10.0), (x + 22.0, y + 2.0), crate::draw::SHADE, canvas),
         LegendSymbol::Band => {
             fill_rect((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
-            let (color, width) = line_style(BLACK, keys);
+            let (color, width) = line_style(BLACK, entries);
             canvas.line(&line, color, width, WHOLE);
         }
     }

@@ -1,8 +1,8 @@
-//! Figures drawn: one layout for SVG, PNG and PDF files and pages, and the same bytes for the same figure.
+//! Renders figures deterministically, with one layout for SVG, PNG and PDF files and HTML pages.
 //!
-//! `plotters` draws the pixels: lines, areas and letters. Its charts are not used, for three reasons. Its logarithmic axes
-//! have no place for zeros and compute ticks with the platform's `ln` and `powf`, so that machines could disagree; it
-//! places no labels; and its SVG has neither fractions of a pixel nor groups, which the script of a page needs.
+//! `plotters` only rasterizes lines, areas and text. Its charts are not used, for three reasons. Its logarithmic axes
+//! cannot show zeros, and compute ticks with the platform's `ln` and `powf`, so machines could disagree; it does not
+//! place labels; and its SVG has neither subpixel coordinates nor groups, which a page's script needs.
 
 mod arrows;
 mod axis;
@@ -52,50 +52,50 @@ pub use reference::ReferencePanels;
 pub use style::{STYLE_NAMES, Style};
 pub use svg::marks;
 
-/// The figure as an SVG file.
+/// Returns the figure as an SVG file.
 pub fn svg(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
     let layout = Layout::new(figure, sheet);
     svg_of(&figure.title, layout.size, sheet, |canvas| draw::figure(figure, &layout, canvas))
 }
 
-/// Any drawing of this size as an SVG file; its small text has [`SMALL`] pixels.
+/// Renders an arbitrary drawing of `size` as an SVG file. The drawing's small text must be [`SMALL`] pixels.
 pub fn svg_of(title: &str, size: At, sheet: &Sheet, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
     let mut svg = Svg::standalone(sheet.has_text);
     draw(&mut svg);
     svg.into_document(title, size, sheet.scale()).into_bytes()
 }
 
-/// The panels and axes of the figure as an SVG element. The page displays the title and the notes itself.
+/// Returns the panels and axes of the figure as an SVG element. The page displays the title and the notes itself.
 pub fn element(figure: &Figure) -> String {
     let layout = Layout::new(figure, &Sheet::default());
     let margin = layout.frame.margin;
-    let full = layout.size.0;
+    let figure_width = layout.size.0;
     let mut svg = Svg::embedded();
     draw::panels(figure, &layout, &mut svg);
     let top = layout.panels.first().map_or(0.0, |place| place.label_baseline - margin / 2.0);
-    svg.into_element((margin - 2.0, top), (full, layout.x_label_baseline + margin / 4.0))
+    svg.into_element((margin - 2.0, top), (figure_width, layout.x_label_baseline + margin / 4.0))
 }
 
-/// The figure's height in pixels, which exceeds the sheet's height if the content does not fit.
+/// Returns the figure's height in pixels, which exceeds the sheet's height if the content does not fit.
 pub fn height(figure: &Figure, sheet: &Sheet) -> f64 {
     Layout::new(figure, sheet).size.1 * sheet.scale()
 }
 
 #[cfg(not(target_family = "wasm"))]
-/// The figure as a PNG file, at twice the resolution of the SVG.
+/// Returns the figure as a PNG file, at twice the resolution of the SVG.
 pub fn png(figure: &Figure, sheet: &Sheet) -> Vec<u8> {
     let layout = Layout::new(figure, sheet);
     png_on_sheet(layout.size, sheet, &mut |canvas| draw::figure(figure, &layout, canvas))
 }
 
 #[cfg(not(target_family = "wasm"))]
-/// Any drawing of this size as a PNG file, for the default sheet.
+/// Renders an arbitrary drawing of `size` as a PNG file, for the default sheet.
 pub fn png_of(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     png_on_sheet(size, &Sheet::default(), draw)
 }
 
 #[cfg(not(target_family = "wasm"))]
-/// Any drawing of this size as a PNG file, with the physical size that [`svg_of`] gives it on the same sheet.
+/// Renders an arbitrary drawing of `size` as a PNG file, with the same physical size as [`svg_of`] on the same sheet.
 pub fn png_on_sheet(size: At, sheet: &Sheet, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     const METRES_PER_SHEET_PIXEL: f64 = 0.0254 / 96.0;
 
@@ -109,11 +109,11 @@ pub fn png_on_sheet(size: At, sheet: &Sheet, draw: &mut dyn FnMut(&mut dyn Canva
     encoder.set_pixel_dims(Some(png::PixelDimensions { xppu: density, yppu: density, unit: png::Unit::Meter }));
     let deflated = deflated_rows(&bitmap);
     let written = encoder.write_header().and_then(|mut writer| writer.write_chunk(png::chunk::IDAT, &deflated));
-    written.expect("memory takes every picture");
+    written.expect("writing to memory cannot fail");
     file
 }
 
-/// The image data of a PNG file. The encoder's own levels are either slow or give large files.
+/// Returns the compressed image data of a PNG file. The `png` encoder's own levels are either slow or give large files.
 #[cfg(not(target_family = "wasm"))]
 fn deflated_rows(bitmap: &bitmap::Bitmap) -> Vec<u8> {
     use zlib_rs::{Deflate, DeflateFlush};
@@ -123,26 +123,27 @@ fn deflated_rows(bitmap: &bitmap::Bitmap) -> Vec<u8> {
     const WINDOW_BITS: u8 = 15;
     let mut compressor = Deflate::new(LEVEL, true, WINDOW_BITS);
 
-    // A row begins with its filter. Rows of flat colours pack best without one.
+    // Each row begins with its filter type. Flat colours compress best unfiltered.
     let mut row = vec![png::FilterType::NoFilter as u8; 1 + 3 * bitmap.width];
     let mut deflated = vec![0; zlib_rs::compress_bound(row.len() * bitmap.height)];
     for y in 0..bitmap.height {
         bitmap.read_row(y, row[1..].as_chunks_mut().0);
         let flush = if y + 1 == bitmap.height { DeflateFlush::Finish } else { DeflateFlush::NoFlush };
-        let room = &mut deflated[compressor.total_out() as usize..];
-        compressor.compress(&row, room, flush).expect("there is room for any picture");
+        let output = &mut deflated[compressor.total_out() as usize..];
+        compressor.compress(&row, output, flush).expect("buffer is sized by compress_bound");
     }
     deflated.truncate(compressor.total_out() as usize);
     deflated
 }
 
-/// Puts commas between the thousands of a number.
+/// Inserts commas as thousands separators into a formatted number.
+#[doc(alias = "group_digits")]
 pub fn apart(number: &str) -> String {
-    let (whole, rest) = number.find('.').map_or((number, ""), |point| number.split_at(point));
-    let (sign, digits) = whole.strip_prefix('-').map_or(("", whole), |digits| ("-", digits));
+    let (integer_part, rest) = number.find('.').map_or((number, ""), |point| number.split_at(point));
+    let (sign, digits) = integer_part.strip_prefix('-').map_or(("", integer_part), |digits| ("-", digits));
     let mut text = String::from(sign);
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place) % 3 == 0 {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index) % 3 == 0 {
             text.push(',');
         }
         text.push(digit);
@@ -150,7 +151,7 @@ pub fn apart(number: &str) -> String {
     text + rest
 }
 
-/// Escapes a text for XML and HTML. Characters that they cannot hold, such as most control characters, are replaced.
+/// Escapes text for XML and HTML. Characters that they cannot hold, such as most control characters, are replaced.
 pub fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -173,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_valid_xml_whatever_it_holds() {
+    fn escaped_text_is_valid_xml() {
         assert_eq!(
             escaped("a<b & \"c\"\u{1b}[31m\0\u{ffff}\nd"),
             "a&lt;b &amp; &quot;c&quot;\u{fffd}[31m\u{fffd}\u{fffd}\nd"

@@ -1,4 +1,4 @@
-//! Figures as PDF: one page with an embedded font and searchable text. The file has no date, so its bytes are
+//! The PDF backend: one page with an embedded font and searchable text. The file has no date, so its bytes are
 //! reproducible.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,8 @@ use crate::canvas::{Align, At, Canvas, Color, Dashes};
 use crate::draw::{MARKER_STROKE_WIDTH, MARKERS, WHOLE, marker_size};
 use crate::font::{FONT_BYTES, font, units_per_em, width};
 
-/// The six capitals say that the font is a subset, so that a document does not take it for the whole DejaVu Sans.
+/// The six-letter prefix identifies a font subset, so that an including document does not mistake it for all of DejaVu
+/// Sans.
 const FONT_NAME: Name = Name(b"DYNSIM+DejaVuSans");
 const FONT_KEY: Name = Name(b"F");
 const POINTS_PER_PIXEL: f64 = 0.75;
@@ -24,38 +25,39 @@ struct Page {
     opacities: BTreeSet<u8>,
 }
 
-/// A drawing of this size as a PDF file, scaled by `scale`.
+/// Renders a drawing of `size` as a PDF file, scaled by `scale`.
 pub fn render(title: &str, size: At, scale: f64, draw: impl FnOnce(&mut dyn Canvas)) -> Vec<u8> {
-    let [unit, wide, high] = [1.0, size.0, size.1].map(|length| (length * scale * POINTS_PER_PIXEL) as f32);
-    let mut drawn = Page { content: Content::new(), characters: BTreeMap::new(), opacities: BTreeSet::new() };
+    let [unit, page_width, page_height] =
+        [1.0, size.0, size.1].map(|length| (length * scale * POINTS_PER_PIXEL) as f32);
+    let mut canvas = Page { content: Content::new(), characters: BTreeMap::new(), opacities: BTreeSet::new() };
     // The origin of a page is its lower left corner.
-    drawn.content.transform([unit, 0.0, 0.0, -unit, 0.0, high]).set_line_join(LineJoinStyle::RoundJoin);
-    draw(&mut drawn);
+    canvas.content.transform([unit, 0.0, 0.0, -unit, 0.0, page_height]).set_line_join(LineJoinStyle::RoundJoin);
+    draw(&mut canvas);
 
     let mut pdf = Pdf::new();
-    let mut next = Ref::new(1);
-    let [catalog, pages, page, content, info] = [(); 5].map(|()| next.bump());
-    // pdfTeX warns of figures in a later version than its own output.
+    let mut next_ref = Ref::new(1);
+    let [catalog, pages, page, content, info] = [(); 5].map(|()| next_ref.bump());
+    // pdfTeX warns about figures whose PDF version is newer than its own output.
     pdf.set_version(1, 4);
     pdf.catalog(catalog).pages(pages);
     pdf.pages(pages).kids([page]).count(1);
     pdf.document_info(info).title(TextStr(title));
-    pdf.stream(content, &drawn.content.finish());
-    let font = embed_font(&mut pdf, &mut next, &drawn.characters);
-    let states: Vec<(u8, Ref)> = drawn.opacities.iter().map(|percent| (*percent, next.bump())).collect();
+    pdf.stream(content, &canvas.content.finish());
+    let font = embed_font(&mut pdf, &mut next_ref, &canvas.characters);
+    let states: Vec<(u8, Ref)> = canvas.opacities.iter().map(|percent| (*percent, next_ref.bump())).collect();
     for (percent, state) in &states {
         let alpha = f32::from(*percent) / 100.0;
         pdf.ext_graphics(*state).non_stroking_alpha(alpha).stroking_alpha(alpha);
     }
     let mut page = pdf.page(page);
-    page.parent(pages).media_box(Rect::new(0.0, 0.0, wide, high)).contents(content);
+    page.parent(pages).media_box(Rect::new(0.0, 0.0, page_width, page_height)).contents(content);
     let mut resources = page.resources();
     resources.fonts().pair(FONT_KEY, font);
-    let mut named = resources.ext_g_states();
+    let mut state_dict = resources.ext_g_states();
     for (percent, state) in states {
-        named.pair(Name(opacity_key(percent).as_bytes()), state);
+        state_dict.pair(Name(opacity_key(percent).as_bytes()), state);
     }
-    named.finish();
+    state_dict.finish();
     resources.finish();
     page.finish();
     pdf.finish()
@@ -66,8 +68,8 @@ fn opacity_key(percent: u8) -> String {
 }
 
 /// Writes the font as CID TrueType, with the map from its glyphs back to characters.
-fn embed_font(pdf: &mut Pdf, next: &mut Ref, characters: &BTreeMap<u16, char>) -> Ref {
-    let [composite, glyphs, descriptor, file, to_unicode] = [(); 5].map(|()| next.bump());
+fn embed_font(pdf: &mut Pdf, next_ref: &mut Ref, characters: &BTreeMap<u16, char>) -> Ref {
+    let [composite, glyphs, descriptor, file, to_unicode] = [(); 5].map(|()| next_ref.bump());
     let system = |ordering| SystemInfo { registry: Str(b"Adobe"), ordering: Str(ordering), supplement: 0 };
     let font = font();
     let per_mille = |units: f32| units * 1000.0 / units_per_em(&font) as f32;
@@ -104,7 +106,7 @@ fn embed_font(pdf: &mut Pdf, next: &mut Ref, characters: &BTreeMap<u16, char>) -
     composite
 }
 
-fn hundredths(value: f64) -> f32 {
+fn round_to_hundredth(value: f64) -> f32 {
     ((value * 100.0).round() / 100.0) as f32
 }
 
@@ -114,7 +116,7 @@ impl Page {
         let percent = (color.alpha * 100.0).round() as u8;
         self.opacities.insert(percent);
         self.content.set_parameters(Name(opacity_key(percent).as_bytes()));
-        <[u8; 3]>::from(color.rgb).map(|part| (f32::from(part) / 0.255).round() / 1000.0)
+        <[u8; 3]>::from(color.rgb).map(|channel| (f32::from(channel) / 0.255).round() / 1000.0)
     }
 
     fn fill_with(&mut self, color: Color) {
@@ -129,9 +131,9 @@ impl Page {
     }
 
     fn path(&mut self, points: &[At]) -> &mut Content {
-        for (number, (x, y)) in points.iter().enumerate() {
-            let step = if number == 0 { Content::move_to } else { Content::line_to };
-            step(&mut self.content, hundredths(*x), hundredths(*y));
+        for (index, (x, y)) in points.iter().enumerate() {
+            let step = if index == 0 { Content::move_to } else { Content::line_to };
+            step(&mut self.content, round_to_hundredth(*x), round_to_hundredth(*y));
         }
         &mut self.content
     }
@@ -145,7 +147,7 @@ impl Page {
             glyphs.extend(glyph.to_be_bytes());
         }
         self.fill_with(color);
-        self.content.begin_text().set_font(FONT_KEY, size as f32).set_text_matrix(matrix.map(hundredths));
+        self.content.begin_text().set_font(FONT_KEY, size as f32).set_text_matrix(matrix.map(round_to_hundredth));
         self.content.show(Str(&glyphs)).end_text();
     }
 }
@@ -161,9 +163,9 @@ impl Canvas for Page {
         self.path(points).stroke();
     }
 
-    fn mark(&mut self, at: At, number: usize, is_small: bool, fill: Color, edge: Color) {
+    fn mark(&mut self, at: At, index: usize, is_small: bool, fill: Color, edge: Color) {
         let size = marker_size(is_small);
-        let corners: Vec<At> = MARKERS[number].iter().map(|(x, y)| (at.0 + x * size, at.1 + y * size)).collect();
+        let corners: Vec<At> = MARKERS[index].iter().map(|(x, y)| (at.0 + x * size, at.1 + y * size)).collect();
         self.area(&corners, fill);
         self.stroke_with(edge, MARKER_STROKE_WIDTH * size / marker_size(false), WHOLE);
         self.path(&corners).close_and_stroke();

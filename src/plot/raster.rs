@@ -18,20 +18,20 @@ use super::font::{FONT_BYTES, line_height_em, width};
 /// The number of output pixels for each pixel of the figure, along each axis.
 const SCALE: usize = 2;
 /// The number of supersampled pixels for each pixel of the figure, along each axis.
-const FINE: f64 = 2.0 * SCALE as f64;
+const SAMPLES_PER_PIXEL: f64 = 2.0 * SCALE as f64;
 
 pub struct RasterCanvas<'a>(DrawingArea<&'a mut Bitmap, Shift>);
 
 /// Rasterizes a drawing of `size`.
 pub fn rasterize(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Bitmap {
     let mut bitmap = Bitmap::white(size.0 as usize * SCALE, size.1 as usize * SCALE);
-    assert!(register_font("sans-serif", FontStyle::Normal, FONT_BYTES).is_ok(), "the font in the program is one");
+    assert!(register_font("sans-serif", FontStyle::Normal, FONT_BYTES).is_ok(), "embedded font is invalid");
     draw(&mut RasterCanvas((&mut bitmap).into_drawing_area()));
     bitmap
 }
 
-fn fine((x, y): At) -> (i32, i32) {
-    ((x * FINE).round() as i32, (y * FINE).round() as i32)
+fn to_sample_coords((x, y): At) -> (i32, i32) {
+    ((x * SAMPLES_PER_PIXEL).round() as i32, (y * SAMPLES_PER_PIXEL).round() as i32)
 }
 
 fn rgba(color: Color) -> RGBAColor {
@@ -40,28 +40,28 @@ fn rgba(color: Color) -> RGBAColor {
 
 impl Canvas for RasterCanvas<'_> {
     fn area(&mut self, corners: &[At], color: Color) {
-        let corners: Vec<_> = corners.iter().copied().map(fine).collect();
-        self.0.draw(&Polygon::new(corners, rgba(color))).expect("memory takes every drawing");
+        let corners: Vec<_> = corners.iter().copied().map(to_sample_coords).collect();
+        self.0.draw(&Polygon::new(corners, rgba(color))).expect("drawing to memory cannot fail");
     }
 
     fn line(&mut self, points: &[At], color: Color, width: f64, (dash, gap): Dashes) {
-        let points: Vec<_> = points.iter().copied().map(fine).collect();
-        let style = ShapeStyle::from(rgba(color)).stroke_width((width * FINE).round() as u32);
-        let drawn = match dash {
-            0 => without_sharp_turns(&points)
+        let points: Vec<_> = points.iter().copied().map(to_sample_coords).collect();
+        let style = ShapeStyle::from(rgba(color)).stroke_width((width * SAMPLES_PER_PIXEL).round() as u32);
+        let result = match dash {
+            0 => split_at_sharp_turns(&points)
                 .into_iter()
                 .try_for_each(|part| self.0.draw(&PathElement::new(part, style))),
             _ => {
-                let [dash, gap] = [dash, gap].map(|length| i32::from(length) * FINE as i32);
+                let [dash, gap] = [dash, gap].map(|length| i32::from(length) * SAMPLES_PER_PIXEL as i32);
                 self.0.draw(&DashedPathElement::new(points, dash, gap, style))
             }
         };
-        drawn.expect("memory takes every drawing");
+        result.expect("drawing to memory cannot fail");
     }
 
     fn mark(&mut self, at: At, number: usize, is_small: bool, fill: Color, edge: Color) {
-        for (color, beyond) in [(edge, MARKER_STROKE_WIDTH / 2.0), (fill, -MARKER_STROKE_WIDTH / 2.0)] {
-            let size = marker_size(is_small) + beyond;
+        for (color, outset) in [(edge, MARKER_STROKE_WIDTH / 2.0), (fill, -MARKER_STROKE_WIDTH / 2.0)] {
+            let size = marker_size(is_small) + outset;
             let corner = |(x, y): &At| (at.0 + x * size, at.1 + y * size);
             self.area(&MARKERS[number].iter().map(corner).collect::<Vec<_>>(), color);
         }
@@ -71,9 +71,9 @@ impl Canvas for RasterCanvas<'_> {
         let bottom = y + width(text, size) / 2.0;
         let size = size * line_height_em();
         let color = rgba(color);
-        let font = ("sans-serif", size * FINE).into_font().transform(FontTransform::Rotate270);
-        let text = Text::new(text, fine((x - size / 2.0, bottom)), TextStyle::from(font).color(&color));
-        self.0.draw(&text).expect("memory takes every drawing");
+        let font = ("sans-serif", size * SAMPLES_PER_PIXEL).into_font().transform(FontTransform::Rotate270);
+        let text = Text::new(text, to_sample_coords((x - size / 2.0, bottom)), TextStyle::from(font).color(&color));
+        self.0.draw(&text).expect("drawing to memory cannot fail");
     }
 
     fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, color: Color) {
@@ -81,22 +81,24 @@ impl Canvas for RasterCanvas<'_> {
         // `plotters` measures font sizes in line heights, and puts the baseline half a line below the given position.
         let size = size * line_height_em();
         let color = rgba(color);
-        let style = TextStyle::from(("sans-serif", size * FINE).into_font()).color(&color);
-        self.0.draw(&Text::new(text, fine((left, y - size / 2.0)), style)).expect("memory takes every drawing");
+        let style = TextStyle::from(("sans-serif", size * SAMPLES_PER_PIXEL).into_font()).color(&color);
+        self.0
+            .draw(&Text::new(text, to_sample_coords((left, y - size / 2.0)), style))
+            .expect("drawing to memory cannot fail");
     }
 }
 
-/// Splits a line where it turns back. Plotters draws such a corner as a long spike, which looks like a value.
-fn without_sharp_turns(points: &[(i32, i32)]) -> Vec<Vec<(i32, i32)>> {
+/// Splits a polyline at turns sharper than 90°. `plotters` draws such a corner as a long spike, which looks like data.
+fn split_at_sharp_turns(points: &[(i32, i32)]) -> Vec<Vec<(i32, i32)>> {
     let step =
         |from: (i32, i32), to: (i32, i32)| (f64::from(to.0) - f64::from(from.0), f64::from(to.1) - f64::from(from.1));
     let mut parts = Vec::new();
     let mut part = Vec::new();
     for &point in points {
         if let [.., before, corner] = part[..] {
-            let into = step(before, corner);
-            let out = step(corner, point);
-            if into.0 * out.0 + into.1 * out.1 < 0.0 {
+            let incoming = step(before, corner);
+            let outgoing = step(corner, point);
+            if incoming.0 * outgoing.0 + incoming.1 * outgoing.1 < 0.0 {
                 parts.push(std::mem::replace(&mut part, vec![corner]));
             }
         }
@@ -111,8 +113,8 @@ fn without_sharp_turns(points: &[(i32, i32)]) -> Vec<Vec<(i32, i32)>> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_line_is_split_where_it_turns_back() {
-        let parts = super::without_sharp_turns(&[(0, 9), (1, 0), (1, 0), (2, 9), (9, 9)]);
+    fn polyline_is_split_at_sharp_turns() {
+        let parts = super::split_at_sharp_turns(&[(0, 9), (1, 0), (1, 0), (2, 9), (9, 9)]);
         assert_eq!(parts, [vec![(0, 9), (1, 0)], vec![(1, 0), (2, 9), (9, 9)]]);
     }
 }

@@ -1,4 +1,4 @@
-//! Reference curves, which a user adds to a drawing.
+//! Adds user-supplied reference curves to a drawing.
 
 use std::collections::BTreeSet;
 
@@ -12,16 +12,16 @@ use crate::legend::LegendSymbol;
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct ReferencePanels {
-    /// Their horizontal axis.
+    /// The shared horizontal axis.
     pub x: Axis,
-    /// Their vertical axis.
+    /// The shared vertical axis.
     pub y: Axis,
     /// For each panel, the settings that it shows.
     pub panels: Vec<BTreeSet<u64>>,
 }
 
 impl Drawing {
-    /// The panels that can have reference curves; `None` unless the drawing has two numeric axes.
+    /// Returns the panels that can have reference curves; `None` unless the drawing has two numeric axes.
     pub fn reference_panels(&self) -> Option<ReferencePanels> {
         let (x, y, panels) = match self {
             Drawing::Chart(Figure { x, panels, .. }) => {
@@ -44,16 +44,16 @@ impl Drawing {
         if is_numeric(x) && is_numeric(y) { Some(ReferencePanels { x: x.clone(), y: y.clone(), panels }) } else { None }
     }
 
-    /// Adds a curve to each panel of the [`ReferencePanels`]. Returns whether the drawing has such an area.
+    /// Adds a curve to each of the [`ReferencePanels`]. Returns whether the drawing supports reference curves.
     pub fn add_reference(&mut self, name: &str, curve: &[(f64, f64)]) -> bool {
-        let Some(area) = self.reference_panels() else { return false };
-        for panel in 0..area.panels.len() {
+        let Some(targets) = self.reference_panels() else { return false };
+        for panel in 0..targets.panels.len() {
             self.add_reference_to_panel(panel, name, curve);
         }
         true
     }
 
-    /// Adds a curve to one panel of its [`ReferencePanels`].
+    /// Adds a curve to one of the [`ReferencePanels`], selected by index.
     pub fn add_reference_to_panel(&mut self, panel: usize, name: &str, curve: &[(f64, f64)]) {
         match self {
             Drawing::Chart(Figure { panels, .. }) => {
@@ -65,21 +65,22 @@ impl Drawing {
                 panel.series.push(Series { name, color: BLACK, pale: true, mark: SeriesStyle::Dashed, points });
             }
             Drawing::Facets(figure) => {
-                let known = figure.legend.iter().filter(|key| matches!(key.symbol, LegendSymbol::Reference(_)));
-                let style = known.take_while(|key| key.text != name).count();
-                let key =
+                let references =
+                    figure.legend.iter().filter(|entry| matches!(entry.symbol, LegendSymbol::Reference(_)));
+                let style = references.take_while(|entry| entry.text != name).count();
+                let entry =
                     if curve.len() > 1 { LegendSymbol::Reference(style) } else { LegendSymbol::Cross }.with_label(name);
-                if !figure.legend.contains(&key) {
-                    figure.legend.push(key);
+                if !figure.legend.contains(&entry) {
+                    figure.legend.push(entry);
                 }
                 let dots: Vec<Dot> = drawable_points(curve, &figure.y).into_iter().map(Dot::from).collect();
-                // A line through the marks would hide a reference that agrees with them.
-                let unjoins = figure.label_placement == LabelPlacement::End;
+                // A line through the markers would hide a reference that agrees with them.
+                let remove_connectors = figure.label_placement == LabelPlacement::End;
                 let Some(panel) = figure.panels_mut().filter(|panel| panel.x_axis_index == 0).nth(panel) else {
                     return;
                 };
                 for line in &mut panel.lines {
-                    if unjoins && line.kind == LineKind::ConnectedMarkers {
+                    if remove_connectors && line.kind == LineKind::ConnectedMarkers {
                         line.kind = LineKind::Markers;
                     }
                 }

@@ -1,6 +1,6 @@
 //! A table whose cells are bars: a row for each candidate, a column for each criterion, and a verdict on each row.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "the field and variant names are self-explanatory")]
 
 mod draw;
 mod layout;
@@ -17,7 +17,7 @@ pub struct Scorecard {
     pub title: String,
     /// One line below the title.
     pub subtitle: String,
-    /// Headings of the labels that name a row.
+    /// The headings of the row-label columns.
     pub label_headings: Vec<String>,
     pub columns: Vec<Column>,
     pub rows: Vec<ScorecardRow>,
@@ -32,7 +32,7 @@ pub struct Column {
     pub details: Vec<String>,
     /// Values at which a dashed line runs down the column.
     pub bounds: Vec<f64>,
-    /// The value of a full bar; a longer bar ends in a point. If `None`, the column has only text.
+    /// The value of a full-length bar; a longer bar gets a pointed tip. If `None`, the column has only text.
     pub bar_max: Option<f64>,
 }
 
@@ -43,7 +43,7 @@ pub struct ScorecardRow {
     /// A cell for each column.
     pub cells: Vec<Cell>,
     pub verdict: Verdict,
-    /// A few words after the sign of the verdict, where there is room.
+    /// A short remark after the verdict icon, shown if there is room.
     pub remark: String,
     /// Whether the row is the recommended setting.
     pub is_highlighted: bool,
@@ -53,7 +53,7 @@ pub struct ScorecardRow {
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Cell {
-    /// The length of its bar.
+    /// The value that determines the bar's length.
     pub value: Option<f64>,
     pub interval: Option<(f64, f64)>,
     pub text: String,

@@ -27,7 +27,7 @@ pub struct StackedBarChart {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Layer {
     pub name: String,
-    /// The number of a [`Style`](crate::Style).
+    /// The index of a [`Style`](crate::Style).
     pub style: usize,
 }
 
@@ -40,17 +40,17 @@ pub struct StackRow {
 #[derive(Clone, PartialEq, Debug)]
 pub struct StackPanel {
     pub title: String,
-    /// One for each row.
+    /// One bar per row.
     pub bars: Vec<StackedBar>,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct StackedBar {
-    /// One for each layer, or none if the row has no data.
+    /// One value per layer; empty if the row has no data.
     pub values: Vec<f64>,
     /// The text at the end of the bar.
     pub label: String,
-    /// Follows the label in red.
+    /// Text drawn in red after the label.
     pub warning: String,
 }
 
@@ -76,12 +76,13 @@ impl StackedBar {
 }
 
 impl StackPanel {
-    /// The most pixels per unit at which each bar fits with its texts. Infinite without bars.
+    /// Returns the largest scale, in pixels per unit, at which every bar fits with its text. Infinite if there are no
+    /// bars.
     fn scale(&self, panel_width: f64) -> f64 {
         let mut scale = f64::INFINITY;
         for bar in self.bars.iter().filter(|bar| bar.total() > 0.0) {
-            let texts = width(&bar.label, SMALL) + width(&bar.warning, SMALL) + 2.0 * TEXT_GAP;
-            scale = scale.min((panel_width - texts).max(panel_width / 5.0) / bar.total());
+            let text_width = width(&bar.label, SMALL) + width(&bar.warning, SMALL) + 2.0 * TEXT_GAP;
+            scale = scale.min((panel_width - text_width).max(panel_width / 5.0) / bar.total());
         }
         scale
     }
@@ -92,13 +93,13 @@ pub(crate) fn paint(figure: &StackedBarChart, frame: &Frame, stretch: f64, canva
     let label_width = max_text_width(figure.rows.iter().map(|row| &row.label), SMALL).min(frame.width / 3.0) + 1.0;
     let labels = Vec::from_iter(figure.rows.iter().map(|row| wrapped(&row.label, SMALL, label_width)));
     let label_height = labels.iter().map(Vec::len).max().unwrap_or(1) as f64 * TIGHT_LINE_HEIGHT;
-    let usual_height = if figure.rows.len() > 12 { 19.0 } else { 28.0 };
-    let row_height = (usual_height * stretch).max(label_height);
+    let default_height = if figure.rows.len() > 12 { 19.0 } else { 28.0 };
+    let row_height = (default_height * stretch).max(label_height);
 
     let left = frame.margin + label_width + 8.0;
-    let room = frame.width - frame.margin - left + PANEL_GAP;
-    let columns = ((room / (PANEL_WIDTH_MIN + PANEL_GAP)) as usize).min(figure.panels.len()).max(1);
-    let panel_width = room / columns as f64 - PANEL_GAP;
+    let available_width = frame.width - frame.margin - left + PANEL_GAP;
+    let columns = ((available_width / (PANEL_WIDTH_MIN + PANEL_GAP)) as usize).min(figure.panels.len()).max(1);
+    let panel_width = available_width / columns as f64 - PANEL_GAP;
     let smallest_scale = figure.panels.iter().map(|panel| panel.scale(panel_width)).fold(f64::INFINITY, f64::min);
 
     let mut bottom = paint_legend(&figure.layers, frame, canvas);
@@ -114,8 +115,8 @@ pub(crate) fn paint(figure: &StackedBarChart, frame: &Frame, stretch: f64, canva
         for (column, panel) in panels.iter().enumerate() {
             let left = left + column as f64 * (panel_width + PANEL_GAP);
             let area = PanelArea { left, top, width: panel_width, row_height };
-            let own_scale = panel.scale(panel_width);
-            let scale = if own_scale <= smallest_scale * SHARED_SCALE_RATIO { smallest_scale } else { own_scale };
+            let panel_scale = panel.scale(panel_width);
+            let scale = if panel_scale <= smallest_scale * SHARED_SCALE_RATIO { smallest_scale } else { panel_scale };
             bottom = paint_axis(figure, &area, scale, canvas);
             paint_panel(panel, &figure.layers, &area, scale, canvas);
         }
@@ -123,7 +124,7 @@ pub(crate) fn paint(figure: &StackedBarChart, frame: &Frame, stretch: f64, canva
     bottom
 }
 
-/// Returns the last baseline.
+/// Draws the legend, and returns its last baseline.
 fn paint_legend(layers: &[Layer], frame: &Frame, canvas: &mut dyn Canvas) -> f64 {
     let (mut x, mut y) = (frame.margin, frame.top + 10.0);
     for layer in layers {
@@ -139,7 +140,7 @@ fn paint_legend(layers: &[Layer], frame: &Frame, canvas: &mut dyn Canvas) -> f64
     y
 }
 
-/// Returns the baseline of the axis label.
+/// Draws the horizontal axis, and returns the baseline of its label.
 fn paint_axis(figure: &StackedBarChart, area: &PanelArea, scale: f64, canvas: &mut dyn Canvas) -> f64 {
     let bottom = area.top + figure.rows.len() as f64 * area.row_height + 2.0;
     canvas.line(&[(area.left, area.top), (area.left, bottom)], GRID, 1.0, WHOLE);

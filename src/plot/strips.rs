@@ -1,6 +1,6 @@
-//! Strips below each other on one time axis: two shares as areas, a latency as a line, and shaded phases.
+//! Stacked timelines on a shared time axis, each with two fractions as areas, a latency as a line, and shaded phases.
 
-#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+#![allow(missing_docs, reason = "the field names are self-explanatory")]
 
 use crate::axis::{AxisMapping, AxisPadding};
 use crate::canvas::{Align, At, Canvas, Color};
@@ -25,7 +25,7 @@ pub struct StripChart {
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct StripGroup {
-    /// The name of its axis, with the unit.
+    /// The label of the time axis, with its unit.
     pub x_label: String,
     pub strips: Vec<Strip>,
 }
@@ -35,7 +35,7 @@ pub struct Strip {
     pub label: String,
     /// The setting of a sweep that the strip shows. On a page, a click selects that setting.
     pub setting: u64,
-    /// In the order of time.
+    /// The slices in chronological order.
     pub slices: Vec<TimeSlice>,
 }
 
@@ -45,7 +45,7 @@ pub struct TimeSlice {
     pub to: f64,
     /// The dark shade (0) or the pale one (1).
     pub shade: Option<usize>,
-    /// The two shares, each from 0 to 1. The first is drawn on top.
+    /// The two fractions, each from 0 to 1. The first is drawn on top.
     pub fractions: [f64; 2],
     /// In milliseconds.
     pub latency: Option<f64>,
@@ -53,12 +53,12 @@ pub struct TimeSlice {
 
 const SHADES: [Color; 2] = [GRAY.clear(0.24), GRAY.clear(0.09)];
 const AREAS: [Color; 2] = [COLORS[1].clear(0.85), COLORS[5].clear(0.8)];
-/// The height of a strip, the gap below it, and the room of a time axis.
-const HEIGHT: f64 = 46.0;
+/// The default height of a strip, the gap below it, and the height of a time axis.
+const STRIP_HEIGHT: f64 = 46.0;
 const GAP: f64 = 12.0;
-const AXIS: f64 = 44.0;
-/// The size of the ticks of shares and latencies.
-const TINY: f64 = 10.0;
+const AXIS_HEIGHT: f64 = 44.0;
+/// The font size of the fraction and latency ticks.
+const TICK_FONT_SIZE: f64 = 10.0;
 
 pub(crate) struct Layout {
     pub size: At,
@@ -71,7 +71,7 @@ pub(crate) struct Layout {
     /// Where each entry of the legend begins.
     legend: [At; 5],
     notes: f64,
-    /// The latencies at the bottom and the top of a strip: powers of ten.
+    /// The base-10 exponents of the latencies at the bottom and the top of a strip.
     latencies: (f64, f64),
 }
 
@@ -79,24 +79,25 @@ impl Layout {
     pub fn new(figure: &StripChart, sheet: &Sheet) -> Layout {
         let frame = Frame::new(&figure.title, &figure.subtitle, &figure.notes, sheet);
         let strips = Vec::from_iter(figure.groups.iter().flat_map(|group| &group.strips));
-        let names =
+        let label_width =
             strips.iter().map(|strip| width(&strip.label, BODY_SIZE)).fold(0.0, f64::max).min(frame.width / 4.0);
-        let left = frame.margin + names + 44.0;
+        let left = frame.margin + label_width + 44.0;
         let right = frame.width - frame.margin - 48.0;
-        let mut at = (frame.margin, frame.top + 8.0);
+        let mut cursor = (frame.margin, frame.top + 8.0);
         let legend = figure.legend.each_ref().map(|name| {
-            let wide = 42.0 + width(name, SMALL);
-            let place = if at.0 + wide > frame.width { (frame.margin, at.1 + LINE_HEIGHT) } else { at };
-            at = (place.0 + wide, place.1);
-            place
+            let entry_width = 42.0 + width(name, SMALL);
+            let position =
+                if cursor.0 + entry_width > frame.width { (frame.margin, cursor.1 + LINE_HEIGHT) } else { cursor };
+            cursor = (position.0 + entry_width, position.1);
+            position
         });
 
-        let top = at.1 + 18.0;
+        let top = cursor.1 + 18.0;
         let count = strips.len().max(1) as f64;
-        let fixed = top + count * GAP + figure.groups.len() as f64 * AXIS;
+        let fixed = top + count * GAP + figure.groups.len() as f64 * AXIS_HEIGHT;
         let bottom = |height: f64| frame.total_height(fixed + count * height - GAP, fixed + count * height + 6.0);
-        let spare = sheet.height.map_or(0.0, |height| height / sheet.scale() - bottom(HEIGHT));
-        let height = (HEIGHT + spare / count).floor().max(24.0);
+        let spare = sheet.height.map_or(0.0, |height| height / sheet.scale() - bottom(STRIP_HEIGHT));
+        let height = (STRIP_HEIGHT + spare / count).floor().max(24.0);
         let latencies = latency_decades(&strips);
         let size = (frame.width, bottom(height).max(sheet.height.map_or(0.0, |height| height / sheet.scale())));
         Layout { size, notes: fixed + count * height + 6.0, frame, left, right, top, height, legend, latencies }
@@ -106,14 +107,14 @@ impl Layout {
 /// Draws the whole figure, with its title and notes.
 pub(crate) fn figure(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
     draw::heading(&layout.frame, canvas);
-    groups(figure, layout, canvas);
+    draw_groups(figure, layout, canvas);
     draw::notes(&layout.frame, layout.notes, canvas);
 }
 
 /// Draws the legend, the strips and their axes.
-fn groups(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
-    for (at, (name, (x, y))) in figure.legend.iter().zip(layout.legend).enumerate() {
-        match SHADES.iter().chain(&AREAS).nth(at) {
+fn draw_groups(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
+    for (index, (name, (x, y))) in figure.legend.iter().zip(layout.legend).enumerate() {
+        match SHADES.iter().chain(&AREAS).nth(index) {
             Some(color) => fill_rect((x, y - 10.0), (x + 18.0, y + 2.0), *color, canvas),
             None => canvas.line(&[(x, y - 4.0), (x + 18.0, y - 4.0)], BLACK, 1.3, WHOLE),
         }
@@ -124,7 +125,7 @@ fn groups(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
         let ends: Vec<f64> = group.strips.iter().filter_map(|strip| Some(strip.slices.last()?.to)).collect();
         let most = ends.iter().copied().reduce(f64::max);
         let axis = Axis { label: String::new(), scale: Scale::Linear, form: Form::Plain, least: Some(0.0), most };
-        let ruler = AxisMapping::new(&axis, &ends, layout.left, layout.right, AxisPadding::default());
+        let mapping = AxisMapping::new(&axis, &ends, layout.left, layout.right, AxisPadding::default());
         for entry in &group.strips {
             let left = layout.frame.margin;
             let right = layout.size.0 - layout.frame.margin;
@@ -132,88 +133,90 @@ fn groups(figure: &StripChart, layout: &Layout, canvas: &mut dyn Canvas) {
             canvas.open(&|| {
                 format!("class=\"row\" data-setting=\"{}\" data-area=\"{left} {top} {right} {bottom}\"", entry.setting)
             });
-            scales(entry, layout, top, canvas);
-            strip(entry, layout, &ruler, bottom, canvas);
+            draw_scales(entry, layout, top, canvas);
+            draw_strip(entry, layout, &mapping, bottom, canvas);
             canvas.close();
             top = bottom + GAP;
         }
-        for tick in ruler.ticks(80.0).into_iter().filter(|tick| !tick.text.is_empty()) {
+        for tick in mapping.ticks(80.0).into_iter().filter(|tick| !tick.text.is_empty()) {
             canvas.line(&[(tick.position, top - GAP), (tick.position, top - GAP + 4.0)], GRAY, 1.0, WHOLE);
             canvas.text(&tick.text, (tick.position, top + 6.0), Align::Middle, SMALL, GRAY);
         }
         canvas.text(&group.x_label, (layout.left.midpoint(layout.right), top + 24.0), Align::Middle, BODY_SIZE, BLACK);
-        top += AXIS;
+        top += AXIS_HEIGHT;
     }
 }
 
-/// The relative height of a share, on a square-root scale so that 1 % is visible beside 100 %.
-fn height_of(share: f64) -> f64 {
-    libm::sqrt(share.clamp(0.0, 1.0))
+/// Returns the relative height of a fraction, on a square-root scale so that 1 % is visible beside 100 %.
+fn relative_height(fraction: f64) -> f64 {
+    libm::sqrt(fraction.clamp(0.0, 1.0))
 }
 
-/// The name of a strip, its rules, and the ends of its scales.
-fn scales(strip: &Strip, layout: &Layout, top: f64, canvas: &mut dyn Canvas) {
+/// Draws a strip's label, grid lines and scale labels.
+fn draw_scales(strip: &Strip, layout: &Layout, top: f64, canvas: &mut dyn Canvas) {
     let Layout { left, right, height, .. } = *layout;
     let name = fitting(&strip.label, BODY_SIZE, left - layout.frame.margin - 43.0);
     canvas.text(&name, (layout.frame.margin, top + height / 2.0 + 5.0), Align::Left, BODY_SIZE, BLACK);
-    for (share, text) in [(1.0, "100%"), (0.1, "10%")] {
-        let y = top + height * (1.0 - height_of(share));
+    for (fraction, text) in [(1.0, "100%"), (0.1, "10%")] {
+        let y = top + height * (1.0 - relative_height(fraction));
         canvas.line(&[(left, y), (right, y)], GRID.clear(0.7), 1.0, WHOLE);
-        canvas.text(text, (left - 5.0, y + 4.0), Align::Right, TINY, GRAY);
+        canvas.text(text, (left - 5.0, y + 4.0), Align::Right, TICK_FONT_SIZE, GRAY);
     }
     canvas.line(&[(left, top + height), (right, top + height)], GRAY, 1.0, WHOLE);
     if strip.slices.iter().any(|slice| slice.latency.is_some()) {
         for (power, y) in [(layout.latencies.0, top + height), (layout.latencies.1, top + 7.0)] {
             let text = format!("{:.*} ms", (-power).max(0.0) as usize, libm::pow(10.0, power));
-            canvas.text(&text, (right + 5.0, y), Align::Left, TINY, GRAY);
+            canvas.text(&text, (right + 5.0, y), Align::Left, TICK_FONT_SIZE, GRAY);
         }
     }
 }
 
-fn strip(strip: &Strip, layout: &Layout, ruler: &AxisMapping, bottom: f64, canvas: &mut dyn Canvas) {
+fn draw_strip(strip: &Strip, layout: &Layout, mapping: &AxisMapping, bottom: f64, canvas: &mut dyn Canvas) {
     let y = |part: f64| bottom - layout.height * part;
     for run in strip.slices.chunk_by(|slice, next| slice.shade == next.shade) {
         let Some(shade) = run[0].shade else { continue };
-        let (left, right) = ends(run, ruler);
+        let (left, right) = x_extent(run, mapping);
         fill_rect((left, y(1.0)), (right, bottom), SHADES[shade], canvas);
     }
 
-    for harm in [1, 0] {
-        let runs = strip.slices.chunk_by(|slice, next| (slice.fractions[harm] > 0.0) == (next.fractions[harm] > 0.0));
-        for run in runs.filter(|run| run[0].fractions[harm] > 0.0) {
-            let (left, right) = ends(run, ruler);
-            let mut corners = stairs(run, ruler, &|slice| y(height_of(slice.fractions[harm])));
+    for area_index in [1, 0] {
+        let runs = strip
+            .slices
+            .chunk_by(|slice, next| (slice.fractions[area_index] > 0.0) == (next.fractions[area_index] > 0.0));
+        for run in runs.filter(|run| run[0].fractions[area_index] > 0.0) {
+            let (left, right) = x_extent(run, mapping);
+            let mut corners = stairs(run, mapping, &|slice| y(relative_height(slice.fractions[area_index])));
             corners.extend([(right, bottom), (left, bottom)]);
-            canvas.area(&corners, AREAS[harm]);
+            canvas.area(&corners, AREAS[area_index]);
         }
     }
 
     let (low, high) = layout.latencies;
     let part = |slice: &TimeSlice| ((libm::log10(slice.latency.unwrap_or(0.0)) - low) / (high - low)).clamp(0.0, 1.0);
     for run in strip.slices.split(|slice| slice.latency.is_none()).filter(|run| !run.is_empty()) {
-        canvas.line(&stairs(run, ruler, &|slice| y(part(slice))), BLACK, 1.3, WHOLE);
+        canvas.line(&stairs(run, mapping, &|slice| y(part(slice))), BLACK, 1.3, WHOLE);
     }
 }
 
-fn ends(slices: &[TimeSlice], ruler: &AxisMapping) -> (f64, f64) {
-    (ruler.to_pixel(slices[0].from), ruler.to_pixel(slices[slices.len() - 1].to))
+fn x_extent(slices: &[TimeSlice], mapping: &AxisMapping) -> (f64, f64) {
+    (mapping.to_pixel(slices[0].from), mapping.to_pixel(slices[slices.len() - 1].to))
 }
 
-fn stairs(slices: &[TimeSlice], ruler: &AxisMapping, y: &dyn Fn(&TimeSlice) -> f64) -> Vec<At> {
+fn stairs(slices: &[TimeSlice], mapping: &AxisMapping, y: &dyn Fn(&TimeSlice) -> f64) -> Vec<At> {
     let mut corners = Vec::new();
     for step in slices.chunk_by(|slice, next| y(slice) == y(next)) {
-        let (left, right) = ends(step, ruler);
+        let (left, right) = x_extent(step, mapping);
         corners.extend([(left, y(&step[0])), (right, y(&step[0]))]);
     }
     corners
 }
 
-/// The powers of ten that enclose all latencies.
+/// Returns the exponents of the powers of ten that enclose all latencies.
 fn latency_decades(strips: &[&Strip]) -> (f64, f64) {
     let slices = strips.iter().flat_map(|strip| &strip.slices);
     let latencies = slices.filter_map(|slice| slice.latency).filter(|ms| *ms > 0.0);
-    let least = latencies.clone().reduce(f64::min).unwrap_or(1.0);
-    let most = latencies.reduce(f64::max).unwrap_or(1.0);
-    let low = libm::floor(libm::log10(least));
-    (low, libm::ceil(libm::log10(most)).max(low + 1.0))
+    let min = latencies.clone().reduce(f64::min).unwrap_or(1.0);
+    let max = latencies.reduce(f64::max).unwrap_or(1.0);
+    let low = libm::floor(libm::log10(min));
+    (low, libm::ceil(libm::log10(max)).max(low + 1.0))
 }

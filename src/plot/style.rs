@@ -1,35 +1,38 @@
-//! The colour, mark and dashes that the number of a series stands for.
+//! Maps a series' style index to a colour, marker shape and dash pattern.
 
 use crate::canvas::{Color, Dashes};
 use crate::draw::{COLORS, DASHES, TEXT_COLORS};
 
-/// How many colours, marks and dashes there are.
-const EACH: usize = COLORS.len();
+/// The number of options for each of colour, marker and dash pattern.
+const OPTION_COUNT: usize = COLORS.len();
 
-/// The names of the colours, of the marks and of the dashes.
-pub const STYLE_NAMES: [[&str; EACH]; 3] = [
+/// The names of the colours, markers and dash patterns.
+pub const STYLE_NAMES: [[&str; OPTION_COUNT]; 3] = [
     ["blue", "red", "green", "pink", "orange", "sky", "black"],
     ["circle", "square", "triangle", "diamond", "wedge", "cross", "hexagon"],
     ["solid", "dashed", "dotted", "long-dashed", "short-dashed", "spaced", "sparse"],
 ];
 
-/// A colour, a mark and dashes, each as its index in [`STYLE_NAMES`].
+/// A colour, marker and dash pattern, each as an index into [`STYLE_NAMES`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Style(pub [usize; 3]);
 
 impl Style {
-    /// The first seven styles differ in all three ways. Later ones repeat the colours with other marks and dashes.
-    pub fn from_index(number: usize) -> Style {
-        let color = number % EACH;
-        let mark = (color + number / EACH) % EACH;
-        Style([color, mark, (mark + number / EACH / EACH) % EACH])
+    /// Returns the style with this index. The first seven differ in all three components; later styles reuse the
+    /// colours with other markers and dash patterns.
+    pub fn from_index(index: usize) -> Style {
+        let color = index % OPTION_COUNT;
+        let marker = (color + index / OPTION_COUNT) % OPTION_COUNT;
+        Style([color, marker, (marker + index / OPTION_COUNT / OPTION_COUNT) % OPTION_COUNT])
     }
 
-    /// The lowest number of this style.
+    /// Returns the lowest index that maps to this style.
     pub fn index(self) -> usize {
-        let [color, mark, dashes] = self.0;
-        color + EACH * ((mark + EACH - color) % EACH) + EACH * EACH * ((dashes + EACH - mark) % EACH)
+        let [color, marker, dashes] = self.0;
+        color
+            + OPTION_COUNT * ((marker + OPTION_COUNT - color) % OPTION_COUNT)
+            + OPTION_COUNT * OPTION_COUNT * ((dashes + OPTION_COUNT - marker) % OPTION_COUNT)
     }
 
     pub(crate) fn color(self) -> Color {
@@ -54,8 +57,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_combination_has_one_number() {
-        assert!((0..343).all(|number| Style::from_index(number).index() == number));
-        assert_eq!([2, 7, 9].map(|number| Style::from_index(number).0), [[2, 2, 2], [0, 1, 1], [2, 3, 3]]);
+    fn style_index_round_trips() {
+        assert!((0..343).all(|index| Style::from_index(index).index() == index));
+        assert_eq!([2, 7, 9].map(|index| Style::from_index(index).0), [[2, 2, 2], [0, 1, 1], [2, 3, 3]]);
     }
 }

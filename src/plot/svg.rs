@@ -15,37 +15,37 @@ use super::escaped;
 use super::font::{font, glyphs, units_per_em, width};
 
 /// The attributes that all lines share.
-const LINES: &str = "fill=\"none\" stroke-linejoin=\"round\"";
+const LINE_ATTRIBUTES: &str = "fill=\"none\" stroke-linejoin=\"round\"";
 
 /// An SVG document that is being built.
 #[derive(Default)]
 pub struct Svg {
     body: String,
-    is_in_page: bool,
+    is_embedded: bool,
     /// Whether text is written as text elements instead of outlines.
     has_text: bool,
-    /// Shapes of the glyphs used, by their number in the font.
+    /// The outlines of the glyphs in use, by glyph ID.
     glyphs: BTreeMap<u16, String>,
 }
 
 impl Svg {
     pub fn embedded() -> Svg {
-        Svg { is_in_page: true, has_text: true, ..Svg::default() }
+        Svg { is_embedded: true, has_text: true, ..Svg::default() }
     }
 
     pub fn standalone(has_text: bool) -> Svg {
         Svg { has_text, ..Svg::default() }
     }
 
-    /// The drawing as a standalone file, scaled by `scale`.
+    /// Returns the drawing as a standalone file, scaled by `scale`.
     pub fn into_document(self, title: &str, (width, height): At, scale: f64) -> String {
-        let [wide, high] = [width, height].map(|length| (length * scale * 1e3).round() / 1e3);
+        let [scaled_width, scaled_height] = [width, height].map(|length| (length * scale * 1e3).round() / 1e3);
         let font = if self.has_text { "font-family=\"DejaVu Sans, Verdana, sans-serif\" " } else { "" };
         let glyphs: String =
             self.glyphs.iter().map(|(glyph, shape)| format!("<path id=\"g{glyph}\" d=\"{shape}\"/>\n")).collect();
         format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" xmlns:xlink=\"http://www.w3.org/1999/xlink\" width=\"{wide}\" \
-             height=\"{high}\" viewBox=\"0 0 {width} {height}\" role=\"img\" {font}{LINES}>\n<title>{}</title>\n<defs>\n{}{glyphs}\
+            "<svg xmlns=\"http://www.w3.org/2000/svg\" xmlns:xlink=\"http://www.w3.org/1999/xlink\" width=\"{scaled_width}\" \
+             height=\"{scaled_height}\" viewBox=\"0 0 {width} {height}\" role=\"img\" {font}{LINE_ATTRIBUTES}>\n<title>{}</title>\n<defs>\n{}{glyphs}\
              </defs>\n<rect width=\"{width}\" height=\"{height}\" fill=\"#ffffff\"/>\n{}</svg>\n",
             escaped(title),
             marks(),
@@ -53,38 +53,40 @@ impl Svg {
         )
     }
 
-    /// A rectangle of the drawing as an element for a page, which must also contain the definitions from [`marks`].
+    /// Returns a rectangle of the drawing as an element for a page, which must also contain the definitions from
+    /// [`marks`].
     pub fn into_element(self, (left, top): At, (right, bottom): At) -> String {
         let (width, height) = (round_to_tenth(right - left), round_to_tenth(bottom - top));
         format!(
-            "<svg viewBox=\"{} {} {width} {height}\" {LINES}>\n{}</svg>",
+            "<svg viewBox=\"{} {} {width} {height}\" {LINE_ATTRIBUTES}>\n{}</svg>",
             round_to_tenth(left),
             round_to_tenth(top),
             self.body
         )
     }
 
-    /// A colour as attributes, `fill` or `stroke`.
-    fn paint(&self, part: &str, color: Color) -> String {
+    /// Formats a colour as SVG attributes. `property` is `fill` or `stroke`.
+    fn paint(&self, property: &str, color: Color) -> String {
         let (r, g, b) = color.rgb;
-        let opacity = if color.alpha < 1.0 { format!(" {part}-opacity=\"{}\"", color.alpha) } else { String::new() };
-        if self.is_in_page && !color.variable.is_empty() {
-            format!("{part}=\"var(--{})\"{opacity}", color.variable)
+        let opacity =
+            if color.alpha < 1.0 { format!(" {property}-opacity=\"{}\"", color.alpha) } else { String::new() };
+        if self.is_embedded && !color.variable.is_empty() {
+            format!("{property}=\"var(--{})\"{opacity}", color.variable)
         } else {
-            format!("{part}=\"#{r:02x}{g:02x}{b:02x}\"{opacity}")
+            format!("{property}=\"#{r:02x}{g:02x}{b:02x}\"{opacity}")
         }
     }
 }
 
-/// Definitions of the marks of series, `m0` to `m6`, and of small ones, `s0` to `s6`.
+/// Returns the SVG definitions of the series markers: `m0` to `m6`, and `s0` to `s6` for the small variants.
 pub fn marks() -> String {
-    let mark = |(number, corners): (usize, &&[At])| {
+    let mark = |(index, corners): (usize, &&[At])| {
         let size = marker_size(false);
         let corners: Vec<At> = corners.iter().map(|(x, y)| (x * size, y * size)).collect();
         let small = marker_size(true) / size;
         format!(
-            "<polygon id=\"m{number}\" points=\"{}\" stroke-width=\"{MARKER_STROKE_WIDTH}\"/>\
-             <use id=\"s{number}\" xlink:href=\"#m{number}\" transform=\"scale({small:.2})\"/>\n",
+            "<polygon id=\"m{index}\" points=\"{}\" stroke-width=\"{MARKER_STROKE_WIDTH}\"/>\
+             <use id=\"s{index}\" xlink:href=\"#m{index}\" transform=\"scale({small:.2})\"/>\n",
             format_points(&corners)
         )
     };
@@ -95,7 +97,7 @@ fn format_points(points: &[At]) -> String {
     points.iter().map(|(x, y)| format!("{},{}", round_to_tenth(*x), round_to_tenth(*y))).collect::<Vec<_>>().join(" ")
 }
 
-/// An outline as the data of a path, in units of the font.
+/// Converts a glyph outline to SVG path data, in font units.
 fn outline(curves: &[OutlineCurve]) -> String {
     let mut text = String::new();
     let mut end = None;
@@ -111,8 +113,10 @@ fn outline(curves: &[OutlineCurve]) -> String {
         end = Some(to);
         let _ = match curve {
             OutlineCurve::Line(..) => write!(text, "L"),
-            OutlineCurve::Quad(_, by, _) => write!(text, "Q{} {} ", by.x, by.y),
-            OutlineCurve::Cubic(_, by, then, _) => write!(text, "C{} {} {} {} ", by.x, by.y, then.x, then.y),
+            OutlineCurve::Quad(_, control, _) => write!(text, "Q{} {} ", control.x, control.y),
+            OutlineCurve::Cubic(_, control, control2, _) => {
+                write!(text, "C{} {} {} {} ", control.x, control.y, control2.x, control2.y)
+            }
         };
         let _ = write!(text, "{} {}", to.x, to.y);
     }
@@ -121,13 +125,13 @@ fn outline(curves: &[OutlineCurve]) -> String {
 
 impl Canvas for Svg {
     fn open(&mut self, attributes: &dyn Fn() -> String) {
-        if self.is_in_page {
+        if self.is_embedded {
             let _ = writeln!(self.body, "<g {}>", attributes());
         }
     }
 
     fn close(&mut self) {
-        if self.is_in_page {
+        if self.is_embedded {
             self.body.push_str("</g>\n");
         }
     }
@@ -144,12 +148,12 @@ impl Canvas for Svg {
         let _ = writeln!(self.body, "<polyline points=\"{}\" {paint}{width}{dashes}/>", format_points(points));
     }
 
-    fn mark(&mut self, (x, y): At, number: usize, is_small: bool, fill: Color, edge: Color) {
+    fn mark(&mut self, (x, y): At, index: usize, is_small: bool, fill: Color, edge: Color) {
         let size = if is_small { 's' } else { 'm' };
         let x = round_to_tenth(x);
         let y = round_to_tenth(y);
         let paint = [self.paint("fill", fill), self.paint("stroke", edge)].join(" ");
-        let _ = writeln!(self.body, "<use xlink:href=\"#{size}{number}\" x=\"{x}\" y=\"{y}\" {paint}/>");
+        let _ = writeln!(self.body, "<use xlink:href=\"#{size}{index}\" x=\"{x}\" y=\"{y}\" {paint}/>");
     }
 
     fn vertical_text(&mut self, text: &str, at: At, size: f64, color: Color) {
@@ -160,8 +164,8 @@ impl Canvas for Svg {
 
     fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, color: Color) {
         let paint = self.paint("fill", color);
-        let said = escaped(text);
-        let (share, anchor) = match align {
+        let escaped_text = escaped(text);
+        let (fraction, anchor) = match align {
             Align::Left => (0.0, "start"),
             Align::Middle => (0.5, "middle"),
             Align::Right => (1.0, "end"),
@@ -169,15 +173,15 @@ impl Canvas for Svg {
         if self.has_text {
             let (x, y) = (round_to_tenth(x), round_to_tenth(y));
             let text = format!(
-                "<text x=\"{x}\" y=\"{y}\" font-size=\"{size}\" text-anchor=\"{anchor}\" {paint}>{said}</text>\n"
+                "<text x=\"{x}\" y=\"{y}\" font-size=\"{size}\" text-anchor=\"{anchor}\" {paint}>{escaped_text}</text>\n"
             );
             return self.body.push_str(&text);
         }
         let font = font();
-        let (x, y) = (round_to_tenth(x - share * width(text, size)), round_to_tenth(y));
+        let (x, y) = (round_to_tenth(x - fraction * width(text, size)), round_to_tenth(y));
         let scale = size / units_per_em(&font);
-        let place = format!("translate({x} {y}) scale({scale:.5} -{scale:.5})");
-        let _ = write!(self.body, "<g aria-label=\"{said}\" transform=\"{place}\" {paint}>");
+        let transform = format!("translate({x} {y}) scale({scale:.5} -{scale:.5})");
+        let _ = write!(self.body, "<g aria-label=\"{escaped_text}\" transform=\"{transform}\" {paint}>");
         for (glyph, from, _) in glyphs(&font, text) {
             let Some(shape) = font.outline(glyph).filter(|shape| !shape.curves.is_empty()) else { continue };
             self.glyphs.entry(glyph.0).or_insert_with(|| outline(&shape.curves));

@@ -1,4 +1,4 @@
-//! The background of one panel: shelves, grid, guides and the horizontal axis.
+//! Draws the background of one facet panel: zero bands, grid, guides and the horizontal axis. [`lines`] draws the data.
 
 use super::layout::{PANEL_GAP, ZERO_BAND_HEIGHT};
 use super::{Dot, Facet, Facets, Guide, LabelPlacement, LineKind, lines};
@@ -15,19 +15,19 @@ use crate::layout::TIGHT_LINE_HEIGHT;
 pub const GUIDE_BEND_HEIGHT: f64 = 8.0;
 /// The gap between the labels of two guides.
 const GUIDE_GAP: f64 = 6.0;
-const SHELVES: [Color; 2] = [Color::solid("tint", (242, 242, 242)), Color::solid("rule", (220, 228, 232))];
+const ZERO_BAND_COLORS: [Color; 2] = [Color::solid("tint", (242, 242, 242)), Color::solid("rule", (220, 228, 232))];
 
 /// A panel with its position on the sheet.
 pub struct PlacedPanel<'a> {
     pub figure: &'a Facets,
     pub panel: &'a Facet,
-    /// The area of the panel, including its shelves.
+    /// The area of the panel, including its zero bands.
     pub area: Rect,
-    /// How far the labels of guides may reach beyond its left edge.
+    /// How far guide labels may extend beyond the panel's left edge.
     pub overhang: f64,
     pub x: &'a AxisMapping,
     pub y: &'a AxisMapping,
-    /// Top and bottom of each shelf that is drawn.
+    /// Top and bottom of each zero band that is drawn.
     pub zero_bands: &'a [Option<(f64, f64)>],
 }
 
@@ -39,7 +39,12 @@ impl PlacedPanel<'_> {
     pub fn dot_position(&self, dot: &Dot) -> At {
         let (x, y) = self.plot_area().to_pixel(&dot.point);
         let x = self.off_axis_x(dot).unwrap_or(x);
-        (x, dot.zero_band.and_then(|shelf| self.zero_bands[shelf]).map_or(y, |(top, _)| top + ZERO_BAND_HEIGHT / 2.0))
+        (
+            x,
+            dot.zero_band
+                .and_then(|zero_band| self.zero_bands[zero_band])
+                .map_or(y, |(top, _)| top + ZERO_BAND_HEIGHT / 2.0),
+        )
     }
 
     pub fn is_visible(&self, dot: &Dot) -> bool {
@@ -47,182 +52,191 @@ impl PlacedPanel<'_> {
             && (dot.zero_band.is_some() || self.y.contains(dot.point.y))
     }
 
-    /// The position of a dot whose guide is beyond the axis.
+    /// Returns the position of a dot whose guide is beyond the axis.
     pub fn off_axis_x(&self, dot: &Dot) -> Option<f64> {
         dot.guide.filter(|guide| self.panel.guides[*guide].x.is_infinite()).map(|guide| self.guide_x(guide))
     }
 
-    pub fn guide_x(&self, number: usize) -> f64 {
-        let guide = &self.panel.guides[number];
-        let earlier = &self.panel.guides[..number];
+    pub fn guide_x(&self, index: usize) -> f64 {
+        let guide = &self.panel.guides[index];
+        let earlier = &self.panel.guides[..index];
         if guide.x.is_infinite() {
-            self.strip_from() + earlier.iter().map(slot_width).sum::<f64>() + slot_width(guide) / 2.0
+            self.off_axis_left() + earlier.iter().map(slot_width).sum::<f64>() + slot_width(guide) / 2.0
         } else {
             self.x.to_pixel_unclamped(guide.x)
         }
     }
 
-    fn strip_from(&self) -> f64 {
+    fn off_axis_left(&self) -> f64 {
         self.area.x + self.area.width - off_axis_width(self.figure, self.panel.x_axis_index)
     }
 }
 
-/// The room that a guide takes in the strip beyond the axis.
+/// Returns the width of a guide's slot in the off-axis strip.
 fn slot_width(guide: &Guide) -> f64 {
     if guide.x.is_infinite() { max_text_width(guide.tick_label.split(' '), SMALL).max(14.0) + 6.0 } else { 0.0 }
 }
 
-/// The width of the strip for the guides beyond a horizontal axis. It is the same in all panels of that axis.
+/// Returns the width of the strip for the guides beyond a horizontal axis. It is the same in all panels of that axis.
 pub fn off_axis_width(figure: &Facets, axis: usize) -> f64 {
     let panels = figure.panels().filter(|panel| panel.x_axis_index == axis);
     panels.map(|panel| panel.guides.iter().map(slot_width).sum()).fold(0.0, f64::max)
 }
 
-pub fn y_ticks(ruler: &AxisMapping, height: f64) -> Vec<Tick> {
-    ruler.legible_ticks((height / 7.0).clamp(19.0, 40.0), &|_| TIGHT_LINE_HEIGHT)
+pub fn y_ticks(mapping: &AxisMapping, height: f64) -> Vec<Tick> {
+    mapping.legible_ticks((height / 7.0).clamp(19.0, 40.0), &|_| TIGHT_LINE_HEIGHT)
 }
 
-/// The width that the labels of the guides need in a single row.
+/// Returns the width that the labels of the guides need in a single row.
 pub fn guide_labels_width(panel: &Facet) -> f64 {
     panel.guides.iter().map(|guide| width(&guide.label, SMALL) + GUIDE_GAP).sum()
 }
 
-/// In how many rows the labels of the guides alternate.
-pub fn guide_label_rows(panel: &Facet, room: f64) -> usize {
+/// Returns the number of rows over which the guide labels are staggered.
+pub fn guide_label_rows(panel: &Facet, available_width: f64) -> usize {
     for rows in 1..panel.guides.len() {
         let mut row_widths = vec![0.0; rows];
-        for (number, guide) in panel.guides.iter().enumerate() {
-            row_widths[number % rows] += width(&guide.label, SMALL) + GUIDE_GAP;
+        for (index, guide) in panel.guides.iter().enumerate() {
+            row_widths[index % rows] += width(&guide.label, SMALL) + GUIDE_GAP;
         }
-        if row_widths.iter().all(|width| *width <= room + PANEL_GAP) {
+        if row_widths.iter().all(|width| *width <= available_width + PANEL_GAP) {
             return rows;
         }
     }
     panel.guides.len()
 }
 
-fn remark_lines(panel: &Facet, shelf: usize, room: f64) -> Vec<String> {
-    let remarks = panel.annotations.iter().filter(|(on, _)| *on == shelf);
-    remarks.flat_map(|(_, text)| wrapped(text, SMALL, room - 6.0)).collect()
+fn annotation_lines(panel: &Facet, zero_band: usize, available_width: f64) -> Vec<String> {
+    let annotations = panel.annotations.iter().filter(|(band_index, _)| *band_index == zero_band);
+    annotations.flat_map(|(_, text)| wrapped(text, SMALL, available_width - 6.0)).collect()
 }
 
-/// The height of a shelf, including the remarks below its markers.
-pub fn zero_band_height(panel: &Facet, shelf: usize, room: f64) -> f64 {
-    let marks = if panel.dots().any(|dot| dot.zero_band == Some(shelf)) {
+/// Returns the height of a zero band, including the annotations below its markers.
+pub fn zero_band_height(panel: &Facet, zero_band: usize, available_width: f64) -> f64 {
+    let marks = if panel.dots().any(|dot| dot.zero_band == Some(zero_band)) {
         ZERO_BAND_HEIGHT
     } else {
         ZERO_BAND_HEIGHT - TIGHT_LINE_HEIGHT
     };
-    marks + remark_lines(panel, shelf, room).len() as f64 * TIGHT_LINE_HEIGHT
+    marks + annotation_lines(panel, zero_band, available_width).len() as f64 * TIGHT_LINE_HEIGHT
 }
 
-pub fn draw(place: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
-    let Rect { x: left, y: top, width: wide, height } = place.area;
-    let right = left + wide;
+pub fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
+    let Rect { x: left, y: top, width: panel_width, height } = placed.area;
+    let right = left + panel_width;
     let bottom = top + height;
-    let mut remarks = Vec::new();
-    for (shelf, edges) in place.zero_bands.iter().enumerate() {
+    let mut annotations = Vec::new();
+    for (zero_band, edges) in placed.zero_bands.iter().enumerate() {
         let Some((from, to)) = *edges else { continue };
-        fill_rect((left, from), (right, to), SHELVES[shelf % SHELVES.len()], canvas);
-        let end = from + zero_band_height(place.panel, shelf, wide);
-        for (number, line) in remark_lines(place.panel, shelf, wide).iter().rev().enumerate() {
-            let base = end - 4.0 - number as f64 * TIGHT_LINE_HEIGHT;
+        fill_rect((left, from), (right, to), ZERO_BAND_COLORS[zero_band % ZERO_BAND_COLORS.len()], canvas);
+        let end = from + zero_band_height(placed.panel, zero_band, panel_width);
+        for (index, line) in annotation_lines(placed.panel, zero_band, panel_width).iter().rev().enumerate() {
+            let base = end - 4.0 - index as f64 * TIGHT_LINE_HEIGHT;
             canvas.text(line, (left + 3.0, base), Align::Left, SMALL, GRAY);
-            remarks.push(Rect { x: left, y: base - 10.0, width: width(line, SMALL) + 5.0, height: TIGHT_LINE_HEIGHT });
+            annotations.push(Rect {
+                x: left,
+                y: base - 10.0,
+                width: width(line, SMALL) + 5.0,
+                height: TIGHT_LINE_HEIGHT,
+            });
         }
     }
-    for shade in &place.panel.shades {
-        let from = place.x.to_pixel(shade.from);
-        fill_rect((from, top), (place.x.to_pixel(shade.to).max(from + 1.5), bottom), crate::draw::SHADE, canvas);
+    for shade in &placed.panel.shades {
+        let from = placed.x.to_pixel(shade.from);
+        fill_rect((from, top), (placed.x.to_pixel(shade.to).max(from + 1.5), bottom), crate::draw::SHADE, canvas);
     }
-    let beyond = Vec::from_iter(place.panel.guides.iter().enumerate().filter(|(_, guide)| guide.x.is_infinite()));
-    if !beyond.is_empty() {
-        fill_rect((place.strip_from(), top), (right, bottom), crate::draw::SHADE, canvas);
-        canvas.line(&[(place.strip_from(), top), (place.strip_from(), bottom)], GRAY, 0.8, (2, 3));
+    let off_axis_guides =
+        Vec::from_iter(placed.panel.guides.iter().enumerate().filter(|(_, guide)| guide.x.is_infinite()));
+    if !off_axis_guides.is_empty() {
+        fill_rect((placed.off_axis_left(), top), (right, bottom), crate::draw::SHADE, canvas);
+        canvas.line(&[(placed.off_axis_left(), top), (placed.off_axis_left(), bottom)], GRAY, 0.8, (2, 3));
     }
-    for (number, guide) in beyond {
+    for (index, guide) in off_axis_guides {
         for (line, word) in guide.tick_label.split(' ').enumerate() {
             let baseline = bottom + 16.0 + line as f64 * TIGHT_LINE_HEIGHT;
-            canvas.text(word, (place.guide_x(number), baseline), Align::Middle, SMALL, BLACK);
+            canvas.text(word, (placed.guide_x(index), baseline), Align::Middle, SMALL, BLACK);
         }
     }
     for tick in y_ticks {
         canvas.line(&[(left, tick.position), (right, tick.position)], GRID, 0.6, WHOLE);
     }
-    if let Some(at) = place.x.break_position() {
+    if let Some(at) = placed.x.break_position() {
         canvas.line(&[(at, top), (at, bottom)], GRAY, 0.8, (2, 3));
     }
-    if let Some(at) = place.y.break_position() {
+    if let Some(at) = placed.y.break_position() {
         canvas.line(&[(left, at), (right, at)], GRAY, 0.8, (2, 3));
     }
-    guides(place, &remarks, canvas);
+    draw_guides(placed, &annotations, canvas);
     canvas.line(&[(left, bottom), (right, bottom)], BLACK, 0.9, WHOLE);
     // Labels may reach halfway into the gap. Where a line begins at the edge, the first one needs more than that.
-    let reach = if place.figure.label_placement == LabelPlacement::AlongLine {
+    let label_overhang = if placed.figure.label_placement == LabelPlacement::AlongLine {
         (PANEL_GAP - 2.0, 0.0)
     } else {
         (PANEL_GAP / 2.0 - 1.0, PANEL_GAP / 2.0 - 1.0)
     };
-    let end_of_ticks = if place.strip_from() < right { place.strip_from() - 2.0 } else { f64::INFINITY };
-    for tick in x_ticks(place) {
+    let end_of_ticks = if placed.off_axis_left() < right { placed.off_axis_left() - 2.0 } else { f64::INFINITY };
+    for tick in x_ticks(placed) {
         canvas.line(&[(tick.position, bottom), (tick.position, bottom + 3.5)], BLACK, 0.9, WHOLE);
         let half = width(&tick.text, SMALL) / 2.0;
-        if tick.position - half >= left - reach.0 && tick.position + half <= (right + reach.1).min(end_of_ticks) {
+        if tick.position - half >= left - label_overhang.0
+            && tick.position + half <= (right + label_overhang.1).min(end_of_ticks)
+        {
             canvas.text(&tick.text, (tick.position, bottom + 16.0), Align::Middle, SMALL, BLACK);
         }
     }
-    lines::draw(place, &remarks, canvas);
+    lines::draw(placed, &annotations, canvas);
 }
 
-/// The swept values themselves where their labels have room, and else round numbers.
-fn x_ticks(place: &PlacedPanel) -> Vec<Tick> {
+/// Returns ticks at the swept values if their labels fit, and otherwise at round numbers.
+fn x_ticks(placed: &PlacedPanel) -> Vec<Tick> {
     let length = |text: &str| width(text, SMALL) + 5.0;
-    let lines = place.panel.lines.iter().filter(|line| line.kind != LineKind::Reference);
-    let swept = lines.flat_map(|line| &line.dots).map(|dot| dot.point.x).filter(|x| place.x.contains(*x));
+    let lines = placed.panel.lines.iter().filter(|line| line.kind != LineKind::Reference);
+    let swept = lines.flat_map(|line| &line.dots).map(|dot| dot.point.x).filter(|x| placed.x.contains(*x));
     let mut swept_ticks: Vec<Tick> =
-        swept.map(|x| Tick { position: place.x.to_pixel(x), text: apart(&x.to_string()) }).collect();
+        swept.map(|x| Tick { position: placed.x.to_pixel(x), text: apart(&x.to_string()) }).collect();
     swept_ticks.sort_by(|tick, other| tick.position.total_cmp(&other.position));
     swept_ticks.dedup();
-    let fit = |two: &[Tick]| two[1].position - two[0].position > length(&two[0].text).max(length(&two[1].text));
+    let fit = |pair: &[Tick]| pair[1].position - pair[0].position > length(&pair[0].text).max(length(&pair[1].text));
     let are_short = swept_ticks.iter().all(|tick| tick.text.len() < 7);
-    if place.figure.label_placement == LabelPlacement::End
+    if placed.figure.label_placement == LabelPlacement::End
         && swept_ticks.len() > 2
         && are_short
         && swept_ticks.windows(2).all(fit)
     {
         return swept_ticks;
     }
-    place.x.legible_ticks((place.area.width / 9.0).clamp(14.0, 50.0), &length)
+    placed.x.legible_ticks((placed.area.width / 9.0).clamp(14.0, 50.0), &length)
 }
 
-fn guides(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
-    let area = place.area;
-    let room = place.area.width + place.overhang;
-    let rows = guide_label_rows(place.panel, room);
+fn draw_guides(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas) {
+    let area = placed.area;
+    let available_width = placed.area.width + placed.overhang;
+    let rows = guide_label_rows(placed.panel, available_width);
     let right = area.x + area.width + PANEL_GAP / 2.0;
     // Rows are drawn from the top, so that the labels of a row cover the guides of the rows above.
     for row in (0..rows).rev() {
         let mut labels = Vec::new();
-        for (number, guide) in place.panel.guides.iter().enumerate().skip(row).step_by(rows) {
-            if place.x.contains(guide.x) || guide.x.is_infinite() {
-                labels.push(GuideLabel::new(guide, place.guide_x(number), room));
+        for (index, guide) in placed.panel.guides.iter().enumerate().skip(row).step_by(rows) {
+            if placed.x.contains(guide.x) || guide.x.is_infinite() {
+                labels.push(GuideLabel::new(guide, placed.guide_x(index), available_width));
             }
         }
-        let spare = (room + PANEL_GAP - labels.iter().map(|label| label.width).sum::<f64>()) / labels.len() as f64;
-        let wanted =
+        let spare =
+            (available_width + PANEL_GAP - labels.iter().map(|label| label.width).sum::<f64>()) / labels.len() as f64;
+        let preferred =
             Vec::from_iter(labels.iter().map(|label| (label.x - label.shift, label.width + label.gap().min(spare))));
-        let middles = spread_labels(&wanted, right - room - PANEL_GAP, right);
+        let centers = spread_labels(&preferred, right - available_width - PANEL_GAP, right);
 
-        let foot = area.y - GUIDE_BEND_HEIGHT - row as f64 * TIGHT_LINE_HEIGHT;
-        for (GuideLabel { text, x, shift, width }, middle) in labels.into_iter().zip(middles) {
+        let label_bottom = area.y - GUIDE_BEND_HEIGHT - row as f64 * TIGHT_LINE_HEIGHT;
+        for (GuideLabel { text, x, shift, width }, middle) in labels.into_iter().zip(centers) {
             let half = width / 2.0;
-            let crossed = remarks.iter().filter(|remark| x < remark.x + remark.width);
-            let end = crossed.map(|remark| remark.y).fold(area.y + area.height, f64::min);
-            canvas.line(&[(middle + shift, foot), (x, area.y), (x, end)], GRAY.clear(0.45), 0.6, WHOLE);
+            let crossed = annotations.iter().filter(|annotation| x < annotation.x + annotation.width);
+            let end = crossed.map(|annotation| annotation.y).fold(area.y + area.height, f64::min);
+            canvas.line(&[(middle + shift, label_bottom), (x, area.y), (x, end)], GRAY.clear(0.45), 0.6, WHOLE);
             if row + 1 < rows {
-                fill_rect((middle - half, foot - 13.0), (middle + half, foot), PAPER, canvas);
+                fill_rect((middle - half, label_bottom - 13.0), (middle + half, label_bottom), PAPER, canvas);
             }
-            canvas.text(&text, (middle, foot - 3.0), Align::Middle, SMALL, GRAY);
+            canvas.text(&text, (middle, label_bottom - 3.0), Align::Middle, SMALL, GRAY);
         }
     }
 }
@@ -237,13 +251,13 @@ struct GuideLabel {
 }
 
 impl GuideLabel {
-    fn new(guide: &Guide, x: f64, room: f64) -> GuideLabel {
-        let text = fitting(&guide.label, SMALL, room);
+    fn new(guide: &Guide, x: f64, available_width: f64) -> GuideLabel {
+        let text = fitting(&guide.label, SMALL, available_width);
         let shift = guide.label.find('=').map_or(0.0, |sign| width(&guide.label[..=sign], SMALL) / 2.0);
         GuideLabel { width: width(&text, SMALL), text, x, shift }
     }
 
-    /// Words need more room between them than digits do.
+    /// Returns the gap to neighbouring labels. Words need a wider gap than digits.
     fn gap(&self) -> f64 {
         (self.width / 2.0).clamp(GUIDE_GAP, 2.0 * GUIDE_GAP)
     }

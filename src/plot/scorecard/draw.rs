@@ -1,4 +1,4 @@
-//! Draws a scorecard.
+//! Draws a scorecard at the positions computed by its [`Layout`].
 
 use super::layout::{CELL_LINE_HEIGHT, ColumnLayout, Layout, VERDICT_ICON_WIDTH, cell_lines, row_line_count};
 use super::{Cell, Column, Scorecard, ScorecardRow, Verdict};
@@ -24,86 +24,92 @@ pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
 pub fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     let (left, right) = (layout.frame.margin, layout.size.0 - layout.frame.margin);
     let last = layout.row_edges[layout.row_edges.len() - 1];
-    headings(card, layout, canvas);
-    for (at, (row, edges)) in card.rows.iter().zip(layout.row_edges.windows(2)).enumerate() {
+    draw_headings(card, layout, canvas);
+    for (index, (row, edges)) in card.rows.iter().zip(layout.row_edges.windows(2)).enumerate() {
         let (top, bottom) = (edges[0], edges[1]);
         // Rows that share their first label form a group.
         let begins_group =
-            at == 0 || card.label_headings.len() > 1 && card.rows[at - 1].labels.first() != row.labels.first();
+            index == 0 || card.label_headings.len() > 1 && card.rows[index - 1].labels.first() != row.labels.first();
         canvas.line(&[(left, top), (right, top)], if begins_group { GRAY } else { GRID.clear(0.6) }, 1.0, WHOLE);
         let setting = row.setting.map_or(String::new(), |setting| format!(" data-setting=\"{setting}\""));
         canvas.open(&|| format!("class=\"row\"{setting} data-area=\"{left} {top} {right} {bottom}\""));
         if row.is_highlighted {
             fill_rect((left, top), (right, bottom), COLORS[GREEN].clear(0.16), canvas);
         }
-        self::row(card, row, layout, (top, bottom), canvas);
+        self::draw_row(card, row, layout, (top, bottom), canvas);
         canvas.close();
     }
     canvas.line(&[(left, last), (right, last)], GRAY, 1.0, WHOLE);
 }
 
-fn headings(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
-    for (key, (x, wide)) in card.label_headings.iter().zip(&layout.label_columns) {
-        canvas.text(&fitting(key, BODY_SIZE, *wide), (*x, layout.row_edges[0] - 10.0), Align::Left, BODY_SIZE, BLACK);
+fn draw_headings(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
+    for (heading, (x, label_width)) in card.label_headings.iter().zip(&layout.label_columns) {
+        canvas.text(
+            &fitting(heading, BODY_SIZE, *label_width),
+            (*x, layout.row_edges[0] - 10.0),
+            Align::Left,
+            BODY_SIZE,
+            BLACK,
+        );
     }
-    for place in &layout.columns {
+    for column_layout in &layout.columns {
         let mut y = layout.top - 4.0;
-        for line in &place.title {
+        for line in &column_layout.title {
             y += LINE_HEIGHT;
-            canvas.text(line, (place.left, y), Align::Left, BODY_SIZE, BLACK);
+            canvas.text(line, (column_layout.left, y), Align::Left, BODY_SIZE, BLACK);
         }
-        for line in &place.details {
+        for line in &column_layout.details {
             y += CELL_LINE_HEIGHT;
-            canvas.text(line, (place.left, y), Align::Left, SMALL, GRAY);
+            canvas.text(line, (column_layout.left, y), Align::Left, SMALL, GRAY);
         }
     }
 }
 
-fn row(card: &Scorecard, row: &ScorecardRow, layout: &Layout, (top, bottom): (f64, f64), canvas: &mut dyn Canvas) {
+fn draw_row(card: &Scorecard, row: &ScorecardRow, layout: &Layout, (top, bottom): (f64, f64), canvas: &mut dyn Canvas) {
     let lines = row_line_count(row, &layout.label_columns, &layout.columns);
     let content = lines as f64 * CELL_LINE_HEIGHT + if layout.is_stacked { 4.0 } else { 0.0 };
-    let base = (top + bottom - content) / 2.0 + 11.4;
+    let baseline = (top + bottom - content) / 2.0 + 11.4;
     let is_pale = row.verdict == Verdict::Dominated;
-    for (label, (x, wide)) in row.labels.iter().zip(&layout.label_columns) {
-        for (number, line) in wrapped(label, BODY_SIZE, *wide).iter().enumerate() {
+    for (label, (x, label_width)) in row.labels.iter().zip(&layout.label_columns) {
+        for (line_index, line) in wrapped(label, BODY_SIZE, *label_width).iter().enumerate() {
             canvas.text(
                 line,
-                (*x, base + number as f64 * CELL_LINE_HEIGHT),
+                (*x, baseline + line_index as f64 * CELL_LINE_HEIGHT),
                 Align::Left,
                 BODY_SIZE,
                 if is_pale { GRAY } else { BLACK },
             );
         }
     }
-    for ((cell, column), place) in row.cells.iter().zip(&card.columns).zip(&layout.columns) {
+    for ((cell, column), column_layout) in row.cells.iter().zip(&card.columns).zip(&layout.columns) {
         let verdict = if is_pale { Verdict::Dominated } else { cell.verdict };
-        let band = if layout.is_stacked { (base + 3.5, base + 7.5) } else { (base - 10.0, base + 1.6) };
-        bar(cell, verdict, column, place, band, canvas);
+        let band = if layout.is_stacked { (baseline + 3.5, baseline + 7.5) } else { (baseline - 10.0, baseline + 1.6) };
+        draw_bar(cell, verdict, column, column_layout, band, canvas);
         // If the bar lies below its number, the line of a bound is kept short so that it does not cross the number.
         let (from, to) = if layout.is_stacked { (band.0 - 1.0, band.1 + 1.5) } else { (top + 1.0, band.1 + 6.0) };
-        for x in column.bounds.iter().filter_map(|bound| along(*bound, column, place)) {
+        for x in column.bounds.iter().filter_map(|bound| bar_x(*bound, column, column_layout)) {
             canvas.line(&[(x, from), (x, to)], BLACK, 1.2, if layout.is_stacked { WHOLE } else { (3, 2) });
         }
-        let [lines, notes] = cell_lines(cell, place);
+        let [lines, notes] = cell_lines(cell, column_layout);
         let text = lines.first().cloned().unwrap_or_default();
-        let x = place.left;
+        let x = column_layout.left;
         let color = text_color(verdict);
-        canvas.text(&text, (x, base), Align::Left, SMALL, color);
+        canvas.text(&text, (x, baseline), Align::Left, SMALL, color);
         if matches!(verdict, Verdict::Violated | Verdict::Undecided) {
-            sign(verdict, (x + width(&text, SMALL) + 4.0, base), canvas);
+            draw_verdict_icon(verdict, (x + width(&text, SMALL) + 4.0, baseline), canvas);
         }
-        let below = base + if layout.is_stacked { 4.0 } else { 0.0 };
+        let below = baseline + if layout.is_stacked { 4.0 } else { 0.0 };
         let rest = lines.iter().skip(1).map(|line| (line, color)).chain(notes.iter().map(|line| (line, GRAY)));
-        for (number, (line, color)) in rest.enumerate() {
-            canvas.text(line, (x, below + (number + 1) as f64 * CELL_LINE_HEIGHT), Align::Left, SMALL, color);
+        for (line_index, (line, color)) in rest.enumerate() {
+            canvas.text(line, (x, below + (line_index + 1) as f64 * CELL_LINE_HEIGHT), Align::Left, SMALL, color);
         }
     }
-    sign(row.verdict, (layout.verdicts_left, base), canvas);
+    draw_verdict_icon(row.verdict, (layout.verdicts_left, baseline), canvas);
     if layout.has_remarks && !row.remark.is_empty() {
         let x = layout.verdicts_left + if is_pale || row.verdict == Verdict::None { 0.0 } else { VERDICT_ICON_WIDTH };
         let remark = fitting(&row.remark, SMALL, layout.size.0 - layout.frame.margin - x);
         let color = if row.verdict == Verdict::Passed { TEXT_COLORS[GREEN] } else { text_color(row.verdict) };
-        canvas.text(&remark, (x, base), Align::Left, SMALL, color);
+        canvas.text(&remark, (x, baseline), Align::Left, SMALL, color);
     }
 }
 
@@ -116,46 +122,47 @@ fn text_color(verdict: Verdict) -> Color {
     }
 }
 
-/// The x coordinate of a value along a column's bars, clamped to the end of a full bar.
-fn along(value: f64, column: &Column, place: &ColumnLayout) -> Option<f64> {
-    let share = value / column.bar_max.filter(|most| *most > 0.0)?;
-    if share.is_nan() {
+/// Returns the x coordinate of a value along a column's bars, clamped to the end of a full bar.
+fn bar_x(value: f64, column: &Column, column_layout: &ColumnLayout) -> Option<f64> {
+    let fraction = value / column.bar_max.filter(|max| *max > 0.0)?;
+    if fraction.is_nan() {
         return None;
     }
-    Some(place.bar.0 + place.bar.1 * share.clamp(0.0, 1.0))
+    Some(column_layout.bar.0 + column_layout.bar.1 * fraction.clamp(0.0, 1.0))
 }
 
-/// The bar of a cell between two heights, and its interval.
-fn bar(
+/// Draws a cell's bar and interval. `band` holds the bar's top and bottom edges.
+fn draw_bar(
     cell: &Cell,
     verdict: Verdict,
     column: &Column,
-    place: &ColumnLayout,
+    column_layout: &ColumnLayout,
     band: (f64, f64),
     canvas: &mut dyn Canvas,
 ) {
     let Some(value) = cell.value.filter(|value| *value > 0.0) else { return };
-    let Some(end) = along(value, column, place) else { return };
+    let Some(end) = bar_x(value, column, column_layout) else { return };
     let color = match verdict {
         Verdict::None | Verdict::Passed => COLORS[BLUE].clear(0.55),
         Verdict::Undecided => COLORS[AMBER],
         Verdict::Violated => COLORS[RED],
         Verdict::Dominated => GRAY.clear(0.3),
     };
-    let begin = place.bar.0;
+    let begin = column_layout.bar.0;
     let (top, bottom) = band;
     let middle = (top + bottom) / 2.0;
-    if column.bar_max.is_some_and(|most| value > most) {
+    if column.bar_max.is_some_and(|max| value > max) {
         let neck = end - (bottom - top).max(6.0);
         return canvas.area(&[(begin, top), (neck, top), (end, middle), (neck, bottom), (begin, bottom)], color);
     }
     // A bar has a minimum length, so that a tiny harm does not look like zero.
     fill_rect((begin, top), (end.max(begin + 1.5), bottom), color, canvas);
-    let ends = cell.interval.and_then(|(low, high)| along(low, column, place).zip(along(high, column, place)));
+    let ends =
+        cell.interval.and_then(|(low, high)| bar_x(low, column, column_layout).zip(bar_x(high, column, column_layout)));
     if let Some((low, high)) = ends.filter(|(low, high)| high - low > 2.0) {
         canvas.line(&[(low, middle), (high, middle)], BLACK.clear(0.7), 1.0, WHOLE);
-        // An arrowhead says that the interval goes on.
-        if cell.interval.zip(column.bar_max).is_some_and(|((_, end), most)| end > most) {
+        // An arrowhead shows that the interval extends beyond the scale.
+        if cell.interval.zip(column.bar_max).is_some_and(|((_, end), max)| end > max) {
             canvas.line(
                 &[(high - 3.0, middle - 3.0), (high, middle), (high - 3.0, middle + 3.0)],
                 BLACK.clear(0.7),
@@ -167,7 +174,7 @@ fn bar(
 }
 
 /// Draws a check mark, a cross or a question mark that begins at `x` on the baseline `y`.
-fn sign(verdict: Verdict, (x, y): At, canvas: &mut dyn Canvas) {
+fn draw_verdict_icon(verdict: Verdict, (x, y): At, canvas: &mut dyn Canvas) {
     match verdict {
         Verdict::Passed => {
             canvas.line(&[(x, y - 4.5), (x + 3.0, y - 1.0), (x + 9.0, y - 9.5)], TEXT_COLORS[GREEN], 2.0, WHOLE);

@@ -1,4 +1,4 @@
-//! Splits a scorecard that is too wide for its sheet into several tables below each other.
+//! Splits a scorecard that is too wide for its sheet into several vertically stacked tables.
 
 use std::ops::Range;
 

@@ -1,4 +1,4 @@
-//! Draws the faults of a run from its seed, as steps of a script.
+//! Generates the random faults of a run from its seed, as script steps.
 
 use std::collections::BTreeMap;
 
@@ -15,120 +15,129 @@ use super::shapes::cut_specs;
 use super::{Candidates, ChaosConfig, Occurrence, Shape};
 use crate::cluster::config::{Action, Fault, Step, When, WipeWhat};
 
-/// Draws the random faults for a seed, as script steps in order of time. The steps are named `crash-1`, `crash-2`,
-/// `cut-1` … Returns `None` if that takes more than [`DRAWS_MAX`] draws.
+/// Samples the random faults for a seed, as script steps in chronological order. The steps are named `crash-1`,
+/// `crash-2`, `cut-1`, and so on. Returns `None` if more than [`DRAWS_MAX`] samples are needed.
 ///
-/// Crashes, pauses and wipes take precedence in this order. Such a fault is left out if its node is down already, or if
-/// too many nodes would be down at once. A slow node is not slowed again. A leave is left out if fewer than N + 1
-/// members would remain.
+/// Crashes, pauses and wipes take precedence in that order. They are skipped if the node is already down, or if too
+/// many nodes would be down at once. A slow node is not slowed again. A leave is skipped if fewer than N + 1 members
+/// would remain.
 ///
 /// # Panics
-/// If the interval between faults is always 0, all weights of disks are 0, or the last member would leave. The scenario
-/// checks the distributions.
+/// If the interval between faults is always 0, all disk outcome weights are 0, or the last member would leave. Scenario
+/// validation checks the distributions.
 pub fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<Vec<Step>> {
     draw_with_skip_count(config, seed, nodes).map(|drawn| drawn.steps)
 }
 
-/// The random faults that were drawn for a run.
+/// The random faults sampled for a run.
 #[derive(Clone, Debug)]
 pub struct DrawnFaults {
-    /// The faults as script steps, in order of time.
+    /// The faults as script steps, in chronological order.
     pub steps: Vec<Step>,
-    /// The number of crashes, pauses and wipes that were left out because of [`ChaosConfig::down_at_once`].
+    /// The number of crashes, pauses and wipes skipped because of [`ChaosConfig::down_at_once`].
     pub skipped: u32,
 }
 
-/// Draws the random faults for a seed like [`draw`], and also counts the faults that were left out.
+/// Samples random faults like [`draw`], and also counts the skipped faults.
 pub fn draw_with_skip_count(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<DrawnFaults> {
     let down = Vec::new();
     let membership = Vec::new();
     let steps = Vec::new();
-    let mut plan = Plan { config, seed, nodes, down, membership, steps, drawn: 0, left_out: 0 };
-    plan.draw_downs();
-    plan.draw_others();
-    plan.draw_membership();
-    if plan.drawn > DRAWS_MAX {
+    let mut generator = FaultGenerator { config, seed, nodes, down, membership, steps, sample_count: 0, skipped: 0 };
+    generator.sample_outages();
+    generator.sample_other_faults();
+    generator.sample_membership_changes();
+    if generator.sample_count > DRAWS_MAX {
         return None;
     }
-    let mut steps = plan.steps;
-    // The sort is stable, so simultaneous faults stay in the order in which their classes were drawn.
+    let mut steps = generator.steps;
+    // The sort is stable, so simultaneous faults keep the order in which their classes were sampled.
     sort::by_key(&mut steps, |&(at, _)| at);
-    Some(DrawnFaults { steps: steps.into_iter().map(|(_, step)| step).collect(), skipped: plan.left_out })
+    Some(DrawnFaults { steps: steps.into_iter().map(|(_, step)| step).collect(), skipped: generator.skipped })
 }
 
-struct Plan<'a> {
+struct FaultGenerator<'a> {
     config: &'a ChaosConfig,
     seed: u64,
     nodes: &'a Candidates,
     /// The intervals in which a node is crashed, paused or wiped, as (node, start, end).
     down: Vec<(NodeId, SimTime, SimTime)>,
-    /// The membership changes drawn so far. The flag is true for a join and false for a leave.
+    /// The membership changes sampled so far. The flag is true for a join and false for a leave.
     membership: Vec<(SimTime, NodeId, bool)>,
     steps: Vec<(SimTime, Step)>,
-    /// The number of faults drawn so far, including faults that were discarded.
-    drawn: u32,
-    left_out: u32,
+    /// The number of faults sampled so far, including discarded ones.
+    sample_count: u32,
+    skipped: u32,
 }
 
-/// The maximum number of random faults that may be drawn for one run.
+/// The maximum number of random faults sampled for one run.
 pub const DRAWS_MAX: u32 = 1 << 17;
 
-/// The start, duration and target node that were drawn for one fault.
-struct Draw {
-    at: SimTime,
-    lasts: Span,
+/// The timing and target of one random fault.
+struct SampledFault {
+    start: SimTime,
+    duration: Span,
     node: NodeId,
 }
 
-impl Plan<'_> {
-    fn draw_downs(&mut self) {
+impl FaultGenerator<'_> {
+    fn sample_outages(&mut self) {
         let config = self.config;
         if let Some(crash) = &config.crash {
             let weights: Vec<f64> = crash.disk.iter().map(|&(_, weight)| weight).collect();
-            self.each((1, "crash"), &crash.occurs, |plan, stream, draw| {
-                let disk = crash.disk[weighted(stream, &weights)].0;
+            self.sample_faults((1, "crash"), &crash.occurs, |generator, stream, sampled| {
+                let disk = crash.disk[weighted_index(stream, &weights)].0;
                 let announced = crash.announced > 0.0 && stream.chance(crash.announced);
-                plan.goes_down(&draw).then(|| Fault::Crash { nodes: vec![draw.node], disk, announced, silent: false })
+                generator.try_record_outage(&sampled).then(|| Fault::Crash {
+                    nodes: vec![sampled.node],
+                    disk,
+                    announced,
+                    silent: false,
+                })
             });
         }
-        if let Some(occurs) = &config.pause {
-            self.each((2, "pause"), occurs, |plan, _, draw| {
-                plan.goes_down(&draw).then(|| Fault::Pause { nodes: vec![draw.node] })
+        if let Some(occurrence) = &config.pause {
+            self.sample_faults((2, "pause"), occurrence, |generator, _, sampled| {
+                generator.try_record_outage(&sampled).then(|| Fault::Pause { nodes: vec![sampled.node] })
             });
         }
         if let Some(wipe) = &config.wipe {
-            let what = || if wipe.fraction >= 1.0 { WipeWhat::All } else { WipeWhat::Fraction(wipe.fraction) };
-            self.each((3, "wipe"), &wipe.occurs, |plan, _, draw| {
-                plan.goes_down(&draw).then(|| Fault::Wipe { nodes: vec![draw.node], what: what() })
+            let scope = || if wipe.fraction >= 1.0 { WipeWhat::All } else { WipeWhat::Fraction(wipe.fraction) };
+            self.sample_faults((3, "wipe"), &wipe.occurs, |generator, _, sampled| {
+                generator.try_record_outage(&sampled).then(|| Fault::Wipe { nodes: vec![sampled.node], what: scope() })
             });
         }
     }
 
-    fn draw_others(&mut self) {
+    fn sample_other_faults(&mut self) {
         let config = self.config;
         if let Some(slow) = &config.slow {
-            // Slowdown factors multiply, so slowing a node that is slow already would practically stop it.
-            let mut until: BTreeMap<NodeId, SimTime> = BTreeMap::new();
-            self.each((4, "slow"), &slow.occurs, |_, _, draw| {
-                let until = until.entry(draw.node).or_insert(SimTime::ZERO);
-                let is_slow = draw.at < *until;
+            // Slowdown factors multiply, so slowing an already slow node would practically stop it.
+            let mut slow_until: BTreeMap<NodeId, SimTime> = BTreeMap::new();
+            self.sample_faults((4, "slow"), &slow.occurs, |_, _, sampled| {
+                let slow_until = slow_until.entry(sampled.node).or_insert(SimTime::ZERO);
+                let is_slow = sampled.start < *slow_until;
                 if !is_slow {
-                    *until = draw.at + draw.lasts;
+                    *slow_until = sampled.start + sampled.duration;
                 }
-                let fault = Fault::Slow { nodes: vec![draw.node], storage: slow.storage, network: slow.network };
+                let fault = Fault::Slow { nodes: vec![sampled.node], storage: slow.storage, network: slow.network };
                 (!is_slow).then_some(fault)
             });
         }
         if let Some(cut) = &config.cut {
-            let among = self.among(&cut.occurs);
-            let shapes: Vec<(Shape, f64)> =
-                cut.shapes.iter().copied().filter(|(shape, weight)| shape.fits(among.len()) && *weight > 0.0).collect();
+            let eligible = self.eligible_nodes(&cut.occurs);
+            let shapes: Vec<(Shape, f64)> = cut
+                .shapes
+                .iter()
+                .copied()
+                .filter(|(shape, weight)| shape.fits(eligible.len()) && *weight > 0.0)
+                .collect();
             let weights: Vec<f64> = shapes.iter().map(|&(_, weight)| weight).collect();
             if !shapes.is_empty() {
-                self.each((5, "cut"), &cut.occurs, |_, stream, _| {
-                    let mut order = among.clone();
+                self.sample_faults((5, "cut"), &cut.occurs, |_, stream, _| {
+                    let mut order = eligible.clone();
                     stream.shuffle(&mut order);
-                    let mut specs = cut_specs(shapes[weighted(stream, &weights)].0, &order);
+                    let mut specs = cut_specs(shapes[weighted_index(stream, &weights)].0, &order);
                     for &group in &cut.occurs.clients {
                         let spec = stream.below(specs.len() as u64) as usize;
                         let side = match &mut specs[spec] {
@@ -151,133 +160,132 @@ impl Plan<'_> {
             }
         }
         if let Some(link) = &config.link {
-            let among = self.among(&link.occurs);
-            if among.len() > 1 {
-                self.each((6, "link"), &link.occurs, |_, _, draw| {
-                    let others = among.iter().filter(|&&node| node != draw.node).map(|node| node.0);
+            let eligible = self.eligible_nodes(&link.occurs);
+            if eligible.len() > 1 {
+                self.sample_faults((6, "link"), &link.occurs, |_, _, sampled| {
+                    let others = eligible.iter().filter(|&&node| node != sampled.node).map(|node| node.0);
                     let mut others = EndpointSet::of_nodes(others);
                     others.groups.extend(&link.occurs.clients);
-                    let ends = CutSpec::Between(vec![EndpointSet::of_nodes([draw.node.0]), others]);
+                    let ends = CutSpec::Between(vec![EndpointSet::of_nodes([sampled.node.0]), others]);
                     Some(Fault::Link { ends, degrade: link.degrade.clone() })
                 });
             }
         }
         if let Some(skew) = &config.skew {
-            self.each((7, "skew"), &skew.occurs, |_, stream, draw| {
-                let by = sample(&skew.by, stream) as i64;
-                let by = if stream.chance(0.5) { by } else { -by };
-                Some(Fault::Skew { nodes: vec![draw.node], clients: Vec::new(), by })
+            self.sample_faults((7, "skew"), &skew.occurs, |_, stream, sampled| {
+                let offset = sample(&skew.by, stream) as i64;
+                let offset = if stream.chance(0.5) { offset } else { -offset };
+                Some(Fault::Skew { nodes: vec![sampled.node], clients: Vec::new(), by: offset })
             });
         }
     }
 
-    fn draw_membership(&mut self) {
+    fn sample_membership_changes(&mut self) {
         let config = self.config;
-        if let Some(occurs) = &config.join {
+        if let Some(occurrence) = &config.join {
             let mut spares = self.nodes.spares.iter();
-            self.each_action((8, "join"), occurs, |plan, _, draw| {
+            self.sample_actions((8, "join"), occurrence, |generator, _, sampled| {
                 let &node = spares.next()?;
-                plan.membership.push((draw.at, node, true));
+                generator.membership.push((sampled.start, node, true));
                 Some((Action::Admin { command: Admin::Join(node), via: node }, None))
             });
         }
-        if let Some(occurs) = &config.leave {
-            self.each_action((9, "leave"), occurs, |plan, _, draw| {
-                let members = plan.members_at(draw.at);
-                let enough = members.len() as u64 > u64::from(plan.nodes.n) + 1;
-                if !enough || !members.contains(&draw.node) {
+        if let Some(occurrence) = &config.leave {
+            self.sample_actions((9, "leave"), occurrence, |generator, _, sampled| {
+                let members = generator.members_at(sampled.start);
+                let has_enough_members = members.len() as u64 > u64::from(generator.nodes.n) + 1;
+                if !has_enough_members || !members.contains(&sampled.node) {
                     return None;
                 }
-                plan.membership.push((draw.at, draw.node, false));
-                Some((Action::Admin { command: Admin::Leave(draw.node), via: draw.node }, None))
+                generator.membership.push((sampled.start, sampled.node, false));
+                Some((Action::Admin { command: Admin::Leave(sampled.node), via: sampled.node }, None))
             });
         }
-        // Each command is given at a current member. That member can be chosen only now, after all leaves have been
-        // drawn.
+        // Each command is sent to a current member, which can be chosen only after all leaves have been sampled.
         let mut steps = std::mem::take(&mut self.steps);
         for (at, step) in &mut steps {
             if let Action::Admin { via, .. } = &mut step.action {
-                *via = self.via(*at, *via);
+                *via = self.choose_contact_node(*at, *via);
             }
         }
         self.steps = steps;
     }
 
-    fn each(
+    fn sample_faults(
         &mut self,
         class: (u64, &str),
-        occurs: &Occurrence,
-        mut fault: impl FnMut(&mut Self, &mut Stream, Draw) -> Option<Fault>,
+        occurrence: &Occurrence,
+        mut fault: impl FnMut(&mut Self, &mut Stream, SampledFault) -> Option<Fault>,
     ) {
-        self.each_action(class, occurs, |plan, stream, draw| {
-            let lasts = draw.lasts;
-            fault(plan, stream, draw).map(|fault| (Action::Fault(fault), Some(Dist::Constant(lasts.0))))
+        self.sample_actions(class, occurrence, |generator, stream, sampled| {
+            let duration = sampled.duration;
+            fault(generator, stream, sampled).map(|fault| (Action::Fault(fault), Some(Dist::Constant(duration.0))))
         });
     }
 
-    /// Decides whether a class of faults occurs in this run, and if so draws its steps. `number` identifies the random
-    /// stream of the class, and must never be reused for another class.
-    fn each_action(
+    /// Decides whether a fault class occurs in this run, and if so samples its steps. `stream_id` identifies the
+    /// class's random stream, and must never be reused for another class.
+    fn sample_actions(
         &mut self,
-        (number, name): (u64, &str),
-        occurs: &Occurrence,
-        mut action: impl FnMut(&mut Self, &mut Stream, Draw) -> Option<(Action, Option<Dist>)>,
+        (stream_id, name): (u64, &str),
+        occurrence: &Occurrence,
+        mut action: impl FnMut(&mut Self, &mut Stream, SampledFault) -> Option<(Action, Option<Dist>)>,
     ) {
-        let mut stream = Stream::new(self.seed, Purpose::Chaos, number);
-        let among = self.among(occurs);
-        if !stream.chance(self.config.present) || among.is_empty() {
+        let mut stream = Stream::new(self.seed, Purpose::Chaos, stream_id);
+        let eligible = self.eligible_nodes(occurrence);
+        if !stream.chance(self.config.present) || eligible.is_empty() {
             return;
         }
-        assert!(occurs.every.mean() > 0.0, "faults of a class come at intervals above 0");
-        let mut at = self.config.from;
+        assert!(occurrence.every.mean() > 0.0, "mean interval between faults must be positive");
+        let mut start = self.config.from;
         let mut count = 0u32;
-        // Drawing stops at the limit, because a run with more faults is rejected anyway.
-        while self.drawn <= DRAWS_MAX {
-            self.drawn += 1;
-            at = SimTime(at.0.saturating_add(sample(&occurs.every, &mut stream).max(1)));
-            if at >= self.config.to {
+        // Stop at the limit, because a run with more faults is rejected anyway.
+        while self.sample_count <= DRAWS_MAX {
+            self.sample_count += 1;
+            start = SimTime(start.0.saturating_add(sample(&occurrence.every, &mut stream).max(1)));
+            if start >= self.config.to {
                 return;
             }
             // A fault lasts at least 1 ns.
-            let lasts = Span(sample(&occurs.lasts, &mut stream).max(1)).min(self.config.to.since(at));
-            let node = among[stream.below(among.len() as u64) as usize];
-            if let Some((action, lasts)) = action(self, &mut stream, Draw { at, lasts, node }) {
+            let duration = Span(sample(&occurrence.lasts, &mut stream).max(1)).min(self.config.to.since(start));
+            let node = eligible[stream.below(eligible.len() as u64) as usize];
+            if let Some((action, lasts)) = action(self, &mut stream, SampledFault { start, duration, node }) {
                 count += 1;
                 let name = Some(format!("{name}-{count}"));
-                let when = When::At(at);
+                let when = When::At(start);
                 self.steps.push((
-                    at,
+                    start,
                     Step { name, when, lasts, repeat: None, turn: None, picks: None, action, expect: None },
                 ));
             }
         }
     }
 
-    fn among(&self, occurs: &Occurrence) -> Vec<NodeId> {
-        occurs.among.clone().unwrap_or_else(|| self.nodes.members.clone())
+    fn eligible_nodes(&self, occurrence: &Occurrence) -> Vec<NodeId> {
+        occurrence.among.clone().unwrap_or_else(|| self.nodes.members.clone())
     }
 
-    /// Records the drawn node as down for the duration of the fault. Returns false instead if the node is down already,
-    /// or if too many nodes would be down at once.
-    fn goes_down(&mut self, draw: &Draw) -> bool {
-        let (from, to) = (draw.at, draw.at + draw.lasts);
+    /// Records the target node as down for the duration of the fault. Returns false instead if the node is already
+    /// down, or if too many nodes would be down at once.
+    fn try_record_outage(&mut self, sampled: &SampledFault) -> bool {
+        let (from, to) = (sampled.start, sampled.start + sampled.duration);
         // A node that restarts at the same instant still counts as down.
 
         let overlapping: Vec<_> =
             self.down.iter().copied().filter(|&(_, since, until)| since <= to && from <= until).collect();
-        if overlapping.iter().any(|&(node, ..)| node == draw.node) {
+        if overlapping.iter().any(|&(node, ..)| node == sampled.node) {
             return false;
         }
-        // The number of nodes that are down together is greatest at the beginning of one of the faults.
-        let at_once =
+        // The number of concurrent outages peaks at the start of one of the faults.
+        let down_count_at =
             |at: SimTime| overlapping.iter().filter(|&&(_, since, until)| since <= at && at <= until).count() as u64;
-        let beginnings = overlapping.iter().map(|&(_, since, _)| since.max(from)).chain([from]);
-        let most = beginnings.map(at_once).max().unwrap_or(0);
-        if most + 1 > u64::from(self.config.down_at_once) {
-            self.left_out += 1;
+        let starts = overlapping.iter().map(|&(_, since, _)| since.max(from)).chain([from]);
+        let peak = starts.map(down_count_at).max().unwrap_or(0);
+        if peak + 1 > u64::from(self.config.down_at_once) {
+            self.skipped += 1;
             return false;
         }
-        self.down.push((draw.node, from, to));
+        self.down.push((sampled.node, from, to));
         true
     }
 
@@ -295,29 +303,29 @@ impl Plan<'_> {
         members
     }
 
-    /// Chooses the member that receives the command for the node `about` to join or leave. Members that are up are
-    /// preferred, and seed nodes among them.
-    fn via(&self, at: SimTime, about: NodeId) -> NodeId {
+    /// Chooses the member that receives the join or leave command for `target`. Prefers running members, and among
+    /// those, seed nodes.
+    fn choose_contact_node(&self, at: SimTime, target: NodeId) -> NodeId {
         let members = self.members_at(at);
         let is_down =
             |node: NodeId| self.down.iter().any(|&(down, since, until)| down == node && since <= at && at <= until);
         let others =
-            || self.nodes.seeds.iter().chain(&members).filter(|&&node| node != about && members.contains(&node));
+            || self.nodes.seeds.iter().chain(&members).filter(|&&node| node != target && members.contains(&node));
         let up = others().find(|&&node| !is_down(node));
-        *up.or_else(|| others().next()).expect("a cluster that changes has another member")
+        *up.or_else(|| others().next()).expect("a membership change requires another member")
     }
 }
 
-/// Draws a value through the quantile function. Compiling a sampling table would not pay for the few draws made here.
+/// Samples a value through the quantile function. A sampling table is not worth compiling for so few samples.
 fn sample(dist: &Dist, stream: &mut Stream) -> u64 {
     // The cast to `u64` saturates, so a huge value cannot wrap around.
     (dist.quantile(stream.unit()).round() as u64).min(VALUE_MAX)
 }
 
-fn weighted(stream: &mut Stream, weights: &[f64]) -> usize {
-    let parts = cumulative_thresholds(weights.iter().copied());
+fn weighted_index(stream: &mut Stream, weights: &[f64]) -> usize {
+    let thresholds = cumulative_thresholds(weights.iter().copied());
     let bits = stream.bits();
-    parts.iter().find(|part| bits <= part.1).expect("the parts cover all positions").0
+    thresholds.iter().find(|threshold| bits <= threshold.1).expect("thresholds cover the whole u64 range").0
 }
 
 #[cfg(test)]
@@ -328,7 +336,7 @@ mod tests {
     use crate::protocol::disk::DiskFate;
 
     fn draw(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Vec<Step> {
-        super::draw(config, seed, nodes).expect("they are few")
+        super::draw(config, seed, nodes).expect("sample limit exceeded")
     }
 
     const MINUTE: SimTime = SimTime(60_000_000_000);
@@ -354,7 +362,7 @@ mod tests {
     }
 
     impl Default for Link {
-        /// By default, a bad link loses 5 % of its messages and duplicates 2 %.
+        /// By default, a degraded link loses 5 % of its messages and duplicates 2 %.
         fn default() -> Link {
             let degrade = Degrade { loss: 0.05, duplicate: 0.02, ..Degrade::default() };
             Link { occurs: Occurrence::default(), degrade }
@@ -383,7 +391,7 @@ mod tests {
         }
     }
 
-    /// A configuration with crashes, pauses, slow nodes, cuts and degraded links.
+    /// Returns a configuration with crashes, pauses, slow nodes, partitions and degraded links.
     fn common_faults(from: SimTime, to: SimTime) -> ChaosConfig {
         ChaosConfig {
             from,
@@ -402,7 +410,7 @@ mod tests {
         }
     }
 
-    /// A configuration in which every class of faults occurs in every run.
+    /// Returns a configuration in which every fault class occurs in every run.
     fn everything() -> ChaosConfig {
         ChaosConfig {
             present: 1.0,
@@ -414,29 +422,29 @@ mod tests {
         }
     }
 
-    fn at(step: &Step) -> u64 {
+    fn start_ns(step: &Step) -> u64 {
         match step.when {
             When::At(at) => at.0,
-            When::After { .. } | When::Recovered { .. } => panic!("chaos names its times"),
+            When::After { .. } | When::Recovered { .. } => panic!("random faults have absolute start times"),
         }
     }
 
-    fn lasts(step: &Step) -> u64 {
+    fn duration_ns(step: &Step) -> u64 {
         match &step.lasts {
-            Some(Dist::Constant(lasts)) => *lasts,
-            other => panic!("a fault of chaos lasts a time that is known: {other:?}"),
+            Some(Dist::Constant(duration)) => *duration,
+            other => panic!("expected a constant duration, got {other:?}"),
         }
     }
 
-    fn of<'a>(steps: &'a [Step], class: &'a str) -> impl Iterator<Item = &'a Step> {
+    fn steps_in_class<'a>(steps: &'a [Step], class: &'a str) -> impl Iterator<Item = &'a Step> {
         steps.iter().filter(move |step| step.name.as_ref().unwrap().rsplit_once('-').unwrap().0 == class)
     }
 
     /// Returns (node, start, end) for each crash, pause and wipe among the steps.
-    fn downs(steps: &[Step]) -> Vec<(NodeId, u64, u64)> {
+    fn outages(steps: &[Step]) -> Vec<(NodeId, u64, u64)> {
         let down = |step: &Step| match &step.action {
             Action::Fault(Fault::Crash { nodes, .. } | Fault::Pause { nodes } | Fault::Wipe { nodes, .. }) => {
-                Some((nodes[0], at(step), at(step) + lasts(step)))
+                Some((nodes[0], start_ns(step), start_ns(step) + duration_ns(step)))
             }
             _ => None,
         };
@@ -444,102 +452,110 @@ mod tests {
     }
 
     #[test]
-    fn the_same_seed_draws_the_same_steps_in_order_of_time() {
-        let steps = draw(&everything(), 1, &nodes());
-        assert_eq!(steps, draw(&everything(), 1, &nodes()));
-        assert_ne!(steps, draw(&everything(), 2, &nodes()));
-        assert!(steps.is_sorted_by_key(at));
+    fn steps_are_deterministic_and_sorted_by_time() {
+        let steps = draw(&all_faults(), 1, &nodes());
+        assert_eq!(steps, draw(&all_faults(), 1, &nodes()));
+        assert_ne!(steps, draw(&all_faults(), 2, &nodes()));
+        assert!(steps.is_sorted_by_key(start_ns));
         for class in ["crash", "pause", "wipe", "slow", "cut", "link", "skew", "join", "leave"] {
-            let seen = (0..20).any(|seed| of(&draw(&everything(), seed, &nodes()), class).next().is_some());
-            assert!(seen, "{class} comes up");
+            let seen = (0..20).any(|seed| steps_in_class(&draw(&all_faults(), seed, &nodes()), class).next().is_some());
+            assert!(seen, "{class} should occur");
         }
         let names: std::collections::BTreeSet<_> = steps.iter().map(|step| step.name.clone()).collect();
         assert_eq!(names.len(), steps.len(), "names are unique");
-        assert_eq!(of(&steps, "cut").next().unwrap().name.as_deref(), Some("cut-1"));
+        assert_eq!(steps_in_class(&steps, "cut").next().unwrap().name.as_deref(), Some("cut-1"));
     }
 
     #[test]
-    fn everything_begins_after_from_and_ends_by_to() {
-        let mut cut_short = 0;
+    fn faults_stay_within_configured_interval() {
+        let mut truncated = 0;
         for seed in 0..50 {
-            for step in draw(&everything(), seed, &nodes()) {
-                assert!(at(&step) > 5_000_000_000 && at(&step) < MINUTE.0);
+            for step in draw(&all_faults(), seed, &nodes()) {
+                assert!(start_ns(&step) > 5_000_000_000 && start_ns(&step) < MINUTE.0);
                 if matches!(step.action, Action::Fault(_)) {
-                    assert!(lasts(&step) > 0 && at(&step) + lasts(&step) <= MINUTE.0, "seed {seed}: {step:?}");
-                    cut_short += u32::from(at(&step) + lasts(&step) == MINUTE.0);
+                    assert!(
+                        duration_ns(&step) > 0 && start_ns(&step) + duration_ns(&step) <= MINUTE.0,
+                        "seed {seed}: {step:?}"
+                    );
+                    truncated += u32::from(start_ns(&step) + duration_ns(&step) == MINUTE.0);
                 }
             }
         }
-        assert!(cut_short > 20, "some faults would have lasted beyond the end: {cut_short}");
+        assert!(truncated > 20, "some faults should be truncated at the end: {truncated}");
     }
 
     #[test]
-    fn not_too_many_nodes_are_down_together() {
-        for (limit, must_reach) in [(0, 0), (1, 1), (2, 2), (3, 3)] {
-            let mut reached = 0;
+    fn concurrent_outages_respect_limit() {
+        for (limit, expected_peak) in [(0, 0), (1, 1), (2, 2), (3, 3)] {
+            let mut peak = 0;
             for seed in 0..60 {
-                let often = Occurrence { every: Dist::Exponential { mean: 3e9 }, ..Occurrence::default() };
+                let frequent = Occurrence { every: Dist::Exponential { mean: 3e9 }, ..Occurrence::default() };
                 let config = ChaosConfig {
                     down_at_once: limit,
-                    crash: Some(Crash { occurs: often.clone(), ..Crash::default() }),
-                    pause: Some(often),
-                    ..everything()
+                    crash: Some(Crash { occurs: frequent.clone(), ..Crash::default() }),
+                    pause: Some(frequent),
+                    ..all_faults()
                 };
-                let downs = downs(&draw(&config, seed, &nodes()));
-                for &(_, from, _) in &downs {
-                    let together: Vec<NodeId> = downs
+                let outages = outages(&draw(&config, seed, &nodes()));
+                for &(_, from, _) in &outages {
+                    let down_nodes: Vec<NodeId> = outages
                         .iter()
                         .filter(|&&(_, since, until)| since <= from && from <= until)
                         .map(|down| down.0)
                         .collect();
-                    let mut apart = together.clone();
-                    apart.sort_unstable();
-                    apart.dedup();
-                    assert_eq!(apart.len(), together.len(), "seed {seed}: no node goes down that is down");
-                    reached = reached.max(together.len() as u32);
+                    let mut distinct = down_nodes.clone();
+                    distinct.sort_unstable();
+                    distinct.dedup();
+                    assert_eq!(distinct.len(), down_nodes.len(), "seed {seed}: outages of one node must not overlap");
+                    peak = peak.max(down_nodes.len() as u32);
                 }
             }
-            assert_eq!(reached, must_reach, "at most {limit} are down, and at times so many are");
+            assert_eq!(peak, expected_peak, "peak outage count should equal the limit of {limit}");
         }
     }
 
     #[test]
     fn adding_a_class_does_not_change_the_faults_of_other_classes() {
         for seed in 0..20 {
-            let full = draw(&everything(), seed, &nodes());
+            let full = draw(&all_faults(), seed, &nodes());
             let without = |config| draw(&config, seed, &nodes());
-            let no_cuts = without(ChaosConfig { cut: None, ..everything() });
-            let rest: Vec<Step> =
-                full.iter().filter(|step| of(std::slice::from_ref(step), "cut").next().is_none()).cloned().collect();
+            let no_cuts = without(ChaosConfig { cut: None, ..all_faults() });
+            let rest: Vec<Step> = full
+                .iter()
+                .filter(|step| steps_in_class(std::slice::from_ref(step), "cut").next().is_none())
+                .cloned()
+                .collect();
             assert_eq!(no_cuts, rest, "seed {seed}");
-            let no_pauses = without(ChaosConfig { pause: None, wipe: None, leave: None, ..everything() });
+            let no_pauses = without(ChaosConfig { pause: None, wipe: None, leave: None, ..all_faults() });
             for class in ["crash", "slow", "cut", "link", "skew"] {
-                assert!(of(&no_pauses, class).eq(of(&full, class)), "seed {seed}: {class}");
+                assert!(steps_in_class(&no_pauses, class).eq(steps_in_class(&full, class)), "seed {seed}: {class}");
             }
         }
     }
 
     #[test]
-    fn a_class_occurs_in_the_configured_share_of_runs() {
+    fn class_occurs_in_configured_fraction_of_runs() {
         let config = common_faults(SimTime::ZERO, SimTime(600_000_000_000));
-        let count = (0..1000).filter(|&seed| of(&draw(&config, seed, &nodes()), "cut").next().is_some()).count() as f64;
+        let count = (0..1000)
+            .filter(|&seed| steps_in_class(&draw(&config, seed, &nodes()), "cut").next().is_some())
+            .count() as f64;
         assert!((count - 500.0).abs() < 4.5 * 15.9, "half of the runs have cuts: {count}");
-        assert!(draw(&ChaosConfig { present: 0.0, ..everything() }, 1, &nodes()).is_empty());
+        assert!(draw(&ChaosConfig { present: 0.0, ..all_faults() }, 1, &nodes()).is_empty());
     }
 
     #[test]
-    fn faults_come_as_often_and_for_as_long_as_the_profile_says() {
+    fn fault_frequency_and_duration_match_config() {
         let to = SimTime(100_000_000_000_000);
         let config = ChaosConfig { present: 1.0, crash: None, pause: None, ..common_faults(SimTime::ZERO, to) };
         let steps = draw(&config, 1, &nodes());
-        let links: Vec<&Step> = of(&steps, "link").collect();
-        assert!((links.len() as f64 - 1e4).abs() < 450.0, "one in 10 s: {}", links.len());
-        let mean = links.iter().map(|step| lasts(step) as f64).sum::<f64>() / links.len() as f64;
-        assert!((mean - 3e9).abs() < 4.5 * 3e9 / 100.0, "3 s in the mean: {mean}");
+        let links: Vec<&Step> = steps_in_class(&steps, "link").collect();
+        assert!((links.len() as f64 - 1e4).abs() < 450.0, "expected one fault per 10 s: {}", links.len());
+        let mean = links.iter().map(|step| duration_ns(step) as f64).sum::<f64>() / links.len() as f64;
+        assert!((mean - 3e9).abs() < 4.5 * 3e9 / 100.0, "expected a mean of 3 s: {mean}");
     }
 
     #[test]
-    fn shapes_and_disks_come_by_their_weights() {
+    fn shapes_and_disk_outcomes_follow_weights() {
         let to = SimTime(20_000_000_000_000);
         let mut config = ChaosConfig { present: 1.0, pause: None, ..common_faults(SimTime::ZERO, to) };
         config.crash = Some(Crash {
@@ -549,19 +565,22 @@ mod tests {
         let steps = draw(&config, 1, &nodes());
         let lost = |step: &&Step| matches!(step.action, Action::Fault(Fault::Crash { disk: DiskFate::Lost, .. }));
         let kept = |step: &Step| matches!(step.action, Action::Fault(Fault::Crash { disk: DiskFate::Kept, .. }));
-        let (all, lost) = (of(&steps, "crash").count() as f64, of(&steps, "crash").filter(lost).count() as f64);
+        let (all, lost) = (
+            steps_in_class(&steps, "crash").count() as f64,
+            steps_in_class(&steps, "crash").filter(lost).count() as f64,
+        );
         assert!((lost - 0.75 * all).abs() < 4.5 * (all * 0.1875).sqrt() && !steps.iter().any(kept), "{lost} of {all}");
         // The sizes of the sides identify the shape. A ring of majorities has one cut for each node.
         let mut counts = [0u32; 5];
-        for step in of(&steps, "cut") {
-            let Action::Fault(Fault::Cut(specs)) = &step.action else { panic!("a cut cuts") };
+        for step in steps_in_class(&steps, "cut") {
+            let Action::Fault(Fault::Cut(specs)) = &step.action else { panic!("expected a cut") };
             counts[match specs.as_slice() {
                 [CutSpec::OneWay { .. }] => 0,
                 [CutSpec::Between(groups)] => match (groups[0].nodes.len(), groups[1].nodes.len()) {
                     (1, 6) => 1,
                     (3, 4) => 2,
                     (3, 3) => 3,
-                    other => panic!("no shape has {other:?}"),
+                    other => panic!("unexpected side sizes {other:?}"),
                 },
                 ring => {
                     assert_eq!(ring.len(), 7);
@@ -576,18 +595,20 @@ mod tests {
 
     #[test]
     fn spares_join_in_order_and_enough_members_stay() {
-        let often = Occurrence { every: Dist::Exponential { mean: 1e9 }, ..Occurrence::default() };
+        let frequent = Occurrence { every: Dist::Exponential { mean: 1e9 }, ..Occurrence::default() };
         let mut fewest = usize::MAX;
         for seed in 0..30 {
-            let config = ChaosConfig { leave: Some(often.clone()), ..everything() };
+            let config = ChaosConfig { leave: Some(frequent.clone()), ..all_faults() };
             let (mut joined, mut members) = (vec![], nodes().members);
             let steps = draw(&config, seed, &nodes());
-            let downs = downs(&steps);
+            let outages = outages(&steps);
             for step in &steps {
                 let Action::Admin { command, via } = &step.action else { continue };
-                assert!(members.contains(via), "seed {seed}: commands are said at a member");
-                let is_down = downs.iter().any(|&(node, from, to)| node == *via && from <= at(step) && at(step) <= to);
-                assert!(!is_down, "seed {seed}: which is up");
+                assert!(members.contains(via), "seed {seed}: commands must go to a member");
+                let is_down = outages
+                    .iter()
+                    .any(|&(node, from, to)| node == *via && from <= start_ns(step) && start_ns(step) <= to);
+                assert!(!is_down, "seed {seed}: commands must go to a running node");
                 match command {
                     Admin::Join(node) => {
                         joined.push(*node);
@@ -597,25 +618,25 @@ mod tests {
                         assert!(members.contains(node) && node != via, "seed {seed}: only another member leaves");
                         members.retain(|member| member != node);
                     }
-                    Admin::Replace { .. } => panic!("chaos replaces nothing"),
+                    Admin::Replace { .. } => panic!("random faults never replace nodes"),
                 }
                 assert!(members.len() >= 4, "seed {seed}: N + 1 members stay");
             }
             assert!(nodes().spares.starts_with(&joined), "seed {seed}: {joined:?}");
             fewest = fewest.min(members.len());
         }
-        assert_eq!(fewest, 4, "with so many leaves, at times no more than that stay");
+        assert_eq!(fewest, 4, "frequent leaves should reach the minimum of N + 1 members");
     }
 
     #[test]
     fn faults_affect_only_the_listed_nodes_and_no_clients() {
         let pair = || Some(vec![NodeId(2), NodeId(5)]);
-        let some = Occurrence { among: pair(), ..Occurrence::default() };
+        let on_pair = Occurrence { among: pair(), ..Occurrence::default() };
         let config = ChaosConfig {
-            crash: Some(Crash { occurs: some.clone(), ..Crash::default() }),
-            cut: Some(Cut { occurs: some.clone(), ..Cut::default() }),
-            link: Some(Link { occurs: some, ..Link::default() }),
-            ..everything()
+            crash: Some(Crash { occurs: on_pair.clone(), ..Crash::default() }),
+            cut: Some(Cut { occurs: on_pair.clone(), ..Cut::default() }),
+            link: Some(Link { occurs: on_pair, ..Link::default() }),
+            ..all_faults()
         };
         let mut cuts = 0;
         for step in (0..20).flat_map(|seed| draw(&config, seed, &nodes())) {
@@ -640,16 +661,19 @@ mod tests {
                 assert!(sets.iter().all(|set| set.groups.is_empty() && set.regions.is_empty()));
             }
         }
-        assert!(cuts > 50, "there were cuts and worse links: {cuts}");
+        assert!(cuts > 50, "expected partitions and degraded links: {cuts}");
     }
 
     #[test]
-    fn clocks_go_wrong_both_ways() {
-        let steps: Vec<Step> = (0..20).flat_map(|seed| draw(&everything(), seed, &nodes())).collect();
-        let by = |step: &Step| match step.action {
+    fn clock_skew_has_both_signs() {
+        let steps: Vec<Step> = (0..20).flat_map(|seed| draw(&all_faults(), seed, &nodes())).collect();
+        let offset = |step: &Step| match step.action {
             Action::Fault(Fault::Skew { by, .. }) => by,
-            _ => panic!("a skew is a skew"),
+            _ => panic!("expected a skew fault"),
         };
-        assert!(of(&steps, "skew").any(|step| by(step) > 0) && of(&steps, "skew").any(|step| by(step) < 0));
+        assert!(
+            steps_in_class(&steps, "skew").any(|step| offset(step) > 0)
+                && steps_in_class(&steps, "skew").any(|step| offset(step) < 0)
+        );
     }
 }

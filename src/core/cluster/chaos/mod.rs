@@ -1,8 +1,8 @@
-//! Random faults: the classes of faults that a run may have, their frequency, duration and targets.
+//! Random fault injection: the fault classes of a run, with their frequency, duration and targets.
 //!
-//! Each class of faults (crashes, cuts, …) has its own stream: an additional class does not change the draws of the
-//! others. The steps are drawn before the run with their times and nodes, so that a run with random faults can be
-//! written as a script, and shrunk. `cluster::faults` carries them out.
+//! Each class (crashes, partitions, …) has its own random stream, so enabling one does not change the samples of the
+//! others. Times and targets are sampled before the run, so that the faults can be written out as a script and shrunk.
+//! `cluster::faults` applies them.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -21,13 +21,13 @@ pub use shapes::Shape;
 /// How often the faults of one class, such as crashes, occur, how long they last, and which nodes they affect.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Occurrence {
-    /// Time between the beginnings of two faults, in nanoseconds.
+    /// The time between the starts of consecutive faults, in nanoseconds.
     pub every: Dist,
     /// Duration in nanoseconds. A wiped node counts as down for this time; joins and leaves have no duration.
     pub lasts: Dist,
     /// The nodes that the faults may affect; `None` means all initial members.
     pub among: Option<Vec<NodeId>>,
-    /// Groups of clients that cuts and bad links affect as well.
+    /// The client groups that partitions and degraded links also affect.
     pub clients: Vec<GroupId>,
 }
 
@@ -48,7 +48,7 @@ impl Default for Occurrence {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Crash {
     pub occurs: Occurrence,
-    /// What a crash may do to the node's disk, with the relative probability of each outcome.
+    /// The possible outcomes for the node's disk, each with its relative probability.
     pub disk: Vec<(DiskFate, f64)>,
     /// The probability that the process shuts down cleanly and notifies its peers.
     pub announced: f64,
@@ -64,8 +64,9 @@ pub struct Slow {
     pub network: f64,
 }
 
-/// The settings of random network cuts (network partitions).
+/// The settings of random network partitions.
 #[derive(Clone, PartialEq, Debug)]
+#[doc(alias = "NetworkPartition")]
 pub struct Cut {
     pub occurs: Occurrence,
     /// The possible shapes of a cut, each with its relative probability. A shape that needs more nodes than there are
@@ -84,7 +85,7 @@ pub struct Link {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Skew {
     pub occurs: Occurrence,
-    /// The size of the clock offset in nanoseconds. Its sign is drawn separately.
+    /// The magnitude of the clock offset in nanoseconds. Its sign is sampled separately.
     pub by: Dist,
 }
 
@@ -92,18 +93,18 @@ pub struct Skew {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Wipe {
     pub occurs: Occurrence,
-    /// The share of its keys that a node loses, from 0 to 1.
+    /// The fraction of its keys that a node loses, from 0 to 1.
     pub fraction: f64,
 }
 
-/// The random faults of a run. A class that is `None` is off.
+/// The random faults of a run. `None` disables a fault class.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ChaosConfig {
     /// No fault begins before this time.
     pub from: SimTime,
     /// No fault begins or continues after this time.
     pub to: SimTime,
-    /// The probability that an enabled class of faults occurs in a run at all. It is drawn for each class separately.
+    /// The probability that an enabled fault class occurs in a run at all, sampled independently for each class.
     pub present: f64,
     /// The maximum number of nodes that are crashed, paused or wiped at once.
     pub down_at_once: u32,
@@ -118,7 +119,7 @@ pub struct ChaosConfig {
     pub leave: Option<Occurrence>,
 }
 
-/// The nodes from which the targets of random faults and membership changes are drawn.
+/// The nodes that random faults and membership changes can target.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Candidates {
     /// The members of the ring at the start of the run.

@@ -1,6 +1,6 @@
-//! Shapes of network partitions over a list of nodes.
+//! Network partition topologies for random faults.
 //!
-//! Clients are on no side and reach all nodes. The order of the list decides the sides.
+//! The order of the node list determines the sides. Clients belong to no side and reach all nodes.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -26,7 +26,7 @@ impl Shape {
     #[cfg(test)]
     pub const ALL: [Shape; 5] = [Shape::Halves, Shape::Isolate, Shape::OneWay, Shape::Bridge, Shape::MajoritiesRing];
 
-    /// Whether the shape is possible with this number of nodes.
+    /// Returns whether the shape is possible with this many nodes.
     pub const fn fits(self, nodes: usize) -> bool {
         match self {
             Shape::Halves | Shape::Isolate | Shape::OneWay => nodes >= 2,
@@ -36,19 +36,19 @@ impl Shape {
     }
 }
 
-/// Returns the network cuts that divide `nodes` into a shape. The front of the list becomes the first half, the
-/// isolated node or the bridge. A ring follows the order of the list.
+/// Returns the cuts that partition `nodes` into `shape`. The front of the list becomes the first half, the isolated
+/// node or the bridge. A ring follows the list order.
 ///
 /// # Panics
 /// If there are too few nodes for the shape; see [`Shape::fits`].
 pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
-    assert!(shape.fits(nodes.len()), "{} nodes are enough for {shape:?}", nodes.len());
+    assert!(shape.fits(nodes.len()), "{} nodes are too few for {shape:?}", nodes.len());
     match shape {
         Shape::Halves => {
             let (left, right) = halves(nodes);
             vec![CutSpec::Between(vec![left, right])]
         }
-        Shape::Isolate => vec![CutSpec::Between(vec![ends(&nodes[..1]), ends(&nodes[1..])])],
+        Shape::Isolate => vec![CutSpec::Between(vec![endpoints(&nodes[..1]), endpoints(&nodes[1..])])],
         Shape::OneWay => {
             let (from, to) = halves(nodes);
             vec![CutSpec::OneWay { from, to }]
@@ -59,22 +59,25 @@ pub fn cut_specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
         }
         Shape::MajoritiesRing => {
             let count = nodes.len();
-            // The number of neighbours on either side that, with the node itself, are a majority.
-            let reach = (count / 2).div_ceil(2);
-            let far =
-                |i: usize| (reach + 1..count - reach).map(move |away| nodes[(i + away) % count]).collect::<Vec<_>>();
+            // The number of neighbours a node needs on each side to form a majority.
+            let radius = (count / 2).div_ceil(2);
+            let distant_nodes = |i: usize| {
+                (radius + 1..count - radius).map(move |distance| nodes[(i + distance) % count]).collect::<Vec<_>>()
+            };
             // Distance is mutual, so cutting one direction at each node cuts both directions of each pair.
-            (0..count).map(|i| CutSpec::OneWay { from: ends(&nodes[i..=i]), to: ends(&far(i)) }).collect()
+            (0..count)
+                .map(|i| CutSpec::OneWay { from: endpoints(&nodes[i..=i]), to: endpoints(&distant_nodes(i)) })
+                .collect()
         }
     }
 }
 
 fn halves(nodes: &[NodeId]) -> (EndpointSet, EndpointSet) {
     let (left, right) = nodes.split_at(nodes.len() / 2);
-    (ends(left), ends(right))
+    (endpoints(left), endpoints(right))
 }
 
-fn ends(nodes: &[NodeId]) -> EndpointSet {
+fn endpoints(nodes: &[NodeId]) -> EndpointSet {
     EndpointSet::of_nodes(nodes.iter().map(|node| node.0))
 }
 
@@ -82,11 +85,11 @@ fn ends(nodes: &[NodeId]) -> EndpointSet {
 mod tests {
     use super::*;
 
-    /// Returns a matrix, indexed by sender and receiver, that says whether messages pass the cuts of a shape.
-    fn passes(shape: Shape, count: u32) -> Vec<Vec<bool>> {
+    /// Returns whether messages get through the partition, as a matrix indexed by sender and receiver.
+    fn reachability(shape: Shape, count: u32) -> Vec<Vec<bool>> {
         let nodes: Vec<NodeId> = (0..count).map(NodeId).collect();
         let specs = cut_specs(shape, &nodes);
-        let cut = |from: NodeId, to: NodeId| {
+        let is_cut = |from: NodeId, to: NodeId| {
             specs.iter().any(|spec| match spec {
                 CutSpec::OneWay { from: senders, to: receivers } => {
                     senders.nodes.contains(&from) && receivers.nodes.contains(&to)
@@ -97,64 +100,68 @@ mod tests {
                 }
             })
         };
-        nodes.iter().map(|&from| nodes.iter().map(|&to| !cut(from, to)).collect()).collect()
+        nodes.iter().map(|&from| nodes.iter().map(|&to| !is_cut(from, to)).collect()).collect()
     }
 
-    fn senders_to(passes: &[Vec<bool>], to: usize) -> Vec<usize> {
-        (0..passes.len()).filter(|&from| passes[from][to]).collect()
+    fn senders_to(reachability: &[Vec<bool>], to: usize) -> Vec<usize> {
+        (0..reachability.len()).filter(|&from| reachability[from][to]).collect()
     }
 
     #[test]
     fn each_half_receives_only_its_own_messages() {
-        let passes = passes(Shape::Halves, 5);
-        assert_eq!(senders_to(&passes, 0), [0, 1]);
-        assert_eq!(senders_to(&passes, 4), [2, 3, 4]);
+        let reachability = reachability(Shape::Halves, 5);
+        assert_eq!(senders_to(&reachability, 0), [0, 1]);
+        assert_eq!(senders_to(&reachability, 4), [2, 3, 4]);
     }
 
     #[test]
     fn an_isolated_node_is_cut_off_in_both_directions() {
-        let passes = passes(Shape::Isolate, 4);
-        assert_eq!(senders_to(&passes, 0), [0]);
-        assert_eq!(senders_to(&passes, 2), [1, 2, 3]);
+        let reachability = reachability(Shape::Isolate, 4);
+        assert_eq!(senders_to(&reachability, 0), [0]);
+        assert_eq!(senders_to(&reachability, 2), [1, 2, 3]);
     }
 
     #[test]
     fn a_one_way_cut_leaves_the_other_direction_open() {
-        let passes = passes(Shape::OneWay, 4);
-        assert_eq!(senders_to(&passes, 0), [0, 1, 2, 3]);
-        assert_eq!(senders_to(&passes, 2), [2, 3]);
+        let reachability = reachability(Shape::OneWay, 4);
+        assert_eq!(senders_to(&reachability, 0), [0, 1, 2, 3]);
+        assert_eq!(senders_to(&reachability, 2), [2, 3]);
     }
 
     #[test]
     fn a_bridge_reaches_both_halves() {
-        let passes = passes(Shape::Bridge, 5);
-        assert_eq!(senders_to(&passes, 0), [0, 1, 2, 3, 4]);
-        assert_eq!(senders_to(&passes, 1), [0, 1, 2]);
-        assert_eq!(senders_to(&passes, 4), [0, 3, 4]);
+        let reachability = reachability(Shape::Bridge, 5);
+        assert_eq!(senders_to(&reachability, 0), [0, 1, 2, 3, 4]);
+        assert_eq!(senders_to(&reachability, 1), [0, 1, 2]);
+        assert_eq!(senders_to(&reachability, 4), [0, 3, 4]);
     }
 
     #[test]
-    fn on_a_ring_of_majorities_each_node_reaches_a_different_majority() {
+    fn majorities_ring_gives_each_node_a_distinct_majority() {
         for count in 4..40 {
-            let passes = passes(Shape::MajoritiesRing, count);
-            let mut senders: Vec<Vec<usize>> = (0..count as usize).map(|to| senders_to(&passes, to)).collect();
+            let reachability = reachability(Shape::MajoritiesRing, count);
+            let mut senders: Vec<Vec<usize>> = (0..count as usize).map(|to| senders_to(&reachability, to)).collect();
             assert!(
                 senders.iter().all(|senders| senders.len() > count as usize / 2 && senders.len() < count as usize),
                 "{count}: {senders:?}"
             );
-            let mutual = (0..count as usize).all(|a| (0..count as usize).all(|b| passes[a][b] == passes[b][a]));
-            assert!(mutual, "{count}: who hears is heard");
+            let is_symmetric =
+                (0..count as usize).all(|a| (0..count as usize).all(|b| reachability[a][b] == reachability[b][a]));
+            assert!(is_symmetric, "{count}: reachability must be symmetric");
             senders.sort_unstable();
             senders.dedup();
-            assert_eq!(senders.len(), count as usize, "no two hear the same majority");
+            assert_eq!(senders.len(), count as usize, "each node must see a different majority");
         }
     }
 
     #[test]
-    fn every_shape_that_fits_cuts_something() {
+    fn every_valid_shape_cuts_a_link() {
         for shape in Shape::ALL {
             for count in (0..9).filter(|&count| shape.fits(count)) {
-                assert!(passes(shape, count as u32).iter().flatten().any(|&pass| !pass), "{shape:?} over {count}");
+                assert!(
+                    reachability(shape, count as u32).iter().flatten().any(|&reachable| !reachable),
+                    "{shape:?} over {count}"
+                );
             }
         }
     }

@@ -1,4 +1,4 @@
-//! When each group was active, which is the time that its rates refer to.
+//! Computes each client group's active interval, over which its rates are measured.
 
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::{GroupActivity, UnfinishedOperation};
@@ -20,16 +20,16 @@ impl Clients {
 
         let groups = self.groups.iter().zip(&config.groups).zip(ends);
         let activities = groups.map(|((group, config), ended_at)| {
-            let offered_to = if group.arrivals.is_exhausted() {
+            let offered_until = if group.arrivals.is_exhausted() {
                 group.last_arrived_at.unwrap_or(ended_at).min(config.stop)
             } else {
                 config.stop
             };
-            let offered_to = offered_to.min(load_ended_at);
+            let offered_until = offered_until.min(load_ended_at);
             GroupActivity {
                 from: config.start,
-                offered_until: offered_to,
-                to: offered_to.max(ended_at),
+                offered_until,
+                to: offered_until.max(ended_at),
                 lock_waits: group.lock_waits,
             }
         });

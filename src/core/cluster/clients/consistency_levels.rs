@@ -18,16 +18,16 @@ use super::operation::PendingOperation;
 
 /// The policy that chooses consistency levels for one group of clients, and its outstanding requests.
 pub(super) struct LevelChooser {
-    choice: LevelPolicyConfig,
+    config: LevelPolicyConfig,
     policy: PolicyInstance<dyn Levels>,
     /// The consistency level of each outstanding request, and the time at which the level was chosen.
-    open: Map<OpId, (ConsistencyLevel, SimTime)>,
+    outstanding: Map<OpId, (ConsistencyLevel, SimTime)>,
 }
 
 impl LevelChooser {
-    pub fn new(choice: &LevelPolicyConfig, group: GroupId, seed: u64) -> LevelChooser {
-        let policy = choice.policy.instantiate(Stream::new(seed, Purpose::Levels, group.0.into()));
-        LevelChooser { choice: choice.clone(), policy, open: Map::default() }
+    pub fn new(config: &LevelPolicyConfig, group: GroupId, seed: u64) -> LevelChooser {
+        let policy = config.policy.instantiate(Stream::new(seed, Purpose::Levels, group.0.into()));
+        LevelChooser { config: config.clone(), policy, outstanding: Map::default() }
     }
 }
 
@@ -38,18 +38,19 @@ impl Clients {
     pub(super) fn choose_level(&mut self, env: &mut Environment<'_>, slot: usize) {
         let op = &mut self.operations[slot];
         let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.level_chooser.as_deref_mut());
-        let Some(LevelChooser { choice, policy, open }) = chooser.filter(|chooser| chooser.open.get(&op.op).is_none())
+        let Some(LevelChooser { config, policy, outstanding }) =
+            chooser.filter(|chooser| chooser.outstanding.get(&op.op).is_none())
         else {
             return;
         };
-        let request = request(op, choice);
+        let request = policy_request(op, config);
         let is_write = !op.is_read();
         let level = policy.call(env.now, |policy, cx| policy.level(cx, &request));
-        let Some(at) = request.among.iter().position(|listed| *listed == level) else {
+        let Some(index) = request.among.iter().position(|listed| *listed == level) else {
             policy.fail(&format!("returned the level {level}, which is not listed for a {}", request.op.name()))
         };
-        op.profile = choice.profiles[usize::from(is_write)][at];
-        open.insert(op.op, (level, env.now));
+        op.profile = config.profiles[usize::from(is_write)][index];
+        outstanding.insert(op.op, (level, env.now));
         if env.interest.operations {
             env.observe_due(op.intended_at, op.windows);
             let PendingOperation { op, group, key, windows, .. } = *op;
@@ -63,10 +64,10 @@ impl Clients {
     pub(super) fn report_to_level_policy(&mut self, now: SimTime, slot: usize, ok: bool) {
         let op = &self.operations[slot];
         let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.level_chooser.as_deref_mut());
-        let Some(LevelChooser { choice, policy, open }) = chooser else { return };
-        let (level, sent_at) = open.remove(&op.op).expect("each request of the group has got a level");
+        let Some(LevelChooser { config, policy, outstanding }) = chooser else { return };
+        let (level, sent_at) = outstanding.remove(&op.op).expect("every request of the group has a level");
         let result = RequestResult {
-            request: request(op, choice),
+            request: policy_request(op, config),
             level,
             ok,
             latency: Duration::from_nanos(now.since(sent_at).0),
@@ -75,7 +76,7 @@ impl Clients {
     }
 }
 
-fn request<'a>(op: &PendingOperation, choice: &'a LevelPolicyConfig) -> Request<'a> {
+fn policy_request<'a>(op: &PendingOperation, config: &'a LevelPolicyConfig) -> Request<'a> {
     Request {
         op: match op.metric_kind().0 {
             OpKind::Get => RequestKind::Get,
@@ -85,6 +86,6 @@ fn request<'a>(op: &PendingOperation, choice: &'a LevelPolicyConfig) -> Request<
         key: op.key.0,
         session: op.session().0,
         attempt: op.retry_count,
-        among: &choice.candidates[usize::from(!op.is_read())],
+        among: &config.candidates[usize::from(!op.is_read())],
     }
 }

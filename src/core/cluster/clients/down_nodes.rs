@@ -1,7 +1,7 @@
 //! The nodes that client drivers have marked as down, for drivers that detect failures only through their own requests.
 //!
-//! A driver gives up a node that refuses its connection, or that has not responded for too long (see `unresponsive`).
-//! The driver then tries to reconnect at a fixed period. The sessions of a group in one region share this state.
+//! A driver marks a node down if it refuses a connection or stays silent for too long (see `unresponsive`), and then
+//! tries to reconnect at a fixed interval. A group's sessions in one region share this state.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ pub(super) type PoolId = (GroupId, u32);
 
 #[derive(Default)]
 pub(super) struct DownNodes {
-    /// The time of the next reconnection attempt, for each node that a pool has given up.
+    /// The time of the next reconnection attempt, for each node that a pool has marked down.
     nodes: BTreeMap<(PoolId, NodeId), SimTime>,
 }
 
@@ -26,20 +26,26 @@ impl DownNodes {
         self.nodes.contains_key(&(pool, node))
     }
 
-    pub fn insert(&mut self, pool: PoolId, node: NodeId, tried_next_at: SimTime) {
-        self.nodes.entry((pool, node)).or_insert(tried_next_at);
+    pub fn insert(&mut self, pool: PoolId, node: NodeId, next_attempt_at: SimTime) {
+        self.nodes.entry((pool, node)).or_insert(next_attempt_at);
     }
 
-    /// Makes the attempts to reconnect that are due. Returns whether one has succeeded.
-    pub fn reconnect(&mut self, pool: PoolId, now: SimTime, period: Span, answers: impl Fn(NodeId) -> bool) -> bool {
-        let count = self.nodes.len();
-        self.nodes.retain(|&(node_pool, node), tried_at| {
-            if node_pool != pool || now < *tried_at {
+    /// Runs the reconnection attempts that are due, and returns whether any succeeded.
+    pub fn reconnect(
+        &mut self,
+        pool: PoolId,
+        now: SimTime,
+        period: Span,
+        is_responsive: impl Fn(NodeId) -> bool,
+    ) -> bool {
+        let count_before = self.nodes.len();
+        self.nodes.retain(|&(node_pool, node), next_attempt_at| {
+            if node_pool != pool || now < *next_attempt_at {
                 return true;
             }
-            *tried_at = *tried_at + Span((now.since(*tried_at).0 / period.0 + 1) * period.0);
-            !answers(node)
+            *next_attempt_at = *next_attempt_at + Span((now.since(*next_attempt_at).0 / period.0 + 1) * period.0);
+            !is_responsive(node)
         });
-        self.nodes.len() < count
+        self.nodes.len() < count_before
     }
 }

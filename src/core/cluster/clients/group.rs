@@ -1,4 +1,4 @@
-//! A group of client sessions: when their operations arrive, and the locks that make operations run one at a time.
+//! The runtime state of a client group: its arrival process and the locks that serialise its operations.
 
 use std::collections::VecDeque;
 
@@ -27,32 +27,32 @@ pub(super) struct DueOperation {
 pub(super) struct GroupRuntime {
     pub arrivals: Arrivals,
     pub state: GroupState,
-    /// Whether sessions keep contexts between operations, because some writes have no read of their own.
+    /// Whether sessions keep contexts between operations, which writes without their own read need.
     pub keeps_contexts: bool,
     /// Whether the group's clients hedge reads, back off before retries or have a retry budget.
     pub is_paced: bool,
     pub pacing: Pacing,
     pub merge: Option<Box<PolicyInstance<dyn Merge>>>,
     pub level_chooser: Option<Box<LevelChooser>>,
-    /// `None` for closed groups, which offer load until their last operation ends.
+    /// The time of the latest arrival. `None` for closed-loop groups, which offer load until their last operation ends.
     pub last_arrived_at: Option<SimTime>,
     pub last_ended_at: SimTime,
-    /// How many operations have waited for a lock, and for how long in all.
+    /// The number of operations that waited for a lock, and their total wait.
     pub lock_waits: (u64, Span),
     first_session: SessionId,
-    /// The locks that serialize operations: either one lock for the whole group, or one for each session.
+    /// Either one lock for the whole group, or one per session.
     locks: Vec<OperationLock>,
     next: Option<ScheduledArrival>,
 }
 
 impl GroupRuntime {
     pub fn new(config: &GroupConfig, id: GroupId, seed: u64) -> GroupRuntime {
-        let writes_alone = |kind: &OperationKind| {
+        let writes_without_read = |kind: &OperationKind| {
             matches!(kind, OperationKind::Put | OperationKind::Delete | OperationKind::WriteThenRead)
         };
-        // A client that a trace names writes with the context of its last response.
-        let has_clients = matches!(&config.arrival, Arrival::Trace(trace) if trace.names_clients());
-        let locks = match (config.one_at_a_time, has_clients && !config.trace_overlaps) {
+        // A client named in a trace writes with the context of its last response.
+        let trace_names_clients = matches!(&config.arrival, Arrival::Trace(trace) if trace.names_clients());
+        let locks = match (config.one_at_a_time, trace_names_clients && !config.trace_overlaps) {
             (true, _) => vec![OperationLock::Free],
             (false, true) => (0..config.sessions).map(|_| OperationLock::Free).collect(),
             (false, false) => vec![OperationLock::Disabled],
@@ -60,7 +60,7 @@ impl GroupRuntime {
         GroupRuntime {
             arrivals: Arrivals::new(config, id, seed),
             state: GroupState::new(config),
-            keeps_contexts: (has_clients || config.mix.iter().any(|(kind, _)| writes_alone(kind)))
+            keeps_contexts: (trace_names_clients || config.mix.iter().any(|(kind, _)| writes_without_read(kind)))
                 && config.keys != KeyChoice::New
                 && config.context != ContextRule::None,
             is_paced: config.driver.paces_requests(),
@@ -69,7 +69,7 @@ impl GroupRuntime {
                 .merge
                 .as_ref()
                 .map(|merge| Box::new(merge.instantiate(Stream::new(seed, Purpose::Merge, id.0.into())))),
-            level_chooser: config.levels.as_ref().map(|choice| Box::new(LevelChooser::new(choice, id, seed))),
+            level_chooser: config.levels.as_ref().map(|levels| Box::new(LevelChooser::new(levels, id, seed))),
             last_arrived_at: None,
             last_ended_at: config.start,
             lock_waits: (0, Span::ZERO),
@@ -82,21 +82,21 @@ impl GroupRuntime {
     /// Advances to the next arrival of an open-loop group or a trace, and returns its time.
     pub fn next_arrival(&mut self) -> Option<SimTime> {
         self.next = self.arrivals.next();
-        self.next.as_ref().map(|arriving| arriving.at)
+        self.next.as_ref().map(|arrival| arrival.at)
     }
 
-    /// The lock that an operation of a session takes.
+    /// Returns the lock that a session's operations must acquire.
     pub fn lock(&mut self, session: SessionId) -> &mut OperationLock {
         let index = if self.locks.len() > 1 { session.0 - self.first_session.0 } else { 0 };
         &mut self.locks[index as usize]
     }
 
-    pub fn record_lock_wait(&mut self, lasted: Span) {
-        self.lock_waits = (self.lock_waits.0 + u64::from(lasted > Span::ZERO), self.lock_waits.1 + lasted);
+    pub fn record_lock_wait(&mut self, wait: Span) {
+        self.lock_waits = (self.lock_waits.0 + u64::from(wait > Span::ZERO), self.lock_waits.1 + wait);
     }
 
-    /// Takes the arrival that [`GroupRuntime::next_arrival`] scheduled for `now`. Returns `None` if a change of the load has
-    /// moved or cancelled that arrival.
+    /// Takes the arrival that [`GroupRuntime::next_arrival`] scheduled for `now`. Returns `None` if a load change has
+    /// moved or cancelled it.
     pub fn take_arrival(&mut self, now: SimTime, windows: u64) -> Option<DueOperation> {
         let ScheduledArrival { at, session_index, trace_row, .. } = self.next.take_if(|next| next.at == now)?;
         self.last_arrived_at = Some(at);
@@ -115,7 +115,7 @@ impl GroupRuntime {
         self.next_arrival()
     }
 
-    /// The operations that wait for a lock.
+    /// Returns the operations waiting for a lock.
     pub fn waiting(&self) -> impl Iterator<Item = DueOperation> {
         let queues = self
             .locks
@@ -132,24 +132,24 @@ impl GroupRuntime {
     }
 }
 
-/// The lock of a group or session that does one operation at a time.
+/// A FIFO lock that serialises the operations of a group or session.
 #[derive(Debug)]
 pub(super) enum OperationLock {
-    /// Operations are not serialized, and may overlap.
+    /// Operations may overlap.
     Disabled,
     Free,
-    /// An operation holds the lock. The queue has the operations that wait for it.
+    /// An operation holds the lock, and the queued operations are waiting for it.
     Held(VecDeque<DueOperation>),
 }
 
 impl OperationLock {
     /// Tries to acquire the lock, and returns whether the operation may begin now. Otherwise the operation is queued.
-    pub fn acquire_or_enqueue(&mut self, intent: DueOperation) -> bool {
+    pub fn acquire_or_enqueue(&mut self, due: DueOperation) -> bool {
         match self {
             OperationLock::Disabled => {}
             OperationLock::Free => *self = OperationLock::Held(VecDeque::new()),
             OperationLock::Held(waiting) => {
-                waiting.push_back(intent);
+                waiting.push_back(due);
                 return false;
             }
         }
@@ -173,19 +173,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lock_goes_to_whoever_has_waited_longest() {
-        let intent =
+    fn lock_is_granted_in_fifo_order() {
+        let due =
             |session| DueOperation { session: SessionId(session), due_at: SimTime::ZERO, trace_row: None, windows: 0 };
         let mut lock = OperationLock::Free;
         assert!(
-            lock.acquire_or_enqueue(intent(1))
-                && !lock.acquire_or_enqueue(intent(2))
-                && !lock.acquire_or_enqueue(intent(3))
+            lock.acquire_or_enqueue(due(1)) && !lock.acquire_or_enqueue(due(2)) && !lock.acquire_or_enqueue(due(3))
         );
-        assert_eq!(lock.release(), Some(intent(2)));
-        assert!(!lock.acquire_or_enqueue(intent(1)), "the second holds it now");
-        assert_eq!((lock.release(), lock.release(), lock.release()), (Some(intent(3)), Some(intent(1)), None));
-        assert!(lock.acquire_or_enqueue(intent(4)), "it is free again");
-        assert!(OperationLock::Disabled.acquire_or_enqueue(intent(1)));
+        assert_eq!(lock.release(), Some(due(2)));
+        assert!(!lock.acquire_or_enqueue(due(1)), "the second operation should hold the lock");
+        assert_eq!((lock.release(), lock.release(), lock.release()), (Some(due(3)), Some(due(1)), None));
+        assert!(lock.acquire_or_enqueue(due(4)), "the lock should be free again");
+        assert!(OperationLock::Disabled.acquire_or_enqueue(due(1)));
     }
 }

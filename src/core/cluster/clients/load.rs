@@ -12,9 +12,9 @@ use crate::workload::session::{OperationRng, PlannedOperation};
 
 use super::Clients;
 
-/// The index of the random draw that decides whether an operation goes to the hot key. It is too large to collide with
-/// the draws that choose ordinary keys.
-const HOT_DRAW: u64 = 1 << 40;
+/// The index of the random draw that decides whether an operation targets the hot key. It is large enough not to
+/// collide with the draws for ordinary keys.
+const HOT_KEY_DRAW_INDEX: u64 = 1 << 40;
 
 impl Clients {
     /// Applies a new load from now on, and reschedules the arrivals of open-loop groups. `None` restores the scenario's
@@ -27,9 +27,9 @@ impl Clients {
         if new_factor == old_factor || env.now >= self.stop_at {
             return;
         }
-        for (number, (group, config)) in self.groups.iter_mut().zip(&env.config.groups).enumerate() {
+        for (index, (group, config)) in self.groups.iter_mut().zip(&env.config.groups).enumerate() {
             if let Some(at) = group.set_rate_factor(config, env.now, new_factor) {
-                env.event_queue.schedule(at, Event::Arrival(GroupId(number as u16)));
+                env.event_queue.schedule(at, Event::Arrival(GroupId(index as u16)));
             }
         }
     }
@@ -40,8 +40,8 @@ impl Clients {
         self.groups.iter_mut().for_each(super::GroupRuntime::cancel_arrival);
     }
 
-    /// Chooses the key of an operation while a `load` step is active. The share `load.hot` of the operations goes to
-    /// the hot key, which is the group's first key.
+    /// Chooses an operation's key while a `load` step is active. A fraction `load.hot_key_fraction` of operations
+    /// target the hot key, which is the group's first key.
     #[cold]
     pub(super) fn choose_key_under_load(
         load: Load,
@@ -51,7 +51,8 @@ impl Clients {
     ) -> KeySelection {
         env.load_step_operations += 1;
         let group = &env.config.groups[env.transport.session_group(session).index()];
-        let bits = OperationRng::new(Keyed::new(env.config.seed), session, planned.number).bits(Purpose::Key, HOT_DRAW);
+        let bits = OperationRng::new(Keyed::new(env.config.seed), session, planned.number)
+            .bits(Purpose::Key, HOT_KEY_DRAW_INDEX);
         match &group.keys {
             _ if unit(bits) >= load.hot_key_fraction => planned.key,
             KeyChoice::New => planned.key,

@@ -1,4 +1,4 @@
-//! Merges the siblings of a set or counter on the client, in runs where a policy does the merge or an observer watches it.
+//! Client-side merging of set and counter siblings, for runs with a merge policy or a merge observer.
 
 use std::rc::Rc;
 
@@ -14,8 +14,8 @@ use crate::workload::config::Data;
 use super::Clients;
 
 impl Clients {
-    /// Merges the siblings that an update has read, by the client's policy or built-in rule, and notifies the
-    /// observers. Returns `None` if the values are blobs.
+    /// Merges the siblings read by an update, using the client's policy or built-in rule, and notifies the observers.
+    /// Returns `None` for blobs.
     #[inline(never)]
     pub(super) fn merge_siblings(
         &mut self,
@@ -27,12 +27,17 @@ impl Clients {
         let config = env.config;
         let merged = match op.step.map(|step| &config.steps[step as usize].action) {
             Some(Action::Operation(ScriptedOp { kind: ScriptedKind::Update { merge, policy, .. }, .. })) => {
-                let draws = Stream::new(config.seed, Purpose::Merge, env.shared.draw_key(op.op));
-                merge_by(policy.as_ref().map(|policy| policy.instantiate(draws)).as_mut(), *merge, env, siblings)
+                let rng = Stream::new(config.seed, Purpose::Merge, env.shared.draw_key(op.op));
+                merge_with_policy_or_rule(
+                    policy.as_ref().map(|policy| policy.instantiate(rng)).as_mut(),
+                    *merge,
+                    env,
+                    siblings,
+                )
             }
             _ => {
                 let (Data::Set(rule) | Data::Counter(rule)) = config.groups[op.group.index()].data else { return None };
-                merge_by(self.groups[op.group.index()].merge.as_deref_mut(), rule, env, siblings)
+                merge_with_policy_or_rule(self.groups[op.group.index()].merge.as_deref_mut(), rule, env, siblings)
             }
         };
         if env.interest.merges {
@@ -42,7 +47,7 @@ impl Clients {
     }
 }
 
-fn merge_by(
+fn merge_with_policy_or_rule(
     policy: Option<&mut PolicyInstance<dyn Merge>>,
     rule: MergeRule,
     env: &mut Environment<'_>,
@@ -56,8 +61,7 @@ fn merge_by(
     if let Some(item) = items.iter().find(|item| siblings.iter().all(|sibling| !sibling.items.contains(item))) {
         policy.fail(&format!("returned the item {item}, which no sibling has"));
     }
-    // The merged items affect no event. They are mixed into the digest so that it reveals a policy that is not
-    // deterministic.
+    // The merged items affect no event, so mix them into the digest to expose a non-deterministic policy.
     env.digest
         .mix(items.iter().fold(0, |hash: u64, &item| hash.wrapping_mul(1_000_003).wrapping_add(u64::from(item) + 1)));
     Value::Set(Rc::new(SetValue::from_items(&items, 0, MergeRule::SetUnion)))

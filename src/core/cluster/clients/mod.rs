@@ -1,10 +1,10 @@
-//! Clients: sessions send requests, wait, time out, retry, merge siblings and write back.
+//! Simulated clients, which send requests, time out, retry, merge siblings and write back. The event loop calls
+//! [`Clients`]; `workload` generates the operations.
 //!
-//! An operation has one or two parts: an update, for example, is a get and then a put. Each request that is sent for a
-//! part is an attempt. A `slot` is the index of an operation in the table of pending operations.
+//! An operation has one or two parts: an update, for example, is a get and then a put. Each request sent for a part is
+//! an attempt. A `slot` is an index into the table of pending operations.
 //!
-//! Latency counts from the intended start of an operation, so it includes any wait for the lock of a group that runs
-//! one operation at a time.
+//! Latency is measured from an operation's intended start, so it includes any wait for the group's lock.
 
 mod activity;
 mod before_window;
@@ -68,15 +68,15 @@ pub(super) struct Clients {
     groups: Vec<GroupRuntime>,
     sessions: Vec<Session>,
     /// The number of operation ids that each scripted client has used.
-    scripted: Vec<u32>,
+    scripted_id_counts: Vec<u32>,
     operations: Slab<PendingOperation>,
     multi_gets: Slab<PendingMultiGet>,
-    memory: SessionCache,
+    session_cache: SessionCache,
     router: Router,
-    lookahead: Option<KeyPrefetcher>,
+    prefetcher: Option<KeyPrefetcher>,
     /// Determines which acknowledged writes each read missed; `None` if neither a script nor an observer needs that.
     staleness: Option<Staleness>,
-    /// Whether a policy may merge siblings, or an observer watches merges. Only then is `Clients::merge` called.
+    /// Whether a policy may merge siblings, or an observer watches merges. Only then is `merge_siblings` called.
     has_merge_hooks: bool,
     /// Whether any group has a policy that chooses consistency levels.
     chooses_levels: bool,
@@ -84,17 +84,17 @@ pub(super) struct Clients {
     load: Option<Load>,
     /// The time at which clients were stopped early; `SimTime::MAX` if they were not.
     stop_at: SimTime,
-    /// The operations that may still become due before observers are told how far the window `before` is certain.
-    until_report: usize,
-    /// The longest that a success has taken before the first fault.
+    /// The number of operations left until the next progress report on the `before` window.
+    operations_until_report: usize,
+    /// The highest latency of a successful operation before the first fault.
     slowest_success: Option<Span>,
 }
 
 impl Clients {
     /// Creates the clients of a run. Stale reads are tracked only if operations are observed or the run has scripted
     /// clients.
-    pub fn new(config: &RunConfig, first: Rc<InitialValues>, is_observed: bool) -> Clients {
-        let memory = SessionCache::new(Some(first), config.texts.len() as u32);
+    pub fn new(config: &RunConfig, initial_values: Rc<InitialValues>, is_observed: bool) -> Clients {
+        let session_cache = SessionCache::new(Some(initial_values), config.texts.len() as u32);
         let staleness = if is_observed || !config.scripted.is_empty() {
             let mut staleness = Staleness::of(&config.node.versioning);
             staleness.deletes = SentDeletes::with_tombstone_lifetime(config.min_tombstone_lifetime());
@@ -107,15 +107,15 @@ impl Clients {
         Clients {
             groups: groups.map(|(id, group)| GroupRuntime::new(group, GroupId(id as u16), config.seed)).collect(),
             sessions: (0..sessions).map(|session| Session::new(config.seed, SessionId(session))).collect(),
-            scripted: vec![0; sessions as usize],
+            scripted_id_counts: vec![0; sessions as usize],
             operations: Slab::new(),
             multi_gets: Slab::new(),
-            memory,
+            session_cache,
             router: Router::new(config),
-            lookahead: None,
+            prefetcher: None,
             load: None,
             stop_at: SimTime::MAX,
-            until_report: 0,
+            operations_until_report: 0,
             slowest_success: None,
             has_merge_hooks: !config.scripted.is_empty() || config.groups.iter().any(|group| group.merge.is_some()),
             chooses_levels: config.groups.iter().any(|group| group.levels.is_some()),
@@ -125,20 +125,20 @@ impl Clients {
 
     /// Schedules the first operation of each closed-loop session, and the first arrival of every other group.
     pub fn schedule_initial_events(&mut self, env: &mut Environment<'_>) {
-        self.lookahead = KeyPrefetcher::new(env);
+        self.prefetcher = KeyPrefetcher::new(env);
         self.has_merge_hooks |= env.interest.merges;
-        for (number, group) in env.config.groups.iter().enumerate() {
-            if stagger::is_in_lockstep(group, &env.config.groups[..number]) {
-                self.groups[number].arrivals.randomize_phase();
+        for (group_index, group) in env.config.groups.iter().enumerate() {
+            if stagger::is_in_lockstep(group, &env.config.groups[..group_index]) {
+                self.groups[group_index].arrivals.randomize_phase();
             }
             if let Arrival::Closed { .. } = group.arrival {
                 for index in 0..group.sessions {
-                    if let Some(at) = self.groups[number].arrivals.first_start(index) {
+                    if let Some(at) = self.groups[group_index].arrivals.first_start(index) {
                         env.event_queue.schedule(at, Event::SessionReady(SessionId(group.first_session.0 + index)));
                     }
                 }
             } else {
-                self.schedule_arrival(env, GroupId(number as u16));
+                self.schedule_arrival(env, GroupId(group_index as u16));
             }
         }
     }
@@ -150,10 +150,10 @@ impl Clients {
     }
 
     pub fn on_arrival(&mut self, env: &mut Environment<'_>, script: &mut Script, id: GroupId) {
-        let Some(intent) = self.groups[id.index()].take_arrival(env.now, script.windows.open_mask()) else { return };
-        env.record_in_digest(u64::from(intent.session.0), 0, 7 << 56);
+        let Some(due) = self.groups[id.index()].take_arrival(env.now, script.windows.open_mask()) else { return };
+        env.record_in_digest(u64::from(due.session.0), 0, 7 << 56);
         self.schedule_arrival(env, id);
-        self.begin_or_queue(env, script, intent);
+        self.begin_or_queue(env, script, due);
     }
 
     /// Begins the next operation of a closed-loop session, unless clients have been stopped.
@@ -167,19 +167,19 @@ impl Clients {
     }
 
     /// Begins an operation that is due, or queues it if another operation holds its lock.
-    fn begin_or_queue(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: DueOperation) {
-        if intent.windows & env.before_window_mask != 0 {
+    fn begin_or_queue(&mut self, env: &mut Environment<'_>, script: &mut Script, due: DueOperation) {
+        if due.windows & env.before_window_mask != 0 {
             self.report_before_window_progress(env);
         }
-        let id = env.transport.session_group(intent.session);
-        if self.groups[id.index()].lock(intent.session).acquire_or_enqueue(intent) {
-            self.begin_operation(env, script, intent);
+        let id = env.transport.session_group(due.session);
+        if self.groups[id.index()].lock(due.session).acquire_or_enqueue(due) {
+            self.begin_operation(env, script, due);
         }
     }
 
-    /// Draws the kind, key and size of an operation.
+    /// Samples the kind, key and size of an operation.
     #[inline(always)]
-    fn plan(
+    fn plan_operation(
         &mut self,
         env: &Environment<'_>,
         DueOperation { session, trace_row, .. }: DueOperation,
@@ -193,13 +193,13 @@ impl Clients {
         }
     }
 
-    fn begin_operation(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: DueOperation) {
-        let planned = self.plan(env, intent);
-        match env.config.groups[env.transport.session_group(intent.session).index()].fan_out {
-            Some(keys) if planned.kind == OperationKind::Get => {
-                self.start_multi_get(env, script, intent, planned, keys)
+    fn begin_operation(&mut self, env: &mut Environment<'_>, script: &mut Script, due: DueOperation) {
+        let planned = self.plan_operation(env, due);
+        match env.config.groups[env.transport.session_group(due.session).index()].fan_out {
+            Some(key_count) if planned.kind == OperationKind::Get => {
+                self.start_multi_get(env, script, due, planned, key_count)
             }
-            _ => self.begin_planned(env, script, intent, planned, None),
+            _ => self.begin_planned(env, script, due, planned, None),
         }
     }
 
@@ -208,7 +208,7 @@ impl Clients {
         &mut self,
         env: &mut Environment<'_>,
         script: &mut Script,
-        DueOperation { session, due_at: at, windows, .. }: DueOperation,
+        DueOperation { session, due_at, windows, .. }: DueOperation,
         mut planned: PlannedOperation,
         multi_get: Option<u32>,
     ) {
@@ -226,8 +226,8 @@ impl Clients {
                 key
             }
         };
-        if let Some(lookahead) = &mut self.lookahead {
-            lookahead.on_operation_start(env, key);
+        if let Some(prefetcher) = &mut self.prefetcher {
+            prefetcher.on_operation_start(env, key);
             if let Some(staleness) = &self.staleness {
                 staleness.prefetch(key);
             }
@@ -238,8 +238,8 @@ impl Clients {
             profile: config.profile,
             timeout: config.timeout,
             is_paced: group.is_paced,
-            intended_at: at,
-            stage_due_at: at,
+            intended_at: due_at,
+            stage_due_at: due_at,
             windows,
             size: planned.size,
             item_selector: planned.item_selector,
@@ -247,20 +247,20 @@ impl Clients {
             ..PendingOperation::new(op_id, id, planned.kind, key, env.now)
         };
         if !op.is_read() {
-            op.context = self.memory.context(session, key, config.context);
-            self.memory.prepare_write_value(config.data, &mut op, &[], None);
+            op.context = self.session_cache.context(session, key, config.context);
+            self.session_cache.prepare_write_value(config.data, &mut op, &[], None);
         }
         self.start(env, script, op);
     }
 
-    /// Begins the operation that a step of the script describes.
+    /// Begins the operation described by a script step.
     pub fn start_scripted(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, scripted: &ScriptedOp) {
         let &ScriptedOp { session, key, profile, timeout, via, draws, .. } = scripted;
-        let op_id = OpId::scripted(session, self.scripted[session.index()]);
-        self.scripted[session.index()] += 2;
+        let op_id = OpId::scripted(session, self.scripted_id_counts[session.index()]);
+        self.scripted_id_counts[session.index()] += 2;
         for (part, draws) in [(op_id, draws), (op_id.second_request(), draws.map(OpId::second_request))] {
-            if let Some(other) = draws {
-                env.shared.borrowed_luck.insert(part, other);
+            if let Some(borrowed_id) = draws {
+                env.shared.borrowed_luck.insert(part, borrowed_id);
             }
             if let Some(picks) = &env.config.steps[step as usize].picks {
                 env.shared.picks.insert(part, (**picks).clone());
@@ -283,7 +283,7 @@ impl Clients {
         };
         if let ScriptedKind::Put { context, .. } | ScriptedKind::Delete { context } = &scripted.kind {
             op.context = match context {
-                ContextSource::Rule(rule) => self.memory.context(session, key, *rule),
+                ContextSource::Rule(rule) => self.session_cache.context(session, key, *rule),
                 ContextSource::Step(step) => script.step_response(*step),
             };
         }
@@ -296,9 +296,9 @@ impl Clients {
 
     /// Adds a prepared operation to the pending operations, and sends its first request.
     fn start(&mut self, env: &mut Environment<'_>, script: &mut Script, mut op: PendingOperation) {
-        op.response_seq_at_start = self.memory.response_seq;
+        op.response_seq_at_start = self.session_cache.response_seq;
         if !op.is_read() {
-            op.fastest_replica = self.memory.fastest_replica(op.session(), op.key);
+            op.fastest_replica = self.session_cache.fastest_replica(op.session(), op.key);
         }
         if op.stage == Stage::UpdateGet {
             notify_started(env, &op, OpKind::Update, false);
@@ -345,7 +345,7 @@ impl Clients {
         if op.is_read() {
             op.read_coordinator = Some(to);
         } else if env.client_clocks[op.group.index()].offset_ns != 0 {
-            now = skewed_stamp(env, op.group);
+            now = skewed_timestamp(env, op.group);
         }
         if let Some(timeout) = op.timeout {
             env.set_timer(timeout, RequestTimeout::Client(op_id, attempt));
@@ -374,18 +374,18 @@ impl Clients {
     pub fn on_message(&mut self, env: &mut Environment<'_>, script: &mut Script, delivery: &mut Delivery) {
         env.record_arrival(delivery, Reception::Taken);
         let Header { from, to, op, attempt, .. } = delivery.header;
-        let answer = match delivery.message.take() {
+        let response = match delivery.message.take() {
             Message::GetReply { outcome, fastest, siblings } => {
                 ClientResponse { outcome, read: siblings, written: None, fastest_replica: Some(fastest) }
             }
             Message::PutReply { outcome, version } => {
                 ClientResponse { written: version, ..ClientResponse::without_data(outcome) }
             }
-            lost @ (Message::Refused(_) | Message::Closed) if delivery.header.leg == Leg::ClientResponse => {
-                return self.on_connection_lost(env, script, delivery.header, matches!(lost, Message::Closed));
+            error @ (Message::Refused(_) | Message::Closed) if delivery.header.leg == Leg::ClientResponse => {
+                return self.on_connection_lost(env, script, delivery.header, matches!(error, Message::Closed));
             }
             message => {
-                let session = to.as_client().expect("it came to a client");
+                let session = to.as_client().expect("the receiver is a client");
                 let group = env.transport.session_group(session);
                 if let Message::NotOwner { view, .. } = &message {
                     self.router.merge_view(env, group, view);
@@ -397,7 +397,7 @@ impl Clients {
             }
         };
         if let Some(slot) = env.outstanding.remove_on_response(env.now, op, attempt) {
-            self.on_end(env, script, (slot as usize, attempt), answer);
+            self.on_attempt_end(env, script, (slot as usize, attempt), response);
         }
     }
 
@@ -405,80 +405,92 @@ impl Clients {
     pub fn on_no_coordinator(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
         if let Some(slot) = env.outstanding.remove(op, attempt) {
             env.record_in_digest(op.0, u64::from(attempt), 8 << 56);
-            self.on_end(env, script, (slot as usize, attempt), ClientResponse::without_data(Outcome::NoCoordinator));
+            self.on_attempt_end(
+                env,
+                script,
+                (slot as usize, attempt),
+                ClientResponse::without_data(Outcome::NoCoordinator),
+            );
         }
     }
 
-    /// Fails an attempt whose client timeout has expired. Returns false if the attempt has ended already.
+    /// Fails an attempt whose client timeout has expired. Returns false if the attempt has already ended.
     pub fn on_timeout(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) -> bool {
         let Some(slot) = env.outstanding.slot(op, attempt) else { return false };
         env.record_in_digest(op.0, u64::from(attempt), 2 << 56);
         self.router.on_timeout(env, &self.operations[slot as usize], attempt);
         env.outstanding.remove(op, attempt);
-        self.on_end(env, script, (slot as usize, attempt), ClientResponse::without_data(Outcome::Timeout));
+        self.on_attempt_end(env, script, (slot as usize, attempt), ClientResponse::without_data(Outcome::Timeout));
         true
     }
 
     /// Handles the response or timeout of one attempt. A failure is ignored while the other request of a hedged get is
     /// outstanding.
     #[inline(always)]
-    fn on_end(
+    fn on_attempt_end(
         &mut self,
         env: &mut Environment<'_>,
         script: &mut Script,
         (slot, attempt): (usize, u16),
-        answer: ClientResponse,
+        response: ClientResponse,
     ) {
         if !self.operations[slot].is_paced
-            || !self.on_paced_attempt_end(env, slot, attempt, answer.outcome == Outcome::Ok)
+            || !self.on_paced_attempt_end(env, slot, attempt, response.outcome == Outcome::Ok)
         {
-            self.on_answer(env, script, slot, answer);
+            self.on_request_result(env, script, slot, response);
         }
     }
 
     /// Handles the result of a get or put once none of its attempts is outstanding: retries it, starts the operation's
     /// second part, or finishes the operation.
-    fn on_answer(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, answer: ClientResponse) {
+    fn on_request_result(
+        &mut self,
+        env: &mut Environment<'_>,
+        script: &mut Script,
+        slot: usize,
+        response: ClientResponse,
+    ) {
         if self.chooses_levels {
-            self.report_to_level_policy(env.now, slot, answer.outcome == Outcome::Ok);
+            self.report_to_level_policy(env.now, slot, response.outcome == Outcome::Ok);
         }
-        if answer.outcome != Outcome::Ok && self.retry(env, script, slot, answer.outcome) {
+        if response.outcome != Outcome::Ok && self.retry(env, script, slot, response.outcome) {
             return;
         }
         let op = &mut self.operations[slot];
-        op.fastest_replica = answer.fastest_replica.or(op.fastest_replica);
-        let is_ok = answer.outcome == Outcome::Ok;
+        op.fastest_replica = response.fastest_replica.or(op.fastest_replica);
+        let is_ok = response.outcome == Outcome::Ok;
         let mut verdict = None;
         if is_ok {
             if let Some(staleness) = &mut self.staleness {
-                staleness.ensure_initial_value(op.key, || self.memory.initial_value(op.key));
-                match &answer.written {
+                staleness.ensure_initial_value(op.key, || self.session_cache.initial_value(op.key));
+                match &response.written {
                     Some(version) => staleness.acked(env.now, op.key, version, op.first_sent_at, &op.context),
                     None => {
                         let sent_at =
                             if mutant::is(Mutant::STALENESS_FROM_READ_END) { env.now } else { op.first_sent_at };
-                        verdict = Some(staleness.check_read(env.now, op.key, sent_at, &answer.read));
+                        verdict = Some(staleness.check_read(env.now, op.key, sent_at, &response.read));
                         if env.config.by_region && verdict.is_some_and(|verdict| verdict.is_stale()) {
-                            remote_writes::observe_stale_read(env, staleness, op, &answer.read);
+                            remote_writes::observe_stale_read(env, staleness, op, &response.read);
                         }
                     }
                 }
                 op.stale = verdict.as_ref().map(ReadVerdict::is_stale).or(op.stale);
             }
             if op.step.is_some() || self.groups[op.group.index()].keeps_contexts {
-                let has_overlapped = self.memory.record_response(op, &answer, env.config.node.versioning.scheme);
+                let has_overlapped =
+                    self.session_cache.record_response(op, &response, env.config.node.versioning.scheme);
                 if !has_overlapped {
                     // The operation's second part must not mistake this response for that of an overlapping operation.
-                    op.response_seq_at_start = self.memory.response_seq;
+                    op.response_seq_at_start = self.session_cache.response_seq;
                 }
             }
         }
         if env.before_window_mask != 0 && is_ok {
             self.slowest_success = self.slowest_success.max(Some(env.now.since(op.intended_at)));
         }
-        notify_finished(env, op, &answer, verdict.as_ref());
+        notify_finished(env, op, &response, verdict.as_ref());
         match op.stage {
-            Stage::UpdateGet if is_ok => self.put_of_update(env, script, slot, answer.read),
+            Stage::UpdateGet if is_ok => self.start_update_put(env, script, slot, response.read),
             Stage::PutBeforeReadBack if is_ok => {
                 let state = &self.groups[op.group.index()].state;
                 let wait = self.sessions[op.session().index()].read_back_delay(op.op.number() / 2, state);
@@ -489,19 +501,19 @@ impl Clients {
                     env.schedule(wait, Event::ReadBack(slot as u32));
                 }
             }
-            _ => self.finish(env, script, slot, answer),
+            _ => self.finish(env, script, slot, response),
         }
     }
 
     /// Continues an update after its get has succeeded: merges the siblings, changes the value and sends the put.
-    fn put_of_update(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, read: Siblings) {
+    fn start_update_put(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, read: Siblings) {
         let merged = if self.has_merge_hooks && read.len() > 1 { self.merge_siblings(env, slot, &read) } else { None };
         let op = &mut self.operations[slot];
         op.begin_second_part(Stage::UpdatePut, env.now);
         match op.step {
-            None => self.memory.prepare_write_value(env.config.groups[op.group.index()].data, op, &read, merged),
+            None => self.session_cache.prepare_write_value(env.config.groups[op.group.index()].data, op, &read, merged),
             Some(step) => {
-                op.value = scripted_change(env.config, step, &read, merged, write_id(op.op, 0).0);
+                op.value = scripted_update_value(env.config, step, &read, merged, write_id(op.op, 0).0);
                 op.size = op.value.bytes().unwrap_or(0);
             }
         }
@@ -515,29 +527,29 @@ impl Clients {
         self.start_part(env, script, slot as usize);
     }
 
-    /// Removes a completed operation. A scripted operation reports its result to the script; any other lets the next
-    /// operation of its lock or session begin.
-    fn finish(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, answer: ClientResponse) {
+    /// Removes a completed operation. A scripted operation reports its result to the script; otherwise the next
+    /// operation waiting on its lock or session can begin.
+    fn finish(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, response: ClientResponse) {
         let op = self.operations.remove(slot);
         if let Some(step) = op.step {
             let result = StepResult {
                 step,
-                outcome: Some(answer.outcome),
+                outcome: Some(response.outcome),
                 latency: Some(env.now.since(op.intended_at)),
                 coordinator: op.read_coordinator,
                 stale: op.stale,
                 ..StepResult::default()
             };
-            script.on_response(env, op.op, result, answer.written.map_or(answer.read, Siblings::one));
+            script.on_response(env, op.op, result, response.written.map_or(response.read, Siblings::one));
             return;
         }
-        if op.multi_get.is_some_and(|slot| !self.finish_multi_get_part(env, slot, answer.outcome)) {
+        if op.multi_get.is_some_and(|slot| !self.finish_multi_get_part(env, slot, response.outcome)) {
             return;
         }
         self.groups[op.group.index()].last_ended_at = env.now;
-        if let Some(intent) = self.groups[op.group.index()].lock(op.session()).release() {
-            self.groups[op.group.index()].record_lock_wait(env.now.since(intent.due_at));
-            self.begin_operation(env, script, intent);
+        if let Some(due) = self.groups[op.group.index()].lock(op.session()).release() {
+            self.groups[op.group.index()].record_lock_wait(env.now.since(due.due_at));
+            self.begin_operation(env, script, due);
         }
         let config = &env.config.groups[op.group.index()];
         if let Arrival::Closed { .. } = config.arrival {
@@ -548,7 +560,7 @@ impl Clients {
         }
     }
 
-    /// How often ring-aware clients refreshed a stale ring.
+    /// Returns how often ring-aware clients refreshed a stale ring.
     pub fn redirects(&self) -> u64 {
         self.router.redirects
     }
@@ -556,25 +568,31 @@ impl Clients {
 
 /// Returns the time on a client group's skewed clock, for use as the timestamp of a write.
 #[cold]
-fn skewed_stamp(env: &mut Environment<'_>, group: GroupId) -> SimTime {
+fn skewed_timestamp(env: &mut Environment<'_>, group: GroupId) -> SimTime {
     let clock = &mut env.client_clocks[group.index()];
     clock.skewed_timestamps += u64::from(env.config.node.versioning.stamp == StampClock::Client);
     SimTime(env.now.0.saturating_add_signed(clock.offset_ns))
 }
 
-/// The value that a scripted update writes.
-fn scripted_change(config: &RunConfig, step: u32, read: &Siblings, merged: Option<Value>, write: u64) -> Value {
+/// Returns the value that a scripted update writes.
+fn scripted_update_value(
+    config: &RunConfig,
+    step: u32,
+    read: &Siblings,
+    merged: Option<Value>,
+    write_id: u64,
+) -> Value {
     let Action::Operation(ScriptedOp { kind: ScriptedKind::Update { add, remove, merge, .. }, .. }) =
         &config.steps[step as usize].action
     else {
-        unreachable!("only an update goes on to a put")
+        unreachable!("only updates follow a get with a put")
     };
     let mut value = merged.unwrap_or_else(|| merge_values(*merge, read));
     for &item in remove {
         value = value.without_item(item, *merge);
     }
     for &item in add {
-        value = value.with_item(item, write | 1 << 62, *merge);
+        value = value.with_item(item, write_id | 1 << 62, *merge);
     }
     value
 }
@@ -600,7 +618,7 @@ fn notify_started(env: &mut Environment<'_>, op: &PendingOperation, kind: OpKind
 fn notify_finished(
     env: &mut Environment<'_>,
     op: &PendingOperation,
-    answer: &ClientResponse,
+    response: &ClientResponse,
     verdict: Option<&ReadVerdict>,
 ) {
     if !env.interest.operations {
@@ -609,7 +627,7 @@ fn notify_finished(
     let (kind, part) = op.metric_kind();
     let ended_at = env.now;
     env.observe_due(op.intended_at, op.windows);
-    let never_tried = if answer.outcome != Outcome::Ok { op.next_kind() } else { None };
+    let never_tried = if response.outcome != Outcome::Ok { op.next_kind() } else { None };
     let mut notify = |id, kind, part, (intended_at, sent_at)| {
         env.observe_finished(|nodes| Finished {
             op: id,
@@ -621,19 +639,19 @@ fn notify_finished(
             intended_at,
             sent_at,
             ended_at,
-            outcome: answer.outcome,
+            outcome: response.outcome,
             never_tried: if kind == OpKind::Update { None } else { never_tried },
             windows: op.windows,
-            read: &answer.read,
+            read: &response.read,
             verdict: if kind == OpKind::Update { None } else { verdict },
-            written: answer.written.as_ref(),
+            written: response.written.as_ref(),
             context: &op.context,
             nodes,
         });
     };
     notify(op.op, kind, part, (op.stage_due_at, op.first_sent_at));
     let is_last_put = op.stage == Stage::UpdatePut && !op.is_between_parts;
-    if is_last_put || (op.stage == Stage::UpdateGet && answer.outcome != Outcome::Ok) {
+    if is_last_put || (op.stage == Stage::UpdateGet && response.outcome != Outcome::Ok) {
         let id = op.restarts.as_ref().map_or(op.op, |restarts| restarts.first_put);
         notify(id, OpKind::Update, false, (op.intended_at, op.started_at));
     }

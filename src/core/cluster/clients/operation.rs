@@ -33,10 +33,10 @@ pub(super) enum Stage {
 /// The original request of a hedged get. The hedge is the current attempt, and the original is the attempt before it.
 #[derive(Clone, Copy)]
 pub(super) struct HedgedRequest {
-    contacted: Option<NodeId>,
+    target_node: Option<NodeId>,
 }
 
-/// What an update keeps when it begins again.
+/// The state that an update keeps across restarts.
 pub(super) struct RestartState {
     /// The id under which the end of the whole update is reported.
     pub first_put: OpId,
@@ -60,7 +60,7 @@ pub(super) struct PendingOperation {
     pub retry_count: u32,
     /// Whether the operation's group hedges reads, backs off before retries or has a retry budget.
     pub is_paced: bool,
-    /// Whether a `write_then_read`, or an update that begins again, is waiting between a put and the get after it.
+    /// Whether a `write_then_read` or a restarted update is waiting between a put and the following get.
     pub is_between_parts: bool,
     /// The length of the backoff before the latest retry.
     pub last_backoff: Span,
@@ -85,10 +85,10 @@ pub(super) struct PendingOperation {
     pub value: Value,
     pub size: u32,
     pub context: Siblings,
-    /// The value of `SessionCache::answers` when the operation began. A response with a higher number overlapped this
-    /// operation.
+    /// The value of `SessionCache::response_seq` when the operation began. A response with a higher number overlapped
+    /// this operation.
     pub response_seq_at_start: u64,
-    /// The replica that was the first to answer a read of the key.
+    /// The replica that responded first to a read of the key.
     pub fastest_replica: Option<NodeId>,
     /// Random bits that choose the item that an update removes.
     pub item_selector: u64,
@@ -155,7 +155,7 @@ impl PendingOperation {
         self.op.session()
     }
 
-    /// Whether the current part is a read.
+    /// Returns whether the current part is a read.
     pub fn is_read(&self) -> bool {
         matches!(self.stage, Stage::Get | Stage::UpdateGet | Stage::ReadBack)
     }
@@ -184,19 +184,18 @@ impl PendingOperation {
         self.attempt < LAST_ATTEMPT
     }
 
-    /// Whether the rule allows a retry after this failure.
-    pub fn may_retry(&self, outcome: Outcome, (times, rule): (u32, &RetryRule)) -> bool {
-        self.retry_count < times
+    /// Returns whether the rule allows a retry after this failure.
+    pub fn may_retry(&self, outcome: Outcome, (max_retries, rule): (u32, &RetryRule)) -> bool {
+        self.retry_count < max_retries
             && (rule.on.contains(&outcome) || mutant::is(Mutant::RETRIES_EVERY_FAILURE))
             && self.has_attempts_left()
     }
 
-    /// Prepares the next attempt as a retry. `to` decides whether it goes to any node, the same node or an untried
-    /// node.
-    pub fn prepare_retry(&mut self, to: RetryTarget) {
+    /// Prepares the next attempt as a retry. `target` selects any node, the same node or an untried node.
+    pub fn prepare_retry(&mut self, target: RetryTarget) {
         self.retry_count += 1;
         self.attempt += 1;
-        match to {
+        match target {
             RetryTarget::Any => self.target_node = None,
             RetryTarget::Same => {}
             RetryTarget::Next => self.excluded_nodes.extend(self.target_node.take()),
@@ -205,7 +204,7 @@ impl PendingOperation {
 
     /// Prepares the next attempt as a hedge, which avoids the node of the outstanding request.
     pub fn prepare_hedge(&mut self) {
-        self.hedged = Some(HedgedRequest { contacted: self.target_node });
+        self.hedged = Some(HedgedRequest { target_node: self.target_node });
         self.excluded_nodes.extend(self.target_node.take());
         self.attempt += 1;
     }
@@ -217,19 +216,19 @@ impl PendingOperation {
 
     /// Clears the hedge after both requests of a hedged get have ended. A retry to the same node will go to the node of
     /// the original request.
-    pub fn end_hedge(&mut self, to: RetryTarget) {
-        let Some(first) = self.hedged.take() else { return };
-        if to == RetryTarget::Next {
+    pub fn end_hedge(&mut self, target: RetryTarget) {
+        let Some(original) = self.hedged.take() else { return };
+        if target == RetryTarget::Next {
             return;
         }
-        self.target_node = first.contacted;
+        self.target_node = original.target_node;
         self.excluded_nodes.clear();
     }
 
     /// Returns the node to which an outstanding attempt was sent.
     pub fn attempt_target(&self, attempt: u16) -> Option<NodeId> {
         match self.hedged {
-            Some(first) if attempt < self.attempt => first.contacted,
+            Some(original) if attempt < self.attempt => original.target_node,
             _ => self.target_node,
         }
     }
@@ -252,7 +251,7 @@ impl PendingOperation {
         self.begin_part(stage, now);
     }
 
-    /// Resets the request state for a get or put whose id is set already.
+    /// Resets the request state for a get or put whose id is already set.
     #[inline(always)]
     pub fn begin_part(&mut self, stage: Stage, now: SimTime) {
         self.stage = stage;
@@ -289,7 +288,7 @@ pub(super) struct ClientResponse {
     pub outcome: Outcome,
     pub read: Siblings,
     pub written: Option<Version>,
-    /// The replica that was the first to answer the coordinator.
+    /// The replica that responded first to the coordinator.
     pub fastest_replica: Option<NodeId>,
 }
 
@@ -304,9 +303,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_get_and_the_put_of_an_update_have_separate_ids() {
-        let name = OpId::of_session(SessionId(4), 6);
-        let mut update = PendingOperation::new(name, GroupId(0), OperationKind::Update, KeyId(1), SimTime(5));
+    fn update_get_and_put_have_separate_ids() {
+        let id = OpId::of_session(SessionId(4), 6);
+        let mut update = PendingOperation::new(id, GroupId(0), OperationKind::Update, KeyId(1), SimTime(5));
         assert_eq!((update.is_read(), update.metric_kind()), (true, (OpKind::Get, true)));
         assert!(matches!(update.build_request(SimTime(5)), Message::Get { .. }));
         update.attempt = 2;
@@ -318,12 +317,12 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_request_is_not_tried_again() {
-        let name = OpId::of_session(SessionId(0), 0);
-        let mut get = PendingOperation::new(name, GroupId(0), OperationKind::Get, KeyId(1), SimTime(0));
-        let once = (1, &RetryRule::default());
-        assert!(!get.may_retry(Outcome::Refused, once) && get.may_retry(Outcome::Timeout, once));
+    fn refused_request_is_not_retried() {
+        let id = OpId::of_session(SessionId(0), 0);
+        let mut get = PendingOperation::new(id, GroupId(0), OperationKind::Get, KeyId(1), SimTime(0));
+        let one_retry = (1, &RetryRule::default());
+        assert!(!get.may_retry(Outcome::Refused, one_retry) && get.may_retry(Outcome::Timeout, one_retry));
         get.prepare_retry(RetryTarget::Any);
-        assert!(!get.may_retry(Outcome::Timeout, once), "one retry is all");
+        assert!(!get.may_retry(Outcome::Timeout, one_retry), "only one retry is allowed");
     }
 }

@@ -1,4 +1,4 @@
-//! The client requests that are outstanding, by operation and attempt. A timeout or response for any other attempt is
+//! Tracks outstanding client requests by operation and attempt. Timeouts and responses for any other attempt are
 //! ignored.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -8,7 +8,7 @@ use crate::kernel::session_map::SessionMap;
 use crate::kernel::time::SimTime;
 
 #[derive(Clone, Copy, Debug)]
-struct Wait {
+struct RequestEntry {
     slot: u32,
     /// The id of the connection on which the request counts as outstanding, or 0 if it is not counted.
     connection: u32,
@@ -16,52 +16,52 @@ struct Wait {
     is_lost: bool,
 }
 
-/// A request that its driver has given up, but counts as in flight until the response comes.
+/// A request that the driver has abandoned but still counts as in flight until its response arrives.
 #[derive(Clone, Copy, Debug)]
 struct Orphan {
     connection: u32,
     node: NodeId,
 }
 
-/// What a driver that chooses replicas by load knows of a connection.
+/// The per-connection statistics used for load-aware replica selection.
 #[derive(Clone, Copy, Default, Debug)]
-struct Load {
+struct ConnectionLoad {
     outstanding: u32,
-    /// When the last two responses came, the earlier one first.
-    answered_at: [Option<SimTime>; 2],
+    /// The arrival times of the last two responses, oldest first.
+    last_responses_at: [Option<SimTime>; 2],
 }
 
 #[derive(Default, Debug)]
 pub(crate) struct OutstandingRequests {
-    waits: SessionMap<(OpId, u16), Wait>,
-    on_connection: Vec<Load>,
+    requests: SessionMap<(OpId, u16), RequestEntry>,
+    connection_loads: Vec<ConnectionLoad>,
     orphans: BTreeMap<(OpId, u16), Orphan>,
-    /// When each orphan is forgotten if no response has come, in the order in which they were given up.
+    /// The time at which each unanswered orphan expires, in order of abandonment.
     expiries: VecDeque<(SimTime, (OpId, u16))>,
 }
 
 impl OutstandingRequests {
     /// Records a request as outstanding. `slot` is the index of its operation among the pending operations.
     pub fn insert(&mut self, op: OpId, attempt: u16, slot: u32) {
-        self.waits.insert(op.session(), (op, attempt), Wait { slot, connection: 0, is_lost: false });
+        self.requests.insert(op.session(), (op, attempt), RequestEntry { slot, connection: 0, is_lost: false });
     }
 
     /// Counts a request towards the load of a connection until the request ends.
     pub fn assign_connection(&mut self, (op, attempt): (OpId, u16), connection: u32) {
-        if self.on_connection.len() <= connection as usize {
-            self.on_connection.resize(connection as usize + 1, Load::default());
+        if self.connection_loads.len() <= connection as usize {
+            self.connection_loads.resize(connection as usize + 1, ConnectionLoad::default());
         }
-        self.on_connection[connection as usize].outstanding += 1;
-        self.waits.get_mut(op.session(), (op, attempt)).expect("its wait has begun").connection = connection;
+        self.connection_loads[connection as usize].outstanding += 1;
+        self.requests.get_mut(op.session(), (op, attempt)).expect("the request is outstanding").connection = connection;
     }
 
     pub fn in_flight_count(&self, connection: u32) -> u32 {
-        self.on_connection.get(connection as usize).map_or(0, |load| load.outstanding)
+        self.connection_loads.get(connection as usize).map_or(0, |load| load.outstanding)
     }
 
-    /// When the response before the last one came on a connection.
+    /// Returns the arrival time of the second most recent response on a connection.
     pub fn second_last_response_at(&self, connection: u32) -> Option<SimTime> {
-        self.on_connection.get(connection as usize)?.answered_at[0]
+        self.connection_loads.get(connection as usize)?.last_responses_at[0]
     }
 
     #[inline]
@@ -72,51 +72,54 @@ impl OutstandingRequests {
     /// Returns the index of the pending operation, if this attempt is still outstanding.
     #[inline]
     pub fn slot(&self, op: OpId, attempt: u16) -> Option<u32> {
-        self.waits.get(op.session(), (op, attempt)).map(|wait| wait.slot)
+        self.requests.get(op.session(), (op, attempt)).map(|entry| entry.slot)
     }
 
-    /// Ends an outstanding attempt, and returns the index of its operation; `None` if the attempt has ended already.
+    /// Ends an outstanding attempt, and returns the index of its operation; `None` if the attempt has already ended.
     #[inline(always)]
     pub fn remove(&mut self, op: OpId, attempt: u16) -> Option<u32> {
-        let Wait { slot, connection, .. } = self.waits.remove(op.session(), (op, attempt))?;
+        let RequestEntry { slot, connection, .. } = self.requests.remove(op.session(), (op, attempt))?;
         if connection > 0 {
-            self.on_connection[connection as usize].outstanding -= 1;
+            self.connection_loads[connection as usize].outstanding -= 1;
         }
         Some(slot)
     }
 
-    /// As [`OutstandingRequests::remove`], for an attempt that the node has answered, be it with an error.
+    /// Like [`OutstandingRequests::remove`], but for an attempt that received a response, including an error response.
     #[inline(always)]
     pub fn remove_on_response(&mut self, now: SimTime, op: OpId, attempt: u16) -> Option<u32> {
-        let Some(Wait { slot, connection, .. }) = self.waits.remove(op.session(), (op, attempt)) else {
+        let Some(RequestEntry { slot, connection, .. }) = self.requests.remove(op.session(), (op, attempt)) else {
             self.forget_orphan((op, attempt));
             return None;
         };
         if connection > 0 {
-            let load = &mut self.on_connection[connection as usize];
-            *load = Load { outstanding: load.outstanding - 1, answered_at: [load.answered_at[1], Some(now)] };
+            let load = &mut self.connection_loads[connection as usize];
+            *load = ConnectionLoad {
+                outstanding: load.outstanding - 1,
+                last_responses_at: [load.last_responses_at[1], Some(now)],
+            };
         }
         Some(slot)
     }
 
-    /// Keeps a request in the load of its connection to `node` after it has ended: until its response comes, and at
-    /// most until `expires_at`.
+    /// Keeps counting an abandoned request towards the load of its connection to `node`, until its response arrives or
+    /// `expires_at` passes.
     pub fn mark_orphaned(&mut self, request: (OpId, u16), node: NodeId, expires_at: SimTime) {
-        if let Some(&Wait { connection, is_lost: false, .. }) = self.waits.get(request.0.session(), request)
+        if let Some(&RequestEntry { connection, is_lost: false, .. }) = self.requests.get(request.0.session(), request)
             && connection > 0
         {
-            self.on_connection[connection as usize].outstanding += 1;
+            self.connection_loads[connection as usize].outstanding += 1;
             self.orphans.insert(request, Orphan { connection, node });
             self.expiries.push_back((expires_at, request));
         }
     }
 
-    /// Records that a request or its response was lost. A real connection would send it again, so it must not count
+    /// Records that a request or its response was lost. A real connection would retransmit it, so it must not count
     /// against the node for long.
     #[cold]
     pub fn on_lost(&mut self, request: (OpId, u16)) {
-        match self.waits.get_mut(request.0.session(), request) {
-            Some(wait) => wait.is_lost = true,
+        match self.requests.get_mut(request.0.session(), request) {
+            Some(entry) => entry.is_lost = true,
             None => self.forget_orphan(request),
         }
     }
@@ -124,11 +127,11 @@ impl OutstandingRequests {
     #[cold]
     fn forget_orphan(&mut self, request: (OpId, u16)) {
         if let Some(Orphan { connection, .. }) = self.orphans.remove(&request) {
-            self.on_connection[connection as usize].outstanding -= 1;
+            self.connection_loads[connection as usize].outstanding -= 1;
         }
     }
 
-    /// Forgets the orphans of a node whose process has ended.
+    /// Removes the orphans of a node whose process has exited.
     pub fn remove_node_orphans(&mut self, node: NodeId) {
         let requests = self.orphans.iter().filter(|(_, orphan)| orphan.node == node).map(|(request, _)| *request);
         for request in Vec::from_iter(requests) {
@@ -152,14 +155,14 @@ mod tests {
 
     #[test]
     fn a_response_ends_only_its_own_attempt_and_only_once() {
-        let mut waits = OutstandingRequests::default();
+        let mut requests = OutstandingRequests::default();
         let op = |number| OpId::of_session(SessionId(3), number);
-        waits.insert(op(0), 0, 7);
-        waits.insert(op(2), 1, 8);
-        assert!(waits.contains(op(0), 0) && !waits.contains(op(0), 1) && !waits.contains(op(1), 0));
-        assert_eq!(waits.remove(op(2), 0), None, "the first try of it was given up");
-        assert_eq!(waits.remove(op(2), 1), Some(8));
-        assert_eq!(waits.remove(op(2), 1), None, "the message came twice");
-        assert!(waits.contains(op(0), 0));
+        requests.insert(op(0), 0, 7);
+        requests.insert(op(2), 1, 8);
+        assert!(requests.contains(op(0), 0) && !requests.contains(op(0), 1) && !requests.contains(op(1), 0));
+        assert_eq!(requests.remove(op(2), 0), None, "the first attempt is not outstanding");
+        assert_eq!(requests.remove(op(2), 1), Some(8));
+        assert_eq!(requests.remove(op(2), 1), None, "a duplicate response is ignored");
+        assert!(requests.contains(op(0), 0));
     }
 }

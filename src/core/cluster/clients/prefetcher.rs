@@ -19,7 +19,7 @@ pub(super) struct KeyPrefetcher {
 }
 
 impl KeyPrefetcher {
-    /// Returns `None` if the run has too few keys for prefetching to pay.
+    /// Returns `None` if the run has too few keys to benefit from prefetching.
     pub fn new(env: &mut Environment<'_>) -> Option<KeyPrefetcher> {
         let member = env.config.ring.initial_members.first()?;
         if env.shared.keys.len() < PREFETCH_MIN_KEYS {
@@ -28,23 +28,23 @@ impl KeyPrefetcher {
         Some(KeyPrefetcher { keys: [KeyId(0); 3], placement: env.node_placement(*member) })
     }
 
-    /// Starts to prefetch for the key of a new operation, and continues for the keys of the previous operations.
+    /// Starts prefetching for a new operation's key, and advances the prefetches of the previous keys.
     pub fn on_operation_start(&mut self, env: &Environment<'_>, key: KeyId) {
         let directory = &env.shared.keys;
         let ring = &self.placement.ring;
-        let [for_list, for_slots, for_versions] = self.keys;
-        self.keys = [key, for_list, for_slots];
+        let [list_key, slots_key, versions_key] = self.keys;
+        self.keys = [key, list_key, slots_key];
         directory.prefetch(key);
-        prefetch_entry(ring.list(directory.segment(for_list)), 0);
-        let segment = directory.segment(for_slots);
+        prefetch_entry(ring.list(directory.segment(list_key)), 0);
+        let segment = directory.segment(slots_key);
         for owner in ring.replicas_of(segment, ring.replicas()) {
             let node = &env.nodes[owner.index()];
-            node.table().prefetch(for_slots);
+            node.table().prefetch(slots_key);
             if let Some(roots) = node.roots() {
                 roots.prefetch(segment);
             }
         }
-        let primary = ring.primary(directory.segment(for_versions));
-        env.nodes[primary.index()].versions(for_versions).iter().for_each(Version::prefetch);
+        let primary = ring.primary(directory.segment(versions_key));
+        env.nodes[primary.index()].versions(versions_key).iter().for_each(Version::prefetch);
     }
 }

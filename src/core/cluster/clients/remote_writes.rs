@@ -1,4 +1,4 @@
-//! Finds the stale reads that missed only writes of other regions, which no local consistency level prevents.
+//! Detects stale reads that missed only writes from other regions, which no local consistency level prevents.
 
 use super::operation::PendingOperation;
 use crate::cluster::config::RunConfig;
@@ -8,7 +8,7 @@ use crate::kernel::ids::SessionId;
 use crate::staleness::Staleness;
 use crate::version::Siblings;
 
-/// Tells the observers if a stale read has missed no write of its own region.
+/// Notifies the observers if a stale read missed no write from its own region.
 #[cold]
 pub(super) fn observe_stale_read(
     env: &mut Environment<'_>,
@@ -16,16 +16,16 @@ pub(super) fn observe_stale_read(
     get: &PendingOperation,
     read: &Siblings,
 ) {
-    let home = region_of(env.config, get.session());
-    let mut has_missed_a_local_write = false;
+    let local_region = region_of(env.config, get.session());
+    let mut missed_local_write = false;
     staleness.check_read_with(env.now, get.key, get.first_sent_at, read, |put| {
-        has_missed_a_local_write |= match put {
-            Some(put) => region_of(env.config, put.session()) == home,
-            // Every region has had the initial value.
+        missed_local_write |= match put {
+            Some(put) => region_of(env.config, put.session()) == local_region,
+            // The initial value is local to every region.
             None => true,
         };
     });
-    if !has_missed_a_local_write {
+    if !missed_local_write {
         env.observe(&Observation::MissedOnlyRemoteWrites);
     }
 }

@@ -56,13 +56,13 @@ impl Clients {
         is_ok: bool,
     ) -> bool {
         let op = &mut self.operations[slot];
-        if let Some(twin) = op.paired_attempt(attempt) {
-            if !is_ok && env.outstanding.contains(op.op, twin) {
+        if let Some(other_attempt) = op.paired_attempt(attempt) {
+            if !is_ok && env.outstanding.contains(op.op, other_attempt) {
                 return true;
             }
-            routing::orphan_request(env, op, twin);
-            env.outstanding.remove(op.op, twin);
-            if is_ok && attempt > twin {
+            routing::orphan_request(env, op, other_attempt);
+            env.outstanding.remove(op.op, other_attempt);
+            if is_ok && attempt > other_attempt {
                 notify_resend(env, op, ResendKind::HedgeWon);
             }
             op.end_hedge(env.config.groups[op.group.index()].driver.retry.to);
@@ -73,9 +73,9 @@ impl Clients {
         false
     }
 
-    /// Handles a connection that a crashed node has refused, or that has closed with the request in flight. A refused
-    /// request goes to another node, which does not count as a retry. So does one in flight if the driver sends it
-    /// again. Otherwise it ends as a timeout, since it may have taken effect.
+    /// Handles a connection that a crashed node refused, or that closed with a request in flight. A refused request
+    /// goes to another node without counting as a retry, as does an in-flight request if the driver resends it.
+    /// Otherwise the request ends as a timeout, since it may have taken effect.
     #[cold]
     pub(super) fn on_connection_lost(
         &mut self,
@@ -86,15 +86,16 @@ impl Clients {
     ) {
         let Some(slot) = env.outstanding.remove(op, attempt).map(|slot| slot as usize) else { return };
         let op = &self.operations[slot];
-        let node = from.as_node().expect("connections lead to nodes");
+        let node = from.as_node().expect("clients connect only to nodes");
         let group = env.config.groups.get(op.group.index());
         self.router.mark_down(env, op, node);
         if was_in_flight && !group.is_some_and(|group| group.driver.resends_on_close(op.is_read())) {
-            let is_last =
+            let is_final_attempt =
                 !group.is_some_and(|group| op.may_retry(Outcome::Timeout, (group.retries, &group.driver.retry)));
             let stats = &mut env.nodes[node.index()].stats;
-            *(if op.is_read() { &mut stats.gets_closed } else { &mut stats.puts_closed }) += u64::from(is_last);
-            return self.on_end(env, script, (slot, attempt), ClientResponse::without_data(Outcome::Timeout));
+            *(if op.is_read() { &mut stats.gets_closed } else { &mut stats.puts_closed }) +=
+                u64::from(is_final_attempt);
+            return self.on_attempt_end(env, script, (slot, attempt), ClientResponse::without_data(Outcome::Timeout));
         }
         if op.is_paced && self.on_paced_attempt_end(env, slot, attempt, false) {
             return;
@@ -102,7 +103,7 @@ impl Clients {
         if self.operations[slot].try_another_node() {
             self.send_request(env, script, slot);
         } else {
-            self.on_answer(env, script, slot, ClientResponse::without_data(Outcome::NoCoordinator));
+            self.on_request_result(env, script, slot, ClientResponse::without_data(Outcome::NoCoordinator));
         }
     }
 
@@ -156,11 +157,16 @@ impl Clients {
     }
 }
 
-/// The wait before a retry that follows `retried` others, of which the latest waited for `last`.
-pub(super) fn sample_backoff(env: &Environment<'_>, op: &PendingOperation, retried: u32, last: Span) -> Span {
+/// Samples the delay before the next retry, given the number of earlier retries and the previous delay.
+pub(super) fn sample_backoff(
+    env: &Environment<'_>,
+    op: &PendingOperation,
+    retry_count: u32,
+    last_backoff: Span,
+) -> Span {
     let Some(backoff) = env.config.groups[op.group.index()].driver.retry.backoff else { return Span::ZERO };
     let bits = env.shared.draws.bits(Purpose::Backoff, env.shared.draw_key(op.op), tag(0, 0, op.attempt));
-    pacing::backoff(backoff, retried, last, bits)
+    pacing::backoff(backoff, retry_count, last_backoff, bits)
 }
 
 pub(super) fn notify_resend(env: &mut Environment<'_>, op: &PendingOperation, resend: ResendKind) {

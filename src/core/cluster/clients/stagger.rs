@@ -1,5 +1,5 @@
-//! Keeps equal groups from acting as one. They stand for independent processes, which neither send in the same instant
-//! nor all pick the same node. A group depends only on those before it.
+//! Desynchronises identical client groups. They model independent processes, which neither send simultaneously nor all
+//! pick the same node. A group's offsets depend only on earlier groups.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ use crate::cluster::config::RunConfig;
 use crate::network::Site;
 use crate::workload::config::{Arrival, GroupConfig, Pick, Routing, Spacing};
 
-/// Whether a group that began exactly at its start would be in step with an earlier one. Starts that differ by a part
-/// of a gap are a phase that the scenario has chosen.
+/// Returns whether a group that began exactly at its start time would be in phase with an earlier group. Start times
+/// that differ by a fraction of a gap count as a deliberate offset.
 pub(super) fn is_in_lockstep(group: &GroupConfig, earlier: &[GroupConfig]) -> bool {
     let Some(gap) = gap_ns(group) else { return false };
     let overlaps = |other: &&GroupConfig| other.start < group.stop && group.start < other.stop;
@@ -18,7 +18,8 @@ pub(super) fn is_in_lockstep(group: &GroupConfig, earlier: &[GroupConfig]) -> bo
     })
 }
 
-/// The mean pause between operations; `None` for a group whose first operation is at a random or recorded time anyway.
+/// Returns the mean gap between operations; `None` if the group's first operation is already at a random or recorded
+/// time.
 fn gap_ns(group: &GroupConfig) -> Option<f64> {
     match &group.arrival {
         Arrival::Open { rate, spacing: Spacing::Even, .. } => Some(1.0 / rate),
@@ -27,33 +28,33 @@ fn gap_ns(group: &GroupConfig) -> Option<f64> {
     }
 }
 
-/// For each group, the index of the first node that its load balancer picks. It goes on from the earlier groups that
-/// pick among the same nodes in the same way.
+/// Returns the index of the first node that each group's load balancer picks. Numbering continues from earlier groups
+/// with the same nodes and strategy.
 pub(super) fn initial_node_offsets(config: &RunConfig) -> Vec<u64> {
-    let mut taken = BTreeMap::new();
-    let mut firsts = vec![0; config.groups.len() + config.scripted.len()];
-    for ((group, site), first) in config.groups.iter().zip(&config.network.groups).zip(&mut firsts) {
+    let mut next_offsets = BTreeMap::new();
+    let mut offsets = vec![0; config.groups.len() + config.scripted.len()];
+    for ((group, site), offset) in config.groups.iter().zip(&config.network.groups).zip(&mut offsets) {
         let (among, is_sticky) = match &group.routing {
             Routing::LoadBalancer { among, pick: Pick::Sticky, .. } => (among, true),
-            // A round robin over named nodes keeps its order, which may mean "write here, then read there".
+            // Round robin over named nodes keeps its order, which may mean "write here, then read there".
             Routing::LoadBalancer { among: among @ None, pick: Pick::InTurn, .. } => (among, false),
             _ => continue,
         };
-        // The sessions of a group share one round robin.
+        // A group's sessions share one round-robin counter.
         for index in 0..if is_sticky { group.sessions } else { 1 } {
             let region = match site {
                 Site::Spread => Some((group.first_session.0 + index) % config.network.regions),
                 Site::Region(region) => Some(*region),
-                Site::Rack(place) => Some(place.region),
+                Site::Rack(location) => Some(location.region),
                 Site::Nowhere => None,
             };
-            let deciding_region = if among.is_none() { region } else { None };
-            let count = taken.entry((is_sticky, among, deciding_region)).or_insert(0);
+            let region_key = if among.is_none() { region } else { None };
+            let count = next_offsets.entry((is_sticky, among, region_key)).or_insert(0);
             if index == 0 {
-                *first = *count;
+                *offset = *count;
             }
             *count += 1;
         }
     }
-    firsts
+    offsets
 }

@@ -12,51 +12,51 @@ use super::operation::PendingOperation;
 use super::{Clients, multi_get};
 
 impl Clients {
-    /// Whether no operation is in progress. Lock queues need no check: an operation waits for a lock only while another
-    /// is in progress.
+    /// Returns whether no operation is in progress. Lock queues need no check: an operation waits for a lock only while
+    /// another is in progress.
     pub fn is_idle(&self) -> bool {
         self.operations.is_empty()
     }
 
-    /// When the operations were due that are in progress or wait for a lock.
+    /// Returns the due times of all running and queued operations.
     pub fn due_times(&self) -> impl Iterator<Item = SimTime> {
-        self.outstanding_operations().map(|(due, _)| due)
+        self.outstanding_operations().map(|(due_at, _)| due_at)
     }
 
-    /// Those times, each with the windows of its operation.
+    /// Returns the due time and window mask of each running or queued operation.
     pub(super) fn outstanding_operations(&self) -> impl Iterator<Item = (SimTime, u64)> {
-        let waiting = self.groups.iter().flat_map(GroupRuntime::waiting).map(|intent| (intent.due_at, intent.windows));
+        let waiting = self.groups.iter().flat_map(GroupRuntime::waiting).map(|due| (due.due_at, due.windows));
         self.operations.iter().map(|(_, op)| (op.intended_at, op.windows)).chain(waiting)
     }
 
-    /// Lists the operations that are in progress or wait for a lock, including their gets and puts that never started.
-    /// Each comes with the time when it was due. Observers are notified of the unfinished multi-gets.
+    /// Lists the running and queued operations with their due times, including gets and puts that never started.
+    /// Notifies observers of unfinished multi-gets.
     pub fn collect_unfinished(&mut self, env: &mut Environment<'_>) -> Vec<(UnfinishedOperation, SimTime)> {
-        let mut all = Vec::new();
+        let mut unfinished = Vec::new();
         for (_, op) in &self.operations {
-            all.extend(parts_of(op, true).skip(usize::from(op.is_between_parts)));
+            unfinished.extend(unfinished_parts(op, true).skip(usize::from(op.is_between_parts)));
         }
         for (_, pending) in &self.multi_gets {
             multi_get::notify_multi_get_end(env, pending.operation, None);
         }
-        for intent in self.groups.iter().flat_map(GroupRuntime::waiting).collect::<Vec<DueOperation>>() {
-            let kind = self.plan(env, intent).kind;
-            let group = env.transport.session_group(intent.session);
-            let op = PendingOperation::new(OpId::of_session(intent.session, 0), group, kind, KeyId(0), intent.due_at);
-            let op = PendingOperation { windows: intent.windows, ..op };
+        for due in self.groups.iter().flat_map(GroupRuntime::waiting).collect::<Vec<DueOperation>>() {
+            let kind = self.plan_operation(env, due).kind;
+            let group = env.transport.session_group(due.session);
+            let op = PendingOperation::new(OpId::of_session(due.session, 0), group, kind, KeyId(0), due.due_at);
+            let op = PendingOperation { windows: due.windows, ..op };
             let fan_out = if kind == OperationKind::Get { env.config.groups[group.index()].fan_out } else { None };
             if fan_out.is_some() {
-                multi_get::notify_multi_get_end(env, intent, None);
+                multi_get::notify_multi_get_end(env, due, None);
             }
-            all.extend((0..fan_out.unwrap_or(1)).flat_map(|_| parts_of(&op, false)));
+            unfinished.extend((0..fan_out.unwrap_or(1)).flat_map(|_| unfinished_parts(&op, false)));
         }
-        all
+        unfinished
     }
 }
 
-/// Lists what is unfinished of one operation: its current get or put, the enclosing update if any, and the get or put
-/// that would have followed.
-fn parts_of(op: &PendingOperation, has_started: bool) -> impl Iterator<Item = (UnfinishedOperation, SimTime)> {
+/// Lists an operation's unfinished parts: its current get or put, the enclosing update if any, and the get or put that
+/// would have followed.
+fn unfinished_parts(op: &PendingOperation, has_started: bool) -> impl Iterator<Item = (UnfinishedOperation, SimTime)> {
     let (kind, is_part) = op.metric_kind();
     let group = op.group;
     let session = op.session();

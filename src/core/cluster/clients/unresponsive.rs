@@ -10,15 +10,15 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 use crate::workload::config::UnresponsiveLimits;
 
-struct Unresponsive {
+struct UnresponsiveState {
     since: SimTime,
     /// The number of requests that have timed out since the node stopped responding.
-    abandoned: u32,
+    timeout_count: u32,
 }
 
 #[derive(Default)]
 pub(super) struct UnresponsiveNodes {
-    nodes: BTreeMap<(PoolId, NodeId), Unresponsive>,
+    nodes: BTreeMap<(PoolId, NodeId), UnresponsiveState>,
 }
 
 impl UnresponsiveNodes {
@@ -29,23 +29,26 @@ impl UnresponsiveNodes {
     /// Records that a request to an unresponsive node has timed out. The node counts as unresponsive from the `sent_at`
     /// of the first such request.
     pub fn record_timeout(&mut self, pool: PoolId, node: NodeId, sent_at: SimTime) {
-        self.nodes.entry((pool, node)).or_insert(Unresponsive { since: sent_at, abandoned: 0 }).abandoned += 1;
+        self.nodes
+            .entry((pool, node))
+            .or_insert(UnresponsiveState { since: sent_at, timeout_count: 0 })
+            .timeout_count += 1;
     }
 
     pub fn timeout_count(&self, pool: PoolId, node: NodeId) -> u32 {
-        self.nodes.get(&(pool, node)).map_or(0, |state| state.abandoned)
+        self.nodes.get(&(pool, node)).map_or(0, |state| state.timeout_count)
     }
 
-    /// Removes and returns the nodes that a pool should give up, because they have been unresponsive for too long or
+    /// Removes and returns the nodes that a pool should mark down, because they have been unresponsive for too long or
     /// have too many timed-out requests. Nodes that respond again are forgotten.
     pub fn take_failed(
         &mut self,
         pool: PoolId,
         now: SimTime,
-        patience: UnresponsiveLimits,
+        limits: UnresponsiveLimits,
         is_unresponsive: impl Fn(NodeId) -> bool,
     ) -> Vec<NodeId> {
-        let mut lost = Vec::new();
+        let mut failed = Vec::new();
         self.nodes.retain(|&(node_pool, node), state| {
             if node_pool != pool {
                 return true;
@@ -53,13 +56,13 @@ impl UnresponsiveNodes {
             if !is_unresponsive(node) {
                 return false;
             }
-            let is_lost = now.since(state.since) >= patience.max_silence
-                || patience.max_timed_out.is_some_and(|most| state.abandoned > most);
-            if is_lost {
-                lost.push(node);
+            let has_failed = now.since(state.since) >= limits.max_silence
+                || limits.max_timed_out.is_some_and(|max| state.timeout_count > max);
+            if has_failed {
+                failed.push(node);
             }
-            !is_lost
+            !has_failed
         });
-        lost
+        failed
     }
 }

@@ -1,7 +1,7 @@
-//! The retry of an update whose put was refused as a conflict. The same context would be refused again, so the update
-//! begins again at its get.
+//! Retries an update whose put was refused as a conflict. The same context would be refused again, so the update
+//! restarts from its get.
 //!
-//! Each round has a get and a put with new ids, which observers see like any others. The update is reported once.
+//! Each round's get and put have new ids and are reported to observers as usual. The update itself is reported once.
 
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Event;
@@ -20,8 +20,8 @@ impl Clients {
     pub(super) fn restart_update(&mut self, env: &mut Environment<'_>, slot: usize) -> bool {
         let op = &mut self.operations[slot];
         let config = &env.config.groups[op.group.index()];
-        let none = RestartState { first_put: op.op, count: 0, last_backoff: Span::ZERO };
-        let &RestartState { first_put, count, last_backoff: backed_off } = op.restarts.as_deref().unwrap_or(&none);
+        let initial = RestartState { first_put: op.op, count: 0, last_backoff: Span::ZERO };
+        let &RestartState { first_put, count, last_backoff } = op.restarts.as_deref().unwrap_or(&initial);
         if count >= config.retries || !config.driver.retry.on.contains(&Outcome::Refused) {
             return false;
         }
@@ -29,18 +29,18 @@ impl Clients {
             retries::notify_resend(env, op, ResendKind::Denied);
             return false;
         }
-        let after = retries::sample_backoff(env, op, count, backed_off);
+        let backoff = retries::sample_backoff(env, op, count, last_backoff);
         let get = OpId::of_session(op.session(), 2 * self.sessions[op.session().index()].next_operation_number());
-        op.restarts = Some(Box::new(RestartState { first_put, count: count + 1, last_backoff: after }));
+        op.restarts = Some(Box::new(RestartState { first_put, count: count + 1, last_backoff: backoff }));
         op.is_between_parts = true;
         if env.interest.operations {
             env.observe_due(op.intended_at, op.windows);
             let PendingOperation { op: put, group, key, windows, .. } = *op;
-            env.observe(&Observation::UpdateRestarts { put, get, group, key, windows, after });
+            env.observe(&Observation::UpdateRestarts { put, get, group, key, windows, after: backoff });
         }
         notify_finished(env, op, &ClientResponse::without_data(Outcome::Refused), None);
         op.op = get;
-        env.schedule(after, Event::Retry(slot as u32));
+        env.schedule(backoff, Event::Retry(slot as u32));
         true
     }
 

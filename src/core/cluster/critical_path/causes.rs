@@ -1,4 +1,4 @@
-//! The tree of waits of one get or put. Its root is the intended start, and it branches where a request fans out.
+//! Records the waits of one get or put as a tree, rooted at the intended start and branching where a request fans out.
 
 use super::component::{Component, Segment};
 use crate::kernel::ids::NodeId;

@@ -1,4 +1,4 @@
-//! The kinds of waits that make up a latency.
+//! The kinds of waits into which an operation's latency is broken down.
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
@@ -8,27 +8,27 @@ use crate::kernel::time::{SimTime, Span};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum Component {
-    /// Before the first attempt is sent.
+    /// Waiting before the first attempt is sent.
     ClientWait,
     /// Earlier attempts, backoff and a client's hedge delay.
     ClientRetry,
-    /// Between the client and the cluster.
+    /// In transit between the client and the cluster.
     ClientNetwork,
-    /// Between nodes of one region.
+    /// In transit within one region.
     LocalNetwork,
-    /// Between nodes of different regions.
+    /// In transit between regions.
     CrossRegionNetwork,
     /// Held by a connection during packet loss or a partition.
     Retransmission,
-    /// Until a coordinator gives up on a silent node.
+    /// Waiting for a coordinator to time out an unresponsive node.
     PeerTimeout,
-    /// Until a coordinator sends a speculative read.
+    /// Waiting for a coordinator to send a speculative read.
     HedgeDelay,
-    /// At a coordinator that has reached its limit of concurrent requests.
+    /// Queued at a coordinator that has reached its concurrency limit.
     AdmissionQueue,
     /// Waiting for a node's CPU.
     Cpu,
-    /// Waiting for a storage worker, or behind the bytes of other accesses.
+    /// Waiting for a storage worker, or for other accesses' data transfers.
     DiskQueue,
     /// Being served by storage.
     DiskService,
@@ -56,7 +56,7 @@ impl Component {
 
     const COUNT: usize = Component::ALL.len();
 
-    /// The name in tables and result files, such as `disk queue`.
+    /// Returns the name used in tables and result files, such as `disk queue`.
     pub const fn name(self) -> &'static str {
         match self {
             Component::ClientWait => "client wait",
@@ -75,7 +75,7 @@ impl Component {
         }
     }
 
-    /// The words that relate this component to its node, such as `at` in "disk queue at n2".
+    /// Returns the preposition linking this component to its node, such as `at` in "disk queue at n2".
     #[doc(hidden)]
     pub const fn preposition(self) -> &'static str {
         match self {
@@ -100,7 +100,7 @@ impl Component {
 pub struct Segment {
     /// The kind of wait.
     pub component: Component,
-    /// The node that was waited at or for. For a message, it is the end that serves the request.
+    /// The node responsible for the wait. For a message, this is the node serving the request.
     pub node: Option<NodeId>,
     /// When the wait began.
     pub from: SimTime,
@@ -109,7 +109,7 @@ pub struct Segment {
 }
 
 impl Segment {
-    /// The length of the wait.
+    /// Returns the length of the wait.
     pub fn duration(&self) -> Span {
         self.to.since(self.from)
     }

@@ -1,9 +1,9 @@
 //! Finds the critical path of each operation.
 //!
-//! One event releases a response, such as the W-th ack. That event has one cause, and so on back to the operation's
-//! intended start. Each nanosecond of this chain belongs to one [`Component`].
+//! A response is triggered by one event, such as the W-th ack. Each event has one cause, forming a chain back to the
+//! operation's intended start. Every nanosecond of the chain is attributed to one [`Component`].
 //!
-//! This is an observer, but it needs to know both the protocol and the network, as only `cluster` does.
+//! This observer lives in `cluster` because it needs both the protocol and the network.
 
 mod causes;
 mod component;

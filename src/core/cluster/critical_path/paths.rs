@@ -1,7 +1,7 @@
-//! Follows the messages, queues and timers of the operations in flight, to find their critical paths.
+//! Tracks the messages, queues and timers of in-flight operations to find their critical paths.
 //!
-//! Each pending message, queue entry and timer remembers its cause. The step that handles it extends that chain, and
-//! passes it on to the step's outputs. A chain never crosses into another operation.
+//! Each pending message, queue entry and timer stores its cause. The step that handles it extends that chain and passes
+//! it to the step's outputs. A chain never crosses into another operation.
 
 use super::causes::{Cause, CauseTree};
 use super::component::{Component, Segment};
@@ -27,7 +27,7 @@ pub struct CriticalPaths {
     pauses: Pauses,
     /// The index in `operations` of each get or put in flight.
     slots: Map<OpId, usize>,
-    /// Slots are reused with their allocations.
+    /// Slots are reused to keep their allocations.
     operations: Vec<Operation>,
     free_slots: Vec<usize>,
     /// The event that is being handled, if it belongs to an operation in flight.
@@ -83,7 +83,7 @@ impl CriticalPaths {
     /// Creates the observer for one run.
     pub fn new(config: &RunConfig) -> CriticalPaths {
         CriticalPaths {
-            regions: config.network.nodes.iter().map(|place| place.region).collect(),
+            regions: config.network.nodes.iter().map(|location| location.region).collect(),
             pauses: Pauses::new(config.node_names.len()),
             slots: Map::default(),
             operations: Vec::new(),
@@ -94,7 +94,7 @@ impl CriticalPaths {
         }
     }
 
-    /// The critical path of the operation that succeeded last, in chronological order.
+    /// Returns the critical path of the latest successful operation, in chronological order.
     pub fn latest(&self) -> &[Segment] {
         &self.path
     }
@@ -129,17 +129,17 @@ impl CriticalPaths {
         } else {
             self.current_cause(now, header.op)
         };
-        // A crash closes connections without a cause in this operation. No success follows from such a message.
+        // A connection closed by a crash has no cause within this operation. Such a message never leads to success.
         let Some(cause) = cause else { return };
 
-        let network = match (header.from.as_node(), header.to.as_node()) {
+        let component = match (header.from.as_node(), header.to.as_node()) {
             (Some(from), Some(to)) if self.regions[from.index()] == self.regions[to.index()] => Component::LocalNetwork,
             (Some(_), Some(_)) => Component::CrossRegionNetwork,
             (None, _) | (_, None) => Component::ClientNetwork,
         };
         let operation = &mut self.operations[slot];
         let mut expect_arrival = |number, due_at| {
-            let cause = operation.tree.extend(cause, due_at, network, server);
+            let cause = operation.tree.extend(cause, due_at, component, server);
             operation.messages.push(PendingMessage { number, cause, server, is_at_paused_node: false });
         };
         match fate {
@@ -152,7 +152,7 @@ impl CriticalPaths {
         }
     }
 
-    /// A message to a paused node arrives a second time when the node resumes.
+    /// Extends a message's chain to its arrival. A message to a paused node arrives again on resume.
     fn on_arrived(&mut self, now: SimTime, header: &Header, reception: Reception) -> Option<(OpId, Cause)> {
         let Operation { tree, messages, .. } = &mut self.operations[*self.slots.get(&header.op)?];
         let message = messages.iter_mut().find(|message| message.number == header.number)?;
@@ -188,8 +188,8 @@ impl CriticalPaths {
                 operation.tree.extend(due, now, Component::Pause, Some(node))
             }
         };
-        operation.note_queue_entries(step, cause);
-        operation.note_timers(step, cause);
+        operation.record_queue_entries(step, cause);
+        operation.record_timers(step, cause);
         Some((op, cause))
     }
 
@@ -201,7 +201,7 @@ impl CriticalPaths {
         }
 
         let response = self.current_cause(now, finished.op);
-        // A seeded bug may answer one request with the replies to another.
+        // A planted bug may complete one request with another's replies.
         assert!(response.is_some() || mutant::planted().is_some(), "a response has no critical path");
         let operation = &mut self.operations[slot];
         operation.tree.write_path(response.unwrap_or_default(), &mut self.path);
@@ -238,8 +238,8 @@ impl Observer for CriticalPaths {
                 self.on_started(now, op, intended_at, part && kind == OpKind::Put);
             }
             Observation::Sent { ref header, message, fate, .. } => self.on_sent(now, header, message, fate),
-            Observation::Arrived { ref header, end, .. } if end != Reception::Stopped => {
-                self.current = self.on_arrived(now, header, end);
+            Observation::Arrived { ref header, end: reception, .. } if reception != Reception::Stopped => {
+                self.current = self.on_arrived(now, header, reception);
             }
             Observation::Handled(step) => self.current = self.on_step(now, step),
             Observation::Finished(finished) if finished.kind != OpKind::Update => self.on_finished(now, finished),
@@ -281,9 +281,9 @@ impl Operation {
             WaitKind::Disk(times) => {
                 let queue = Component::DiskQueue;
                 let queued = self.queue_entry(QueueKey { queue, node, attempt }, times.queued_at)?;
-                let has_worker = pauses.extend_queue_wait(&mut self.tree, queued, times.started_at, queue, node);
-                let has_disk = self.tree.extend(has_worker, times.transfer_started_at, queue, Some(node));
-                Some(self.tree.extend(has_disk, times.ends_at, Component::DiskService, Some(node)))
+                let worker_acquired = pauses.extend_queue_wait(&mut self.tree, queued, times.started_at, queue, node);
+                let transfer_started = self.tree.extend(worker_acquired, times.transfer_started_at, queue, Some(node));
+                Some(self.tree.extend(transfer_started, times.ends_at, Component::DiskService, Some(node)))
             }
             WaitKind::Admission { queued_at } => {
                 let queue = Component::AdmissionQueue;
@@ -306,27 +306,27 @@ impl Operation {
         }
     }
 
-    fn queue_entry(&self, wanted: QueueKey, queued_at: SimTime) -> Option<Cause> {
-        let (_, cause) = self.queue_entries.iter().find(|(key, cause)| *key == wanted && cause.at == queued_at)?;
+    fn queue_entry(&self, target: QueueKey, queued_at: SimTime) -> Option<Cause> {
+        let (_, cause) = self.queue_entries.iter().find(|(key, cause)| *key == target && cause.at == queued_at)?;
         Some(*cause)
     }
 
-    /// Remembers the requests that `step` may have put into a queue.
-    fn note_queue_entries(&mut self, step: &NodeStep<'_>, cause: Cause) {
-        let mut note = |message: &Message, attempt| {
+    /// Records the requests that `step` may have queued.
+    fn record_queue_entries(&mut self, step: &NodeStep<'_>, cause: Cause) {
+        let mut record = |message: &Message, attempt| {
             if let Some(queue) = queue_for(message) {
                 self.queue_entries.push((QueueKey { queue, node: step.node.id(), attempt }, cause));
             }
         };
         if let Input::Message { message, attempt, .. } = step.input {
-            note(message, *attempt);
+            record(message, *attempt);
         }
         for local in step.local_messages {
-            note(&local.message, local.attempt);
+            record(&local.message, local.attempt);
         }
     }
 
-    fn note_timers(&mut self, step: &NodeStep<'_>, cause: Cause) {
+    fn record_timers(&mut self, step: &NodeStep<'_>, cause: Cause) {
         for output in step.outputs {
             let (id, delay) = match *output {
                 Output::Timer { after, timer } => (TimerId::Request(timer), after),

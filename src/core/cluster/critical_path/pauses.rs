@@ -7,13 +7,13 @@ use super::component::Component;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
 
-/// The pauses of each node in chronological order. A current pause ends at `SimTime::MAX`.
+/// Each node's pauses in chronological order. An ongoing pause ends at `SimTime::MAX`.
 #[derive(Debug)]
 pub(super) struct Pauses(Vec<Vec<Range<SimTime>>>);
 
 impl Pauses {
-    pub fn new(nodes: usize) -> Pauses {
-        Pauses(vec![Vec::new(); nodes])
+    pub fn new(node_count: usize) -> Pauses {
+        Pauses(vec![Vec::new(); node_count])
     }
 
     pub fn set_paused(&mut self, now: SimTime, node: NodeId, is_paused: bool) {

@@ -7,30 +7,30 @@ use crate::cluster::faults::processes::Processes;
 
 /// For each node, the peers that it can reach in both directions.
 pub(crate) struct Reachability {
-    nodes: usize,
+    node_count: usize,
     reachable: Vec<bool>,
 }
 
 impl Reachability {
-    pub fn new(nodes: usize) -> Reachability {
-        Reachability { nodes, reachable: vec![true; nodes * nodes] }
+    pub fn new(node_count: usize) -> Reachability {
+        Reachability { node_count, reachable: vec![true; node_count * node_count] }
     }
 
     /// Recomputes reachability, and returns the changes since the last update as (node, peer, is reachable), sorted by
     /// node and peer.
     pub fn update(&mut self, network: &Network, processes: &Processes) -> Vec<(NodeId, NodeId, bool)> {
         let mut changes = Vec::new();
-        for a in 0..self.nodes {
-            for b in 0..self.nodes {
+        for a in 0..self.node_count {
+            for b in 0..self.node_count {
                 let (from, to) = (NodeId(a as u32), NodeId(b as u32));
                 if a == b || !processes.is_up(from) {
                     continue;
                 }
                 let is_reachable =
                     processes.is_up(to) && network.reachable(Endpoint::node(from), Endpoint::node(to), GroupId(0));
-                let known = &mut self.reachable[a * self.nodes + b];
-                if *known != is_reachable {
-                    *known = is_reachable;
+                let previous = &mut self.reachable[a * self.node_count + b];
+                if *previous != is_reachable {
+                    *previous = is_reachable;
                     changes.push((from, to, is_reachable));
                 }
             }
@@ -40,8 +40,8 @@ impl Reachability {
 
     /// Marks all peers as reachable from `node`, which is what a node assumes after a restart.
     pub fn reset(&mut self, node: NodeId) {
-        let row = node.index() * self.nodes;
-        self.reachable[row..row + self.nodes].fill(true);
+        let row = node.index() * self.node_count;
+        self.reachable[row..row + self.node_count].fill(true);
     }
 }
 
@@ -53,26 +53,30 @@ mod tests {
     use crate::network::{Config, CutSpec, EndpointSet, FaultId};
 
     #[test]
-    fn a_cut_and_its_end_are_reported_once_to_both_sides() {
+    fn partition_and_heal_are_reported_once_to_both_sides() {
         let mut network = Network::new(&Config::simple(3, Dist::Constant(1)), 1);
-        let mut reach = Reachability::new(3);
-        let up = Processes::new(3);
-        assert!(reach.update(&network, &up).is_empty());
+        let mut reachability = Reachability::new(3);
+        let processes = Processes::new(3);
+        assert!(reachability.update(&network, &processes).is_empty());
         network
             .add_cut(FaultId(0), &CutSpec::OneWay { from: EndpointSet::of_nodes([0]), to: EndpointSet::of_nodes([1]) });
         let (a, b) = (NodeId(0), NodeId(1));
-        assert_eq!(reach.update(&network, &up), [(a, b, false), (b, a, false)], "one way is enough to part two nodes");
-        assert!(reach.update(&network, &up).is_empty());
+        assert_eq!(
+            reachability.update(&network, &processes),
+            [(a, b, false), (b, a, false)],
+            "a one-way cut separates both nodes"
+        );
+        assert!(reachability.update(&network, &processes).is_empty());
         network.remove_fault(SimTime(5), FaultId(0));
-        assert_eq!(reach.update(&network, &up), [(a, b, true), (b, a, true)]);
+        assert_eq!(reachability.update(&network, &processes), [(a, b, true), (b, a, true)]);
     }
 
     #[test]
-    fn a_crashed_node_is_unreachable_and_learns_nothing() {
+    fn crashed_node_is_unreachable_and_gets_no_updates() {
         let network = Network::new(&Config::simple(2, Dist::Constant(1)), 1);
-        let mut reach = Reachability::new(2);
+        let mut reachability = Reachability::new(2);
         let mut processes = Processes::new(2);
         processes.crash(crate::kernel::time::SimTime::ZERO, NodeId(1), 0, 0);
-        assert_eq!(reach.update(&network, &processes), [(NodeId(0), NodeId(1), false)]);
+        assert_eq!(reachability.update(&network, &processes), [(NodeId(0), NodeId(1), false)]);
     }
 }

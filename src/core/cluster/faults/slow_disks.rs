@@ -1,6 +1,6 @@
-//! Moves the timers of storage accesses when a fault changes the speed of their disk.
+//! Reschedules storage timers when a fault changes a disk's speed.
 //!
-//! The agenda cannot take an event back. So an access gets a second timer, and its first is ignored when it fires.
+//! The event queue cannot cancel events, so each access gets a second timer, and the first is ignored when it fires.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::cluster::event::Event;
 pub(crate) struct CancelledTimers(BTreeMap<(SimTime, NodeId, u32, u32), u32>);
 
 impl CancelledTimers {
-    /// Whether a timer that fires now has been cancelled. If so, it is forgotten.
+    /// Returns whether a timer firing now was cancelled, and consumes the cancellation.
     #[inline(always)]
     pub fn take(&mut self, now: SimTime, node: NodeId, incarnation: u32, timer: BackgroundTimer) -> bool {
         !self.0.is_empty()
@@ -33,14 +33,14 @@ impl CancelledTimers {
     }
 }
 
-/// Sets the factor by which faults slow a node's disk down. Returns the number of accesses in progress that it affects.
+/// Sets the slowdown factor of a node's disk. Returns the number of in-progress accesses affected.
 pub(crate) fn set_slowdown(env: &mut Environment<'_>, node: NodeId, factor: f64) -> u64 {
-    let moved = env.nodes[node.index()].set_storage_fault(env.now, factor);
+    let rescheduled = env.nodes[node.index()].set_storage_fault(env.now, factor);
     let incarnation = env.processes.incarnation(node);
-    for access in &moved {
+    for access in &rescheduled {
         *env.cancelled_timers.0.entry((access.from, node, incarnation, access.slot)).or_default() += 1;
         let timer = BackgroundTimer::Storage(access.slot);
         env.event_queue.schedule(access.to, Event::BackgroundTimer { node, incarnation, timer });
     }
-    moved.len() as u64
+    rescheduled.len() as u64
 }

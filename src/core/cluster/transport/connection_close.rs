@@ -1,7 +1,7 @@
-//! When a process crashes, its machine closes the connections of its clients, and their requests in flight end.
+//! Closes client connections when a process crashes, aborting their in-flight requests.
 //!
-//! A clean stop does the same: Cassandra (`Server.close`) and ScyllaDB (`connection::shutdown`) close the sockets
-//! without waiting. The news travels as a message, so a cut stops it. A response that is already on its way still
+//! A clean shutdown also does this: Cassandra (`Server.close`) and ScyllaDB (`connection::shutdown`) close the sockets
+//! without waiting. The close travels as a message, so a partition blocks it. A response already in flight still
 //! arrives.
 
 use crate::kernel::ids::{Endpoint, NodeId, OpId};
@@ -10,10 +10,10 @@ use crate::node::message::Message;
 use crate::cluster::environment::Environment;
 use crate::cluster::event::Delivery;
 
-/// A client's request: its operation and attempt.
+/// A client request, identified by operation and attempt.
 type Attempt = (OpId, u16);
 
-fn request_of_client(delivery: &Delivery) -> Option<Attempt> {
+fn as_client_request(delivery: &Delivery) -> Option<Attempt> {
     let is_request = matches!(delivery.message, Message::Get { .. } | Message::Put { .. });
     if is_request && delivery.header.from.as_client().is_some() {
         Some((delivery.header.op, delivery.header.attempt))
@@ -23,8 +23,8 @@ fn request_of_client(delivery: &Delivery) -> Option<Attempt> {
 }
 
 impl Environment<'_> {
-    /// The requests that would end if a node's process crashed now: those that it has received and not answered, and
-    /// that their client still awaits.
+    /// Returns the requests that a crash of `node` would abort: those received but unanswered, which their clients
+    /// still await.
     pub fn requests_aborted_by_crash(&self, node: NodeId) -> Vec<Attempt> {
         if !self.config.network.closes_on_crash() {
             return Vec::new();
@@ -33,17 +33,17 @@ impl Environment<'_> {
             .processes
             .held_messages(node)
             .chain(self.cpu_queues[node.index()].iter().map(|(_, delivery)| delivery));
-        let held = self.nodes[node.index()].unanswered_requests().chain(unread.filter_map(request_of_client));
-        held.filter(|&(op, attempt)| self.outstanding.contains(op, attempt)).collect()
+        let unanswered = self.nodes[node.index()].unanswered_requests().chain(unread.filter_map(as_client_request));
+        unanswered.filter(|&(op, attempt)| self.outstanding.contains(op, attempt)).collect()
     }
 
-    /// The request of a message that finds its node crashed, if it was sent on a connection that the crash has closed.
+    /// Returns the request in a message that reaches a crashed node, if the crash closed its connection.
     pub fn request_aborted_in_flight(&self, node: NodeId, delivery: &Delivery) -> Option<Attempt> {
         let is_closed = self.config.network.closes_on_crash() && delivery.sent_at <= self.processes.crashed_at(node);
-        if is_closed { request_of_client(delivery) } else { None }
+        if is_closed { as_client_request(delivery) } else { None }
     }
 
-    /// Tells the client of a request that its connection has closed.
+    /// Notifies a request's client that the connection has closed.
     pub fn close_connection(&mut self, node: NodeId, (op, attempt): Attempt) {
         self.send(Endpoint::node(node), Endpoint::client(op.session()), op, attempt, &mut Message::Closed);
     }

@@ -1,8 +1,8 @@
-//! TCP-like connections between nodes. Messages that a network cut stops are held. They arrive in order with the first
-//! retransmission after the cut heals, unless the connection has been given up by then.
+//! TCP-like connections between nodes. Messages blocked by a network partition are held, and arrive in order with the
+//! first retransmission after it heals, unless the connection has been abandoned by then.
 //!
-//! Each direction stalls separately, so that a one-way cut stays one-way. Connections of clients follow the rules of
-//! their drivers instead. Random loss is handled in `packet_loss`.
+//! Each direction stalls separately, so a one-way partition stays one-way. Client connections follow their drivers'
+//! rules instead. Random loss is handled in `packet_loss`.
 
 use std::collections::BTreeMap;
 
@@ -20,19 +20,19 @@ use crate::cluster::observation::Reception;
 /// One direction of a connection, as (sender, receiver).
 pub(crate) type Direction = (NodeId, NodeId);
 
-/// One direction of a connection that a network cut has blocked, with the messages that wait for retransmission.
+/// One direction of a connection blocked by a partition, with the messages awaiting retransmission.
 struct Stall {
     since: SimTime,
     round_trip: Span,
     /// The incarnations of sender and receiver when the stall began. A crash of either node closes the connection.
     incarnations: [u32; 2],
-    /// The time of the next retransmission. It is `None` once the connection has been given up, after which the cut
+    /// The time of the next retransmission. `None` once the connection has been abandoned, after which the partition
     /// drops messages.
     retransmits_at: Option<SimTime>,
     held: Vec<Delivery>,
 }
 
-/// All connections that network cuts have blocked, by direction.
+/// All connections blocked by partitions, by direction.
 #[derive(Default)]
 pub(crate) struct StalledConnections {
     blocked: BTreeMap<Direction, Stall>,
@@ -59,10 +59,10 @@ impl StalledConnections {
 }
 
 impl Environment<'_> {
-    /// Returns whether a message that is due gets past random loss and cuts.
+    /// Returns whether a due message survives random loss and partitions.
     #[inline(never)]
     pub(crate) fn try_pass_connection(&mut self, delivery: &mut Delivery) -> bool {
-        // The machine repeats the end of a connection until it arrives, also after the crash of its process.
+        // The machine retransmits a connection close until it arrives, even after the process has crashed.
         let may_be_lost = self.loss_recovery.is_enabled() && !matches!(delivery.message, Message::Closed);
         let passes = (!may_be_lost || self.try_pass_packet_loss(delivery)) && self.passes_cuts(delivery);
         self.may_hold_messages = self.loss_recovery.is_enabled() || !self.stalled_connections.is_empty();
@@ -74,20 +74,20 @@ impl Environment<'_> {
         self.stalled_connections.held_messages().chain(self.loss_recovery.held_messages())
     }
 
-    /// Returns whether a message gets past the current network cuts and stalled connections. If not, the message is
-    /// held for retransmission or dropped.
+    /// Returns whether a message gets past the current partitions and stalled connections. If not, the message is held
+    /// for retransmission or dropped.
     fn passes_cuts(&mut self, delivery: &mut Delivery) -> bool {
         let mut is_cut = self.transport.is_blocked_by_cut(self.now, delivery.sent_at, &delivery.header);
         let between_nodes = delivery.header.from.as_node().zip(delivery.header.to.as_node());
-        if let Some((rules, (from, to))) = self.config.network.connections.zip(between_nodes) {
-            // A message that takes longer than a retransmission has got through since the cut has healed.
+        if let Some((settings, (from, to))) = self.config.network.connections.zip(between_nodes) {
+            // If the partition has healed, a message in flight for longer than the retransmission timeout got through.
             is_cut &= self.now.since(delivery.sent_at) < Connections::RTO_BOUNDS[0] || self.is_cut((from, to));
-            self.give_up_if_due(rules, (from, to));
-            // Check the reverse direction first too: a suspicion may have closed it, and this message may end that
+            self.give_up_if_due(settings, (from, to));
+            // Also check the reverse direction now: a suspicion may have closed it, and this message may end that
             // suspicion.
-            self.give_up_if_due(rules, (to, from));
+            self.give_up_if_due(settings, (to, from));
             if is_cut && !self.stalled_connections.blocked.contains_key(&(from, to)) {
-                self.stall(rules, (from, to), self.transport.round_trip(&delivery.header));
+                self.stall(settings, (from, to), self.transport.round_trip(&delivery.header));
             }
             if let Some(stall) =
                 self.stalled_connections.blocked.get_mut(&(from, to)).filter(|stall| stall.retransmits_at.is_some())
@@ -105,21 +105,21 @@ impl Environment<'_> {
         !is_cut
     }
 
-    /// Retransmits on a stalled connection. If the cut has healed, the held messages arrive in order; otherwise the
-    /// sender backs off.
+    /// Retransmits on a stalled connection. If the partition has healed, the held messages arrive in order; otherwise
+    /// the sender backs off.
     pub(crate) fn retransmit(&mut self, listener: &mut impl NodeListener, direction: Direction) {
-        let Some(rules) = self.config.network.connections else { return };
+        let Some(settings) = self.config.network.connections else { return };
         self.connect_if_due(listener, direction);
-        self.give_up_if_due(rules, direction);
+        self.give_up_if_due(settings, direction);
         if self.stalled_connections.blocked.get(&direction).is_none_or(|stall| stall.retransmits_at != Some(self.now)) {
             return;
         }
         if self.is_cut(direction) {
-            return self.back_off(rules, direction);
+            return self.back_off(settings, direction);
         }
         let mut held = self.end_stall(direction).held;
-        let place = |delivery: &Delivery| (delivery.sent_at, delivery.header.number);
-        sort::by(&mut held, |left, right| place(left).cmp(&place(right)));
+        let send_order = |delivery: &Delivery| (delivery.sent_at, delivery.header.number);
+        sort::by(&mut held, |left, right| send_order(left).cmp(&send_order(right)));
         for mut delivery in held {
             if self.has_expired(&delivery) {
                 self.drop_in_flight(&delivery);
@@ -130,8 +130,8 @@ impl Environment<'_> {
         }
     }
 
-    /// Whether a held request is past its timeout in a store that drops such requests. Their age counts from when they
-    /// were sent (Cassandra's `internode_timeout`), which a node cannot know of a client's request.
+    /// Returns whether a held request has timed out, in a store that drops such requests. Age is measured from the send
+    /// time (Cassandra's `internode_timeout`), which a node does not know for client requests.
     pub(crate) fn has_expired(&self, delivery: &Delivery) -> bool {
         let protocol = &self.shared.config;
         protocol.storage.queue.expires_at_timeout
@@ -142,15 +142,14 @@ impl Environment<'_> {
                 .is_some_and(|timeout| self.now.since(delivery.sent_at) > timeout)
     }
 
-    /// Reopens the connections that were given up and whose cut has healed, so that the next cut holds their messages
-    /// again.
+    /// Reopens abandoned connections whose partition has healed, so that the next partition holds their messages again.
     pub(crate) fn reopen_healed_connections(&mut self) {
         let mut stalls = std::mem::take(&mut self.stalled_connections.blocked);
         stalls.retain(|&direction, stall| stall.retransmits_at.is_some() || self.is_cut(direction));
         self.stalled_connections.blocked = stalls;
     }
 
-    fn stall(&mut self, rules: Connections, direction: Direction, round_trip: Span) {
+    fn stall(&mut self, settings: Connections, direction: Direction, round_trip: Span) {
         let stall = Stall {
             since: self.now,
             round_trip,
@@ -159,33 +158,33 @@ impl Environment<'_> {
             held: Vec::new(),
         };
         self.stalled_connections.blocked.insert(direction, stall);
-        // A stall outlasts its cut and holds pings too, so the pings of both nodes must be simulated until it ends.
+        // A stall outlasts its partition and also holds pings, so both nodes' pings must be simulated until it ends.
         self.shared.quiescent_links.on_fault(self.now, Some(&[direction.0, direction.1]), true);
-        self.back_off(rules, direction);
-        self.give_up_if_due(rules, direction);
+        self.back_off(settings, direction);
+        self.give_up_if_due(settings, direction);
     }
 
     fn end_stall(&mut self, direction: Direction) -> Stall {
         self.shared.quiescent_links.on_fault(self.now, Some(&[direction.0, direction.1]), false);
-        self.stalled_connections.blocked.remove(&direction).expect("the caller found it")
+        self.stalled_connections.blocked.remove(&direction).expect("the connection is stalled")
     }
 
-    fn back_off(&mut self, rules: Connections, direction: Direction) {
-        let stall = self.stalled_connections.blocked.get_mut(&direction).expect("the caller found it");
-        let at = self.now + rules.next_retransmit_delay(self.now.since(stall.since), stall.round_trip);
+    fn back_off(&mut self, settings: Connections, direction: Direction) {
+        let stall = self.stalled_connections.blocked.get_mut(&direction).expect("the connection is stalled");
+        let at = self.now + settings.next_retransmit_delay(self.now.since(stall.since), stall.round_trip);
         stall.retransmits_at = Some(at);
         self.event_queue.schedule(at, Event::Retransmit(direction));
     }
 
-    fn give_up_if_due(&mut self, rules: Connections, direction: Direction) {
+    fn give_up_if_due(&mut self, settings: Connections, direction: Direction) {
         let Some(stall) =
             self.stalled_connections.blocked.get(&direction).filter(|stall| stall.retransmits_at.is_some())
         else {
             return;
         };
-        let is_due = self.now.since(stall.since) >= rules.give_up_after
+        let is_due = self.now.since(stall.since) >= settings.give_up_after
             || stall.incarnations != self.incarnations(direction)
-            || self.is_connection_closed(rules, direction);
+            || self.is_connection_closed(settings, direction);
         if !is_due {
             return;
         }
@@ -198,10 +197,10 @@ impl Environment<'_> {
         }
     }
 
-    /// Whether either node has closed their connection, by a crash or because it suspects the other.
-    pub(crate) fn is_connection_closed(&self, rules: Connections, (from, to): Direction) -> bool {
+    /// Returns whether either node has closed the connection, by crashing or by suspecting the other.
+    pub(crate) fn is_connection_closed(&self, settings: Connections, (from, to): Direction) -> bool {
         let has_closed = |node: NodeId, peer| {
-            self.processes.is_down(node) || rules.give_up_suspects && !self.nodes[node.index()].trusts(peer)
+            self.processes.is_down(node) || settings.give_up_suspects && !self.nodes[node.index()].trusts(peer)
         };
         has_closed(from, to) || has_closed(to, from)
     }

@@ -1,6 +1,7 @@
-//! The path of a message: it is sent, waits in the agenda for its delay, and is passed to its receiver.
+//! Carries a message from its sender through the event queue to its receiver.
 //!
-//! `transport` decides whether and when a message arrives. `connections` handles messages that a cut stops in flight.
+//! `transport` decides whether and when a message arrives. `connections` handles messages that a partition stops in
+//! flight.
 
 use crate::cluster::observation::{Header, Observation, Reception, WritesInFlight};
 use crate::kernel::agenda::Due;
@@ -20,7 +21,7 @@ use crate::cluster::transport::{build_envelope, is_deduplicated, message_leg};
 impl Environment<'_> {
     /// Sends a message. A fast path serves the common case in which the network only delays messages and no observer
     /// watches them.
-    // The message is moved out through the reference, so that it is copied only once: into the agenda.
+    // The message is moved out through the reference, so that it is copied only once, into the event queue.
     #[inline(never)]
     pub fn send(&mut self, from: Endpoint, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
         if !self.can_send_fast || !self.transport.network.is_currently_delay_only() {
@@ -31,14 +32,14 @@ impl Environment<'_> {
         }
         let envelope = build_envelope(from, to, op, attempt, message);
         if self.spans_racks {
-            self.count_crossing(from, to, envelope.bytes);
+            self.count_crossing_bytes(from, to, envelope.bytes);
         }
         let at = self.transport.send_fast(self.now, &envelope);
         let header = Header { from, to, op, attempt, leg: envelope.leg, number: self.next_message_number() };
         self.deliver_at(at, header, message);
     }
 
-    /// Sends a message that may be lost, duplicated, scripted, observed or addressed to a hidden coordinator.
+    /// Sends a message that may be lost, duplicated, scripted, observed or addressed to a client-side coordinator.
     #[inline(never)]
     fn send_slow_path(&mut self, from: Endpoint, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
         let to = match to.as_node() {
@@ -48,7 +49,7 @@ impl Environment<'_> {
         let header =
             Header { from, to, op, attempt, leg: message_leg(from, message), number: self.next_message_number() };
         if self.spans_racks {
-            self.count_crossing(from, to, message.bytes());
+            self.count_crossing_bytes(from, to, message.bytes());
         }
         match self.transport.send(self.now, self.shared.draw_key(op), header, message) {
             MessageFate::Deliver(at) if !self.interest.messages => self.deliver_at(at, header, message),
@@ -59,14 +60,14 @@ impl Environment<'_> {
     /// Counts the bytes of a message that crosses racks or regions. They are charged to the sending node, or to the
     /// receiving node if a client is the sender.
     #[inline(always)]
-    fn count_crossing(&mut self, from: Endpoint, to: Endpoint, bytes: u64) {
-        let place = |end: Endpoint| self.config.network.nodes.get(end.as_node()?.index());
-        let (Some(node), Some(sender), Some(other)) = (from.as_node(), place(from), place(to)) else {
-            return self.count_client_crossing(from, to, bytes);
+    fn count_crossing_bytes(&mut self, from: Endpoint, to: Endpoint, bytes: u64) {
+        let location = |endpoint: Endpoint| self.config.network.nodes.get(endpoint.as_node()?.index());
+        let (Some(node), Some(sender), Some(receiver)) = (from.as_node(), location(from), location(to)) else {
+            return self.count_client_crossing_bytes(from, to, bytes);
         };
-        if sender.region != other.region {
+        if sender.region != receiver.region {
             self.nodes[node.index()].stats.bytes_across_regions += bytes;
-        } else if sender.rack != other.rack {
+        } else if sender.rack != receiver.rack {
             self.nodes[node.index()].stats.bytes_across_racks += bytes;
         }
     }
@@ -74,7 +75,7 @@ impl Environment<'_> {
     /// Counts the bytes of a message between a client and a node if it crosses racks or regions. They are charged to
     /// the node.
     #[inline(never)]
-    fn count_client_crossing(&mut self, from: Endpoint, to: Endpoint, bytes: u64) {
+    fn count_client_crossing_bytes(&mut self, from: Endpoint, to: Endpoint, bytes: u64) {
         let Some(node) = from.as_node().or(to.as_node()) else { return };
         let Some((from_region, from_rack)) = self.region_and_rack(from) else { return };
         let Some((to_region, to_rack)) = self.region_and_rack(to) else { return };
@@ -86,12 +87,12 @@ impl Environment<'_> {
         }
     }
 
-    /// Where an endpoint is. A client may be in no rack, or in no region at all.
+    /// Returns an endpoint's region and rack. A client may have no rack, or no region either.
     #[inline]
     fn region_and_rack(&self, endpoint: Endpoint) -> Option<(u32, Option<u32>)> {
         if let Some(node) = endpoint.as_node() {
-            let place = self.config.network.nodes.get(node.index())?;
-            return Some((place.region, Some(place.rack)));
+            let location = self.config.network.nodes.get(node.index())?;
+            return Some((location.region, Some(location.rack)));
         }
         let session = endpoint.as_client()?;
         group_location(self.config, self.transport.session_group(session).index()).region_and_rack(session)
@@ -103,7 +104,7 @@ impl Environment<'_> {
         self.event_queue.schedule_with(at, || Event::Deliver(Delivery { header, sent_at, message: message.take() }));
     }
 
-    /// Shows a sent message to the observers, and schedules zero, one or two deliveries according to `fate`.
+    /// Reports a sent message to the observers, and schedules zero, one or two deliveries according to `fate`.
     #[inline(never)]
     fn apply_fate(&mut self, header: Header, message: &mut Message, mut fate: MessageFate) {
         if let MessageFate::Twice(first, _) = fate
@@ -137,8 +138,8 @@ impl Environment<'_> {
         }
     }
 
-    /// Sends a message of a coordinator that runs inside a client. Messages to nodes leave from the client's endpoint.
-    /// A response to the client itself is delivered without delay.
+    /// Sends a message from a coordinator that runs inside a client. Messages to nodes leave from the client's
+    /// endpoint. A response to the client itself is delivered without delay.
     #[inline(never)]
     fn send_as_client(&mut self, node: NodeId, to: Endpoint, op: OpId, attempt: u16, message: &mut Message) {
         let from = self.transport.coordinator_endpoint(node, op);
@@ -157,8 +158,8 @@ impl Environment<'_> {
         number
     }
 
-    /// Returns whether a message that is due reaches its destination, and counts it if so. A network cut may drop the
-    /// message instead, or its connection may hold it.
+    /// Returns whether a due message reaches its destination, and counts it if so. A partition may drop the message
+    /// instead, or its connection may hold it.
     #[inline(always)]
     pub fn try_arrive(&mut self, delivery: &mut Delivery) -> bool {
         let passes =
@@ -171,13 +172,13 @@ impl Environment<'_> {
 
     /// Adds the arrival of a message to the digest and notifies the observers, even if the receiver is down or paused.
     #[inline(always)]
-    pub fn record_arrival(&mut self, delivery: &Delivery, end: Reception) {
+    pub fn record_arrival(&mut self, delivery: &Delivery, reception: Reception) {
         let Header { from, to, op, attempt, leg, .. } = delivery.header;
-        let ends = u64::from(from.0) << 32 | u64::from(to.0);
+        let endpoints = u64::from(from.0) << 32 | u64::from(to.0);
         let kind = 4 << 56 | (leg.index() as u64) << 48 | u64::from(attempt) << 32;
-        self.record_in_digest(ends, op.0, kind ^ content_hash(&delivery.message, self.config.context_hash) >> 16);
+        self.record_in_digest(endpoints, op.0, kind ^ content_hash(&delivery.message, self.config.context_hash) >> 16);
         if self.interest.messages {
-            self.notify_arrived(delivery, end);
+            self.notify_arrived(delivery, reception);
         }
     }
 
@@ -186,12 +187,12 @@ impl Environment<'_> {
     #[inline(always)]
     pub fn deliver_to_node(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
         let state = self.processes.state(node);
-        let end = match state {
+        let reception = match state {
             ProcessState::Up => Reception::Taken,
             ProcessState::Down => Reception::ReceiverDown,
             ProcessState::Paused => Reception::ReceiverPaused,
         };
-        self.record_arrival(delivery, end);
+        self.record_arrival(delivery, reception);
         if state == ProcessState::Up {
             if self.needs_arrival_slow_path {
                 if self.enqueue_if_cpu_busy(node, delivery) {
@@ -227,21 +228,21 @@ impl Environment<'_> {
     fn handle_unobserved(&mut self, listener: &mut impl NodeListener, node: NodeId, delivery: &mut Delivery) {
         let Header { from, op, attempt, number, .. } = delivery.header;
         let sender = if self.can_send_fast { from } else { self.transport.logical_sender(from, &delivery.message) };
-        let sent = (sender, op, attempt);
+        let origin = (sender, op, attempt);
         self.current_message = Some(number);
-        self.nodes[node.index()].receive(&mut self.shared, self.now, sent, &mut delivery.message, &mut self.outputs);
+        self.nodes[node.index()].receive(&mut self.shared, self.now, origin, &mut delivery.message, &mut self.outputs);
         if !self.outputs.is_empty() {
             self.apply_outputs(listener, node);
         }
         self.current_message = None;
     }
 
-    /// Answers a request to a crashed process with "connection closed" or "connection refused". Nothing is sent if the machine has no power,
-    /// or if the sender is not configured to react to refusals.
+    /// Responds to a request for a crashed process with "connection closed" or "connection refused". Sends nothing if
+    /// the machine is powered off, or if the sender is not configured to react to refusals.
     #[cold]
     fn refuse(&mut self, node: NodeId, delivery: &mut Delivery) {
         let Header { from, op, attempt, number, .. } = delivery.header;
-        let is_noticed = match (&delivery.message, from.as_client()) {
+        let sender_handles_refusal = match (&delivery.message, from.as_client()) {
             (Message::Get { .. } | Message::Put { .. }, Some(session)) => {
                 let group = self.config.groups.get(self.transport.session_group(session).index());
                 group.is_some_and(|group| group.driver.reconnect.is_some())
@@ -258,36 +259,36 @@ impl Environment<'_> {
         self.current_message = Some(number);
         if let Some(request) = self.request_aborted_in_flight(node, delivery) {
             self.close_connection(node, request);
-        } else if is_noticed {
+        } else if sender_handles_refusal {
             let mut refusal = Message::Refused(Box::new(delivery.message.take()));
             self.send(Endpoint::node(node), from, op, attempt, &mut refusal);
         }
         self.current_message = None;
     }
 
-    /// Adds to the traffic statistics the pings and replies that were not simulated because their links are free of
-    /// faults.
+    /// Updates the traffic statistics with the pings and replies that were not simulated because their links are
+    /// fault-free.
     #[inline(never)]
     pub fn count_skipped_pings(&mut self, node: NodeId) {
         let ping = Message::Probe { sent_at: self.now }.bytes();
         let pong = Message::ProbeAck.bytes();
         let skipped_pings = &mut self.shared.quiescent_links.skipped_pings;
-        let places = &self.config.network.nodes;
+        let locations = &self.config.network.nodes;
         let count = skipped_pings.len() as u64;
         self.transport.network.record_delivered(Leg::Probe, 2 * count, count * (ping + pong));
         self.arrived_count += 2 * count;
-        let here = places[node.index()];
+        let local = locations[node.index()];
         if !self.spans_racks {
             skipped_pings.clear();
             return;
         }
         for peer in skipped_pings.drain(..) {
-            let there = places[peer.index()];
+            let remote = locations[peer.index()];
             for (sender, bytes) in [(node, ping), (peer, pong)] {
                 let stats = &mut self.nodes[sender.index()].stats;
-                if here.region != there.region {
+                if local.region != remote.region {
                     stats.bytes_across_regions += bytes;
-                } else if here.rack != there.rack {
+                } else if local.rack != remote.rack {
                     stats.bytes_across_racks += bytes;
                 }
             }
@@ -306,8 +307,7 @@ impl Environment<'_> {
         deliveries
     }
 
-    /// Returns the number of messages that have arrived and the number still in flight, without messages from an
-    /// endpoint to itself.
+    /// Returns the numbers of arrived and in-flight messages, excluding messages from an endpoint to itself.
     pub fn arrived_and_in_flight_counts(&self, scheduled: &[Delivery]) -> (u64, u64) {
         let remote = scheduled.iter().filter(|delivery| delivery.header.from != delivery.header.to);
         (self.arrived_count, (remote.count() + self.held_messages().count()) as u64)

@@ -1,5 +1,5 @@
-//! Connects protocol messages with the simulated network. Finds the leg (message type) and client group of each
-//! message, and lets the script or the network decide its delay or loss.
+//! Adapts protocol messages to the simulated network. Determines each message's leg (message type) and client group,
+//! and lets the script or the network decide its delay or loss.
 
 pub(super) mod connection_close;
 pub(super) mod connections;
@@ -23,8 +23,8 @@ use super::event::Delivery;
 /// The simulated network, with the tables that are needed to address messages and to apply scripted delays and losses.
 pub(super) struct Transport {
     pub network: Network,
-    /// The client group of each session. It is a table because every message of a client needs this lookup.
-    group_of: Vec<GroupId>,
+    /// The client group of each session, precomputed because every client message needs this lookup.
+    session_groups: Vec<GroupId>,
     /// For each group whose clients coordinate their own requests: the node that acts as their coordinator, and the
     /// group's first session, from which the coordinator's background messages are sent.
     coordinators: Vec<Option<(NodeId, SessionId)>>,
@@ -40,12 +40,17 @@ impl Transport {
     /// clients coordinate their own requests.
     pub fn new(config: &RunConfig, coordinators: Vec<Option<NodeId>>) -> Transport {
         let sessions = config.groups.iter().map(|group| group.sessions).chain(config.scripted.iter().map(|_| 1));
-        let group_of = sessions.enumerate().flat_map(|(group, count)| (0..count).map(move |_| GroupId(group as u16)));
-        let first = config.groups.iter().map(|group| group.first_session);
+        let session_groups =
+            sessions.enumerate().flat_map(|(group, count)| (0..count).map(move |_| GroupId(group as u16)));
+        let first_sessions = config.groups.iter().map(|group| group.first_session);
         Transport {
             network: Network::with_samplers(&config.network, config.seed, &config.precomputed.delays),
-            group_of: group_of.collect(),
-            coordinators: coordinators.into_iter().zip(first).map(|(node, first)| Some((node?, first))).collect(),
+            session_groups: session_groups.collect(),
+            coordinators: coordinators
+                .into_iter()
+                .zip(first_sessions)
+                .map(|(node, first_session)| Some((node?, first_session)))
+                .collect(),
             scripted: Map::default(),
             applied_fates: BTreeSet::new(),
         }
@@ -53,22 +58,23 @@ impl Transport {
 
     #[inline]
     pub fn session_group(&self, session: SessionId) -> GroupId {
-        self.group_of[session.index()]
+        self.session_groups[session.index()]
     }
 
     /// Returns the mean round-trip time of a read between each pair of regions, in nanoseconds, measured between their
     /// first nodes.
     pub fn region_round_trips(&self, config: &RunConfig) -> Vec<Vec<u64>> {
-        let first = |region| config.network.nodes.iter().position(|place| place.region == region);
-        let ends: Vec<Option<Endpoint>> =
-            (0..config.network.regions).map(|region| Some(Endpoint::node(NodeId(first(region)? as u32)))).collect();
-        let between = |from: &Option<Endpoint>, to: &Option<Endpoint>| {
+        let first_node = |region| config.network.nodes.iter().position(|location| location.region == region);
+        let endpoints: Vec<Option<Endpoint>> = (0..config.network.regions)
+            .map(|region| Some(Endpoint::node(NodeId(first_node(region)? as u32))))
+            .collect();
+        let round_trip = |from: &Option<Endpoint>, to: &Option<Endpoint>| {
             from.zip(*to).map_or(0, |(from, to)| {
-                let there = self.network.mean_delay(from, to, Leg::ReadRequest);
-                (there + self.network.mean_delay(to, from, Leg::ReadResponse)) as u64
+                let outbound = self.network.mean_delay(from, to, Leg::ReadRequest);
+                (outbound + self.network.mean_delay(to, from, Leg::ReadResponse)) as u64
             })
         };
-        ends.iter().map(|from| ends.iter().map(|to| between(from, to)).collect()).collect()
+        endpoints.iter().map(|from| endpoints.iter().map(|to| round_trip(from, to)).collect()).collect()
     }
 
     /// Returns the group of the client at either end of a message, or group 0 for a message between nodes.
@@ -89,8 +95,8 @@ impl Transport {
         if !op.is_background() {
             return Endpoint::client(op.session());
         }
-        let found = self.coordinators.iter().flatten().find(|(node, _)| *node == coordinator);
-        Endpoint::client(found.expect("only hidden coordinators are carried").1)
+        let entry = self.coordinators.iter().flatten().find(|(node, _)| *node == coordinator);
+        Endpoint::client(entry.expect("the node is a client-side coordinator").1)
     }
 
     /// Returns the sender of a message as the receiving node sees it. A client that coordinates its own requests
@@ -101,7 +107,7 @@ impl Transport {
             (None, _) | (Some(_), Message::Get { .. } | Message::Put { .. }) => from,
             (Some(session), _) => {
                 let coordinator = self.client_coordinator(self.session_group(session));
-                Endpoint::node(coordinator.expect("only clients that coordinate speak to replicas"))
+                Endpoint::node(coordinator.expect("only coordinating clients send to replicas"))
             }
         }
     }
@@ -111,10 +117,10 @@ impl Transport {
         self.scripted.insert(op, (step, fates));
     }
 
-    /// Sends a message, and returns whether and when it arrives. `draws` is the operation id that keys the message's
+    /// Sends a message, and returns whether and when it arrives. `draw_key` is the operation id that keys the message's
     /// random draws.
     #[inline(always)]
-    pub fn send(&mut self, now: SimTime, draws: u64, header: Header, message: &Message) -> MessageFate {
+    pub fn send(&mut self, now: SimTime, draw_key: u64, header: Header, message: &Message) -> MessageFate {
         let Header { from, to, op, attempt, leg, .. } = header;
         // The header is rebuilt for this rare call so that, for all other messages, it can stay in registers.
         if op.is_scripted()
@@ -123,70 +129,71 @@ impl Transport {
             return fate;
         }
         let group = self.group_between(from, to);
-        let replica = replica_end(leg, from, to);
+        let replica = replica_endpoint(leg, from, to);
         let attempt = attempt_and_round(attempt, message);
-        self.network.send(now, &Envelope { from, to, group, leg, op: draws, replica, attempt, bytes: message.bytes() })
+        self.network
+            .send(now, &Envelope { from, to, group, leg, op: draw_key, replica, attempt, bytes: message.bytes() })
     }
 
     /// Sends a message on the fast path, and returns its arrival time. The message must not be scripted, and the
     /// network must currently do nothing but delay messages.
     #[inline(always)]
     pub fn send_fast(&mut self, now: SimTime, envelope: &Envelope) -> SimTime {
-        self.network.send_fast(now, envelope, &self.group_of)
+        self.network.send_fast(now, envelope, &self.session_groups)
     }
 
-    /// Applies the delay or loss that the script prescribes for a message; `None` if no rule matches. A network cut
+    /// Applies the delay or loss that the script prescribes for a message; `None` if no rule matches. A partition
     /// overrides the script.
     #[inline(never)]
     fn send_by_script(&mut self, now: SimTime, header: Header, message: &Message) -> Option<MessageFate> {
         let Header { from, to, op, leg, .. } = header;
         let (step, fates) = self.scripted.get(&op)?;
-        let (place, fate) = scripted_fate(fates, leg, scripted_replica(&header, message))?;
-        if let Some(place) = place {
-            self.applied_fates.insert((*step, place));
+        let (index, fate) = scripted_fate(fates, leg, scripted_replica(&header, message))?;
+        if let Some(index) = index {
+            self.applied_fates.insert((*step, index));
         }
         let fate = match fate {
             _ if self.network.cut_between(from, to, self.group_between(from, to)) => MessageFate::Lost(DropReason::Cut),
             LegFate::Takes(span) => MessageFate::Deliver(now + span),
             LegFate::Lost => MessageFate::Lost(DropReason::Script),
         };
-        // A put that is forwarded again may go to the forwarding node itself, which is no traffic.
+        // A re-forwarded put may go to the forwarding node itself, which does not count as traffic.
         if from != to {
             self.network.charge(leg, message.bytes(), fate);
         }
         Some(fate)
     }
 
-    /// Whether the script decides the fate of a message, in the place of the network.
+    /// Returns whether the script, rather than the network, decides a message's fate.
     pub fn has_scripted_fate(&self, header: &Header, message: &Message) -> bool {
         let fate = |(_, fates): &(u32, Fates)| scripted_fate(fates, header.leg, scripted_replica(header, message));
         header.op.is_scripted() && self.scripted.get(&header.op).and_then(fate).is_some()
     }
 
-    /// Whether a transmission of a message is lost at random. `draws` keys the draw, as in [`Transport::send`].
-    pub fn loses_packet(&mut self, draws: u64, delivery: &Delivery, transmission: u32) -> bool {
+    /// Returns whether one transmission of a message is randomly lost. See [`Transport::send`] for `draw_key`.
+    pub fn loses_packet(&mut self, draw_key: u64, delivery: &Delivery, transmission: u32) -> bool {
         let Header { from, to, op, attempt, .. } = delivery.header;
         let group = self.group_between(from, to);
-        let envelope = Envelope { group, op: draws, ..build_envelope(from, to, op, attempt, &delivery.message) };
+        let envelope = Envelope { group, op: draw_key, ..build_envelope(from, to, op, attempt, &delivery.message) };
         self.network.should_drop_packet(&envelope, transmission)
     }
 
-    /// The mean round-trip time of the connection that carries a message.
+    /// Returns the mean round-trip time of the connection carrying a message.
     pub fn round_trip(&self, &Header { from, to, leg, .. }: &Header) -> Span {
         self.network.mean_round_trip((from, to, self.group_between(from, to)), leg)
     }
 
-    /// Whether a cut has stopped a message that would arrive now.
+    /// Returns whether a partition has stopped a message that would arrive now.
     pub fn is_blocked_by_cut(&mut self, now: SimTime, sent_at: SimTime, header: &Header) -> bool {
         let &Header { from, to, .. } = header;
         self.network.is_cut_in_flight(now, sent_at, (from, to, self.group_between(from, to)))
     }
 }
 
-/// Returns the replica by which a script names a message. A read repair and its acknowledgement share a message type,
-/// and the replica of the acknowledgement is its sender.
+/// Returns the replica by which script rules identify a message. A read repair and its acknowledgement share a leg, and
+/// the acknowledgement's replica is its sender.
 fn scripted_replica(&Header { from, to, leg, .. }: &Header, message: &Message) -> u32 {
-    if matches!(message, Message::RepairAck { .. }) { from.0 } else { replica_end(leg, from, to) }
+    if matches!(message, Message::RepairAck { .. }) { from.0 } else { replica_endpoint(leg, from, to) }
 }
 
 /// Finds the scripted delay or loss for a message of type `leg` to or from `replica`, with the index of the matching
@@ -199,12 +206,13 @@ fn scripted_fate(fates: &Fates, leg: Leg, replica: u32) -> Option<(Option<usize>
     {
         return Some((None, LegFate::Lost));
     }
-    let last = |whose: Option<NodeId>| fates.legs.iter().rposition(|(l, node, _)| *l == leg && *node == whose);
-    last(Some(replica)).or_else(|| last(None)).map(|place| (Some(place), fates.legs[place].2))
+    let last_match =
+        |target: Option<NodeId>| fates.legs.iter().rposition(|(rule_leg, node, _)| *rule_leg == leg && *node == target);
+    last_match(Some(replica)).or_else(|| last_match(None)).map(|index| (Some(index), fates.legs[index].2))
 }
 
-/// Whether a duplicate of this message is discarded. Clients send puts over connections, which drop duplicates; a put
-/// that was coordinated twice would create two versions.
+/// Returns whether duplicates of this message are discarded. Clients send puts over connections, which drop duplicates;
+/// a put coordinated twice would create two versions.
 pub(super) fn is_deduplicated(message: &Message) -> bool {
     matches!(message, Message::Put { .. })
 }
@@ -214,7 +222,7 @@ pub(super) fn is_deduplicated(message: &Message) -> bool {
 #[inline(always)]
 pub(super) fn build_envelope(from: Endpoint, to: Endpoint, op: OpId, attempt: u16, message: &Message) -> Envelope {
     let leg = message_leg(from, message);
-    let replica = replica_end(leg, from, to);
+    let replica = replica_endpoint(leg, from, to);
     let attempt = attempt_and_round(attempt, message);
     Envelope { from, to, group: GroupId(0), leg, op: op.0, replica, attempt, bytes: message.bytes() }
 }
@@ -239,7 +247,7 @@ pub(super) fn message_leg(from: Endpoint, message: &Message) -> Leg {
         Message::Read { .. } => Leg::ReadRequest,
         Message::ReadReply { .. } | Message::NotOwner { of_write: false, .. } => Leg::ReadResponse,
         Message::Write { .. } | Message::Relay(_) => Leg::WriteRequest,
-        Message::Refused(request) => leg_of_refusal(request),
+        Message::Refused(request) => refusal_leg(request),
         Message::WriteAck { .. } | Message::NotOwner { of_write: true, .. } => Leg::WriteAck,
         Message::Repair { .. } | Message::RepairAck { .. } | Message::Reap { .. } => Leg::ReadRepair,
         Message::Hints { .. }
@@ -263,7 +271,7 @@ pub(super) fn message_leg(from: Endpoint, message: &Message) -> Leg {
 
 /// Returns the message type of a "connection refused", which is the type that the response to `request` would have had.
 #[cold]
-fn leg_of_refusal(request: &Message) -> Leg {
+fn refusal_leg(request: &Message) -> Leg {
     match request {
         Message::Read { .. } => Leg::ReadResponse,
         Message::Write { .. } | Message::Relay(_) => Leg::WriteAck,
@@ -275,7 +283,7 @@ fn leg_of_refusal(request: &Message) -> Leg {
 /// Returns the replica's end of a message: the receiver of a request, or the sender of a response. Random draws are
 /// keyed by this end, so that they do not depend on which node coordinates.
 #[inline(always)]
-fn replica_end(leg: Leg, from: Endpoint, to: Endpoint) -> u32 {
+fn replica_endpoint(leg: Leg, from: Endpoint, to: Endpoint) -> u32 {
     match leg {
         Leg::WriteAck | Leg::ReadResponse | Leg::ClientResponse => from.0,
         _ => to.0,
@@ -287,7 +295,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_fate_that_names_the_replica_counts() {
+    fn scripted_fate_prefers_named_replica_then_last_rule() {
         let takes = |ms| LegFate::Takes(Span::from_ms(ms));
         let fates = Fates {
             reaches: Some(vec![NodeId(1), NodeId(2)]),

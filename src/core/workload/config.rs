@@ -1,6 +1,6 @@
-//! The configuration of clients: arrivals, keys and operations.
+//! Client configuration: arrivals, keys, operations and driver behaviour.
 //!
-//! Plain data, built and checked by `scenario`.
+//! These types are plain data, built and validated by `scenario`.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -15,7 +15,7 @@ use crate::protocol::plugin::Plugin;
 use crate::protocol::policy::{ConsistencyLevel, Levels, Merge};
 use crate::version::MergeRule;
 
-/// Spacing of an open group's arrivals.
+/// The spacing of an open-loop group's arrivals.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Spacing {
     /// Exponential gaps.
@@ -24,16 +24,16 @@ pub enum Spacing {
     Even,
 }
 
-/// An interval in which the rate is multiplied.
+/// An interval during which the arrival rate is scaled.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Phase {
-    /// When it first begins.
+    /// The start of the first occurrence.
     pub from: SimTime,
-    /// How long it lasts; `None`: to the end.
+    /// The duration; `None` means until the end.
     pub lasts: Option<Span>,
-    /// The period of its recurrence.
+    /// The recurrence period.
     pub every: Option<Span>,
-    /// The factor on the rate. The factors of overlapping phases multiply.
+    /// The rate multiplier. Factors of overlapping phases multiply.
     pub factor: f64,
 }
 
@@ -41,11 +41,11 @@ pub struct Phase {
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct TraceRow {
     pub at: Span,
-    /// The number of the key among those of the trace.
+    /// The key's index in [`Trace::keys`].
     pub key: u32,
-    /// The number of the client, if the trace names clients.
+    /// The client's index, if the trace names clients.
     pub client: Option<u32>,
-    /// Bytes of the value that is written; drawn if the trace does not say it.
+    /// The written value's size in bytes; sampled if the trace omits it.
     pub size: Option<u32>,
     pub operation: OperationKind,
 }
@@ -53,28 +53,28 @@ pub struct TraceRow {
 /// Recorded operations, and how they are replayed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Trace {
-    /// In the order of time; all runs share them.
+    /// The rows in chronological order, shared by all runs.
     pub rows: Arc<Vec<TraceRow>>,
-    /// The keys by the numbers that rows have for them.
+    /// The keys, indexed by [`TraceRow::key`].
     pub keys: Arc<[KeyId]>,
-    /// Nanoseconds that are added to the time of each row, before it is divided by `speed`.
+    /// Nanoseconds added to each row's time before it is divided by `speed`.
     pub offset: i64,
     /// How many times faster than recorded the trace is replayed.
     pub speed: f64,
-    /// The time after which the trace begins again, as it was recorded.
+    /// The period, in recorded time, after which the trace repeats.
     pub period: Option<Span>,
 }
 
 impl Trace {
-    /// When a row begins for the nth time, from 0; `None` if that is before the run.
+    /// Returns a row's start time in repetition `round` (from 0); `None` if that is before the run.
     pub fn time(&self, row: &TraceRow, round: u64) -> Option<SimTime> {
-        let rounds = i128::from(round) * self.period.map_or(0, |period| i128::from(period.0));
-        let at = u64::try_from(i128::from(row.at.0) + i128::from(self.offset) + rounds).ok()?;
-        // As floats, recorded times of more than a hundred days would be rounded.
+        let round_offset = i128::from(round) * self.period.map_or(0, |period| i128::from(period.0));
+        let at = u64::try_from(i128::from(row.at.0) + i128::from(self.offset) + round_offset).ok()?;
+        // Converting to a float would round recorded times beyond about a hundred days.
         Some(SimTime(if self.speed == 1.0 { at } else { (at as f64 / self.speed).round() as u64 }))
     }
 
-    /// How many operations begin before a time; about so many if the trace begins again.
+    /// Returns the number of operations that begin before `stop`; approximate if the trace repeats.
     pub fn expected(&self, stop: SimTime) -> f64 {
         match self.period {
             Some(period) => {
@@ -85,7 +85,7 @@ impl Trace {
         }
     }
 
-    /// Whether its operations are those of clients that it names.
+    /// Returns whether the rows name their clients.
     pub fn names_clients(&self) -> bool {
         self.rows.first().is_some_and(|row| row.client.is_some())
     }
@@ -94,17 +94,17 @@ impl Trace {
 /// How the operations of a group arrive.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Arrival {
-    /// Arrivals are independent of answers; latency counts from the intended start.
+    /// Open loop: arrivals are independent of responses, and latency is measured from the intended start.
     Open {
         /// The rate of the whole group, in operations per nanosecond.
         rate: f64,
         spacing: Spacing,
-        /// Changes of the rate.
+        /// Temporary rate changes.
         phases: Vec<Phase>,
     },
-    /// Each session waits for its answer, thinks, and continues.
+    /// Closed loop: each session waits for its response, thinks, and continues.
     Closed {
-        /// Thinking time in nanoseconds.
+        /// Think time in nanoseconds.
         think: Dist,
     },
     Trace(Trace),
@@ -112,6 +112,7 @@ pub enum Arrival {
 
 /// The distribution of keys.
 #[derive(Clone, PartialEq, Debug)]
+#[doc(alias = "KeyDistribution")]
 pub enum KeyChoice {
     Uniform {
         count: u64,
@@ -121,34 +122,36 @@ pub enum KeyChoice {
         count: u64,
         exponent: f64,
     },
-    /// A sample of such keys: each stands for so many of neighbouring ranks. Zipf over fewer keys would be less skewed.
+    /// A sample of Zipf keys, each representing `ranks_per_key` adjacent ranks. Plain Zipf over fewer keys would be
+    /// less skewed.
     ZipfByRank {
         count: u64,
         exponent: f64,
         ranks_per_key: u64,
-        /// The hottest keys stand for fewer ranks, so that each has about this share of the operations at most.
+        /// The approximate maximum fraction of operations per key. The hottest keys represent fewer ranks to respect
+        /// it.
         share_max: f64,
-        /// Moves the keys that stand for several ranks to other places on the ring.
+        /// Moves keys that represent several ranks to other ring positions.
         shift: u64,
     },
-    /// The keys of a sample: `real` chooses among the real keys, for which those of `strata` stand in order.
+    /// The keys of a sampled run: `real` chooses a real key, and the keys of `strata` represent those in order.
     Sampled {
         real: Box<KeyChoice>,
         strata: Vec<crate::kernel::weights::Stratum>,
-        /// The real operations that a simulated one stands for.
+        /// The number of real operations per simulated operation.
         sample: u32,
     },
-    /// As Zipf, by recency of writes.
+    /// Zipf, ranked by write recency.
     Latest {
         count: u64,
         exponent: f64,
     },
-    /// Some keys get a share of the traffic.
+    /// A hot subset of keys receives a fixed fraction of the traffic.
     Hot {
         count: u64,
-        /// How many of them are hot.
+        /// The number of hot keys.
         hot: u64,
-        /// Share of the operations on hot keys.
+        /// The fraction of operations on hot keys.
         share: f64,
     },
     /// Round robin.
@@ -165,11 +168,11 @@ pub enum KeyChoice {
     },
 }
 
-/// The operations of clients.
+/// The kind of a client operation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum OperationKind {
     Get,
-    /// Gets, merges, changes, puts.
+    /// A read-modify-write: get, merge, change, put.
     Update,
     /// An update that removes an item.
     Remove,
@@ -177,7 +180,7 @@ pub enum OperationKind {
     Put,
     /// A delete with the session's context.
     Delete,
-    /// A put, and a read some time after its answer.
+    /// A put, followed by a read some time after its response.
     WriteThenRead,
 }
 
@@ -186,14 +189,14 @@ pub enum OperationKind {
 pub enum Data {
     /// Opaque bytes.
     Blob(MergeRule),
-    /// A set, the shopping cart.
+    /// A set, like Dynamo's shopping cart.
     Set(MergeRule),
     /// A counter with increments.
     Counter(MergeRule),
 }
 
 impl Data {
-    /// The rule by which clients merge siblings.
+    /// Returns the rule by which clients merge siblings.
     pub const fn merge(self) -> MergeRule {
         match self {
             Data::Blob(rule) | Data::Set(rule) | Data::Counter(rule) => rule,
@@ -201,22 +204,24 @@ impl Data {
     }
 }
 
-/// The context of a put.
+/// Selects the causal context that a put carries.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ContextRule {
-    /// That of the session's last answer for the key, read or write.
+    /// The context of the session's last read or write response for the key.
     LastSeen,
-    /// That of its last read.
+    /// The context of the session's last read.
     LastRead,
-    /// None: a blind put.
+    /// No context: a blind put.
     None,
 }
 
 /// How a load balancer chooses a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(alias = "LoadBalancingStrategy")]
 pub enum Pick {
     Random,
     /// Round robin.
+    #[doc(alias = "RoundRobin")]
     InTurn,
     /// Session i always uses the i-th node.
     Sticky,
@@ -225,30 +230,30 @@ pub enum Pick {
 /// What a load balancer does when none of its region's nodes can be reached.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Failover {
-    /// It sends requests to the nearest region that has one.
+    /// Sends requests to the nearest region with a reachable node.
     Nearest,
-    /// It refuses them.
+    /// Refuses the requests.
     Never,
 }
 
 /// How requests are routed (Dynamo §5, §6.4).
 #[derive(Clone, PartialEq, Debug)]
 pub enum Routing {
-    /// By a load balancer that knows which nodes are up, but not the ring.
+    /// A load balancer that knows which nodes are up, but not the ring.
     LoadBalancer {
-        /// Its nodes; `None`: those of the session's region.
+        /// The backend nodes; `None` means those in the session's region.
         among: Option<Vec<NodeId>>,
         pick: Pick,
         failover: Failover,
     },
     /// The client polls the ring and contacts a replica.
     RingAware {
-        /// Period of the polls.
+        /// The polling interval.
         poll: Span,
     },
     /// The client polls the ring and coordinates its requests itself.
     ClientDriven {
-        /// Period of the polls.
+        /// The polling interval.
         poll: Span,
     },
 }
@@ -256,10 +261,10 @@ pub enum Routing {
 /// Where a retry goes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RetryTarget {
-    /// Where a first attempt might go.
+    /// Any node eligible for a first attempt.
     Any,
     Same,
-    /// To a node that the operation has not tried, while there is one.
+    /// A node that the operation has not tried, if any remains.
     Next,
 }
 
@@ -275,7 +280,7 @@ pub enum Jitter {
     Decorrelated,
 }
 
-/// The wait before a retry: `base` before the first, and twice as long before each further one, up to `cap`.
+/// Exponential retry backoff: the delay starts at `base` and doubles with each retry, up to `cap`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Backoff {
     pub base: Span,
@@ -283,22 +288,23 @@ pub struct Backoff {
     pub jitter: Jitter,
 }
 
-/// A token bucket of a group. Each retry or hedge takes a token, and each first request adds a part of one.
+/// A per-group token bucket. Each retry or hedge takes a token, and each first attempt adds a fraction of one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RetryBudgetConfig {
-    /// What a first request adds, in units of which [`RetryBudgetConfig::UNITS_PER_TOKEN`] make a token.
+    /// The units added per first attempt; [`RetryBudgetConfig::UNITS_PER_TOKEN`] units make a token.
     pub deposit: u64,
-    /// The tokens at the start, and at most.
+    /// The initial and maximum number of tokens.
     pub burst: u32,
 }
 
 impl RetryBudgetConfig {
-    /// Whole numbers keep ten deposits of a tenth from adding up to less than a token.
+    /// The fixed-point scale. With floats, ten deposits of 0.1 would sum to less than a token.
     pub const UNITS_PER_TOKEN: u64 = 1_000_000;
 }
 
 /// Which failures are retried, where and when.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(alias = "RetryPolicy")]
 pub struct RetryRule {
     pub on: Vec<Outcome>,
     pub to: RetryTarget,
@@ -307,77 +313,78 @@ pub struct RetryRule {
 }
 
 impl Default for RetryRule {
-    /// Every failure that may pass, anywhere.
+    /// Retries every transient failure, on any node.
     fn default() -> RetryRule {
         let on = vec![Outcome::Timeout, Outcome::TooFewReplicas, Outcome::NoCoordinator];
         RetryRule { on, to: RetryTarget::Any, backoff: None, budget: None }
     }
 }
 
-/// The replica that a client which knows the ring contacts first.
+/// Which replica a ring-aware client contacts first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum ReplicaOrder {
     #[default]
     Random,
-    /// The first of the preference list.
+    /// The first replica in the preference list.
     List,
-    /// One of its rack, or of its region, or of the nearest other region.
+    /// A replica in the client's rack, else its region, else the nearest other region.
     Nearest,
-    /// Of two random ones that with fewer open requests of this driver, if there are three or more (the Java driver).
+    /// Of two random replicas, the one with fewer in-flight requests from this driver. As in the Java driver, load is
+    /// compared only if there are at least three replicas.
     TwoChoices,
 }
 
-/// How clients deal with regions and failures, as the drivers of real stores do.
+/// How clients handle regions and failures, modelled on real database drivers.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Driver {
-    /// Whether clients that know the ring contact only nodes of their own region.
+    /// Whether ring-aware clients contact only nodes in their own region.
     pub stays_local: bool,
-    /// Which replica such a client prefers.
+    /// Which replica a ring-aware client prefers.
     pub order: ReplicaOrder,
-    /// Whether [`ReplicaOrder::TwoChoices`] tries those replicas last that are busy and hardly answer.
+    /// Whether [`ReplicaOrder::TwoChoices`] deprioritises busy replicas that rarely respond.
     pub avoids_slow_replicas: bool,
-    /// If clients learn of failures only by their effects: how often they try to reconnect to a node that they have
-    /// given up. `None`: they know at once whom they can reach.
+    /// The reconnection interval for nodes marked down, if clients detect failures only through their own requests.
+    /// With `None`, clients always know which nodes are reachable.
     pub reconnect: Option<Span>,
-    /// How long it then keeps a node that is silent.
+    /// When to mark an unresponsive node down, if `reconnect` is set.
     pub unresponsive_limits: UnresponsiveLimits,
     pub retry: RetryRule,
     /// When a get is sent to a second node as well.
     pub hedge: Hedge,
-    /// Whether a get goes to another node if its connection closes.
+    /// Whether a get is resent to another node if its connection closes.
     pub resends_gets: bool,
-    /// Whether a put does.
+    /// Like `resends_gets`, for puts.
     pub resends_puts: bool,
 }
 
-/// When a driver gives up a node whose requests time out. By default it does so at the first.
+/// When a driver marks a node down after timeouts. By default, the first timeout suffices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct UnresponsiveLimits {
     pub max_silence: Span,
-    /// It also does when more requests than this have timed out.
+    /// The node is also marked down after more timeouts than this.
     pub max_timed_out: Option<u32>,
-    /// While so many requests wait for a silent node, further ones go to other replicas.
+    /// While this many requests await an unresponsive node, further requests go to other replicas.
     pub max_in_flight: Option<u32>,
 }
 
 impl Driver {
-    /// Whether a request goes to another node if its connection closes.
+    /// Returns whether a request is resent to another node if its connection closes.
     pub(crate) fn resends_on_close(&self, is_get: bool) -> bool {
         if is_get { self.resends_gets } else { self.resends_puts }
     }
 
-    /// Whether clients hedge, back off or have a budget.
+    /// Returns whether clients hedge, back off or have a retry budget.
     pub fn paces_requests(&self) -> bool {
         self.hedge != Hedge::Never || self.retry.backoff.is_some() || self.retry.budget.is_some()
     }
 }
 
-/// The levels among which a policy chooses for each request. The arrays have those of reads, then those of writes.
+/// A policy that chooses each request's consistency level. In the arrays, index 0 is for reads and 1 for writes.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LevelPolicyConfig {
     pub policy: Plugin<dyn Levels>,
     pub candidates: [Vec<ConsistencyLevel>; 2],
-    /// One for each of `among`.
+    /// The quorum settings for each entry of `candidates`.
     pub profiles: [Vec<QuorumSettingsId>; 2],
 }
 
@@ -386,56 +393,56 @@ pub struct LevelPolicyConfig {
 pub struct GroupConfig {
     pub name: String,
     pub sessions: u32,
-    /// Number of the first session; the others follow.
+    /// The first session's id; the others follow consecutively.
     pub first_session: SessionId,
     pub start: SimTime,
-    /// No operation begins at or after this.
+    /// No operation begins at or after this time.
     pub stop: SimTime,
-    /// Operations of one session; `None`: unlimited.
+    /// The operation limit per session; `None` means unlimited.
     pub operations: Option<u64>,
     pub arrival: Arrival,
     pub keys: KeyChoice,
-    /// Number of the first key of `keys` that are counted; key i is `first_key + i`.
+    /// The first key's id, if `keys` has a count; key i is `first_key + i`.
     pub first_key: KeyId,
     /// Whether the keys exist from the beginning.
     pub preload: bool,
     /// Operations and their weights.
     pub mix: Vec<(OperationKind, f64)>,
-    /// Time between the answer to a write and its read, in nanoseconds.
+    /// The delay between a write's response and its read-back, in nanoseconds.
     pub read_after: Dist,
     pub data: Data,
-    /// Merges the siblings of a set in place of the rule of `data`.
+    /// A policy that merges set siblings, overriding the rule in `data`.
     pub merge: Option<Plugin<dyn Merge>>,
-    /// Bytes of a value.
+    /// The value size in bytes.
     pub value_size: Dist,
-    /// The context of a put.
+    /// Which context puts carry.
     pub context: ContextRule,
     pub routing: Routing,
-    /// With `levels`, that of the fewest responses.
+    /// The quorum settings. With `levels`, those requiring the fewest responses.
     pub profile: QuorumSettingsId,
     pub levels: Option<LevelPolicyConfig>,
-    /// The client's own timeout; `None`: never.
+    /// The client-side timeout, if any.
     pub timeout: Option<Span>,
     /// The number of retries after a failure.
     pub retries: u32,
     pub driver: Driver,
-    /// Whether a perfect lock admits one operation of the group at a time.
+    /// Whether an ideal lock serialises the group's operations.
     pub one_at_a_time: bool,
-    /// Whether the rows of one client of a trace may overlap.
+    /// Whether operations of the same trace client may overlap.
     pub trace_overlaps: bool,
     /// If set, each get of the mix is a multi-get of this many keys.
     pub fan_out: Option<u32>,
 }
 
 impl GroupConfig {
-    /// Each kind of operation with the mean number of them that one arrival begins. A multi-get counts as its gets.
+    /// Returns each operation kind with its mean count per arrival. A multi-get counts as its individual gets.
     pub fn operations_of_arrival(&self) -> impl Iterator<Item = (OperationKind, f64)> {
         let total: f64 = self.mix.iter().map(|(_, weight)| weight).sum();
-        let keys = |kind| if kind == OperationKind::Get { self.fan_out.map_or(1.0, f64::from) } else { 1.0 };
-        self.mix.iter().map(move |&(kind, weight)| (kind, keys(kind) * weight / total))
+        let key_count = |kind| if kind == OperationKind::Get { self.fan_out.map_or(1.0, f64::from) } else { 1.0 };
+        self.mix.iter().map(move |&(kind, weight)| (kind, key_count(kind) * weight / total))
     }
 
-    /// The mean number of operations that one arrival begins: 1 without multi-gets.
+    /// Returns the mean number of operations per arrival: 1 without multi-gets.
     pub fn operations_per_arrival(&self) -> f64 {
         self.fan_out.map_or(1.0, |_| self.operations_of_arrival().map(|(_, count)| count).sum())
     }

@@ -1,7 +1,7 @@
-//! The choice of keys.
+//! Chooses the key of each operation.
 //!
-//! The state that the sessions of a group share is here: the position in a sequence, the last written key, the existing
-//! keys. All randomness comes from the draws of the operation.
+//! Holds the state shared by a group's sessions: the sequence position, the last written key and the created keys. All
+//! randomness comes from the operation's [`OperationRng`].
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -20,11 +20,11 @@ use super::zipf::Zipf;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum KeySelection {
     Existing(KeyId),
-    /// A new key: the caller creates it and reports its number to [`KeyChooser::created`].
+    /// A new key, which the caller creates and reports to [`KeyChooser::on_key_created`].
     New,
 }
 
-/// The keys of a group.
+/// A group's key generator.
 #[derive(Clone, Debug)]
 pub struct KeyChooser {
     first: KeyId,
@@ -38,18 +38,18 @@ enum Kind {
     ZipfByRank(Box<RankMapping>),
     Sampled(Box<SampledKeys>),
     ScrambledZipf(ScrambledZipf),
-    Latest { law: Zipf, count: u64, written: u64 },
-    Hot { hot: u64, cold: u64, hot_last: Option<u64> },
+    Latest { zipf: Zipf, count: u64, last_written: u64 },
+    Hot { hot: u64, cold: u64, hot_threshold: Option<u64> },
     Sequential { count: u64, next: u64 },
     New { created: Vec<KeyId> },
     Only(Vec<KeyId>),
 }
 
 impl KeyChooser {
-    /// The keys of a group at its start; key i of a counted choice is `first + i`.
+    /// Creates a chooser. If `choice` has a count, key i is `first + i`.
     ///
     /// # Panics
-    /// If there is no key to choose from, more keys are hot than exist, or a share or exponent is none.
+    /// If there are no keys, more keys are hot than exist, or a fraction or exponent is invalid.
     pub fn new(choice: &KeyChoice, first: KeyId) -> KeyChooser {
         let count = match choice {
             KeyChoice::Uniform { count }
@@ -62,8 +62,8 @@ impl KeyChooser {
             KeyChoice::New | KeyChoice::Sampled { .. } => 1,
             KeyChoice::Only(keys) => keys.len() as u64,
         };
-        assert!(count > 0, "a group has keys to choose from");
-        assert!(u64::from(first.0) + count <= 1 << 32, "keys are numbered below 2^32");
+        assert!(count > 0, "a group must have at least one key");
+        assert!(u64::from(first.0) + count <= 1 << 32, "key ids must be below 2^32");
         let kind = match choice {
             KeyChoice::Uniform { count } => Kind::Uniform { count: *count },
             KeyChoice::Zipf { count, exponent } => Kind::Zipf(Zipf::new(*count, *exponent)),
@@ -76,19 +76,20 @@ impl KeyChooser {
             KeyChoice::ScrambledZipf { count, exponent } => Kind::ScrambledZipf(ScrambledZipf::new(*count, *exponent)),
             // Initially, as if all keys had been written in order.
             KeyChoice::Latest { count, exponent } => {
-                Kind::Latest { law: Zipf::new(*count, *exponent), count: *count, written: count - 1 }
+                Kind::Latest { zipf: Zipf::new(*count, *exponent), count: *count, last_written: count - 1 }
             }
             KeyChoice::Hot { count, hot, share } => {
-                assert!(hot <= count, "hot keys are some of the keys: {hot} of {count}");
-                assert!((0.0..=1.0).contains(share), "a share is a fraction: {share}");
+                assert!(hot <= count, "hot key count {hot} exceeds key count {count}");
+                assert!((0.0..=1.0).contains(share), "share must be between 0 and 1, got {share}");
                 let share = match hot {
                     0 => 0.0,
                     hot if hot == count => 1.0,
                     _ => *share,
                 };
-                let parts = cumulative_thresholds([share, 1.0 - share].into_iter());
-                let hot_last = parts.first().filter(|part| part.0 == 0).map(|part| part.1);
-                Kind::Hot { hot: *hot, cold: count - hot, hot_last }
+                let thresholds = cumulative_thresholds([share, 1.0 - share].into_iter());
+                let hot_threshold =
+                    thresholds.first().filter(|threshold| threshold.0 == 0).map(|threshold| threshold.1);
+                Kind::Hot { hot: *hot, cold: count - hot, hot_threshold }
             }
             KeyChoice::Sequential { count } => Kind::Sequential { count: *count, next: 0 },
             KeyChoice::New => Kind::New { created: Vec::new() },
@@ -97,28 +98,27 @@ impl KeyChooser {
         KeyChooser { first, kind }
     }
 
-    /// The key of the operation with these draws; `write` if it writes.
+    /// Chooses an operation's key.
     ///
-    /// With `latest` a write uses the key after the last written one, round robin, so that reads prefer recently
-    /// written keys. With `new` a write creates a key and a read uses an earlier one; a read before the first write
-    /// creates a key as well.
+    /// With `latest`, writes cycle through the keys in order, and reads prefer recently written keys. With `new`, a
+    /// write creates a key and a read uses an existing one; a read before the first write also creates a key.
     #[inline(always)]
-    pub fn pick(&mut self, draws: OperationRng, write: bool) -> KeySelection {
-        let bits = |turn| draws.bits(Purpose::Key, turn);
-        let below = |turn, bound| draws.below(Purpose::Key, turn, bound);
+    pub fn pick(&mut self, rng: OperationRng, is_write: bool) -> KeySelection {
+        let bits = |draw_index| rng.bits(Purpose::Key, draw_index);
+        let below = |draw_index, bound| rng.below(Purpose::Key, draw_index, bound);
         let index = match &mut self.kind {
             Kind::Uniform { count } => below(0, *count),
-            Kind::Zipf(law) => law.sample(bits),
+            Kind::Zipf(zipf) => zipf.sample(bits),
             Kind::ZipfByRank(ranks) => ranks.key_for_rank(ranks.distribution.sample(bits)),
-            Kind::Sampled(keys) => return keys.pick(draws, write),
-            Kind::ScrambledZipf(law) => law.sample(bits(0)),
-            Kind::Latest { count, written, .. } if write => {
-                *written = (*written + 1) % *count;
-                *written
+            Kind::Sampled(keys) => return keys.pick(rng, is_write),
+            Kind::ScrambledZipf(zipf) => zipf.sample(bits(0)),
+            Kind::Latest { count, last_written, .. } if is_write => {
+                *last_written = (*last_written + 1) % *count;
+                *last_written
             }
-            Kind::Latest { law, count, written } => (*written + *count - law.sample(bits)) % *count,
-            Kind::Hot { hot, cold, hot_last } => {
-                if hot_last.is_some_and(|last| bits(0) <= last) {
+            Kind::Latest { zipf, count, last_written } => (*last_written + *count - zipf.sample(bits)) % *count,
+            Kind::Hot { hot, cold, hot_threshold } => {
+                if hot_threshold.is_some_and(|last| bits(0) <= last) {
                     below(1, *hot)
                 } else {
                     *hot + below(1, *cold)
@@ -130,7 +130,7 @@ impl KeyChooser {
                 index
             }
             Kind::New { created } => {
-                if write || created.is_empty() {
+                if is_write || created.is_empty() {
                     return KeySelection::New;
                 }
                 return KeySelection::Existing(created[below(0, created.len() as u64) as usize]);
@@ -140,7 +140,7 @@ impl KeyChooser {
         KeySelection::Existing(KeyId(self.first.0 + index as u32))
     }
 
-    /// A key for [`Picked::New`] was created with this number.
+    /// Registers the key created for a [`KeySelection::New`].
     pub fn on_key_created(&mut self, key: KeyId) {
         if let Kind::New { created } = &mut self.kind {
             created.push(key);
@@ -156,53 +156,57 @@ mod tests {
 
     const DRAWS: u32 = 100_000;
 
-    fn draws(number: u32) -> OperationRng {
+    fn rng(number: u32) -> OperationRng {
         OperationRng::new(Keyed::new(5), SessionId(2), number)
     }
 
     fn key(picked: KeySelection) -> u32 {
         match picked {
             KeySelection::Existing(key) => key.0,
-            KeySelection::New => panic!("a key that exists was expected"),
+            KeySelection::New => panic!("expected an existing key"),
         }
     }
 
-    /// Chi-square of reads against these probabilities, as standard deviations off its mean.
-    fn off(choice: &KeyChoice, probabilities: &[f64]) -> f64 {
+    /// Returns the z-score of the chi-square statistic of reads against `probabilities`.
+    fn chi_square_z(choice: &KeyChoice, probabilities: &[f64]) -> f64 {
         let mut keys = KeyChooser::new(choice, KeyId(100));
         let mut counts = vec![0u32; probabilities.len()];
         for number in 0..DRAWS {
-            counts[key(keys.pick(draws(number), false)) as usize - 100] += 1;
+            counts[key(keys.pick(rng(number), false)) as usize - 100] += 1;
         }
         let terms = counts.iter().zip(probabilities).filter(|(_, p)| **p > 0.0).map(|(&count, p)| {
             let expected = f64::from(DRAWS) * p;
             (f64::from(count) - expected) * (f64::from(count) - expected) / expected
         });
-        let never = counts.iter().zip(probabilities).all(|(&count, &p)| p > 0.0 || count == 0);
-        assert!(never, "a key without a share is never picked: {counts:?}");
-        let freedom = (probabilities.len() - 1) as f64;
-        (terms.sum::<f64>() - freedom) / (2.0 * freedom).sqrt()
+        let zero_weight_unused = counts.iter().zip(probabilities).all(|(&count, &p)| p > 0.0 || count == 0);
+        assert!(zero_weight_unused, "keys with probability 0 must never be picked: {counts:?}");
+        let degrees_of_freedom = (probabilities.len() - 1) as f64;
+        (terms.sum::<f64>() - degrees_of_freedom) / (2.0 * degrees_of_freedom).sqrt()
     }
 
     #[test]
-    fn each_choice_has_its_exact_shares() {
+    fn key_frequencies_match_each_distribution() {
         let uniform = KeyChoice::Uniform { count: 50 };
-        assert!(off(&uniform, &[0.02; 50]).abs() < 4.5, "uniform: {}", off(&uniform, &[0.02; 50]));
+        assert!(chi_square_z(&uniform, &[0.02; 50]).abs() < 4.5, "uniform: {}", chi_square_z(&uniform, &[0.02; 50]));
         let weights: Vec<f64> = (1..=20).map(|i| crate::kernel::math::pow(f64::from(i), -0.99)).collect();
         let total: f64 = weights.iter().sum();
         let mut shares: Vec<f64> = weights.iter().map(|weight| weight / total).collect();
         let zipf = KeyChoice::Zipf { count: 20, exponent: 0.99 };
-        assert!(off(&zipf, &shares).abs() < 4.5, "zipf: {}", off(&zipf, &shares));
+        assert!(chi_square_z(&zipf, &shares).abs() < 4.5, "zipf: {}", chi_square_z(&zipf, &shares));
         shares.reverse();
         let latest = KeyChoice::Latest { count: 20, exponent: 0.99 };
-        assert!(off(&latest, &shares).abs() < 4.5, "latest counts back from the end: {}", off(&latest, &shares));
+        assert!(
+            chi_square_z(&latest, &shares).abs() < 4.5,
+            "latest counts back from the end: {}",
+            chi_square_z(&latest, &shares)
+        );
         let hot = KeyChoice::Hot { count: 10, hot: 2, share: 0.8 };
         let shares = [[0.4; 2].as_slice(), &[0.025; 8]].concat();
-        assert!(off(&hot, &shares).abs() < 4.5, "hot: {}", off(&hot, &shares));
+        assert!(chi_square_z(&hot, &shares).abs() < 4.5, "hot: {}", chi_square_z(&hot, &shares));
     }
 
     #[test]
-    fn hot_keys_may_be_none_or_all_or_have_no_traffic() {
+    fn hot_distribution_handles_extreme_counts_and_fractions() {
         for (hot, share, shares) in [
             (0, 0.9, vec![0.25; 4]),
             (4, 0.1, vec![0.25; 4]),
@@ -210,44 +214,44 @@ mod tests {
             (2, 1.0, vec![0.5, 0.5, 0.0, 0.0]),
         ] {
             let choice = KeyChoice::Hot { count: 4, hot, share };
-            assert!(off(&choice, &shares).abs() < 4.5, "{hot} hot keys with a share of {share}");
+            assert!(chi_square_z(&choice, &shares).abs() < 4.5, "{hot} hot keys with a share of {share}");
         }
     }
 
     #[test]
-    fn latest_reads_follow_the_writes() {
+    fn latest_reads_prefer_recent_writes() {
         let mut keys = KeyChooser::new(&KeyChoice::Latest { count: 100, exponent: 3.0 }, KeyId(0));
-        let written: Vec<u32> = (0..40).map(|number| key(keys.pick(draws(number), true))).collect();
-        assert_eq!(written, (0..40).collect::<Vec<_>>(), "writes go on from the first after the last");
-        let reads: Vec<u32> = (40..1040).map(|number| key(keys.pick(draws(number), false))).collect();
+        let written: Vec<u32> = (0..40).map(|number| key(keys.pick(rng(number), true))).collect();
+        assert_eq!(written, (0..40).collect::<Vec<_>>(), "writes wrap around to the first key");
+        let reads: Vec<u32> = (40..1040).map(|number| key(keys.pick(rng(number), false))).collect();
         let newest = reads.iter().filter(|&&key| key == 39).count();
         assert!(newest > 750 && newest < 900, "1 / zeta(3) = 83 % of reads are for the key written last: {newest}");
-        assert!(reads.iter().filter(|&&key| key == 38).count() > 60, "the one before it comes next");
+        assert!(reads.iter().filter(|&&key| key == 38).count() > 60, "the previous key is the second most popular");
     }
 
     #[test]
-    fn sequences_are_shared_and_start_again() {
+    fn sequence_is_shared_by_reads_and_writes_and_wraps() {
         let mut keys = KeyChooser::new(&KeyChoice::Sequential { count: 3 }, KeyId(7));
-        let picked: Vec<u32> = (0..5).map(|number| key(keys.pick(draws(number), number % 2 == 0))).collect();
+        let picked: Vec<u32> = (0..5).map(|number| key(keys.pick(rng(number), number % 2 == 0))).collect();
         assert_eq!(picked, [7, 8, 9, 7, 8]);
     }
 
     #[test]
-    fn new_keys_are_asked_for_and_then_read() {
+    fn writes_create_new_keys_and_reads_reuse_them() {
         let mut keys = KeyChooser::new(&KeyChoice::New, KeyId(0));
-        assert_eq!(keys.pick(draws(0), false), KeySelection::New, "nothing is there to be read");
-        assert_eq!(keys.pick(draws(1), true), KeySelection::New);
+        assert_eq!(keys.pick(rng(0), false), KeySelection::New, "no key exists to read yet");
+        assert_eq!(keys.pick(rng(1), true), KeySelection::New);
         keys.on_key_created(KeyId(31));
         keys.on_key_created(KeyId(57));
-        assert_eq!(keys.pick(draws(2), true), KeySelection::New);
-        let reads: Vec<u32> = (0..100).map(|number| key(keys.pick(draws(number), false))).collect();
+        assert_eq!(keys.pick(rng(2), true), KeySelection::New);
+        let reads: Vec<u32> = (0..100).map(|number| key(keys.pick(rng(number), false))).collect();
         assert!(reads.iter().all(|key| [31, 57].contains(key)) && reads.contains(&31) && reads.contains(&57));
     }
 
     #[test]
     fn only_the_listed_keys_are_picked() {
         let mut keys = KeyChooser::new(&KeyChoice::Only(vec![KeyId(4), KeyId(2)]), KeyId(90));
-        let picked: Vec<u32> = (0..100).map(|number| key(keys.pick(draws(number), true))).collect();
+        let picked: Vec<u32> = (0..100).map(|number| key(keys.pick(rng(number), true))).collect();
         assert!(picked.iter().all(|key| [2, 4].contains(key)) && picked.contains(&2) && picked.contains(&4));
     }
 }

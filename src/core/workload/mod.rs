@@ -1,4 +1,5 @@
-//! The workload: arrivals, keys, operations and values, drawn from random streams.
+//! Generates client workloads from random streams: arrivals, keys, operations and values. `cluster::clients` executes
+//! them.
 pub(crate) mod arrivals;
 pub mod config;
 pub(crate) mod keys;
@@ -14,13 +15,13 @@ pub use arrivals::rate_at;
 pub use scrambled::RANK_COUNT as SCRAMBLED_RANKS;
 pub use zipf::power_sum as zipf_sum;
 
-/// The kind of an operation in counts, in the order of results. The get and the put of an update are counted as well.
+/// An operation kind as counted in metrics, in result order. An update's get and put are also counted individually.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[expect(missing_docs, reason = "a variant whose name says it has no comment")]
 pub enum OpKind {
     Get,
     Put,
-    /// A get, a merge, a change and a put.
+    /// A read-modify-write: get, merge, change, put.
     Update,
     Delete,
 }

@@ -1,4 +1,4 @@
-//! The choice of keys in a sampled run: an operation draws a real key, and uses the simulated key that stands for it.
+//! Chooses keys in a sampled run: each operation samples a real key and uses the simulated key that represents it.
 
 use super::config::KeyChoice;
 use super::keys::{KeyChooser, KeySelection};
@@ -11,15 +11,15 @@ use crate::kernel::weights::Stratum;
 #[derive(Clone, Debug)]
 pub(super) struct SampledKeys {
     real: RealKeys,
-    /// Each with the number of the first real key that it stands for.
+    /// Each stratum with the index of the first real key it represents.
     strata: Vec<(u64, Stratum)>,
 }
 
 #[derive(Clone, Debug)]
 enum RealKeys {
-    Drawn(KeyChooser),
+    Random(KeyChooser),
     Scrambled(ScrambledZipf),
-    /// A sequence also advances by the operations that are not simulated.
+    /// A sequence, which also advances for operations that are not simulated.
     Sequence {
         count: u64,
         next: u64,
@@ -32,27 +32,27 @@ impl SampledKeys {
         let real = match *real {
             KeyChoice::Sequential { count } => RealKeys::Sequence { count, next: 0, stride: sample.into() },
             KeyChoice::ScrambledZipf { count, exponent } => RealKeys::Scrambled(ScrambledZipf::new(count, exponent)),
-            _ => RealKeys::Drawn(KeyChooser::new(real, KeyId(0))),
+            _ => RealKeys::Random(KeyChooser::new(real, KeyId(0))),
         };
-        let numbered = strata.iter().scan(0, |end, stratum| {
+        let with_starts = strata.iter().scan(0, |end, stratum| {
             let start = *end;
             *end += u64::from(stratum.count) * stratum.weight;
             Some((start, *stratum))
         });
-        SampledKeys { real, strata: numbered.collect() }
+        SampledKeys { real, strata: with_starts.collect() }
     }
 
     #[inline(never)]
-    pub fn pick(&mut self, draws: OperationRng, write: bool) -> KeySelection {
+    pub fn pick(&mut self, rng: OperationRng, is_write: bool) -> KeySelection {
         let real = match &mut self.real {
-            RealKeys::Drawn(keys) => match keys.pick(draws, write) {
+            RealKeys::Random(keys) => match keys.pick(rng, is_write) {
                 KeySelection::Existing(key) => u64::from(key.0),
                 KeySelection::New => return KeySelection::New,
             },
-            RealKeys::Scrambled(law) => law.sample_by_popularity(draws.bits(Purpose::Key, 0)),
+            RealKeys::Scrambled(zipf) => zipf.sample_by_popularity(rng.bits(Purpose::Key, 0)),
             RealKeys::Sequence { count, next, stride } => {
                 // Each pass begins at a random key. Otherwise all passes would skip the same keys.
-                let key = if next < count { *next } else { draws.below(Purpose::Key, 0, *stride.min(count)) };
+                let key = if next < count { *next } else { rng.below(Purpose::Key, 0, *stride.min(count)) };
                 *next = key + *stride;
                 key
             }

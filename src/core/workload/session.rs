@@ -1,8 +1,8 @@
-//! A client session: the sequence of its operations.
+//! Generates a client session's sequence of operations. Their start times come from `arrivals`.
 //!
-//! Every draw is a function of (seed, purpose, session, number of the operation), so a session needs no generator and
-//! takes 16 bytes: another mix does not change its keys, other keys do not change its sizes, and answers of the cluster
-//! change nothing, unless they make an update begin again. The times of operations are in `arrivals`.
+//! Every sample is a function of (seed, purpose, session, operation number), so a session needs no generator state and
+//! takes 16 bytes. Changing the mix does not change the keys, changing the keys does not change the sizes, and
+//! responses change nothing unless they restart an update.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -16,7 +16,7 @@ use super::config::{GroupConfig, OperationKind, Trace, TraceRow};
 use super::keys::{KeyChooser, KeySelection};
 use super::mix::OperationMix;
 
-/// The draws of one operation of one session.
+/// The random number source for one operation.
 #[derive(Clone, Copy, Debug)]
 pub struct OperationRng {
     keyed: Keyed,
@@ -24,25 +24,25 @@ pub struct OperationRng {
 }
 
 impl OperationRng {
-    /// The draws of the `number`-th operation of a session.
+    /// Creates the source for a session's `number`-th operation.
     pub const fn new(keyed: Keyed, session: SessionId, number: u32) -> OperationRng {
         OperationRng { keyed, operation: (session.0 as u64) << 32 | number as u64 }
     }
 
-    /// 64 random bits; `turn` distinguishes several draws for one purpose.
+    /// Returns 64 random bits. `draw_index` distinguishes several draws for one purpose.
     #[inline]
-    pub fn bits(self, purpose: Purpose, turn: u64) -> u64 {
-        self.keyed.bits(purpose, self.operation, turn)
+    pub fn bits(self, purpose: Purpose, draw_index: u64) -> u64 {
+        self.keyed.bits(purpose, self.operation, draw_index)
     }
 
-    /// A whole number in [0, bound). Its bias is below bound / 2^64.
+    /// Returns an integer in [0, bound), with a bias below bound / 2^64.
     #[inline]
-    pub fn below(self, purpose: Purpose, turn: u64, bound: u64) -> u64 {
-        scale_to_range(self.bits(purpose, turn), bound)
+    pub fn below(self, purpose: Purpose, draw_index: u64, bound: u64) -> u64 {
+        scale_to_range(self.bits(purpose, draw_index), bound)
     }
 }
 
-/// Maps 64 random bits to a whole number in [0, bound), monotonically.
+/// Maps 64 random bits monotonically to an integer in [0, bound).
 #[inline]
 pub fn scale_to_range(bits: u64, bound: u64) -> u64 {
     ((u128::from(bits) * u128::from(bound)) >> 64) as u64
@@ -58,10 +58,10 @@ pub struct GroupState {
 }
 
 impl GroupState {
-    /// The state of a group at its start.
+    /// Creates a group's initial state.
     ///
     /// # Panics
-    /// If a distribution does not pass its check, or no operation has a weight.
+    /// If a distribution is invalid, or all operation weights are 0.
     pub fn new(config: &GroupConfig) -> GroupState {
         GroupState {
             keys: KeyChooser::new(&config.keys, config.first_key),
@@ -72,65 +72,65 @@ impl GroupState {
     }
 }
 
-/// A planned operation.
+/// The sampled parameters of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PlannedOperation {
-    /// Number of the operation within its session, from 0.
+    /// The operation's index within its session, from 0.
     pub number: u32,
     pub kind: OperationKind,
     pub key: KeySelection,
     /// The minimum size of a written value in bytes; 0 for reads and deletes.
     pub size: u32,
-    /// Random bits that choose the item of a `remove`; 0 for others.
+    /// Random bits that choose the item to `remove`; 0 for other kinds.
     pub item_selector: u64,
 }
 
-/// A client of a group, with what it read last.
+/// The operation generator of one client.
 #[derive(Clone, Copy, Debug)]
 pub struct Session {
     keyed: Keyed,
     id: SessionId,
-    planned: u32,
+    operation_count: u32,
 }
 
 impl Session {
-    /// The session with this number in the run with this seed.
+    /// Creates session `id` for the given seed.
     pub const fn new(seed: u64, id: SessionId) -> Session {
-        Session { keyed: Keyed::new(seed), id, planned: 0 }
+        Session { keyed: Keyed::new(seed), id, operation_count: 0 }
     }
 
-    /// Draws its next operation.
+    /// Samples the next operation.
     pub fn next_operation(&mut self, group: &mut GroupState) -> PlannedOperation {
-        let (number, draws) = self.next_draws();
-        let kind = group.mix.choose(draws.bits(Purpose::Mix, 0));
-        let key = group.keys.pick(draws, kind != OperationKind::Get);
+        let (number, rng) = self.next_rng();
+        let kind = group.mix.choose(rng.bits(Purpose::Mix, 0));
+        let key = group.keys.pick(rng, kind != OperationKind::Get);
         let size = match kind {
             OperationKind::Get | OperationKind::Delete => 0,
             OperationKind::Update | OperationKind::Remove | OperationKind::Put | OperationKind::WriteThenRead => {
-                bytes(group.value_size.sample(draws.bits(Purpose::ValueSize, 0)))
+                clamp_size(group.value_size.sample(rng.bits(Purpose::ValueSize, 0)))
             }
         };
-        PlannedOperation { number, kind, key, size, item_selector: item(kind, draws) }
+        PlannedOperation { number, kind, key, size, item_selector: sample_item_selector(kind, rng) }
     }
 
-    /// Draws a further get of a multi-get.
+    /// Samples an additional get of a multi-get.
     pub fn next_get(&mut self, group: &mut GroupState) -> PlannedOperation {
-        let (number, draws) = self.next_draws();
+        let (number, rng) = self.next_rng();
         PlannedOperation {
             number,
             kind: OperationKind::Get,
-            key: group.keys.pick(draws, false),
+            key: group.keys.pick(rng, false),
             size: 0,
             item_selector: 0,
         }
     }
 
-    /// Takes the number of the next operation, for an update that begins again.
+    /// Allocates the next operation number, for a restarted update.
     pub fn next_operation_number(&mut self) -> u32 {
-        self.next_draws().0
+        self.next_rng().0
     }
 
-    /// The operation of a row of a trace.
+    /// Plans the operation for a trace row.
     pub fn operation_from_trace(
         &mut self,
         trace: &Trace,
@@ -138,46 +138,46 @@ impl Session {
         id: GroupId,
         group: &GroupState,
     ) -> PlannedOperation {
-        let (number, draws) = self.next_draws();
+        let (number, rng) = self.next_rng();
         let TraceRow { key, size, operation: kind, .. } = trace.rows[row as usize];
-        // A size that the trace does not say depends on the row, whoever the session is.
+        // A size missing from the trace is sampled per row, independently of the session.
         let entity = u64::from(id.0) << 32 | u64::from(row);
-        let drawn = || bytes(group.value_size.sample(self.keyed.bits(Purpose::ValueSize, entity, 2)));
+        let sample_size = || clamp_size(group.value_size.sample(self.keyed.bits(Purpose::ValueSize, entity, 2)));
         let size = match kind {
             OperationKind::Get | OperationKind::Delete => 0,
-            _ => size.unwrap_or_else(drawn),
+            _ => size.unwrap_or_else(sample_size),
         };
         PlannedOperation {
             number,
             kind,
             key: KeySelection::Existing(trace.keys[key as usize]),
             size,
-            item_selector: item(kind, draws),
+            item_selector: sample_item_selector(kind, rng),
         }
     }
 
-    /// The time between the answer to the write of a `write_then_read` and its read.
+    /// Returns the delay between a `write_then_read`'s write response and its read.
     pub fn read_back_delay(&self, operation: u32, group: &GroupState) -> Span {
-        // Think times are turn 0 of the same purpose.
-        Span(group.read_after.sample(self.draws(operation).bits(Purpose::Think, 1)))
+        // Think times use draw index 0 of the same purpose.
+        Span(group.read_after.sample(self.rng(operation).bits(Purpose::Think, 1)))
     }
 
-    fn next_draws(&mut self) -> (u32, OperationRng) {
-        let number = self.planned;
-        self.planned = number.checked_add(1).expect("a session begins less than 2^32 operations");
-        (number, self.draws(number))
+    fn next_rng(&mut self) -> (u32, OperationRng) {
+        let number = self.operation_count;
+        self.operation_count = number.checked_add(1).expect("a session starts fewer than 2^32 operations");
+        (number, self.rng(number))
     }
 
-    fn draws(&self, operation: u32) -> OperationRng {
+    fn rng(&self, operation: u32) -> OperationRng {
         OperationRng::new(self.keyed, self.id, operation)
     }
 }
 
-fn item(kind: OperationKind, draws: OperationRng) -> u64 {
-    if kind == OperationKind::Remove { draws.bits(Purpose::Item, 0) } else { 0 }
+fn sample_item_selector(kind: OperationKind, rng: OperationRng) -> u64 {
+    if kind == OperationKind::Remove { rng.bits(Purpose::Item, 0) } else { 0 }
 }
 
-fn bytes(size: u64) -> u32 {
+fn clamp_size(size: u64) -> u32 {
     size.min(VALUE_BYTES_MAX) as u32
 }
 
@@ -193,7 +193,7 @@ pub(super) mod tests {
     use crate::version::MergeRule;
     use crate::workload::config::{Arrival, ContextRule, Data, Failover, KeyChoice, Pick, Routing};
 
-    /// A closed group of four sessions without thinking.
+    /// Returns a closed-loop group of four sessions with no think time.
     pub(in crate::workload) fn group() -> GroupConfig {
         GroupConfig {
             name: "users".to_string(),
@@ -231,19 +231,19 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_session_plans_numbered_operations_the_same_for_the_same_seed() {
+    fn operations_are_numbered_and_deterministic() {
         let planned = plan(&group(), 1, 10, 2000);
         assert!(planned.iter().enumerate().all(|(n, planned)| planned.number == n as u32));
         let reads = planned.iter().filter(|planned| planned.kind == OperationKind::Get).count() as f64;
         assert!((reads - 1800.0).abs() < 4.5 * (2000.0f64 * 0.09).sqrt(), "nine of ten are reads: {reads}");
         assert!(planned.iter().all(|planned| (planned.size == 0) == (planned.kind == OperationKind::Get)));
         assert_eq!(planned, plan(&group(), 1, 10, 2000));
-        assert_ne!(planned, plan(&group(), 2, 10, 2000), "another seed is other draws");
-        assert_ne!(planned, plan(&group(), 1, 11, 2000), "another session, too");
+        assert_ne!(planned, plan(&group(), 2, 10, 2000), "a different seed should give different operations");
+        assert_ne!(planned, plan(&group(), 1, 11, 2000), "a different session should give different operations");
     }
 
     #[test]
-    fn mix_keys_and_sizes_do_not_disturb_each_other() {
+    fn mix_keys_and_sizes_are_independent() {
         let planned = plan(&group(), 1, 10, 500);
         let all_writes = plan(&GroupConfig { mix: vec![(OperationKind::Put, 1.0)], ..group() }, 1, 10, 500);
         assert!(planned.iter().zip(&all_writes).all(|(a, b)| a.key == b.key));
@@ -255,22 +255,22 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn sessions_do_not_disturb_each_other() {
+    fn sessions_are_independent() {
         let config = group();
-        let mut together = GroupState::new(&config);
+        let mut shared_state = GroupState::new(&config);
         let mut a = Session::new(1, SessionId(10));
         let mut b = Session::new(1, SessionId(11));
-        let mixed: Vec<PlannedOperation> = (0..100)
+        let interleaved: Vec<PlannedOperation> = (0..100)
             .map(|_| {
-                b.next_operation(&mut together);
-                a.next_operation(&mut together)
+                b.next_operation(&mut shared_state);
+                a.next_operation(&mut shared_state)
             })
             .collect();
-        assert_eq!(mixed, plan(&config, 1, 10, 100));
+        assert_eq!(interleaved, plan(&config, 1, 10, 100));
     }
 
     #[test]
-    fn a_row_of_a_trace_is_planned_as_it_stands() {
+    fn trace_rows_are_planned_as_recorded() {
         let mut session = Session::new(1, SessionId(0));
         let row = |size, operation| TraceRow { at: Span(5), key: 1, client: None, size, operation };
         let rows =
@@ -284,7 +284,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn the_pause_before_the_read_has_its_distribution() {
+    fn read_back_delay_has_configured_mean() {
         let config = GroupConfig { read_after: Dist::Exponential { mean: 1e6 }, ..group() };
         let group = GroupState::new(&config);
         let session = Session::new(1, SessionId(0));

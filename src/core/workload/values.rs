@@ -1,6 +1,6 @@
-//! The values that clients write, made from the siblings that they have read (Dynamo §4.4).
+//! Builds the values that clients write from the siblings they have read (Dynamo §4.4).
 //!
-//! Pure functions: unique numbers are arguments.
+//! The functions are pure: callers supply unique ids.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -13,15 +13,14 @@ use super::session::scale_to_range;
 
 pub use crate::version::value::WriterTotals;
 
-/// The unique data of a write.
+/// The per-write inputs to [`build_value`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct WriteParams {
-    /// Unique to the write within the run: the item it adds, the blob it writes.
+    /// An id unique within the run, used as the added item or the blob's content.
     pub unique_id: u32,
-    /// The totals that the writer (a session) has added to this counter so far. A read may be stale and lack some of
-    /// them.
+    /// The totals that the writing session has added to this counter so far. A stale read may lack some of them.
     pub writer_totals: WriterTotals,
-    /// Random bits that choose the item of a removal, see [`super::session::PlannedOperation::item`].
+    /// Random bits that choose the item to remove; see [`super::session::PlannedOperation::item_selector`].
     pub item_selector: u64,
     /// The minimum size in bytes.
     pub min_size: u32,
@@ -34,14 +33,14 @@ pub struct NewValue {
     pub size: u32,
     /// The item that was added to a set.
     pub added: Option<u32>,
-    /// The item that was removed from it.
+    /// The item that was removed from a set.
     pub removed: Option<u32>,
 }
 
-/// Makes the value of a write. Only `Update` and `Remove` call `merged`, for the merge of what was read.
+/// Builds a write's value. Only `Update` and `Remove` call `merged`, which merges the siblings read.
 ///
-/// An update adds the write's own item to a set, or one to a counter. A removal removes an item from a set, if it has
-/// one, or subtracts one from a counter. Blobs are replaced.
+/// An update adds the write's item to a set, or increments a counter. A removal removes an item from a non-empty set,
+/// or decrements a counter. Blobs are replaced.
 ///
 /// # Panics
 /// If the operation is a read.
@@ -50,51 +49,51 @@ pub fn build_value(
     data: Data,
     operation: OperationKind,
     merged: impl FnOnce() -> Value,
-    fresh: WriteParams,
+    params: WriteParams,
 ) -> NewValue {
-    let number = fresh.unique_id;
+    let id = params.unique_id;
     let rule = data.merge();
     let mut added = None;
     let mut removed = None;
     let value = match (operation, data) {
-        (OperationKind::Get, _) => panic!("a read writes nothing"),
+        (OperationKind::Get, _) => panic!("a read has no value to write"),
         (OperationKind::Delete, _) => Value::Tombstone,
-        (_, Data::Blob(_)) => Value::Blob(u64::from(number)),
+        (_, Data::Blob(_)) => Value::Blob(u64::from(id)),
         (OperationKind::Put | OperationKind::WriteThenRead, Data::Set(_)) => {
-            added = Some(number);
-            Value::Set(Rc::new(SetValue::from_items(&[number], u64::from(number), rule)))
+            added = Some(id);
+            Value::Set(Rc::new(SetValue::from_items(&[id], u64::from(id), rule)))
         }
         (OperationKind::Update, Data::Set(_)) => {
-            added = Some(number);
-            merged().with_item(number, u64::from(number), rule)
+            added = Some(id);
+            merged().with_item(id, u64::from(id), rule)
         }
         (OperationKind::Remove, Data::Set(_)) => {
             let merged = merged();
-            removed = any_item(&merged, fresh.item_selector);
+            removed = random_item(&merged, params.item_selector);
             match removed {
                 Some(item) => merged.without_item(item, rule),
                 None => empty_if_deleted(merged, rule),
             }
         }
         (OperationKind::Put | OperationKind::WriteThenRead, Data::Counter(_)) => {
-            Value::Counter(Rc::new(CounterValue::starting_at(fresh.writer_totals.writer, 1)))
+            Value::Counter(Rc::new(CounterValue::starting_at(params.writer_totals.writer, 1)))
         }
-        (OperationKind::Update, Data::Counter(_)) => counted(&merged(), fresh.writer_totals, 1),
-        (OperationKind::Remove, Data::Counter(_)) => counted(&merged(), fresh.writer_totals, -1),
+        (OperationKind::Update, Data::Counter(_)) => add_to_counter(&merged(), params.writer_totals, 1),
+        (OperationKind::Remove, Data::Counter(_)) => add_to_counter(&merged(), params.writer_totals, -1),
     };
     let size = match operation {
         OperationKind::Delete => 0,
-        _ => fresh.min_size.max(value.bytes().unwrap_or(0)),
+        _ => params.min_size.max(value.bytes().unwrap_or(0)),
     };
     NewValue { value, size, added, removed }
 }
 
-/// An item of a set, chosen by random bits.
-fn any_item(value: &Value, bits: u64) -> Option<u32> {
+/// Returns a random item of a set.
+fn random_item(value: &Value, bits: u64) -> Option<u32> {
     value.nth_item(scale_to_range(bits, value.count() as u64) as usize)
 }
 
-/// The set itself; any other value becomes an empty one.
+/// Returns `value` if it is a set, otherwise an empty set.
 fn empty_if_deleted(value: Value, rule: MergeRule) -> Value {
     match value {
         Value::Set(_) => value,
@@ -102,14 +101,14 @@ fn empty_if_deleted(value: Value, rule: MergeRule) -> Value {
     }
 }
 
-/// A counter after one more step of a writer with these totals.
-fn counted(read: &Value, so_far: WriterTotals, step: i64) -> Value {
+/// Returns the counter after a writer with these totals adds `delta`.
+fn add_to_counter(read: &Value, totals: WriterTotals, delta: i64) -> Value {
     let mut counter = match read {
         Value::Counter(counter) => (**counter).clone(),
         _ => CounterValue::default(),
     };
-    counter.set_part(so_far);
-    counter.add(so_far.writer, step);
+    counter.set_part(totals);
+    counter.add(totals.writer, delta);
     Value::Counter(Rc::new(counter))
 }
 
@@ -120,9 +119,9 @@ mod tests {
     use crate::version::{Clock, Dot, Parts, Scheme, Version, WriteId, merge_values};
 
     const CART: Data = Data::Set(MergeRule::SetUnion);
-    const TALLY: Data = Data::Counter(MergeRule::CounterSum);
+    const COUNTER: Data = Data::Counter(MergeRule::CounterSum);
 
-    fn fresh(number: u32, writer: u64) -> WriteParams {
+    fn params(number: u32, writer: u64) -> WriteParams {
         WriteParams {
             unique_id: number,
             writer_totals: WriterTotals { writer, added: 0, subtracted: 0 },
@@ -149,8 +148,8 @@ mod tests {
         )
     }
 
-    fn make(data: Data, operation: OperationKind, seen: &[Version], fresh: WriteParams) -> NewValue {
-        build_value(data, operation, || merge_values(data.merge(), seen), fresh)
+    fn build(data: Data, operation: OperationKind, siblings: &[Version], params: WriteParams) -> NewValue {
+        build_value(data, operation, || merge_values(data.merge(), siblings), params)
     }
 
     fn cart(items: &[u32]) -> Value {
@@ -158,23 +157,27 @@ mod tests {
     }
 
     #[test]
-    fn an_update_of_a_cart_merges_siblings_and_adds_its_item() {
+    fn cart_update_merges_siblings_and_adds_item() {
         let siblings = [version(1, &cart(&[1, 2])), version(2, &cart(&[2, 3]))];
-        let made = make(CART, OperationKind::Update, &siblings, fresh(9, 0));
-        assert_eq!(made.value.items().as_slice(), [1, 2, 3, 9]);
-        assert_eq!((made.added, made.removed, made.size), (Some(9), None, 16), "4 items of 4 bytes are more than 10");
+        let written = build(CART, OperationKind::Update, &siblings, params(9, 0));
+        assert_eq!(written.value.items().as_slice(), [1, 2, 3, 9]);
+        assert_eq!(
+            (written.added, written.removed, written.size),
+            (Some(9), None, 16),
+            "4 items of 4 bytes are more than 10"
+        );
     }
 
     #[test]
-    fn a_removal_takes_any_item_out() {
+    fn remove_picks_item_uniformly() {
         let siblings = [version(1, &cart(&[1, 2, 3, 4]))];
         let mut counts = [0u32; 4];
         for number in 0..4_000u64 {
-            let draws = crate::kernel::rng::Keyed::new(1).bits(crate::kernel::rng::Purpose::Item, number, 0);
-            let made =
-                make(CART, OperationKind::Remove, &siblings, WriteParams { item_selector: draws, ..fresh(9, 0) });
-            let removed = made.removed.expect("there is something to take out");
-            assert!(made.value.items().len() == 3 && !made.value.items().contains(&removed));
+            let bits = crate::kernel::rng::Keyed::new(1).bits(crate::kernel::rng::Purpose::Item, number, 0);
+            let written =
+                build(CART, OperationKind::Remove, &siblings, WriteParams { item_selector: bits, ..params(9, 0) });
+            let removed = written.removed.expect("the set is not empty");
+            assert!(written.value.items().len() == 3 && !written.value.items().contains(&removed));
             counts[removed as usize - 1] += 1;
         }
         let sd = (4_000.0f64 * 0.25 * 0.75).sqrt();
@@ -182,56 +185,57 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_taken_out_of_what_is_empty_or_deleted() {
-        for seen in [vec![], vec![version(1, &Value::Tombstone)]] {
-            let made = make(CART, OperationKind::Remove, &seen, fresh(9, 0));
-            assert_eq!((made.removed, made.value.items().len()), (None, 0));
-            assert!(matches!(made.value, Value::Set(_)), "what is written is an empty cart");
+    fn remove_from_missing_or_deleted_set_writes_empty_set() {
+        for siblings in [vec![], vec![version(1, &Value::Tombstone)]] {
+            let written = build(CART, OperationKind::Remove, &siblings, params(9, 0));
+            assert_eq!((written.removed, written.value.items().len()), (None, 0));
+            assert!(matches!(written.value, Value::Set(_)), "expected an empty cart");
         }
     }
 
     #[test]
-    fn a_put_reads_nothing_and_a_delete_leaves_nothing() {
-        let seen = [version(1, &cart(&[1, 2]))];
+    fn put_ignores_siblings_and_delete_writes_tombstone() {
+        let siblings = [version(1, &cart(&[1, 2]))];
         for operation in [OperationKind::Put, OperationKind::WriteThenRead] {
-            assert_eq!(make(CART, operation, &seen, fresh(9, 0)).value.items().as_slice(), [9]);
-            assert_eq!(make(TALLY, operation, &seen, fresh(9, 4)).value.total(), 1);
-            let blob = make(Data::Blob(MergeRule::BlobNewest), operation, &seen, fresh(9, 0));
+            assert_eq!(build(CART, operation, &siblings, params(9, 0)).value.items().as_slice(), [9]);
+            assert_eq!(build(COUNTER, operation, &siblings, params(9, 4)).value.total(), 1);
+            let blob = build(Data::Blob(MergeRule::BlobNewest), operation, &siblings, params(9, 0));
             assert_eq!((blob.value, blob.size), (Value::Blob(9), 10));
         }
-        let deleted = make(CART, OperationKind::Delete, &seen, fresh(9, 0));
+        let deleted = build(CART, OperationKind::Delete, &siblings, params(9, 0));
         assert_eq!((deleted.value, deleted.size), (Value::Tombstone, 0));
     }
 
     #[test]
-    fn counters_of_siblings_add_up_and_go_up_and_down() {
+    fn counter_changes_apply_to_sum_of_siblings() {
         let value = |writer| Value::Counter(Rc::new(CounterValue::starting_at(writer, 5)));
         let siblings = [version(1, &value(1)), version(2, &value(2))];
-        assert_eq!(make(TALLY, OperationKind::Update, &siblings, fresh(9, 1)).value.total(), 11);
-        assert_eq!(make(TALLY, OperationKind::Remove, &siblings, fresh(9, 3)).value.total(), 9);
+        assert_eq!(build(COUNTER, OperationKind::Update, &siblings, params(9, 1)).value.total(), 11);
+        assert_eq!(build(COUNTER, OperationKind::Remove, &siblings, params(9, 3)).value.total(), 9);
     }
 
     #[test]
-    fn a_writers_own_books_make_up_for_a_stale_read() {
-        let first = make(TALLY, OperationKind::Update, &[], fresh(1, 7)).value;
-        let books = WriterTotals { writer: 7, added: 1, subtracted: 0 };
-        let second = make(TALLY, OperationKind::Update, &[], WriteParams { writer_totals: books, ..fresh(2, 7) }).value;
+    fn writer_totals_compensate_for_stale_read() {
+        let first = build(COUNTER, OperationKind::Update, &[], params(1, 7)).value;
+        let totals = WriterTotals { writer: 7, added: 1, subtracted: 0 };
+        let second =
+            build(COUNTER, OperationKind::Update, &[], WriteParams { writer_totals: totals, ..params(2, 7) }).value;
         let merged = merge_values(MergeRule::CounterSum, &[version(1, &first), version(2, &second)]);
-        assert_eq!(merged.total(), 2, "two increments are two, although the second did not see the first");
+        assert_eq!(merged.total(), 2, "both increments count, although the second did not see the first");
     }
 
     #[test]
-    fn an_item_removed_from_an_observed_remove_set_does_not_come_back() {
+    fn removed_item_does_not_reappear_in_or_set() {
         let data = Data::Set(MergeRule::SetOrSet);
-        let full = make(data, OperationKind::Put, &[], fresh(5, 0)).value;
-        let emptied = make(data, OperationKind::Remove, &[version(1, &full)], fresh(6, 0)).value;
+        let full = build(data, OperationKind::Put, &[], params(5, 0)).value;
+        let emptied = build(data, OperationKind::Remove, &[version(1, &full)], params(6, 0)).value;
         let siblings = [version(1, &full), version(2, &emptied)];
-        assert_eq!(make(data, OperationKind::Update, &siblings, fresh(7, 0)).value.items().as_slice(), [7]);
+        assert_eq!(build(data, OperationKind::Update, &siblings, params(7, 0)).value.items().as_slice(), [7]);
         let union: Vec<u32> = {
-            let emptied = make(CART, OperationKind::Remove, &[version(1, &cart(&[5]))], fresh(6, 0)).value;
+            let emptied = build(CART, OperationKind::Remove, &[version(1, &cart(&[5]))], params(6, 0)).value;
             let siblings = [version(1, &cart(&[5])), version(2, &emptied)];
-            make(CART, OperationKind::Update, &siblings, fresh(7, 0)).value.items().to_vec()
+            build(CART, OperationKind::Update, &siblings, params(7, 0)).value.items().to_vec()
         };
-        assert_eq!(union, [5, 7], "in a plain union it does (Dynamo §4.4)");
+        assert_eq!(union, [5, 7], "the item reappears under plain union (Dynamo §4.4)");
     }
 }

@@ -1,8 +1,7 @@
-//! Zipf's law: the i-th most popular of `count` things in proportion to 1 / i^exponent.
+//! Samples a Zipf distribution: the i-th most popular of `count` items has weight 1 / i^exponent.
 //!
-//! Exact for every exponent of at least 0, in constant time. The first ranks are in a table of cumulative shares with a
-//! guide; later ranks are drawn from the integral of the law by rejection-inversion (Hörmann and Derflinger 1996),
-//! which rarely rejects there.
+//! Sampling is exact for any non-negative exponent and takes constant time. The first ranks use a cumulative table with
+//! a guide table; later ranks use rejection-inversion (Hörmann and Derflinger 1996), which rarely rejects there.
 
 use std::sync::Arc;
 
@@ -21,9 +20,9 @@ pub struct Zipf {
 
 #[derive(Debug)]
 struct Head {
-    /// The last position between 0 and 2^64 that selects each rank.
-    last: Vec<u64>,
-    /// The first possible rank for the first bits of a position.
+    /// The largest random `u64` that selects each rank.
+    thresholds: Vec<u64>,
+    /// The lowest possible rank for each value of the leading random bits.
     guide: Vec<u32>,
     guide_shift: u32,
 }
@@ -32,22 +31,22 @@ struct Head {
 struct Tail {
     exponent: f64,
     count: u64,
-    /// Where the tail begins. Ranks are measured in it, or the integral would lose its digits behind a
-    /// steep head.
-    begin: f64,
+    /// The start of the tail. Ranks are measured in multiples of it, or the integral would lose precision after a steep
+    /// head.
+    start: f64,
     /// The integral over the tail.
-    whole: f64,
+    total_integral: f64,
 }
 
 impl Zipf {
-    /// The law over `count` ranks.
+    /// Creates a distribution over `count` ranks.
     ///
     /// # Panics
     /// If `count` is 0, or the exponent is negative or not finite.
     pub fn new(count: u64, exponent: f64) -> Zipf {
-        assert!(count > 0, "a law needs something to choose from");
-        assert!(exponent >= 0.0 && exponent.is_finite(), "a Zipf exponent is a number of at least 0");
-        const ALL: f64 = (1u128 << 64) as f64;
+        assert!(count > 0, "count must be positive");
+        assert!(exponent >= 0.0 && exponent.is_finite(), "Zipf exponent must be finite and non-negative");
+        const U64_RANGE: f64 = (1u128 << 64) as f64;
         let head = count.min(HEAD_MAX);
         let weight = |rank: u64| math::pow((rank + 1) as f64, -exponent);
         let mut sums: Vec<f64> = Vec::with_capacity(head as usize);
@@ -57,38 +56,38 @@ impl Zipf {
             sums.push(sum);
         }
         let tail = if head < count {
-            let begin = head as f64 + 0.5;
-            Some(Tail { exponent, count, begin, whole: integral(exponent, (count as f64 + 0.5) / begin) })
+            let start = head as f64 + 0.5;
+            Some(Tail { exponent, count, start, total_integral: integral(exponent, (count as f64 + 0.5) / start) })
         } else {
             None
         };
         let total = sum + if head < count { power_sum(exponent, head + 1, count) } else { 0.0 };
-        let mut last: Vec<u64> =
-            sums.iter().map(|sum| ((sum / total * ALL) as u128).saturating_sub(1)).map(cut).collect();
+        let mut thresholds: Vec<u64> =
+            sums.iter().map(|sum| ((sum / total * U64_RANGE) as u128).saturating_sub(1)).map(saturate_to_u64).collect();
         if head == count {
-            *last.last_mut().expect("there is a rank") = u64::MAX;
+            *thresholds.last_mut().expect("the head is not empty") = u64::MAX;
         }
         let guide_bits = head.next_power_of_two().trailing_zeros().max(1);
         let mut rank = 0;
-        let guide = (0..1u64 << guide_bits).map(|cell| {
-            let first = cell << (64 - guide_bits);
-            while rank < last.len() && last[rank] < first {
+        let guide = (0..1u64 << guide_bits).map(|bucket| {
+            let first = bucket << (64 - guide_bits);
+            while rank < thresholds.len() && thresholds[rank] < first {
                 rank += 1;
             }
             rank as u32
         });
         let guide = guide.collect();
-        Zipf { head: Arc::new(Head { last, guide, guide_shift: 64 - guide_bits }), tail }
+        Zipf { head: Arc::new(Head { thresholds, guide, guide_shift: 64 - guide_bits }), tail }
     }
 
-    /// A rank from 0. `bits` returns 64 random bits for each number, always the same for the same number.
+    /// Samples a zero-based rank. `bits` must deterministically map each draw index to 64 random bits.
     #[inline]
     pub fn sample(&self, bits: impl Fn(u64) -> u64) -> u64 {
         let position = bits(0);
         let head = &*self.head;
         let mut rank = head.guide[(position >> head.guide_shift) as usize] as usize;
-        while rank < head.last.len() {
-            if position <= head.last[rank] {
+        while rank < head.thresholds.len() {
+            if position <= head.thresholds[rank] {
                 return rank as u64;
             }
             rank += 1;
@@ -100,30 +99,30 @@ impl Zipf {
 impl Tail {
     #[cold]
     fn sample(&self, bits: impl Fn(u64) -> u64) -> u64 {
-        // The first draw has selected the tail and is not used again.
-        for turn in 1.. {
-            let at = self.whole * unit(bits(turn));
-            let place = integral_inverse(self.exponent, at) * self.begin;
-            let rank = ((place + 0.5) as u64).clamp(HEAD_MAX + 1, self.count);
-            // What is thinned out lies within s(s + 1) / 24 rank^2 of a rank's lower edge: nothing farther
-            // off needs the exact comparison, up to exponents whose tail has no share to be drawn by.
-            if rank as f64 - place < 0.49 {
+        // Draw 0 selected the tail and is not reused.
+        for draw_index in 1.. {
+            let area = self.total_integral * unit(bits(draw_index));
+            let point = integral_inverse(self.exponent, area) * self.start;
+            let rank = ((point + 0.5) as u64).clamp(HEAD_MAX + 1, self.count);
+            // Rejected points lie within s(s + 1) / (24 rank^2) of a rank's lower edge. Points farther away can skip
+            // the exact test, for every exponent whose tail can be sampled at all.
+            if rank as f64 - point < 0.49 {
                 return rank - 1;
             }
-            // A convex law has at least as much integral around a rank as it gives the rank itself.
-            let above = integral(self.exponent, (rank as f64 + 0.5) / self.begin) - at;
-            if above <= math::pow(rank as f64 / self.begin, -self.exponent) / self.begin {
+            // By convexity, the integral around a rank is at least that rank's weight.
+            let area_above = integral(self.exponent, (rank as f64 + 0.5) / self.start) - area;
+            if area_above <= math::pow(rank as f64 / self.start, -self.exponent) / self.start {
                 return rank - 1;
             }
         }
-        unreachable!("a draw is accepted after 2^64 attempts")
+        unreachable!("a sample is accepted within 2^64 attempts")
     }
 }
 
-/// The integral of x^-s from 1.
+/// Returns the integral of t^-s from 1 to `x`.
 pub(super) fn integral(s: f64, x: f64) -> f64 {
     let ln = math::ln(x);
-    // exp_m1 keeps the digits where s is close to 1.
+    // `exp_m1` preserves precision when s is close to 1.
     if s == 1.0 { ln } else { math::exp_m1((1.0 - s) * ln) / (1.0 - s) }
 }
 
@@ -131,18 +130,18 @@ pub(super) fn integral_inverse(s: f64, y: f64) -> f64 {
     if s == 1.0 { math::exp(y) } else { math::exp(math::ln_1p((1.0 - s) * y) / (1.0 - s)) }
 }
 
-/// The sum of i^-s from `first` to `last`, both included, by Euler and Maclaurin: exact to the digits of
-/// a number from `first` = 1000 on.
+/// Returns the sum of i^-s over `first..=last` by the Euler–Maclaurin formula, accurate to floating-point precision for
+/// `first` >= 1000.
 pub fn power_sum(s: f64, first: u64, last: u64) -> f64 {
     let a = first as f64;
     let b = last as f64;
     let f = |x: f64| math::pow(x, -s);
     let slope = |x: f64| -s * math::pow(x, -s - 1.0);
-    let ends = 0.5 * (f(a) + f(b)) + (slope(b) - slope(a)) / 12.0;
-    math::pow(a, 1.0 - s) * integral(s, b / a) + ends
+    let endpoint_correction = 0.5 * (f(a) + f(b)) + (slope(b) - slope(a)) / 12.0;
+    math::pow(a, 1.0 - s) * integral(s, b / a) + endpoint_correction
 }
 
-fn cut(position: u128) -> u64 {
+fn saturate_to_u64(position: u128) -> u64 {
     position.min(u128::from(u64::MAX)) as u64
 }
 
@@ -151,98 +150,102 @@ mod tests {
     use super::*;
     use crate::kernel::rng::{Keyed, Purpose};
 
-    fn draws(law: &Zipf, count: u64) -> impl Iterator<Item = u64> {
+    fn samples(zipf: &Zipf, count: u64) -> impl Iterator<Item = u64> {
         let keyed = Keyed::new(11);
-        (0..count).map(move |n| law.sample(|turn| keyed.bits(Purpose::Key, n, turn)))
+        (0..count).map(move |n| zipf.sample(|draw_index| keyed.bits(Purpose::Key, n, draw_index)))
     }
 
-    /// Chi-square of the counts against these probabilities, as standard deviations off its mean.
-    fn off(counts: &[u64], probabilities: &[f64]) -> f64 {
+    /// Returns the z-score of the chi-square statistic of `counts` against `probabilities`.
+    fn chi_square_z(counts: &[u64], probabilities: &[f64]) -> f64 {
         let total = counts.iter().sum::<u64>() as f64;
         let terms = counts.iter().zip(probabilities).map(|(&count, p)| {
             let expected = total * p;
-            assert!(expected > 20.0, "a cell has enough draws for a normal law: {expected}");
+            assert!(expected > 20.0, "too few samples in a bin for the normal approximation: {expected}");
             (count as f64 - expected) * (count as f64 - expected) / expected
         });
-        let freedom = (counts.len() - 1) as f64;
-        (terms.sum::<f64>() - freedom) / (2.0 * freedom).sqrt()
+        let degrees_of_freedom = (counts.len() - 1) as f64;
+        (terms.sum::<f64>() - degrees_of_freedom) / (2.0 * degrees_of_freedom).sqrt()
     }
 
     #[test]
-    fn ranks_come_in_proportion_to_their_power() {
+    fn rank_frequencies_follow_power_law() {
         for exponent in [0.0, 0.5, 0.99, 1.0, 1.5] {
-            let law = Zipf::new(40, exponent);
+            let zipf = Zipf::new(40, exponent);
             let mut counts = [0; 40];
-            for rank in draws(&law, 200_000) {
+            for rank in samples(&zipf, 200_000) {
                 counts[rank as usize] += 1;
             }
             let weights: Vec<f64> = (1..=40).map(|i| math::pow(f64::from(i), -exponent)).collect();
             let total: f64 = weights.iter().sum();
             let probabilities: Vec<f64> = weights.iter().map(|weight| weight / total).collect();
-            assert!(off(&counts, &probabilities).abs() < 4.5, "exponent {exponent}: {}", off(&counts, &probabilities));
-        }
-    }
-
-    #[test]
-    fn ranks_behind_the_table_come_in_proportion_too() {
-        // Cells: the table in 4 parts, what is behind it in 4, by the sums of the exact weights.
-        let count = 300_000u64;
-        for exponent in [0.0, 0.99, 1.0, 1.2] {
-            let law = Zipf::new(count, exponent);
-            let edges = [16, 256, 4_096, HEAD_MAX, HEAD_MAX + 7_000, 100_000, 200_000, count];
-            let cell = |rank: u64| edges.iter().position(|&edge| rank < edge).expect("a rank is below the count");
-            let (mut counts, mut sums) = (vec![0; edges.len()], vec![0.0; edges.len()]);
-            for rank in draws(&law, 400_000) {
-                counts[cell(rank)] += 1;
-            }
-            for rank in 0..count {
-                sums[cell(rank)] += math::pow((rank + 1) as f64, -exponent);
-            }
-            let total: f64 = sums.iter().sum();
-            // Cells with next to no expectation are joined with the last one.
-            let (mut joined_counts, mut probabilities) = (vec![0u64], vec![0.0]);
-            for (&n, sum) in counts.iter().zip(&sums) {
-                if *probabilities.last().unwrap() * 4e5 > 20.0 {
-                    joined_counts.push(0);
-                    probabilities.push(0.0);
-                }
-                *joined_counts.last_mut().unwrap() += n;
-                *probabilities.last_mut().unwrap() += sum / total;
-            }
             assert!(
-                off(&joined_counts, &probabilities).abs() < 4.5,
-                "exponent {exponent}: {joined_counts:?} for {probabilities:?}"
+                chi_square_z(&counts, &probabilities).abs() < 4.5,
+                "exponent {exponent}: {}",
+                chi_square_z(&counts, &probabilities)
             );
         }
     }
 
     #[test]
-    fn single_ranks_behind_the_table_are_alike() {
-        // The thinning to steps: neighbours far out have equal shares, at the edges of the tail as well.
-        let law = Zipf::new(HEAD_MAX + 4, 0.99);
+    fn tail_rank_frequencies_follow_power_law() {
+        // Four bins for the table and four for the tail, with probabilities from the exact weights.
+        let count = 300_000u64;
+        for exponent in [0.0, 0.99, 1.0, 1.2] {
+            let zipf = Zipf::new(count, exponent);
+            let edges = [16, 256, 4_096, HEAD_MAX, HEAD_MAX + 7_000, 100_000, 200_000, count];
+            let bin = |rank: u64| edges.iter().position(|&edge| rank < edge).expect("a rank is below the count");
+            let (mut counts, mut sums) = (vec![0; edges.len()], vec![0.0; edges.len()]);
+            for rank in samples(&zipf, 400_000) {
+                counts[bin(rank)] += 1;
+            }
+            for rank in 0..count {
+                sums[bin(rank)] += math::pow((rank + 1) as f64, -exponent);
+            }
+            let total: f64 = sums.iter().sum();
+            // Merge each bin with a very low expected count into the next.
+            let (mut merged_counts, mut probabilities) = (vec![0u64], vec![0.0]);
+            for (&n, sum) in counts.iter().zip(&sums) {
+                if *probabilities.last().unwrap() * 4e5 > 20.0 {
+                    merged_counts.push(0);
+                    probabilities.push(0.0);
+                }
+                *merged_counts.last_mut().unwrap() += n;
+                *probabilities.last_mut().unwrap() += sum / total;
+            }
+            assert!(
+                chi_square_z(&merged_counts, &probabilities).abs() < 4.5,
+                "exponent {exponent}: {merged_counts:?} for {probabilities:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn adjacent_tail_ranks_are_equally_likely() {
+        // Rejection must leave adjacent high ranks equally likely, even at the tail's edges.
+        let zipf = Zipf::new(HEAD_MAX + 4, 0.99);
         let mut counts = [0u64; 4];
-        let tail = law.tail.as_ref().expect("there is a tail");
+        let tail = zipf.tail.as_ref().expect("there is a tail");
         let keyed = Keyed::new(3);
         for n in 0..40_000 {
-            counts[(tail.sample(|turn| keyed.bits(Purpose::Key, n, turn)) - HEAD_MAX) as usize] += 1;
+            counts[(tail.sample(|draw_index| keyed.bits(Purpose::Key, n, draw_index)) - HEAD_MAX) as usize] += 1;
         }
-        assert!(off(&counts, &[0.25; 4]).abs() < 4.5, "{counts:?}");
+        assert!(chi_square_z(&counts, &[0.25; 4]).abs() < 4.5, "{counts:?}");
     }
 
     #[test]
-    fn sums_behind_the_table_agree_with_adding_up() {
+    fn power_sum_matches_direct_summation() {
         for exponent in [0.0, 0.3, 0.99, 1.0, 1.0 + 1e-9, 2.5] {
-            let added: f64 = (65_537..=90_000u32).rev().map(|i| math::pow(f64::from(i), -exponent)).sum();
+            let direct_sum: f64 = (65_537..=90_000u32).rev().map(|i| math::pow(f64::from(i), -exponent)).sum();
             let sum = power_sum(exponent, 65_537, 90_000);
-            assert!((sum / added - 1.0).abs() < 1e-11, "exponent {exponent}: {sum} and {added}");
+            assert!((sum / direct_sum - 1.0).abs() < 1e-11, "exponent {exponent}: {sum} and {direct_sum}");
         }
     }
 
     #[test]
-    fn one_rank_is_always_drawn_and_the_greatest_count_is_reached() {
-        assert!(draws(&Zipf::new(1, 0.99), 100).all(|rank| rank == 0));
-        let law = Zipf::new(1 << 32, 0.0);
-        let greatest = draws(&law, 10_000).max().expect("there are draws");
+    fn handles_minimum_and_maximum_counts() {
+        assert!(samples(&Zipf::new(1, 0.99), 100).all(|rank| rank == 0));
+        let zipf = Zipf::new(1 << 32, 0.0);
+        let greatest = samples(&zipf, 10_000).max().expect("there are draws");
         assert!(greatest < 1 << 32 && greatest > (1 << 32) / 1000 * 995, "ranks reach the end: {greatest}");
     }
 }

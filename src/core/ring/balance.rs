@@ -1,43 +1,42 @@
-//! The balance of the ring: exact shares of the key space and their statistics (Dynamo §6.2, Figure 8), and preference
-//! lists that span fewer racks than configured.
+//! Ring balance metrics: exact key-space ownership and its statistics (Dynamo §6.2, Figure 8), and the number of
+//! preference lists that span too few racks.
 
 use crate::kernel::ids::{NodeId, SegmentId};
 
 use super::Ring;
 use super::layout::{Layout, Spread};
 
-/// The fraction of the key space that each node stores at replication factor `n`, in the order of [`Ring::holders`].
-/// The fractions add up to `n` if every key has `n` replicas.
+/// Returns the fraction of the key space that each node stores at replication factor `n`, in the order of
+/// [`Ring::holders`]. The fractions add up to `n` if every key has `n` replicas.
 pub fn shares_any(layout: &Layout, ring: &Ring, n: u32) -> Vec<f64> {
-    let mut held = vec![Length::default(); layout.config().nodes.len()];
+    let mut owned = vec![TotalLength::default(); layout.config().nodes.len()];
     for segment in (0..ring.segments()).map(SegmentId) {
-        let length = Length::of(layout, segment);
+        let length = TotalLength::from_segment(layout, segment);
         for node in ring.replicas_of(segment, n) {
-            held[node.index()].add(length);
+            owned[node.index()].add(length);
         }
     }
-    ring.holders().iter().map(|node| held[node.index()].share()).collect()
+    ring.holders().iter().map(|node| owned[node.index()].as_fraction()).collect()
 }
 
-/// The fraction of the key space for which each node is the primary replica, in the order of [`Ring::holders`].
+/// Returns the fraction of the key space for which each node is the primary replica, in the order of [`Ring::holders`].
 pub fn shares_primary(layout: &Layout, ring: &Ring) -> Vec<f64> {
     shares_any(layout, ring, 1)
 }
 
-/// The mean load divided by the maximum load: the load balancing efficiency of Dynamo's Figure 8. Returns 1 if there is
-/// no load.
+/// Returns the mean load divided by the maximum load: the load balancing efficiency of Dynamo's Figure 8. Returns 1 if
+/// there is no load.
 pub fn efficiency(loads: &[f64]) -> f64 {
     let max = loads.iter().copied().fold(0.0, f64::max);
     if max > 0.0 { mean(loads) / max } else { 1.0 }
 }
 
-/// The maximum load divided by the mean load. Returns 1 if there is no load.
+/// Returns the maximum load divided by the mean load. Returns 1 if there is no load.
 pub fn max_over_mean(loads: &[f64]) -> f64 {
     1.0 / efficiency(loads)
 }
 
-/// The coefficient of variation: the standard deviation over all loads divided by their mean; 0
-/// where there is no load.
+/// Returns the coefficient of variation (standard deviation divided by mean) of the loads, or 0 if there is no load.
 pub fn cv(loads: &[f64]) -> f64 {
     let mean = mean(loads);
     if mean == 0.0 {
@@ -47,7 +46,7 @@ pub fn cv(loads: &[f64]) -> f64 {
     variance.sqrt() / mean
 }
 
-/// Jain's fairness index, (Σx)² / (n Σx²). It is 1 for equal loads or no load, and 1/n if one node has all the load.
+/// Returns Jain's fairness index, (Σx)² / (n Σx²): 1 for equal loads or no load, and 1/n if one node has all the load.
 pub fn jain_index(loads: &[f64]) -> f64 {
     let (sum, squares) = loads.iter().fold((0.0, 0.0), |(sum, squares), load| (sum + load, squares + load * load));
     if squares > 0.0 { sum * sum / (loads.len() as f64 * squares) } else { 1.0 }
@@ -57,12 +56,12 @@ fn mean(loads: &[f64]) -> f64 {
     if loads.is_empty() { 0.0 } else { loads.iter().sum::<f64>() / loads.len() as f64 }
 }
 
-/// The number of ranges whose first `n` nodes are in fewer than `n` distinct racks, or in fewer regions than possible
-/// if lists span regions. If all nodes share one rack, distinct nodes are enough.
+/// Returns the number of ranges whose first `n` nodes are in fewer than `n` distinct racks, or in fewer regions than
+/// possible if lists span regions. If all nodes share one rack, distinct nodes are enough.
 pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
     let nodes = &layout.config().nodes;
-    let racks = distinct_places(nodes, ring.holders(), |node| node.rack);
-    let regions = distinct_places(nodes, ring.holders(), |node| node.region);
+    let racks = count_domains(nodes, ring.holders(), |node| node.rack);
+    let regions = count_domains(nodes, ring.holders(), |node| node.region);
     let spread = layout.config().spread;
     let violates = |list: &[NodeId]| {
         if (list.len() as u32) < n {
@@ -73,42 +72,42 @@ pub fn spread_violations(layout: &Layout, ring: &Ring, n: u32) -> u32 {
         }
         let too_few_regions = spread == Spread::Regions
             && layout.per_region().is_empty()
-            && distinct_places(nodes, list, |node| node.region) < n.min(regions);
-        too_few_regions || distinct_places(nodes, list, |node| node.rack) < n
+            && count_domains(nodes, list, |node| node.region) < n.min(regions);
+        too_few_regions || count_domains(nodes, list, |node| node.rack) < n
     };
     ring.range_ends().iter().filter(|&&segment| violates(ring.replicas_of(segment, n))).count() as u32
 }
 
-fn distinct_places(nodes: &[super::NodeSpec], list: &[NodeId], place: fn(&super::NodeSpec) -> u32) -> u32 {
-    let mut places: Vec<u32> = list.iter().map(|node| place(&nodes[node.index()])).collect();
-    places.sort_unstable();
-    places.dedup();
-    places.len() as u32
+fn count_domains(nodes: &[super::NodeSpec], list: &[NodeId], domain_of: fn(&super::NodeSpec) -> u32) -> u32 {
+    let mut domains: Vec<u32> = list.iter().map(|node| domain_of(&nodes[node.index()])).collect();
+    domains.sort_unstable();
+    domains.dedup();
+    domains.len() as u32
 }
 
-/// An exact sum of range lengths. Whole circles are counted apart, because 2^128 positions overflow a `u128`.
+/// An exact sum of range lengths. Whole circles are counted separately, because 2^128 overflows a `u128`.
 #[derive(Clone, Copy, Default)]
-struct Length {
+struct TotalLength {
     circles: u32,
-    rest: u128,
+    remainder: u128,
 }
 
-impl Length {
-    fn of(layout: &Layout, segment: SegmentId) -> Length {
+impl TotalLength {
+    fn from_segment(layout: &Layout, segment: SegmentId) -> TotalLength {
         match layout.segment_len(segment) {
-            0 => Length { circles: 1, rest: 0 },
-            rest => Length { circles: 0, rest },
+            0 => TotalLength { circles: 1, remainder: 0 },
+            remainder => TotalLength { circles: 0, remainder },
         }
     }
 
-    fn add(&mut self, other: Length) {
-        let (rest, carry) = self.rest.overflowing_add(other.rest);
-        self.rest = rest;
+    fn add(&mut self, other: TotalLength) {
+        let (remainder, carry) = self.remainder.overflowing_add(other.remainder);
+        self.remainder = remainder;
         self.circles += other.circles + u32::from(carry);
     }
 
-    fn share(self) -> f64 {
-        f64::from(self.circles) + self.rest as f64 / 2.0 / (1u128 << 127) as f64
+    fn as_fraction(self) -> f64 {
+        f64::from(self.circles) + self.remainder as f64 / 2.0 / (1u128 << 127) as f64
     }
 }
 
@@ -131,20 +130,23 @@ mod tests {
     }
 
     #[test]
-    fn measures_of_balance_have_their_textbook_values() {
+    fn balance_metrics_match_textbook_values() {
         let loads = [1.0, 2.0, 3.0];
         assert_eq!(efficiency(&loads), 2.0 / 3.0);
         assert_eq!(max_over_mean(&loads), 1.5);
         assert!((cv(&loads) * cv(&loads) - 1.0 / 6.0).abs() < 1e-15);
         assert_eq!(jain_index(&loads), 36.0 / 42.0);
         assert_eq!(jain_index(&[0.0, 0.0, 0.0, 8.0]), 0.25);
-        for none in [&[][..], &[0.0, 0.0]] {
-            assert_eq!((efficiency(none), max_over_mean(none), cv(none), jain_index(none)), (1.0, 1.0, 0.0, 1.0));
+        for no_load in [&[][..], &[0.0, 0.0]] {
+            assert_eq!(
+                (efficiency(no_load), max_over_mean(no_load), cv(no_load), jain_index(no_load)),
+                (1.0, 1.0, 0.0, 1.0)
+            );
         }
     }
 
     #[test]
-    fn violations_count_ranges_and_regions_too() {
+    fn spread_violations_cover_racks_and_regions() {
         let striped = RingKind::Owners([0, 1, 2, 3, 4, 5].map(NodeId).to_vec());
         let mut config = config(6, striped);
         config.replicas = 2;
@@ -159,6 +161,6 @@ mod tests {
         assert_eq!(violations(Spread::Racks), 0, "neighbours are on different racks");
         let layout = Layout::new(config);
         let ring = layout.initial_ring(&layout.config().initial_members);
-        assert_eq!(spread_violations(&layout, &ring, 7), 6, "seven copies on six nodes cannot be");
+        assert_eq!(spread_violations(&layout, &ring, 7), 6, "six nodes cannot hold seven replicas");
     }
 }

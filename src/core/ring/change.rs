@@ -1,12 +1,12 @@
-//! Joins, leaves and replacements: a new ring from an old one (Dynamo §4.8.1, §4.9, §6.2).
+//! Computes the ring that results from a join, leave or replacement (Dynamo §4.8.1, §4.9, §6.2).
 //!
-//! On a ring of tokens, a membership change only decides whose tokens count. With equal partitions, a joining node
-//! steals its fair share from the nodes that have most, and a leaving node returns its partitions to the nodes that
-//! have least. So each node stays within one partition of its fair share. The new ring is a pure function of the
-//! layout, the old ring and the node.
+//! On a token ring, a membership change only determines whose tokens are used. With equal partitions, a joining node
+//! steals its fair share from the most loaded nodes, and a leaving node returns its partitions to the least loaded. So
+//! each node stays within one partition of its fair share. The new ring is a pure function of the layout, the old ring
+//! and the node.
 //!
-//! Where replicas are spread over racks, a node's load also depends on which partitions it owns. `fair_copies` says
-//! what each node should store, and `levelling` brings it close to that.
+//! With rack-aware placement, a node's load also depends on which partitions it owns. `target_ownership` computes each
+//! node's target, and `rebalancer` approaches it.
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
@@ -18,57 +18,57 @@ use super::layout::{Assignment, Layout, RingKind};
 use super::reassignment::ReassignmentPlanner;
 use super::rebalancer::{Change, Rebalancer};
 
-/// The ids of the random streams for the initial assignment and for reassignments. They lie above all node ids, which
-/// name the streams for tokens.
-const WHOLE_RING: u64 = 1 << 33;
-const STEALS: u64 = 1 << 32;
+/// RNG stream ids for the initial assignment and for reassignments. They lie above all node ids, which identify the
+/// token streams.
+const INITIAL_ASSIGNMENT_STREAM: u64 = 1 << 33;
+const REASSIGNMENT_STREAM: u64 = 1 << 32;
 /// How many candidates are compared for each partition that moves.
 const CANDIDATES: usize = 32;
 
 impl Layout {
-    /// The ring after a node joins.
+    /// Returns the ring after `node` joins.
     ///
     /// # Panics
-    /// If the node is a member already.
+    /// If the node is already a member.
     pub fn after_join(&self, ring: &Ring, node: NodeId) -> Ring {
-        assert!(!ring.is_member(node), "a member does not join");
+        assert!(!ring.is_member(node), "joining node is already a member");
         let mut members = ring.members.clone();
         members.push(node);
         members.sort_unstable();
         let owners = if let Some(nodes) = self.claimants(&members) {
             claim::rebalance(&nodes, ring.owners.clone())
         } else if self.has_partitions() && self.holds_data(node) {
-            self.steal(ring, &members, node)
+            self.steal_partitions(ring, &members, node)
         } else {
             ring.owners.clone()
         };
         self.build_ring(members, ring.token_source.clone(), owners)
     }
 
-    /// The ring after a node leaves.
+    /// Returns the ring after `node` leaves.
     ///
     /// # Panics
-    /// If the node is no member, or the last one that holds data.
+    /// If the node is not a member, or is the last member that stores data.
     pub fn after_leave(&self, ring: &Ring, node: NodeId) -> Ring {
-        assert!(ring.is_member(node), "only a member leaves");
+        assert!(ring.is_member(node), "leaving node is not a member");
         let mut members = ring.members.clone();
         members.retain(|&member| member != node);
         let owners = if let Some(nodes) = self.claimants(&members) {
-            let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
+            let mut stream = Stream::new(self.config.seed, Purpose::Placement, REASSIGNMENT_STREAM | u64::from(node.0));
             claim::reassign_after_leave(&nodes, ring.owners.clone(), &mut stream)
         } else if self.has_partitions() {
-            self.give_back(ring, &members, node)
+            self.return_partitions(ring, &members, node)
         } else {
             ring.owners.clone()
         };
         self.build_ring(members, ring.token_source.clone(), owners)
     }
 
-    /// The ring after `new` has taken over exactly the tokens or partitions of `old`. If only one of
-    /// the two holds data there is nothing to take over: `new` joins and `old` leaves.
+    /// Returns the ring after `new` takes over exactly the tokens or partitions of `old`. If only one of the two stores
+    /// data, this is a plain join and leave.
     ///
     /// # Panics
-    /// If `old` is no member or `new` is one.
+    /// If `old` is not a member or `new` already is.
     pub fn after_replace(&self, ring: &Ring, old: NodeId, new: NodeId) -> Ring {
         assert!(ring.is_member(old) && !ring.is_member(new), "a new node replaces a member");
         if self.holds_data(old) != self.holds_data(new) {
@@ -90,8 +90,8 @@ impl Layout {
         self.build_ring(members, token_source, substitute(&ring.owners))
     }
 
-    /// The members that store data, if Riak's claim algorithm assigns their partitions. Returns `None` if another
-    /// assignment is configured or their weights differ.
+    /// Returns the members that store data, if Riak's claim algorithm assigns their partitions. Returns `None` if
+    /// another assignment is configured or their weights differ.
     fn claimants(&self, members: &[NodeId]) -> Option<Vec<NodeId>> {
         let RingKind::EqualPartitions { assignment: Assignment::Claimed, .. } = self.config.kind else { return None };
         let nodes: Vec<NodeId> = members.iter().copied().filter(|&member| self.holds_data(member)).collect();
@@ -102,79 +102,79 @@ impl Layout {
         matches!(self.config.kind, RingKind::EqualPartitions { .. } | RingKind::Owners(_))
     }
 
-    fn steal(&self, ring: &Ring, members: &[NodeId], node: NodeId) -> Vec<NodeId> {
-        let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
+    fn steal_partitions(&self, ring: &Ring, members: &[NodeId], node: NodeId) -> Vec<NodeId> {
+        let mut stream = Stream::new(self.config.seed, Purpose::Placement, REASSIGNMENT_STREAM | u64::from(node.0));
         let fair = self.fair_shares(members, ring.owners.len());
-        let mut held = partitions_by_node(&ring.owners, fair.len());
-        let sources = choose_sources(members, node, &held, &fair, &mut stream);
-        for list in &mut held {
+        let mut owned = partitions_by_node(&ring.owners, fair.len());
+        let sources = choose_sources(members, node, &owned, &fair, &mut stream);
+        for list in &mut owned {
             stream.shuffle(list);
         }
 
-        let Some(fair_copies) = self.target_ownership(members) else {
-            let fair_lists = f64::from(self.config.replicas) * fair[node.index()];
-            return self.take_partitions(ring, node, &sources, held, fair_lists);
+        let Some(target_ownership) = self.target_ownership(members) else {
+            let target_lists = f64::from(self.config.replicas) * fair[node.index()];
+            return self.take_partitions(ring, node, &sources, owned, target_lists);
         };
-        let fair_lists = fair_copies[node.index()] * ring.owners.len() as f64;
-        let owners = self.take_partitions(ring, node, &sources, held, fair_lists);
-        Rebalancer::new(self, ring, Change::Join(node), owners, &fair_copies).run(&mut stream)
+        let target_lists = target_ownership[node.index()] * ring.owners.len() as f64;
+        let owners = self.take_partitions(ring, node, &sources, owned, target_lists);
+        Rebalancer::new(self, ring, Change::Join(node), owners, &target_ownership).run(&mut stream)
     }
 
-    /// Gives the joining `node` one partition for each entry of `sources`. The best cause no transfers between existing
-    /// members, and make the node a replica in `fair_lists` preference lists.
+    /// Gives the joining `node` one partition for each entry of `sources`. Prefers partitions that cause no transfers
+    /// between existing members and bring the node closest to being a replica in `target_lists` preference lists.
     fn take_partitions(
         &self,
         ring: &Ring,
         node: NodeId,
         sources: &[NodeId],
-        mut held: Vec<Vec<u32>>,
-        fair_lists: f64,
+        mut owned: Vec<Vec<u32>>,
+        target_lists: f64,
     ) -> Vec<NodeId> {
-        let lists_per_partition = fair_lists / sources.len().max(1) as f64;
-        let mut trial = ReassignmentPlanner::new(self, ring, None);
-        let mut lists = 0.0;
+        let lists_per_partition = target_lists / sources.len().max(1) as f64;
+        let mut planner = ReassignmentPlanner::new(self, ring, None);
+        let mut lists_gained = 0.0;
         for (i, source) in sources.iter().enumerate() {
-            let due = (i + 1) as f64 * lists_per_partition;
-            let offered = &mut held[source.index()];
-            let mut rank = |&at: &usize| {
-                let effect = trial.evaluate(offered[at], node);
-                (effect.extra_replicas, (lists + effect.partitions_gained - due).abs())
+            let target_so_far = (i + 1) as f64 * lists_per_partition;
+            let candidates = &mut owned[source.index()];
+            let mut rank = |&index: &usize| {
+                let effect = planner.evaluate(candidates[index], node);
+                (effect.extra_replicas, (lists_gained + effect.partitions_gained - target_so_far).abs())
             };
-            let ranked = (0..offered.len().min(CANDIDATES)).map(|at| (rank(&at), at));
+            let ranked = (0..candidates.len().min(CANDIDATES)).map(|index| (rank(&index), index));
             let (_, best) = ranked
                 .min_by(|(a, _), (b, _)| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)))
                 .expect("a source has a partition left");
-            let partition = offered.swap_remove(best);
-            lists += trial.evaluate(partition, node).partitions_gained;
-            trial.assign(partition, node);
+            let partition = candidates.swap_remove(best);
+            lists_gained += planner.evaluate(partition, node).partitions_gained;
+            planner.assign(partition, node);
         }
-        trial.into_owners()
+        planner.into_owners()
     }
 
-    fn give_back(&self, ring: &Ring, members: &[NodeId], node: NodeId) -> Vec<NodeId> {
-        let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
+    fn return_partitions(&self, ring: &Ring, members: &[NodeId], node: NodeId) -> Vec<NodeId> {
+        let mut stream = Stream::new(self.config.seed, Purpose::Placement, REASSIGNMENT_STREAM | u64::from(node.0));
         let fair = self.fair_shares(members, ring.owners.len());
-        let held = partitions_by_node(&ring.owners, fair.len());
-        let mut new_owners = self.choose_new_owners(members, node, &held, &fair, &mut stream);
+        let owned = partitions_by_node(&ring.owners, fair.len());
+        let mut new_owners = self.choose_new_owners(members, node, &owned, &fair, &mut stream);
         stream.shuffle(&mut new_owners);
 
-        let owners = self.hand_over(ring, node, &held[node.index()], new_owners);
-        let Some(fair_copies) = self.target_ownership(members) else { return owners };
-        Rebalancer::new(self, ring, Change::Leave(node), owners, &fair_copies).run(&mut stream)
+        let owners = self.assign_new_owners(ring, node, &owned[node.index()], new_owners);
+        let Some(target_ownership) = self.target_ownership(members) else { return owners };
+        Rebalancer::new(self, ring, Change::Leave(node), owners, &target_ownership).run(&mut stream)
     }
 
-    /// Names a member for each partition of the leaving `node`: each time one that is furthest below its fair share.
+    /// Chooses a new owner for each partition of the leaving `node`, always a member furthest below its fair share.
     fn choose_new_owners(
         &self,
         members: &[NodeId],
         node: NodeId,
-        held: &[Vec<u32>],
+        owned: &[Vec<u32>],
         fair: &[f64],
         stream: &mut Stream,
     ) -> Vec<NodeId> {
-        let mut counts: Vec<u32> = held.iter().map(|list| list.len() as u32).collect();
+        let mut counts: Vec<u32> = owned.iter().map(|list| list.len() as u32).collect();
         let mut new_owners = Vec::new();
-        for _ in &held[node.index()] {
+        for _ in &owned[node.index()] {
             // Nodes without a partition come first. They joined when there were too few partitions for all.
             let excess = |n: NodeId| match counts[n.index()] {
                 0 => f64::NEG_INFINITY,
@@ -182,42 +182,48 @@ impl Layout {
                 count => f64::from(count) - fair[n.index()],
             };
             let others = || members.iter().copied().filter(|&n| self.holds_data(n));
-            let least = others().map(excess).min_by(f64::total_cmp).expect("a member that holds data remains");
-            let new_owner = one_of(stream, others().filter(|&n| excess(n) == least));
+            let min_excess = others().map(excess).min_by(f64::total_cmp).expect("a member that holds data remains");
+            let new_owner = choose_random(stream, others().filter(|&n| excess(n) == min_excess));
             counts[new_owner.index()] += 1;
             new_owners.push(new_owner);
         }
         new_owners
     }
 
-    /// Matches the leaving node's partitions to new owners, so that if possible only its own replicas must be restored.
-    fn hand_over(&self, ring: &Ring, node: NodeId, partitions: &[u32], mut new_owners: Vec<NodeId>) -> Vec<NodeId> {
-        let mut trial = ReassignmentPlanner::new(self, ring, Some(node));
+    /// Matches the leaving node's partitions to new owners, avoiding transfers beyond those that restore its replicas.
+    fn assign_new_owners(
+        &self,
+        ring: &Ring,
+        node: NodeId,
+        partitions: &[u32],
+        mut new_owners: Vec<NodeId>,
+    ) -> Vec<NodeId> {
+        let mut planner = ReassignmentPlanner::new(self, ring, Some(node));
         for &partition in partitions {
-            let mut rank = |at: usize| trial.evaluate(partition, new_owners[at]).extra_replicas;
+            let mut rank = |index: usize| planner.evaluate(partition, new_owners[index]).extra_replicas;
             let best = (0..new_owners.len().min(CANDIDATES))
-                .min_by_key(|&at| rank(at))
+                .min_by_key(|&index| rank(index))
                 .expect("as many new owners as partitions");
-            trial.assign(partition, new_owners.swap_remove(best));
+            planner.assign(partition, new_owners.swap_remove(best));
         }
         // The last partitions had few new owners to choose from, so swap owners wherever that saves transfers.
         for &partition in partitions {
             for &other in partitions {
-                let needless_replicas = trial.extra_replicas_at(partition);
-                if needless_replicas == 0 {
+                let extra_replicas = planner.extra_replicas_at(partition);
+                if extra_replicas == 0 {
                     break;
                 }
-                let together = needless_replicas + trial.extra_replicas_at(other);
-                trial.swap(partition, other);
-                if trial.extra_replicas_at(partition) + trial.extra_replicas_at(other) >= together {
-                    trial.swap(partition, other);
+                let combined_extra = extra_replicas + planner.extra_replicas_at(other);
+                planner.swap(partition, other);
+                if planner.extra_replicas_at(partition) + planner.extra_replicas_at(other) >= combined_extra {
+                    planner.swap(partition, other);
                 }
             }
         }
-        trial.into_owners()
+        planner.into_owners()
     }
 
-    /// For each node, the number of partitions that its weight entitles it to, not rounded.
+    /// Returns each node's fair number of partitions by weight, unrounded.
     fn fair_shares(&self, members: &[NodeId], partitions: usize) -> Vec<f64> {
         let total: f64 = members.iter().map(|&member| self.weight(member)).sum();
         let mut fair = vec![0.0; self.config.nodes.len()];
@@ -228,34 +234,34 @@ impl Layout {
     }
 }
 
-/// Names a member for each partition that the joining `node` takes: each time the one furthest above its fair share.
+/// Chooses a donor for each partition that the joining `node` takes, always a member furthest above its fair share.
 fn choose_sources(
     members: &[NodeId],
     node: NodeId,
-    held: &[Vec<u32>],
+    owned: &[Vec<u32>],
     fair: &[f64],
     stream: &mut Stream,
 ) -> Vec<NodeId> {
-    let mut left: Vec<u32> = held.iter().map(|list| list.len() as u32).collect();
+    let mut remaining: Vec<u32> = owned.iter().map(|list| list.len() as u32).collect();
     let mut sources = Vec::new();
     loop {
-        let excess = |n: NodeId| f64::from(left[n.index()]) - fair[n.index()];
+        let excess = |n: NodeId| f64::from(remaining[n.index()]) - fair[n.index()];
         // No node gives up its last partition, and a joining node receives one if possible.
-        let others = || members.iter().copied().filter(|&n| n != node && left[n.index()] > 1);
-        let Some(most) = others().map(excess).max_by(f64::total_cmp) else { break };
+        let others = || members.iter().copied().filter(|&n| n != node && remaining[n.index()] > 1);
+        let Some(max_excess) = others().map(excess).max_by(f64::total_cmp) else { break };
         let stolen = sources.len() as f64;
         let wanted = fair[node.index()].max(1.0);
-        if stolen + 1.0 > wanted && (most < 1.0 || stolen >= wanted) {
+        if stolen + 1.0 > wanted && (max_excess < 1.0 || stolen >= wanted) {
             break;
         }
-        let source = one_of(stream, others().filter(|&n| excess(n) == most));
-        left[source.index()] -= 1;
+        let source = choose_random(stream, others().filter(|&n| excess(n) == max_excess));
+        remaining[source.index()] -= 1;
         sources.push(source);
     }
     sources
 }
 
-fn one_of(stream: &mut Stream, nodes: impl Iterator<Item = NodeId>) -> NodeId {
+fn choose_random(stream: &mut Stream, nodes: impl Iterator<Item = NodeId>) -> NodeId {
     let nodes: Vec<NodeId> = nodes.collect();
     nodes[stream.below(nodes.len() as u64) as usize]
 }
@@ -277,45 +283,45 @@ pub(super) fn assign_initial_owners(layout: &Layout, members: &[NodeId], assignm
     ideal_positions.sort_by(|a, b| (a.0 * b.1).cmp(&(b.0 * a.1)).then(a.2.cmp(&b.2)));
     let mut owners: Vec<NodeId> = ideal_positions.into_iter().map(|(_, _, member)| member).collect();
     if assignment == Assignment::Random {
-        Stream::new(layout.config.seed, Purpose::Placement, WHOLE_RING).shuffle(&mut owners);
+        Stream::new(layout.config.seed, Purpose::Placement, INITIAL_ASSIGNMENT_STREAM).shuffle(&mut owners);
     }
     owners
 }
 
-/// How many partitions each node gets: its fair share, rounded so that all add up.
+/// Returns each node's partition count: its fair share, rounded so that the total is preserved.
 fn partition_counts(layout: &Layout, members: &[NodeId]) -> Vec<u32> {
     let partitions = layout.segments();
     let fair = layout.fair_shares(members, partitions as usize);
     let holders: Vec<NodeId> = members.iter().copied().filter(|&member| layout.holds_data(member)).collect();
-    let least = u32::from(holders.len() <= partitions as usize);
+    let min_count = u32::from(holders.len() <= partitions as usize);
     let mut counts = vec![0; fair.len()];
     for holder in &holders {
-        counts[holder.index()] = (fair[holder.index()] as u32).max(least);
+        counts[holder.index()] = (fair[holder.index()] as u32).max(min_count);
     }
     loop {
         let excess = |n: &NodeId| f64::from(counts[n.index()]) - fair[n.index()];
         let by_excess = |a: &NodeId, b: &NodeId| excess(a).total_cmp(&excess(b)).then(a.cmp(b));
         let total: u32 = counts.iter().sum();
         if total < partitions {
-            let poorest = *holders.iter().min_by(|a, b| by_excess(a, b)).expect("a ring has a holder");
-            counts[poorest.index()] += 1;
+            let least_loaded = *holders.iter().min_by(|a, b| by_excess(a, b)).expect("a ring has a holder");
+            counts[least_loaded.index()] += 1;
         } else if total > partitions {
-            let can_give = holders.iter().filter(|n| counts[n.index()] > least);
-            let richest = *can_give.max_by(|a, b| by_excess(a, b)).expect("more partitions than each holder's one");
-            counts[richest.index()] -= 1;
+            let donors = holders.iter().filter(|n| counts[n.index()] > min_count);
+            let most_loaded = *donors.max_by(|a, b| by_excess(a, b)).expect("more partitions than each holder's one");
+            counts[most_loaded.index()] -= 1;
         } else {
             return counts;
         }
     }
 }
 
-/// The partitions of each node, ascending.
+/// Returns each node's partitions in ascending order.
 pub(super) fn partitions_by_node(owners: &[NodeId], nodes: usize) -> Vec<Vec<u32>> {
-    let mut held = vec![Vec::new(); nodes];
+    let mut owned = vec![Vec::new(); nodes];
     for (partition, owner) in owners.iter().enumerate() {
-        held[owner.index()].push(partition as u32);
+        owned[owner.index()].push(partition as u32);
     }
-    held
+    owned
 }
 
 #[cfg(test)]
@@ -329,13 +335,13 @@ mod tests {
         RingKind::EqualPartitions { by: PartitionCount::Partitions(partitions), assignment: Assignment::Striped }
     }
 
-    /// How many partitions each node of the run owns.
+    /// Returns how many partitions each node of the run owns.
     fn counts(layout: &Layout, ring: &Ring) -> Vec<usize> {
         partitions_by_node(&ring.owners, layout.config().nodes.len()).iter().map(Vec::len).collect()
     }
 
     #[test]
-    fn a_join_steals_evenly_and_a_leave_returns_evenly() {
+    fn join_and_leave_keep_partitions_balanced() {
         let mut config = config(5, striped(32));
         config.initial_members.pop();
         let layout = Layout::new(config);
@@ -349,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_strong_node_steals_more() {
+    fn higher_capacity_node_takes_more_partitions() {
         let mut config = config(3, striped(40));
         config.nodes[2].capacity = 2.0;
         config.initial_members.pop();
@@ -362,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replacement_takes_exactly_the_places_of_the_old_node() {
+    fn replacement_inherits_preference_list_positions() {
         for kind in [striped(12), RingKind::RandomTokens { per_node: 5 }, RingKind::Modulo] {
             let mut config = config(5, kind);
             config.initial_members.pop();
@@ -378,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_only_coordinates_moves_nothing() {
+    fn coordinator_only_node_moves_no_data() {
         let mut config = config(4, striped(12));
         config.nodes[3].capacity = 0.0;
         config.initial_members.pop();
@@ -391,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_are_functions_of_the_seed() {
+    fn join_is_deterministic_per_seed() {
         let random = RingKind::EqualPartitions { by: PartitionCount::PerNode(16), assignment: Assignment::Random };
         let after = |seed| {
             let mut config = Config { seed, ..config(6, random.clone()) };
@@ -406,8 +412,8 @@ mod tests {
     const RANDOM: &[Assignment] = &[Assignment::Random];
     const BOTH: &[Assignment] = &[Assignment::Random, Assignment::Striped];
 
-    /// Clusters with three replicas and 192 partitions, under these assignments and a few seeds. Node i lies in
-    /// `racks[i]`, and the first `members` nodes are there from the start.
+    /// Returns configurations with three replicas and 192 partitions, for each assignment and a few seeds. Node i is in
+    /// `racks[i]`, and the first `members` nodes are initial members.
     fn clusters(racks: &[u32], members: usize, assignments: &[Assignment]) -> Vec<Config> {
         let mut clusters = Vec::new();
         for &assignment in assignments {
@@ -422,8 +428,8 @@ mod tests {
         clusters
     }
 
-    /// The ring after all spares have joined, in the order of their ids.
-    fn grown(layout: &Layout) -> Ring {
+    /// Returns the ring after all spares have joined, in the order of their ids.
+    fn join_all_spares(layout: &Layout) -> Ring {
         let config = layout.config();
         let mut ring = layout.initial_ring(&config.initial_members);
         for spare in config.initial_members.len()..config.nodes.len() {
@@ -443,22 +449,22 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_join_equal_racks_end_with_equal_shares() {
-        let by_turns = [0, 1, 2, 0, 1, 2];
+    fn joins_into_equal_racks_yield_equal_ownership() {
+        let round_robin = [0, 1, 2, 0, 1, 2];
         let rack_by_rack = [0, 1, 2, 2, 2, 1, 1, 0, 0];
         let two_racks = [0, 1, 0, 0, 1, 1];
         let four_racks = [0, 1, 2, 3, 0, 1, 2, 3];
-        for racks in [&by_turns[..], &rack_by_rack, &two_racks, &four_racks] {
+        for racks in [&round_robin[..], &rack_by_rack, &two_racks, &four_racks] {
             let expected = vec![3.0 / racks.len() as f64; racks.len()];
             for layout in clusters(racks, 3, BOTH).into_iter().map(Layout::new) {
-                assert_shares(&layout, &grown(&layout), &expected);
+                assert_shares(&layout, &join_all_spares(&layout), &expected);
             }
         }
     }
 
     #[test]
-    fn a_second_node_in_a_rack_takes_its_share_of_that_rack_and_nothing_else_moves() {
-        // On a striped ring the weak node's 27 partitions reach at most 9 × (3 + 2 + 1) = 54 of the 64 lists it is due.
+    fn join_moves_data_only_within_rack() {
+        // On a striped ring, the small node's 27 partitions reach at most 9 × (3 + 2 + 1) = 54 of its target 64 lists.
         for (capacity, assignments) in [(1.0, BOTH), (2.0, BOTH), (0.5, RANDOM)] {
             let share = capacity / (1.0 + capacity);
             for mut cluster in clusters(&[0, 1, 2, 0], 3, assignments) {
@@ -473,24 +479,24 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_join_a_region_share_its_copies() {
+    fn joins_balance_ownership_within_region() {
         for mut cluster in clusters(&[0, 1, 2, 3, 4, 5], 3, BOTH) {
             for node in &mut cluster.nodes {
                 node.region = node.rack % 3;
             }
             let spread = Layout::new(cluster.clone());
-            assert_shares(&spread, &grown(&spread), &[0.5; 6]);
+            assert_shares(&spread, &join_all_spares(&spread), &[0.5; 6]);
 
             for node in &mut cluster.nodes {
                 node.region = node.rack % 2;
             }
             let regional = Layout::new(cluster).with_copies_per_region(&[2, 1]);
-            assert_shares(&regional, &grown(&regional), &[2.0 / 3.0, 1.0 / 3.0].repeat(3));
+            assert_shares(&regional, &join_all_spares(&regional), &[2.0 / 3.0, 1.0 / 3.0].repeat(3));
         }
     }
 
     #[test]
-    fn the_rack_mates_of_a_leaving_node_share_its_copies() {
+    fn leave_balances_ownership_within_rack() {
         // On a striped ring all partitions of a node have the same neighbours, which leaves little to choose.
         for layout in clusters(&[0, 0, 0, 1, 1, 1, 2, 2, 2], 9, RANDOM).into_iter().map(Layout::new) {
             let mut ring = layout.initial_ring(&layout.config().initial_members);

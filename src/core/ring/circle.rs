@@ -1,8 +1,8 @@
-//! Consistent hashing (Dynamo §4.2), and the preference lists that follow from it (§4.3).
+//! Consistent hashing (Dynamo §4.2) and the resulting preference lists (§4.3).
 //!
 //! Each member has several tokens, which are points on a circle. A key belongs to the first token clockwise from its
-//! position, and its preference list has the distinct nodes that a walk from there meets. All keys of a segment start at
-//! one point, so each segment has one list. The other kinds of ring make their points in `strategies`.
+//! position, and its preference list holds the distinct nodes clockwise from there. All keys of a segment start at the
+//! same point, so each segment has one list. `strategies` builds the points for other kinds of ring.
 
 use crate::kernel::ids::{NodeId, SegmentId};
 
@@ -12,7 +12,7 @@ use super::preference_list::ListBuilder;
 use super::walk::WalkLimits;
 
 /// The minimum length of a preference list, given enough members. The nodes beyond the first N serve as stand-ins.
-const LIST_LENGTH: u32 = 16;
+const MIN_LIST_LENGTH: u32 = 16;
 
 /// The points on the circle under one membership.
 pub(super) struct Circle {
@@ -25,30 +25,33 @@ pub(super) struct Circle {
 }
 
 impl Circle {
-    /// Places the members' tokens. `token_users` has for each node the member that uses the tokens drawn for it: the node
-    /// itself, its replacement, or none.
+    /// Builds the circle from the members' tokens. `token_users` maps each node to the member that uses its tokens: the
+    /// node itself, its replacement, or none.
     pub fn from_tokens(layout: &Layout, token_users: &[Option<NodeId>]) -> Circle {
-        let in_use = layout.tokens.iter().filter_map(|&(at, drawn_for)| Some((at, token_users[drawn_for.index()]?)));
+        let in_use = layout
+            .tokens
+            .iter()
+            .filter_map(|&(position, original_owner)| Some((position, token_users[original_owner.index()]?)));
         let (tokens, owners): (Vec<u128>, Vec<NodeId>) = in_use.unzip();
 
-        let mut starts = Vec::with_capacity(layout.segments() as usize);
+        let mut walk_starts = Vec::with_capacity(layout.segments() as usize);
         let mut range_ends = Vec::new();
         for segment in (0..layout.segments()).map(SegmentId) {
             let end = layout.segment_bounds(segment).end;
             // Beyond the last token, the circle wraps round to the first.
             let next_clockwise = tokens.partition_point(|&token| token < end) % tokens.len().max(1);
-            starts.push(next_clockwise as u32);
+            walk_starts.push(next_clockwise as u32);
             if tokens.get(next_clockwise) == Some(&end) {
                 range_ends.push(segment);
             }
         }
-        Circle { owners, range_ends, walk_starts: starts }
+        Circle { owners, range_ends, walk_starts }
     }
 }
 
 impl Layout {
-    /// Builds the preference list of every segment. `token_source` has for each node the node whose tokens it uses, and
-    /// `owners` the owner of each partition, if the ring has such.
+    /// Builds the preference list of every segment. `token_source` maps each node to the node whose tokens it uses, and
+    /// `owners` maps each partition, if any, to its owner.
     pub(super) fn build_ring(&self, members: Vec<NodeId>, token_source: Vec<NodeId>, owners: Vec<NodeId>) -> Ring {
         let circle = Circle::from_strategy(self, &members, &token_source, &owners);
         assert!(!circle.owners.is_empty(), "some member that holds data owns a part of the circle");
@@ -57,7 +60,7 @@ impl Layout {
         let mut builder =
             ListBuilder::new(circle.owners.clone(), WalkLimits::NONE, &self.config.nodes, spread, replicas)
                 .with_region_replicas(self.per_region(), spread);
-        let list_length = builder.node_count().min(LIST_LENGTH.max(replicas + 8) as usize);
+        let list_length = builder.node_count().min(MIN_LIST_LENGTH.max(replicas + 8) as usize);
 
         // Walk clockwise from each segment's point. Neighbours that start at the same point have the same list.
         let mut preference_lists = Vec::with_capacity(circle.walk_starts.len() * list_length);
@@ -101,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ring_names_the_nodes_of_every_segment() {
+    fn ring_maps_segments_to_replicas() {
         let layout = Layout::new(config(4, RingKind::Owners([0, 1, 2, 3].map(NodeId).to_vec())));
         let ring = layout.initial_ring(&layout.config().initial_members);
         let segment = layout.segment_of(1 << 126);
@@ -113,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_are_longer_than_the_copies_but_not_endless() {
+    fn list_length_exceeds_replica_count_but_is_bounded() {
         let layout = Layout::new(config(40, RingKind::RandomTokens { per_node: 2 }));
         let ring = layout.initial_ring(&layout.config().initial_members);
         assert_eq!(ring.list(SegmentId(0)).len(), 16);
@@ -123,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_is_made_of_the_segments_that_tokens_of_spares_cut() {
+    fn spare_tokens_split_ranges_into_segments() {
         let mut config = config(3, RingKind::RandomTokens { per_node: 8 });
         config.initial_members.pop();
         let layout = Layout::new(config);
@@ -137,7 +140,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "owners of partitions are members")]
-    fn an_owner_that_is_no_member_is_a_bug() {
+    fn non_member_owner_panics() {
         let layout = Layout::new(config(2, RingKind::Owners([0, 1].map(NodeId).to_vec())));
         layout.initial_ring(&[NodeId(0)]);
     }

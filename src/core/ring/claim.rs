@@ -11,27 +11,37 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::rng::Stream;
 
 /// The minimum distance between two partitions of one node: Riak's `target_n_val`.
-const SPACING: usize = 4;
+const MIN_SPACING: usize = 4;
 
-/// The owner of each partition in a new cluster, where all other nodes have joined the first node in one cluster plan.
+/// Returns the owner of each partition in a new cluster, where all other nodes have joined the first node in one
+/// cluster plan.
 pub(super) fn initial_owners(nodes: &[NodeId], partitions: usize) -> Vec<NodeId> {
-    if nodes.len() >= SPACING { stripes(nodes, partitions) } else { rebalance(nodes, vec![nodes[0]; partitions]) }
+    if nodes.len() >= MIN_SPACING {
+        assign_round_robin(nodes, partitions)
+    } else {
+        rebalance(nodes, vec![nodes[0]; partitions])
+    }
 }
 
 /// Lets each node that has less than its share claim partitions, as Riak does after a join. Returns the new owners.
 pub(super) fn rebalance(nodes: &[NodeId], mut owners: Vec<NodeId>) -> Vec<NodeId> {
-    let can_be_spaced = nodes.len() > SPACING || nodes.len() == SPACING && owners.len().is_multiple_of(SPACING);
+    let can_be_spaced =
+        nodes.len() > MIN_SPACING || nodes.len() == MIN_SPACING && owners.len().is_multiple_of(MIN_SPACING);
     for &node in nodes {
         while count(&owners, node) < owners.len() / nodes.len() {
-            let order =
-                if can_be_spaced { crowded_first(&owners) } else { own_stripe_first(nodes, node, owners.len()) };
+            let order = if can_be_spaced {
+                spacing_violations_first(&owners)
+            } else {
+                round_robin_slots_first(nodes, node, owners.len())
+            };
             let has_claimed = claim(nodes, node, &order, &mut owners);
             // Like Riak, this check ignores partitions of one node that are too close only across the wrap-around of
             // the ring.
-            let is_crowded =
-                (0..owners.len()).any(|at| owners[at.saturating_sub(SPACING - 1)..at].contains(&owners[at]));
-            if !has_claimed || can_be_spaced && is_crowded {
-                return stripes(nodes, owners.len());
+            let violates_spacing = (0..owners.len()).any(|partition| {
+                owners[partition.saturating_sub(MIN_SPACING - 1)..partition].contains(&owners[partition])
+            });
+            if !has_claimed || can_be_spaced && violates_spacing {
+                return assign_round_robin(nodes, owners.len());
             }
         }
     }
@@ -42,32 +52,35 @@ pub(super) fn rebalance(nodes: &[NodeId], mut owners: Vec<NodeId>) -> Vec<NodeId
 /// the spacing.
 pub(super) fn reassign_after_leave(nodes: &[NodeId], mut owners: Vec<NodeId>, stream: &mut Stream) -> Vec<NodeId> {
     let mut counts = counts(nodes, &owners);
-    for at in 0..owners.len() {
-        if counts.contains_key(&owners[at]) {
+    for partition in 0..owners.len() {
+        if counts.contains_key(&owners[partition]) {
             continue;
         }
-        let mut able: Vec<NodeId> = nodes.iter().copied().filter(|&node| !is_near(&owners, at, node)).collect();
-        let Some(fewest) = able.iter().map(|node| counts[node]).min() else { return stripes(nodes, owners.len()) };
-        able.retain(|node| counts[node] == fewest);
-        owners[at] = able[stream.below(able.len() as u64) as usize];
-        counts.insert(owners[at], fewest + 1);
+        let mut eligible: Vec<NodeId> =
+            nodes.iter().copied().filter(|&node| !owns_nearby_partition(&owners, partition, node)).collect();
+        let Some(fewest) = eligible.iter().map(|node| counts[node]).min() else {
+            return assign_round_robin(nodes, owners.len());
+        };
+        eligible.retain(|node| counts[node] == fewest);
+        owners[partition] = eligible[stream.below(eligible.len() as u64) as usize];
+        counts.insert(owners[partition], fewest + 1);
     }
     rebalance(nodes, owners)
 }
 
 /// Deals the partitions to the nodes round robin. If the last round is too short to keep the spacing at the
 /// wrap-around, it borrows nodes from earlier rounds.
-fn stripes(nodes: &[NodeId], partitions: usize) -> Vec<NodeId> {
+fn assign_round_robin(nodes: &[NodeId], partitions: usize) -> Vec<NodeId> {
     let rounds = partitions / nodes.len();
-    let rest = partitions % nodes.len();
-    let missing = if rest == 0 { 0 } else { SPACING.saturating_sub(rest) };
-    if missing == 0 || rounds * nodes.len().saturating_sub(SPACING) < missing {
+    let remainder = partitions % nodes.len();
+    let missing = if remainder == 0 { 0 } else { MIN_SPACING.saturating_sub(remainder) };
+    if missing == 0 || rounds * nodes.len().saturating_sub(MIN_SPACING) < missing {
         return nodes.iter().copied().cycle().take(partitions).collect();
     }
-    let mut borrowed: Vec<&[NodeId]> = nodes[rest..SPACING].chunks(missing.div_ceil(rounds)).collect();
+    let mut borrowed: Vec<&[NodeId]> = nodes[remainder..MIN_SPACING].chunks(missing.div_ceil(rounds)).collect();
     borrowed.resize(rounds, &[]);
-    let shortened = borrowed.iter().rev().flat_map(|gone| nodes.iter().filter(|node| !gone.contains(node)));
-    shortened.chain(&nodes[..SPACING]).copied().collect()
+    let shortened = borrowed.iter().rev().flat_map(|omitted| nodes.iter().filter(|node| !omitted.contains(node)));
+    shortened.chain(&nodes[..MIN_SPACING]).copied().collect()
 }
 
 /// Lets `node` take partitions from nodes that have more than their share, trying the partitions in `order`. Returns
@@ -75,63 +88,68 @@ fn stripes(nodes: &[NodeId], partitions: usize) -> Vec<NodeId> {
 fn claim(nodes: &[NodeId], node: NodeId, order: &[usize], owners: &mut [NodeId]) -> bool {
     let mut surplus = surpluses(nodes, owners);
     let length = owners.len();
-    let free: Vec<usize> = order.iter().copied().filter(|&at| !is_near(owners, at, node)).collect();
+    let free: Vec<usize> =
+        order.iter().copied().filter(|&partition| !owns_nearby_partition(owners, partition, node)).collect();
     let mut last: Option<usize> = None;
-    for at in free {
-        let is_apart = last.is_none_or(|last| at.abs_diff(last).min(length - at.abs_diff(last)) >= SPACING);
-        if is_apart && surplus[&node] < 0 && surplus[&owners[at]] > 0 {
-            *surplus.entry(owners[at]).or_default() -= 1;
+    for partition in free {
+        let is_spaced =
+            last.is_none_or(|last| partition.abs_diff(last).min(length - partition.abs_diff(last)) >= MIN_SPACING);
+        if is_spaced && surplus[&node] < 0 && surplus[&owners[partition]] > 0 {
+            *surplus.entry(owners[partition]).or_default() -= 1;
             *surplus.entry(node).or_default() += 1;
-            owners[at] = node;
-            last = Some(at);
+            owners[partition] = node;
+            last = Some(partition);
         }
     }
     last.is_some()
 }
 
-/// How many partitions each node has above its share, or below it if negative. The remainder of an uneven division
-/// stays with its current owners if possible.
+/// Returns how many partitions each node has above its share, or below it if negative. The remainder of an uneven
+/// division stays with its current owners if possible.
 fn surpluses(nodes: &[NodeId], owners: &[NodeId]) -> BTreeMap<NodeId, isize> {
     let share = owners.len() / nodes.len();
-    let rest = owners.len() % nodes.len();
+    let remainder = owners.len() % nodes.len();
     let counts = counts(nodes, owners);
     let above = nodes.iter().filter(|node| counts[node] > share);
     let below = nodes.iter().filter(|node| counts[node] < share);
-    let with_one_more: Vec<&NodeId> = above.chain(below).take(rest).collect();
-    let surplus = |node: &NodeId| counts[node] as isize - share as isize - isize::from(with_one_more.contains(&node));
+    let with_extra_partition: Vec<&NodeId> = above.chain(below).take(remainder).collect();
+    let surplus =
+        |node: &NodeId| counts[node] as isize - share as isize - isize::from(with_extra_partition.contains(&node));
     nodes.iter().map(|node| (*node, surplus(node))).collect()
 }
 
 /// Orders all partitions for claiming. Pairs that have one owner and lie too close together come first.
-fn crowded_first(owners: &[NodeId]) -> Vec<usize> {
+fn spacing_violations_first(owners: &[NodeId]) -> Vec<usize> {
     let length = owners.len();
-    let pair = |at: usize| {
-        let before =
-            (at.saturating_sub(SPACING - 1)..at).rfind(|before| owners[before % length] == owners[at % length])?;
-        Some([before % length, at % length])
+    let pair = |partition: usize| {
+        let before = (partition.saturating_sub(MIN_SPACING - 1)..partition)
+            .rfind(|before| owners[before % length] == owners[partition % length])?;
+        Some([before % length, partition % length])
     };
-    let mut order: Vec<usize> = (0..length + SPACING - 1).filter_map(pair).flatten().collect();
-    let mut is_crowded = vec![false; length];
-    for &at in &order {
-        is_crowded[at] = true;
+    let mut order: Vec<usize> = (0..length + MIN_SPACING - 1).filter_map(pair).flatten().collect();
+    let mut violates_spacing = vec![false; length];
+    for &partition in &order {
+        violates_spacing[partition] = true;
     }
-    order.extend((0..length).filter(|&at| !is_crowded[at]));
+    order.extend((0..length).filter(|&partition| !violates_spacing[partition]));
     order
 }
 
 /// Orders all partitions for claiming. The partitions that `node` would get in a round robin of four nodes come first.
-fn own_stripe_first(nodes: &[NodeId], node: NodeId, partitions: usize) -> Vec<usize> {
-    let place = nodes.partition_point(|&other| other < node);
-    (0..SPACING)
-        .flat_map(|shift| (place..partitions).step_by(SPACING).map(move |at| (at + shift) % partitions))
+fn round_robin_slots_first(nodes: &[NodeId], node: NodeId, partitions: usize) -> Vec<usize> {
+    let node_index = nodes.partition_point(|&other| other < node);
+    (0..MIN_SPACING)
+        .flat_map(|shift| {
+            (node_index..partitions).step_by(MIN_SPACING).map(move |partition| (partition + shift) % partitions)
+        })
         .collect()
 }
 
-/// Whether `node` owns the partition `at`, or a partition less than [`SPACING`] away from it.
-fn is_near(owners: &[NodeId], at: usize, node: NodeId) -> bool {
+/// Returns whether `node` owns the partition `partition`, or a partition less than [`MIN_SPACING`] away from it.
+fn owns_nearby_partition(owners: &[NodeId], partition: usize, node: NodeId) -> bool {
     let length = owners.len();
-    (0..SPACING.min(length))
-        .any(|step| owners[(at + step) % length] == node || owners[(at + length - step) % length] == node)
+    (0..MIN_SPACING.min(length))
+        .any(|step| owners[(partition + step) % length] == node || owners[(partition + length - step) % length] == node)
 }
 
 fn count(owners: &[NodeId], node: NodeId) -> usize {

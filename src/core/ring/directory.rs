@@ -36,13 +36,13 @@ impl Directory {
         self.segments.push(segment);
         self.positions.push(position);
         if let Some(by_segment) = self.by_segment.get_mut() {
-            let keys = list_of(by_segment, segment);
+            let keys = segment_keys_mut(by_segment, segment);
             keys.insert(keys.partition_point(|&other| self.positions[other.index()] <= position), key);
         }
         key
     }
 
-    /// The segment that a key lies in.
+    /// Returns the segment that a key lies in.
     #[inline]
     pub fn segment(&self, key: KeyId) -> SegmentId {
         self.segments[key.index()]
@@ -53,17 +53,17 @@ impl Directory {
         prefetch_entry(&self.segments, key.index());
     }
 
-    /// The key's position on the circle.
+    /// Returns the key's position on the circle.
     pub fn position(&self, key: KeyId) -> u128 {
         self.positions[key.index()]
     }
 
-    /// The keys of a segment, in the order of their positions.
+    /// Returns the keys in a segment, ordered by position.
     pub fn keys_of(&self, segment: SegmentId) -> &[KeyId] {
         let by_segment = self.by_segment.get_or_init(|| {
             let mut lists = Vec::new();
             for (segment, key) in self.segments.iter().zip(0..) {
-                list_of(&mut lists, *segment).push(KeyId(key));
+                segment_keys_mut(&mut lists, *segment).push(KeyId(key));
             }
             for keys in &mut lists {
                 keys.sort_by_cached_key(|key| self.positions[key.index()]);
@@ -73,18 +73,18 @@ impl Directory {
         by_segment.get(segment.index()).map_or(&[], Vec::as_slice)
     }
 
-    /// The number of keys.
+    /// Returns the number of keys.
     pub fn len(&self) -> u32 {
         self.segments.len() as u32
     }
 
-    /// Whether no key is known.
+    /// Returns whether the directory is empty.
     pub fn is_empty(&self) -> bool {
         self.segments.is_empty()
     }
 }
 
-fn list_of(lists: &mut Vec<Vec<KeyId>>, segment: SegmentId) -> &mut Vec<KeyId> {
+fn segment_keys_mut(lists: &mut Vec<Vec<KeyId>>, segment: SegmentId) -> &mut Vec<KeyId> {
     lists.resize_with(lists.len().max(segment.index() + 1), Vec::new);
     &mut lists[segment.index()]
 }

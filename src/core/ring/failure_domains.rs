@@ -8,11 +8,11 @@ use crate::kernel::ids::NodeId;
 use super::layout::{NodeSpec, Spread};
 use super::walk::RingWalker;
 
-/// How much the replicas picked so far use a node's failure domains: whether its region has a replica, the replicas in
-/// its rack, and the replicas in its region. The node with the smallest tuple is preferred.
+/// The replicas already picked in a node's failure domains: (region has a replica, replicas in rack, replicas in
+/// region). The node with the smallest tuple is preferred.
 pub(super) type DomainUsage = (bool, u32, u32);
 
-/// Counts how many replicas of the current preference list lie in each rack and region.
+/// Per-rack and per-region replica counts for the current preference list.
 pub(super) struct FailureDomains<'a> {
     nodes: &'a [NodeSpec],
     by_region: bool,
@@ -51,17 +51,17 @@ impl<'a> FailureDomains<'a> {
 
     /// Returns the first node in clockwise order that is not picked yet and lies in the least used region and rack.
     fn next_replica(&self, walk: &mut RingWalker, picked: &[NodeId]) -> Option<NodeId> {
-        let least = self.least_usage();
+        let min_usage = self.least_usage();
         let mut best: Option<(DomainUsage, NodeId)> = None;
         let mut index = 0;
         // The search stops at a node of the least used rack, because no later node can be better.
-        while best.is_none_or(|(used, _)| Some(used) > least)
+        while best.is_none_or(|(usage, _)| Some(usage) > min_usage)
             && let Some(node) = walk.nth_node(index)
         {
             index += 1;
-            let used = self.usage_of(node);
-            if !picked.contains(&node) && best.is_none_or(|(least_yet, _)| used < least_yet) {
-                best = Some((used, node));
+            let usage = self.usage_of(node);
+            if !picked.contains(&node) && best.is_none_or(|(best_usage, _)| usage < best_usage) {
+                best = Some((usage, node));
             }
         }
         best.map(|(_, node)| node)
@@ -103,7 +103,7 @@ impl<'a> FailureDomains<'a> {
         (region > 0, self.rack_used[spec.rack as usize], region)
     }
 
-    /// The lowest usage among the racks that still have a node to pick, or `None` if all nodes are picked.
+    /// Returns the lowest usage among the racks that still have a node to pick, or `None` if all nodes are picked.
     fn least_usage(&self) -> Option<DomainUsage> {
         if self.by_region && self.regions_in_use < self.regions {
             return Some((false, 0, 0));

@@ -1,4 +1,4 @@
-//! The position of a key on the circle: three hash functions and the arithmetic of angles.
+//! Maps keys and angles to positions on the hash circle.
 //!
 //! Dynamo §4.1 hashes keys with MD5 to a 128-bit position; murmur3 and siphash show that the balance of the ring does
 //! not depend on that choice.
@@ -7,7 +7,7 @@ use std::hash::Hasher;
 
 use siphasher::sip128::{Hasher128, SipHasher13};
 
-/// The hash function of keys.
+/// The hash function applied to keys.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HashKind {
     /// MD5, read as a big-endian number (Dynamo §4.1).
@@ -19,7 +19,7 @@ pub enum HashKind {
     Siphash,
 }
 
-/// The position of a key on the circle of 2^128 positions.
+/// Returns the position of a key on the circle of 2^128 positions.
 pub fn position(kind: HashKind, key: &[u8]) -> u128 {
     match kind {
         HashKind::Md5 => u128::from_be_bytes(md5::compute(key).0),
@@ -35,8 +35,8 @@ pub fn position(kind: HashKind, key: &[u8]) -> u128 {
     }
 }
 
-/// The position of an angle: `floor(degrees / 360 × 2^128)`, exactly, with
-/// `degrees = whole + billionths / 10^9`. Angles of 360 degrees and more wrap.
+/// Returns the position of an angle: `floor(degrees / 360 × 2^128)`, exactly, with `degrees = whole + billionths /
+/// 10^9`. Angles of 360 degrees and more wrap.
 pub fn position_from_degrees(whole: u64, billionths: u32) -> u128 {
     const BILLION: u128 = 1_000_000_000;
     const CIRCLE: u128 = 360 * BILLION;
@@ -47,8 +47,8 @@ pub fn position_from_degrees(whole: u64, billionths: u32) -> u128 {
     high << 64 | low
 }
 
-/// MurmurHash3 x64 128, seed 0. Bytes of the tail are sign-extended, as Cassandra does it, so that
-/// its published tokens hold; for ASCII keys this is the original function.
+/// Computes MurmurHash3 x64 128 with seed 0. Tail bytes are sign-extended, as in Cassandra, to reproduce its published
+/// tokens. For ASCII keys this matches the original function.
 fn murmur3(data: &[u8]) -> (u64, u64) {
     const C1: u64 = 0x87c3_7b91_1142_53d5;
     const C2: u64 = 0x4cf5_ad43_2745_937f;
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn md5_tokens_are_those_of_cassandras_random_partitioner() {
+    fn md5_tokens_match_cassandra_random_partitioner() {
         let token = |key: &[u8]| (position(HashKind::Md5, key) as i128).unsigned_abs();
         assert_eq!(token(b"123"), 42_767_516_990_368_493_138_776_584_305_024_125_808);
         assert_eq!(token(b"9223372036854775807"), 28_528_976_619_278_518_853_815_276_204_542_453_639);
@@ -121,19 +121,19 @@ mod tests {
     }
 
     #[test]
-    fn murmur3_tokens_are_those_of_cassandras_murmur3_partitioner() {
+    fn murmur3_tokens_match_cassandra_murmur3_partitioner() {
         let token = |key: &[u8]| (position(HashKind::Murmur3, key) >> 64) as i64;
-        let run = |from: u8| (from..from + 16).collect::<Vec<u8>>();
+        let sequential_bytes = |from: u8| (from..from + 16).collect::<Vec<u8>>();
         assert_eq!(token(b"123"), -7_468_325_962_851_647_638);
         assert_eq!(token(&[0x00, 0xff, 0x10, 0xfa, 0x99].repeat(10)), 5_837_342_703_291_459_765);
         assert_eq!(token(&[0xfe; 8]), -8_927_430_733_708_461_935);
         assert_eq!(token(&[0x10; 8]), 1_446_172_840_243_228_796);
         assert_eq!(token(b"9223372036854775807"), 7_162_290_910_810_015_547);
-        assert_eq!(token(&run(1)), -5_563_837_382_979_743_776);
-        assert_eq!(token(&run(2)), -1_513_403_162_740_402_161);
-        assert_eq!(token(&run(3)), -495_360_443_712_684_655);
-        assert_eq!(token(&run(4)), 1_734_091_135_765_407_943);
-        assert_eq!(token(&run(5)), -3_199_412_112_042_527_988);
+        assert_eq!(token(&sequential_bytes(1)), -5_563_837_382_979_743_776);
+        assert_eq!(token(&sequential_bytes(2)), -1_513_403_162_740_402_161);
+        assert_eq!(token(&sequential_bytes(3)), -495_360_443_712_684_655);
+        assert_eq!(token(&sequential_bytes(4)), 1_734_091_135_765_407_943);
+        assert_eq!(token(&sequential_bytes(5)), -3_199_412_112_042_527_988);
     }
 
     #[test]
@@ -148,14 +148,13 @@ mod tests {
             let expected = f64::from(KEYS) / BUCKETS as f64;
             let chi2: f64 =
                 counts.iter().map(|&c| (f64::from(c) - expected) * (f64::from(c) - expected) / expected).sum();
-            // With 255 degrees of freedom, 181 and 348 are the bounds that chi-square crosses once in ten thousand
-            // times.
+            // With 255 degrees of freedom, chi-square crosses each of the bounds 181 and 348 with probability 1/10,000.
             assert!((181.0..348.0).contains(&chi2), "{kind:?} spreads keys with a chi-square of {chi2}");
         }
     }
 
     #[test]
-    fn angles_become_positions_exactly() {
+    fn degrees_convert_to_exact_positions() {
         assert_eq!(position_from_degrees(0, 0), 0);
         assert_eq!(position_from_degrees(90, 0), 1 << 126);
         assert_eq!(position_from_degrees(180, 0), 1 << 127);

@@ -50,7 +50,7 @@ pub enum Spread {
 }
 
 impl Spread {
-    /// Whether the placement of replicas is rack-aware.
+    /// Returns whether the placement of replicas is rack-aware.
     pub fn minds_racks(self) -> bool {
         matches!(self, Spread::Regions | Spread::Racks)
     }
@@ -132,15 +132,14 @@ pub struct Config {
 }
 
 impl Config {
-    /// Whether one physical node may count as several replicas of a key, as with Riak's vnodes.
+    /// Returns whether one physical node may count as several replicas of a key, as with Riak's vnodes.
     pub fn has_vnodes(&self) -> bool {
         self.spread == Spread::Partitions && matches!(self.kind, RingKind::EqualPartitions { .. } | RingKind::Owners(_))
     }
 }
 
-/// A range of the circle. The boundary decides which end belongs to it: with
-/// [`Boundary::AtOrAfter`] it is (start, end], with [`Boundary::After`] [start, end).
-/// Equal ends mean the whole circle.
+/// A range of the circle: (start, end] with [`Boundary::AtOrAfter`], and [start, end) with [`Boundary::After`]. Equal
+/// ends denote the whole circle.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bounds {
     /// The position at which the range begins, going clockwise.
@@ -169,28 +168,28 @@ pub struct Layout {
     segmentation: Segmentation,
     /// The tokens of all nodes, members or not, sorted by position. Empty if the strategy uses no tokens.
     pub(super) tokens: Vec<(u128, NodeId)>,
-    /// One copy of this layout (an era) for each change of the replication factor during the run. Rings that were built
-    /// earlier keep their factor.
+    /// One copy of this layout for each change of the replication factor during the run. Rings that were built earlier
+    /// keep their factor.
     pub(super) replication_epochs: Vec<Layout>,
 }
 
 impl Layout {
-    /// Whether it was made from this configuration, with these copies in each region.
+    /// Returns whether the layout was built from this configuration and these per-region replication factors.
     pub(crate) fn matches_config(&self, config: &Config, per_region: &[u32]) -> bool {
         self.config == *config && self.per_region == per_region
     }
 
-    /// Draws the tokens of all nodes, and divides the circle into segments.
+    /// Generates the tokens of all nodes, and divides the circle into segments.
     ///
     /// # Panics
-    /// If no initial member holds data, or no partition or token is asked for.
+    /// If no initial member stores data, or the configuration has no partitions or tokens.
     pub fn new(config: Config) -> Layout {
         let holders = config.initial_members.iter().filter(|&&m| config.nodes[m.index()].capacity > 0.0).count() as u32;
         assert!(holders > 0, "a ring needs a member that holds data");
-        let tokens = draw_tokens(&config);
+        let tokens = generate_tokens(&config);
         let segmentation = match &config.kind {
             RingKind::RandomTokens { .. } | RingKind::Tokens(_) => {
-                let mut ends: Vec<u128> = tokens.iter().map(|&(at, _)| at).collect();
+                let mut ends: Vec<u128> = tokens.iter().map(|&(token, _)| token).collect();
                 ends.dedup();
                 assert!(!ends.is_empty(), "a ring of tokens has a token");
                 Segmentation::Tokens(ends)
@@ -221,7 +220,7 @@ impl Layout {
         Layout { per_region: copies.to_vec(), ..self }
     }
 
-    /// Records a change of the replication factor as a new copy of the layout (an era), and returns the era's index.
+    /// Adds a copy of the layout with a new replication factor (an epoch), and returns the epoch's index.
     pub(crate) fn add_replication_epoch(&mut self, replicas: u32, per_region: &[u32]) -> u32 {
         let config = Config { replicas, ..self.config.clone() };
         let segmentation = self.segmentation.clone();
@@ -236,12 +235,12 @@ impl Layout {
         self.replication_epochs.len() as u32 - 1
     }
 
-    /// The layout with the most recently set replication factor.
+    /// Returns the layout with the most recently set replication factor.
     pub(crate) fn latest(&self) -> &Layout {
         self.replication_epochs.last().unwrap_or(self)
     }
 
-    /// The replication factor of each region. Empty if one factor applies to the whole cluster.
+    /// Returns the replication factor of each region. Empty if one factor applies to the whole cluster.
     pub fn per_region(&self) -> &[u32] {
         &self.per_region
     }
@@ -250,7 +249,7 @@ impl Layout {
         &self.config
     }
 
-    /// The number of segments into which the hash circle is divided.
+    /// Returns the number of segments into which the hash circle is divided.
     pub fn segments(&self) -> u32 {
         match &self.segmentation {
             Segmentation::Tokens(ends) => ends.len() as u32,
@@ -263,7 +262,7 @@ impl Layout {
         position(self.config.hash, key)
     }
 
-    /// The segment that a position lies in.
+    /// Returns the segment that contains `position`.
     pub fn segment_of(&self, position: u128) -> SegmentId {
         let segment = match (&self.segmentation, self.config.boundary) {
             (Segmentation::Tokens(ends), _)
@@ -285,8 +284,8 @@ impl Layout {
         SegmentId(segment as u32)
     }
 
-    /// The positions at which a segment starts and ends. The segments of [`RingKind::Modulo`] are not contiguous, so
-    /// there both bounds are the segment's smallest position.
+    /// Returns the positions at which a segment starts and ends. The segments of [`RingKind::Modulo`] are not
+    /// contiguous, so there both bounds are the segment's smallest position.
     pub fn segment_bounds(&self, segment: SegmentId) -> Bounds {
         let i = segment.index();
         match &self.segmentation {
@@ -299,7 +298,7 @@ impl Layout {
         }
     }
 
-    /// A position in the middle of a segment.
+    /// Returns a position in the middle of a segment.
     pub fn middle_of(&self, segment: SegmentId) -> u128 {
         let Bounds { start, end } = self.segment_bounds(segment);
         if let Segmentation::Residues(_) = self.segmentation {
@@ -314,8 +313,8 @@ impl Layout {
         start.wrapping_add(half)
     }
 
-    /// The number of positions in a segment, except that the whole circle, 2^128, is written 0.
-    /// For [`RingKind::Modulo`] it is exact to one position in each 2^128/segments.
+    /// Returns the number of positions in a segment, with 0 denoting the whole circle (2^128). For
+    /// [`RingKind::Modulo`], the result is accurate to one position.
     pub(super) fn segment_len(&self, segment: SegmentId) -> u128 {
         match self.segmentation {
             Segmentation::Residues(count) => {
@@ -328,7 +327,7 @@ impl Layout {
         }
     }
 
-    /// The fraction of the key space that a segment covers. The fractions of all segments add up to 1.
+    /// Returns the fraction of the key space that a segment covers. The fractions of all segments add up to 1.
     pub fn share_of(&self, segment: SegmentId) -> f64 {
         match self.segment_len(segment) {
             0 => 1.0,
@@ -336,49 +335,49 @@ impl Layout {
         }
     }
 
-    /// The weight of a node in the distribution of tokens or partitions; 0 if it holds no data.
+    /// Returns the weight of a node in the distribution of tokens or partitions; 0 if it holds no data.
     pub(super) fn weight(&self, node: NodeId) -> f64 {
         let capacity = self.config.nodes[node.index()].capacity;
         if self.config.by_capacity || capacity == 0.0 { capacity } else { 1.0 }
     }
 
-    /// Whether a node holds data when it is a member.
+    /// Returns whether a node holds data when it is a member.
     pub(super) fn holds_data(&self, node: NodeId) -> bool {
         self.config.nodes[node.index()].capacity > 0.0
     }
 
-    /// Whether the tokens of the members bound the ranges (strategy 1).
+    /// Returns whether the tokens of the members bound the ranges (strategy 1).
     pub(super) fn ranges_follow_tokens(&self) -> bool {
         matches!(self.segmentation, Segmentation::Tokens(_))
     }
 }
 
-fn draw_tokens(config: &Config) -> Vec<(u128, NodeId)> {
+fn generate_tokens(config: &Config) -> Vec<(u128, NodeId)> {
     let nodes = || (0..config.nodes.len() as u32).map(NodeId);
     let mut tokens = Vec::new();
-    let mut draw = |node: NodeId, count: u32| {
-        let mut name = node.0;
+    let mut generate = |node: NodeId, count: u32| {
+        let mut stream_id = node.0;
         if mutant::is(Mutant::TOKENS_FOLLOW_JOIN_ORDER) {
-            let place = config.initial_members.iter().position(|&member| member == node);
-            name = place.map_or(name, |place| place as u32);
+            let join_index = config.initial_members.iter().position(|&member| member == node);
+            stream_id = join_index.map_or(stream_id, |join_index| join_index as u32);
         }
-        let mut stream = Stream::new(config.seed, Purpose::Placement, u64::from(name));
+        let mut stream = Stream::new(config.seed, Purpose::Placement, u64::from(stream_id));
         for _ in 0..count {
             let high = u128::from(stream.bits());
             tokens.push((high << 64 | u128::from(stream.bits()), node));
         }
     };
     for (node, count) in nodes().zip(generated_token_counts(config)).filter(|(_, count)| *count > 0) {
-        draw(node, count);
+        generate(node, count);
     }
-    if let RingKind::Tokens(given) = &config.kind {
-        tokens.extend(given.iter().flat_map(|(&node, positions)| positions.iter().map(move |&at| (at, node))));
+    if let RingKind::Tokens(explicit) = &config.kind {
+        tokens.extend(explicit.iter().flat_map(|(&node, positions)| positions.iter().map(move |&token| (token, node))));
     }
     tokens.sort_unstable();
     tokens
 }
 
-/// For each node, the number of tokens that must be generated because the configuration does not list them.
+/// Returns the number of tokens to generate for each node without explicit tokens.
 pub(super) fn generated_token_counts(config: &Config) -> Vec<u32> {
     let nodes = (0..).map(NodeId).zip(&config.nodes);
     match &config.kind {
@@ -395,17 +394,17 @@ pub(super) fn generated_token_counts(config: &Config) -> Vec<u32> {
             };
             nodes.map(|(_, spec)| count(spec.capacity)).collect()
         }
-        RingKind::Tokens(given) => {
-            let listed: usize = given.values().map(Vec::len).sum();
-            let average = (listed / given.len().max(1)).max(1) as u32;
-            let is_spare = |node: NodeId| !given.contains_key(&node) && !config.initial_members.contains(&node);
+        RingKind::Tokens(explicit) => {
+            let listed: usize = explicit.values().map(Vec::len).sum();
+            let average = (listed / explicit.len().max(1)).max(1) as u32;
+            let is_spare = |node: NodeId| !explicit.contains_key(&node) && !config.initial_members.contains(&node);
             nodes.map(|(node, spec)| if is_spare(node) && spec.capacity > 0.0 { average } else { 0 }).collect()
         }
         RingKind::EqualPartitions { .. } | RingKind::Owners(_) | RingKind::Modulo => vec![0; config.nodes.len()],
     }
 }
 
-/// Mean capacity of the initial members that hold data.
+/// Returns the mean capacity of the initial members that store data.
 fn mean_capacity(config: &Config) -> f64 {
     let capacities: Vec<f64> =
         config.initial_members.iter().map(|m| config.nodes[m.index()].capacity).filter(|&c| c > 0.0).collect();
@@ -413,22 +412,22 @@ fn mean_capacity(config: &Config) -> f64 {
 }
 
 /// Chooses the number of segments of a modulo ring. To represent `hash mod S` exactly, the number is a multiple of
-/// every cluster size S from `members` to `all`, and of smaller sizes while it stays small.
-fn modulus(members: u32, all: u32) -> u32 {
-    const MOST: u64 = 1 << 20;
-    const MODEST: u64 = 1 << 16;
+/// every cluster size S from `members` to `max_members`, and of smaller sizes while it stays small.
+fn modulus(members: u32, max_members: u32) -> u32 {
+    const MAX_SEGMENTS: u64 = 1 << 20;
+    const PREFERRED_MAX_SEGMENTS: u64 = 1 << 16;
     let mut classes = 1u64;
-    for size in u64::from(members)..=u64::from(all) {
+    for size in u64::from(members)..=u64::from(max_members) {
         classes = lcm(classes, size);
-        if classes > MOST {
+        if classes > MAX_SEGMENTS {
             // The exact multiple is too large. The low 20 bits of a position then serve as the hash, which is uneven by
             // one part in 2^20 / S.
-            return MOST as u32;
+            return MAX_SEGMENTS as u32;
         }
     }
     for size in (1..u64::from(members)).rev() {
         let finer = lcm(classes, size);
-        if finer <= MODEST {
+        if finer <= PREFERRED_MAX_SEGMENTS {
             classes = finer;
         }
     }
@@ -443,8 +442,8 @@ fn lcm(a: u64, b: u64) -> u64 {
     a / x * b
 }
 
-/// The index of the partition that contains `position`, among `count` equal partitions: `floor(position × count /
-/// 2^128)`.
+/// Returns the index of the partition that contains `position`, among `count` equal partitions: `floor(position × count
+/// / 2^128)`.
 fn partition_of(position: u128, count: u32) -> u32 {
     let count = u128::from(count);
     let high = position >> 64;
@@ -452,7 +451,7 @@ fn partition_of(position: u128, count: u32) -> u32 {
     ((high * count + ((low * count) >> 64)) >> 64) as u32
 }
 
-/// The first position of partition `index`, among `count` equal partitions: `ceil(index × 2^128 / count)`.
+/// Returns the first position of partition `index`, among `count` equal partitions: `ceil(index × 2^128 / count)`.
 fn partition_start(index: u32, count: u32) -> u128 {
     // With 2^128 = quotient × count + remainder, only one slow 128-bit division is needed.
     let quotient = u128::MAX / u128::from(count);
@@ -465,7 +464,7 @@ fn partition_start(index: u32, count: u32) -> u128 {
 pub(super) mod tests {
     use super::*;
 
-    /// A configuration in which all nodes are members, have equal capacity and share one rack.
+    /// Returns a configuration in which all nodes are members, have equal capacity and share one rack.
     pub(in super::super) fn config(nodes: u32, kind: RingKind) -> Config {
         Config {
             nodes: vec![NodeSpec { capacity: 1.0, rack: 0, region: 0 }; nodes as usize],
@@ -480,26 +479,31 @@ pub(super) mod tests {
         }
     }
 
-    fn equal(by: PartitionCount) -> RingKind {
+    fn equal_partitions(by: PartitionCount) -> RingKind {
         RingKind::EqualPartitions { by, assignment: Assignment::Random }
     }
 
     #[test]
-    fn a_key_has_a_position_and_a_position_a_segment() {
-        let layout = Layout::new(config(4, equal(PartitionCount::PerNode(8))));
+    fn key_maps_to_containing_segment() {
+        let layout = Layout::new(config(4, equal_partitions(PartitionCount::PerNode(8))));
         assert_eq!(layout.segments(), 32);
-        let at = layout.position(b"cart_123");
-        let segment = layout.segment_of(at);
-        assert_eq!(segment, SegmentId((at >> 123) as u32), "one of 32 equal partitions is the high five bits");
+        let key_position = layout.position(b"cart_123");
+        let segment = layout.segment_of(key_position);
+        assert_eq!(
+            segment,
+            SegmentId((key_position >> 123) as u32),
+            "one of 32 equal partitions is the high five bits"
+        );
         let Bounds { start, end } = layout.segment_bounds(segment);
-        assert!(start < at && at <= end);
+        assert!(start < key_position && key_position <= end);
     }
 
     #[test]
-    fn partitions_of_a_number_that_does_not_divide_the_circle_still_cover_it() {
+    fn partitions_cover_circle_for_any_count() {
         for boundary in [Boundary::AtOrAfter, Boundary::After] {
             for count in [1, 2, 3, 7, 18, 1000] {
-                let layout = Layout::new(Config { boundary, ..config(1, equal(PartitionCount::Partitions(count))) });
+                let layout =
+                    Layout::new(Config { boundary, ..config(1, equal_partitions(PartitionCount::Partitions(count))) });
                 for segment in (0..count).map(SegmentId) {
                     let Bounds { start, end } = layout.segment_bounds(segment);
                     let (first, last) = match boundary {
@@ -514,17 +518,17 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn tokens_of_a_node_do_not_depend_on_the_other_nodes() {
+    fn node_tokens_are_independent_of_cluster_size() {
         let tokens = |nodes| {
             let layout = Layout::new(config(nodes, RingKind::RandomTokens { per_node: 16 }));
-            layout.tokens.iter().filter(|(_, node)| *node == NodeId(1)).map(|&(at, _)| at).collect::<Vec<_>>()
+            layout.tokens.iter().filter(|(_, node)| *node == NodeId(1)).map(|&(token, _)| token).collect::<Vec<_>>()
         };
         assert_eq!(tokens(2).len(), 16);
         assert_eq!(tokens(2), tokens(20));
     }
 
     #[test]
-    fn tokens_go_by_capacity_over_the_mean_and_are_at_least_one() {
+    fn token_count_scales_with_capacity_and_is_at_least_one() {
         let mut config = config(4, RingKind::RandomTokens { per_node: 10 });
         for (spec, capacity) in config.nodes.iter_mut().zip([1.0, 2.95, 0.05, 0.0]) {
             spec.capacity = capacity;
@@ -535,9 +539,9 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_spare_without_given_tokens_draws_as_many_as_the_others_have() {
-        let given = BTreeMap::from([(NodeId(0), vec![10, 20, 30]), (NodeId(1), vec![15])]);
-        let mut config = config(3, RingKind::Tokens(given));
+    fn spare_without_explicit_tokens_gets_average_count() {
+        let explicit = BTreeMap::from([(NodeId(0), vec![10, 20, 30]), (NodeId(1), vec![15])]);
+        let mut config = config(3, RingKind::Tokens(explicit));
         config.initial_members.pop();
         let layout = Layout::new(config);
         assert_eq!(layout.segments(), 6);
@@ -545,7 +549,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn residue_classes_keep_apart_what_every_size_keeps_apart() {
+    fn modulus_is_capped_lcm_of_cluster_sizes() {
         assert_eq!(modulus(3, 4), lcm_of(1..=4));
         assert_eq!(modulus(10, 11), lcm_of(1..=11));
         assert_eq!(modulus(50, 100), 1 << 20, "capped");

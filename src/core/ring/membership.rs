@@ -1,8 +1,8 @@
-//! Membership: the history of changes that administrators have announced (Dynamo §4.8.1, §4.9).
+//! The log of membership changes announced by administrators (Dynamo §4.8.1, §4.9).
 //!
-//! An announced change is pending until every node that receives a range by it has the whole range and announces this
-//! with a change of its own, [`ChangeKind::Ready`]; until then requests use the old ring. Unreachability never changes
-//! the membership. The changes that a node knows are in `view`, the rings that follow in `placement`.
+//! A change is pending until every node that gains a range has received it and announced [`ChangeKind::Ready`]. Until
+//! then, requests use the old ring. Unreachability never changes the membership. `view` tracks which changes a node
+//! knows, and `placement` derives the resulting rings.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -15,7 +15,7 @@ use crate::kernel::time::SimTime;
 
 use super::view::View;
 
-/// What a change does to the membership (Dynamo §4.8.1).
+/// The kind of a membership change (Dynamo §4.8.1).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ChangeKind {
     /// A node becomes a member.
@@ -28,7 +28,7 @@ pub enum ChangeKind {
         /// The node that joins.
         new: NodeId,
     },
-    /// The replication factor changes. The number is the index of the layout's era that has the new factor.
+    /// The replication factor changes. The value is the index of the layout's replication epoch with the new factor.
     SetReplication(u32),
     /// A node has received all the ranges that a change assigns to it.
     Ready {
@@ -76,9 +76,9 @@ pub struct ChangeLog {
     ready: BTreeMap<(u128, NodeId), u32>,
     /// The numbers of the joins, leaves, replacements and changes of the replication factor after the initial joins,
     /// oldest first.
-    structural: Vec<u32>,
-    /// The steps of several changes for which some node is ready. Each pair has the hash of the changes in force before
-    /// the step, and the numbers of the step's changes.
+    topology_changes: Vec<u32>,
+    /// The multi-change transitions for which some node is ready, as pairs of the hash of the changes in force
+    /// beforehand and the transition's change numbers.
     joint: Vec<(u128, Vec<u32>)>,
 }
 
@@ -90,26 +90,26 @@ impl ChangeLog {
             initial: 0,
             by_node: Vec::new(),
             ready: BTreeMap::new(),
-            structural: Vec::new(),
+            topology_changes: Vec::new(),
             joint: Vec::new(),
         };
         for &node in members {
             log.announce(SimTime::ZERO, ChangeKind::Join(node), true);
         }
         log.initial = members.len() as u32;
-        log.structural.clear();
+        log.topology_changes.clear();
         log
     }
 
     /// Announces a change and returns its number.
-    pub fn announce(&mut self, at: SimTime, kind: ChangeKind, moves_nothing: bool) -> u32 {
+    pub fn announce(&mut self, issued_at: SimTime, kind: ChangeKind, skips_transfer: bool) -> u32 {
         let number = self.changes.len() as u32;
         match kind {
             ChangeKind::Ready { by, to, .. } => {
                 self.ready.entry((to, by)).or_insert(number);
             }
             ChangeKind::Join(_) | ChangeKind::Leave(_) | ChangeKind::Replace { .. } | ChangeKind::SetReplication(_) => {
-                self.structural.push(number);
+                self.topology_changes.push(number);
                 for node in kind.nodes() {
                     if self.by_node.len() <= node.index() {
                         self.by_node.resize_with(node.index() + 1, SmallVec::new);
@@ -118,7 +118,7 @@ impl ChangeLog {
                 }
             }
         }
-        self.changes.push(Change { issued_at: at, kind, skips_transfer: moves_nothing });
+        self.changes.push(Change { issued_at, kind, skips_transfer });
         number
     }
 
@@ -127,63 +127,63 @@ impl ChangeLog {
         self.changes[number as usize]
     }
 
-    /// The number of initial joins.
+    /// Returns the number of initial joins.
     pub fn initial_count(&self) -> u32 {
         self.initial
     }
 
-    /// Whether `node` was a member when the run began.
+    /// Returns whether `node` was a member when the run began.
     pub(crate) fn is_initial_member(&self, node: NodeId) -> bool {
         let first_change = self.by_node.get(node.index()).and_then(|changes| changes.first());
         first_change.is_some_and(|&number| number < self.initial)
     }
 
-    /// The number of changes.
+    /// Returns the number of changes.
     pub fn len(&self) -> u32 {
         self.changes.len() as u32
     }
 
-    /// The number of the log entry in which the node `by` announced that it has all data for the step with the id `to`.
+    /// Returns the number of the log entry in which node `by` announced that it has all data for transition `to`.
     pub fn ready_entry(&self, to: u128, by: NodeId) -> Option<u32> {
         self.ready.get(&(to, by)).copied()
     }
 
-    /// Whether `view` contains the announcement that `node` has all data for the step with the id `to`.
+    /// Returns whether `view` contains the announcement that `node` has all data for transition `to`.
     pub fn is_ready(&self, view: &View, to: u128, node: NodeId) -> bool {
         self.ready_entry(to, node).is_some_and(|number| view.contains(number))
     }
 
-    /// Whether any node has announced that it has all data for the step with the id `to`.
+    /// Returns whether any node has announced that it has all data for transition `to`.
     pub fn is_any_ready(&self, to: u128) -> bool {
         self.ready.range((to, NodeId(0))..=(to, NodeId(u32::MAX))).next().is_some()
     }
 
-    /// Records that `changes` take effect together, before a node announces that it is ready for them. A step of a
-    /// single change needs no record.
+    /// Records that `changes` take effect together, before a node announces that it is ready for them. Single-change
+    /// transitions need no record.
     pub fn record_joint_step(&mut self, from: u128, changes: &[u32]) {
-        if changes.len() > 1 && !self.joint_steps(from).any(|known| known == changes) {
+        if changes.len() > 1 && !self.joint_steps(from).any(|recorded| recorded == changes) {
             self.joint.push((from, changes.to_vec()));
         }
     }
 
-    /// The recorded groups of changes that take effect together, starting from the membership whose hash is `from`.
-    /// Some node is ready for each group.
+    /// Returns the recorded groups of changes that take effect together, starting from the membership whose hash is
+    /// `from`. Some node is ready for each group.
     pub fn joint_steps(&self, from: u128) -> impl Iterator<Item = &[u32]> {
-        self.joint.iter().filter(move |(name, _)| *name == from).map(|(_, changes)| &changes[..])
+        self.joint.iter().filter(move |(from_hash, _)| *from_hash == from).map(|(_, changes)| &changes[..])
     }
 
-    /// Whether a view knows that a node has left or was replaced, or is about to.
+    /// Returns whether `view` contains a pending or completed removal of `node`.
     pub fn is_removed(&self, view: &View, node: NodeId) -> bool {
         matches!(self.member_status(view, node), MemberStatus::Left(_) | MemberStatus::Replaced(_))
     }
 
-    /// The numbers of the joins, leaves, replacements and changes of the replication factor after the initial joins,
-    /// oldest first.
+    /// Returns the numbers of the joins, leaves, replacements and changes of the replication factor after the initial
+    /// joins, oldest first.
     pub fn topology_changes(&self) -> &[u32] {
-        &self.structural
+        &self.topology_changes
     }
 
-    /// A node's membership status, according to the latest change about that node which `view` contains.
+    /// Returns a node's membership status, according to the latest change about that node which `view` contains.
     pub fn member_status(&self, view: &View, node: NodeId) -> MemberStatus {
         let by_node = self.by_node.get(node.index()).map_or(&[][..], |list| list);
         for &number in by_node.iter().rev() {
@@ -195,7 +195,7 @@ impl ChangeLog {
                     ChangeKind::Leave(_) => MemberStatus::Left(change.issued_at),
                     ChangeKind::Replace { .. } => MemberStatus::Replaced(change.issued_at),
                     ChangeKind::Ready { .. } | ChangeKind::SetReplication(_) => {
-                        unreachable!("it makes nobody come or go")
+                        unreachable!("only joins, leaves and replacements are indexed by node")
                     }
                 };
             }
@@ -203,7 +203,7 @@ impl ChangeLog {
         MemberStatus::Unknown
     }
 
-    /// The members according to `view` once its pending changes are complete, sorted by id.
+    /// Returns the members according to `view` once its pending changes are complete, sorted by id.
     pub fn members(&self, view: &View) -> Vec<NodeId> {
         let nodes = (0..self.by_node.len() as u32).map(NodeId);
         nodes.filter(|&node| self.member_status(view, node) == MemberStatus::Member).collect()
@@ -211,7 +211,7 @@ impl ChangeLog {
 }
 
 impl ChangeKind {
-    /// The node that this change removes from the ring, if any.
+    /// Returns the node that this change removes from the ring, if any.
     pub fn removed_node(self) -> Option<NodeId> {
         match self {
             ChangeKind::Leave(node) | ChangeKind::Replace { old: node, .. } => Some(node),
@@ -219,12 +219,12 @@ impl ChangeKind {
         }
     }
 
-    /// Whether this change replaces one node by another.
+    /// Returns whether this change replaces one node by another.
     pub fn is_replacement(self) -> bool {
         matches!(self, ChangeKind::Replace { .. })
     }
 
-    /// The nodes that this change adds or removes.
+    /// Returns the nodes that this change adds or removes.
     pub fn nodes(self) -> SmallVec<[NodeId; 2]> {
         match self {
             ChangeKind::Join(node) | ChangeKind::Leave(node) => SmallVec::from_slice(&[node]),
@@ -234,7 +234,7 @@ impl ChangeKind {
     }
 }
 
-/// The fraction of node pairs whose membership views are equal, or 1 if there are fewer than two nodes.
+/// Returns the fraction of node pairs whose membership views are equal, or 1 if there are fewer than two nodes.
 pub fn agreement<'a>(views: impl IntoIterator<Item = &'a View>) -> f64 {
     let mut groups: BTreeMap<u128, u64> = BTreeMap::new();
     for view in views {
@@ -243,7 +243,7 @@ pub fn agreement<'a>(views: impl IntoIterator<Item = &'a View>) -> f64 {
     let pairs = |count: u64| count * count.saturating_sub(1) / 2;
     match pairs(groups.values().sum()) {
         0 => 1.0,
-        all => groups.values().map(|&count| pairs(count)).sum::<u64>() as f64 / all as f64,
+        total_pairs => groups.values().map(|&count| pairs(count)).sum::<u64>() as f64 / total_pairs as f64,
     }
 }
 
@@ -251,18 +251,18 @@ pub fn agreement<'a>(views: impl IntoIterator<Item = &'a View>) -> f64 {
 mod tests {
     use super::*;
 
-    const AT: SimTime = SimTime(5);
+    const ISSUED_AT: SimTime = SimTime(5);
 
     #[test]
-    fn a_view_says_who_is_a_member() {
+    fn membership_follows_view() {
         let mut log = ChangeLog::new(&[NodeId(0), NodeId(1)]);
         let mut view = View::below(log.initial_count());
-        let join = log.announce(AT, ChangeKind::Join(NodeId(3)), true);
-        let replace = log.announce(AT, ChangeKind::Replace { old: NodeId(0), new: NodeId(2) }, true);
-        assert_eq!(log.members(&view), [NodeId(0), NodeId(1)], "the log has news that the view has not");
+        let join = log.announce(ISSUED_AT, ChangeKind::Join(NodeId(3)), true);
+        let replace = log.announce(ISSUED_AT, ChangeKind::Replace { old: NodeId(0), new: NodeId(2) }, true);
+        assert_eq!(log.members(&view), [NodeId(0), NodeId(1)], "changes outside the view are ignored");
         view.insert(replace);
         assert_eq!(log.members(&view), [NodeId(1), NodeId(2)]);
-        assert_eq!(log.member_status(&view, NodeId(0)), MemberStatus::Replaced(AT));
+        assert_eq!(log.member_status(&view, NodeId(0)), MemberStatus::Replaced(ISSUED_AT));
         assert_eq!(log.member_status(&view, NodeId(3)), MemberStatus::Unknown);
         view.insert(join);
         assert_eq!(log.member_status(&view, NodeId(3)), MemberStatus::Member);

@@ -6,13 +6,13 @@
 //! A [`Layout`] is fixed during a run: the tokens of all nodes that may ever join, and the split of the circle into
 //! segments, the smallest ranges whose owners can differ. A [`Ring`] is the placement under one membership: a
 //! preference list for each segment. Joins, leaves and replacements make a new ring and never change the segments, so a
-//! key is mapped to its segment once. Messages and failures are not known here.
+//! key is mapped to its segment once. This module ignores messages and failures.
 //!
 //! Administrators announce membership changes in a `ChangeLog`. A [`View`] is the set of changes that one node knows,
-//! and a [`Placement`] is the ring that follows from a view (Dynamo §4.8.1).
+//! and a [`Placement`] is the ring derived from a view (Dynamo §4.8.1).
 //!
 //! To follow the paper in the source, read `hash`, `circle`, `walk` and `preference_list`. The strategies of §6.2 are in
-//! `strategies`, Cassandra's departures in `regional` and `allocation`, and Riak's in `vnodes` and `claim`.
+//! `strategies`, Cassandra's variants in `regional` and `allocation`, and Riak's in `vnodes` and `claim`.
 
 mod allocation;
 mod balance;
@@ -83,16 +83,16 @@ pub struct Ring {
 }
 
 impl Ring {
-    /// The preference list of a segment: distinct physical nodes that hold data, the first N spread over failure
-    /// domains, then the rest in clockwise order.
+    /// Returns the preference list of a segment: distinct physical nodes that hold data, the first N spread over
+    /// failure domains, then the rest in clockwise order.
     #[inline]
     pub fn list(&self, segment: SegmentId) -> &[NodeId] {
         let list_length = self.list_length as usize;
         &self.preference_lists[segment.index() * list_length..][..list_length]
     }
 
-    /// The nodes that store a segment at replication factor `n`: the first `n` of its preference list. There are fewer
-    /// if the cluster or a region is too small, or if one node owns several of the `n` partitions under
+    /// Returns the nodes that store a segment at replication factor `n`: the first `n` of its preference list. There
+    /// are fewer if the cluster or a region is too small, or if one node owns several of the `n` partitions under
     /// [`Spread::Partitions`].
     #[inline]
     pub fn replicas_of(&self, segment: SegmentId, n: u32) -> &[NodeId] {
@@ -100,17 +100,17 @@ impl Ring {
         &self.list(segment)[..n.min(self.owners_max) as usize]
     }
 
-    /// How many nodes [`Ring::replicas_of`] returns at most.
+    /// Returns the maximum number of nodes that [`Ring::replicas_of`] can return.
     pub(crate) fn max_replicas(&self) -> u32 {
         self.owners_max
     }
 
-    /// The first node of a segment's preference list, which owns the segment's token or partition.
+    /// Returns the first node of a segment's preference list, which owns the segment's token or partition.
     pub fn primary(&self, segment: SegmentId) -> NodeId {
         self.preference_lists[segment.index() * self.list_length as usize]
     }
 
-    /// The owner of each partition under strategy 3. It is not the primary if its region keeps no copies.
+    /// Returns the owner of each partition under strategy 3. An owner is not the primary if its region has no replicas.
     pub(crate) fn partition_owners(&self) -> &[NodeId] {
         &self.owners
     }
@@ -120,52 +120,52 @@ impl Ring {
         &self.members
     }
 
-    /// The members that store data and own a token or partition, sorted by id.
+    /// Returns the members that store data and own a token or partition, sorted by id.
     pub fn holders(&self) -> &[NodeId] {
         &self.holders
     }
 
-    /// Whether a node is a member.
+    /// Returns whether a node is a member.
     pub fn is_member(&self, node: NodeId) -> bool {
         self.members.binary_search(&node).is_ok()
     }
 
-    /// The number of segments, the same for all rings of a layout.
+    /// Returns the number of segments, the same for all rings of a layout.
     pub fn segments(&self) -> u32 {
         self.preference_lists.len() as u32 / self.list_length
     }
 
-    /// The replication factor N.
+    /// Returns the replication factor N.
     pub fn replicas(&self) -> u32 {
         self.replicas
     }
 
-    /// Whether `node` is a replica of `segment`, that is, among the first N of its preference list.
+    /// Returns whether `node` is a replica of `segment`, that is, among the first N of its preference list.
     #[inline]
     pub fn holds(&self, node: NodeId, segment: SegmentId) -> bool {
-        // `contains` prepares for long lists.
+        // Avoids `contains`, which is optimised for long slices.
         self.replicas_of(segment, self.replicas).iter().any(|replica| replica.0 == node.0)
     }
 
-    /// The segments of which `node` is a replica, in ascending order. Each call scans the whole ring.
+    /// Returns the segments of which `node` is a replica, in ascending order. Each call scans the whole ring.
     pub fn held(&self, node: NodeId) -> Vec<SegmentId> {
         (0..self.segments()).map(SegmentId).filter(|&segment| self.holds(node, segment)).collect()
     }
 
-    /// The last segment of each key range, in ascending order. A range ends at a member's token (strategy 1), or is one
-    /// partition. The segments of a range share one preference list and one Merkle tree.
+    /// Returns the last segment of each key range, in ascending order. A range ends at a member's token (strategy 1),
+    /// or is one partition. The segments of a range share one preference list and one Merkle tree.
     pub fn range_ends(&self) -> &[SegmentId] {
         &self.range_ends
     }
 
-    /// Whether a key range ends at this segment.
+    /// Returns whether a key range ends at this segment.
     #[inline]
     pub(crate) fn is_range_end(&self, segment: SegmentId) -> bool {
-        // Mostly each segment is a range.
+        // Fast path: usually every segment is its own range.
         self.range_ends.get(segment.index()) == Some(&segment) || self.range_ends.binary_search(&segment).is_ok()
     }
 
-    /// The last segment of the range that a segment lies in.
+    /// Returns the last segment of the range that contains `segment`.
     pub fn range_of(&self, segment: SegmentId) -> SegmentId {
         let i = self.range_ends.partition_point(|&end| end < segment);
         self.range_ends[if i == self.range_ends.len() { 0 } else { i }]

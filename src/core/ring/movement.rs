@@ -11,7 +11,7 @@ use super::layout::Layout;
 /// A short list of nodes, such as the nodes that become or cease to be replicas of a segment.
 pub type Owners = SmallVec<[NodeId; 4]>;
 
-/// A segment whose set of owners changed.
+/// A segment whose replica set changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Move {
     pub segment: SegmentId,
@@ -27,7 +27,7 @@ pub struct Move {
 /// If the rings are of different layouts.
 pub fn movement(old: &Ring, new: &Ring, n: u32) -> Vec<Move> {
     assert_eq!(old.segments(), new.segments(), "rings of one layout have the same segments");
-    let without = |list: &[NodeId], other: &[NodeId]| {
+    let difference = |list: &[NodeId], other: &[NodeId]| {
         list.iter().copied().filter(|node| !other.contains(node)).collect::<Owners>()
     };
     let mut moves = Vec::new();
@@ -37,8 +37,8 @@ pub fn movement(old: &Ring, new: &Ring, n: u32) -> Vec<Move> {
         if before == after {
             continue;
         }
-        let gainers = without(after, before);
-        let losers = without(before, after);
+        let gainers = difference(after, before);
+        let losers = difference(before, after);
         if !gainers.is_empty() || !losers.is_empty() {
             moves.push(Move { segment, gainers, losers });
         }
@@ -53,7 +53,7 @@ pub fn trees_rebuilt(layout: &Layout, old: &Ring, new: &Ring, node: NodeId, n: u
     new_ranges(layout, old, new).filter(|&end| new.replicas_of(end, n).contains(&node)).count() as u32
 }
 
-/// The last segments of the ranges of `new` whose boundaries match no range of `old`.
+/// Returns the last segments of the ranges of `new` whose boundaries match no range of `old`.
 pub(super) fn new_ranges<'a>(
     layout: &Layout,
     old: &'a Ring,
@@ -61,11 +61,11 @@ pub(super) fn new_ranges<'a>(
 ) -> impl Iterator<Item = SegmentId> + use<'a> {
     let ends = if layout.ranges_follow_tokens() { new.range_ends() } else { &[] };
     let ranges = ends.last().into_iter().chain(ends).zip(ends);
-    ranges.filter(|(before, end)| !is_range(old, **before, **end)).map(|(_, end)| *end)
+    ranges.filter(|(before, end)| !has_range(old, **before, **end)).map(|(_, end)| *end)
 }
 
-/// Whether a range of this ring begins after the segment `before` and ends with `end`.
-fn is_range(ring: &Ring, before: SegmentId, end: SegmentId) -> bool {
+/// Returns whether `ring` has a range that begins after segment `before` and ends with segment `end`.
+fn has_range(ring: &Ring, before: SegmentId, end: SegmentId) -> bool {
     let ends = ring.range_ends();
     ends.binary_search(&end).is_ok_and(|i| ends[(i + ends.len() - 1) % ends.len()] == before)
 }
@@ -78,8 +78,8 @@ mod tests {
     use super::super::layout::tests::config;
     use super::*;
 
-    /// Nodes 0 to 3 with one token each at 10, 20, 30 and 40; node 3 joins.
-    fn join() -> (Layout, Ring, Ring) {
+    /// Returns a layout of nodes 0 to 3 with tokens 10, 20, 30 and 40, and the rings before and after node 3 joins.
+    fn join_fixture() -> (Layout, Ring, Ring) {
         let tokens: BTreeMap<NodeId, Vec<u128>> = (0..4).map(|n| (NodeId(n), vec![u128::from(n + 1) * 10])).collect();
         let mut config = config(4, RingKind::Tokens(tokens));
         config.initial_members.pop();
@@ -90,8 +90,8 @@ mod tests {
     }
 
     #[test]
-    fn a_join_moves_the_ranges_up_to_the_nth_predecessor() {
-        let (_, old, new) = join();
+    fn join_moves_ranges_up_to_nth_predecessor() {
+        let (_, old, new) = join_fixture();
         // With N = 2, node 3 takes (20, 30] from node 0 and (30, 40] from node 1. Each was the second replica of that
         // range.
         let moves = movement(&old, &new, 2);
@@ -102,8 +102,8 @@ mod tests {
     }
 
     #[test]
-    fn a_split_range_needs_a_new_tree_at_each_of_its_holders() {
-        let (layout, old, new) = join();
+    fn range_split_rebuilds_tree_on_each_replica() {
+        let (layout, old, new) = join_fixture();
         // (30, 10] became (30, 40] and (40, 10]. The first is held by nodes 3 and 0, the second by
         // nodes 0 and 1.
         let rebuilt = [0, 1, 2, 3].map(|node| trees_rebuilt(&layout, &old, &new, NodeId(node), 2));

@@ -1,4 +1,4 @@
-//! Derives a node's ring from the membership changes that it knows (Dynamo §4.8.1, §4.9). The changes in force define
+//! Derives a node's ring from its known membership changes (Dynamo §4.8.1, §4.9). The changes in force define
 //! the ring that serves requests. The next pending change defines which nodes are pending replicas of which ranges.
 //!
 //! The changes in force are a function of the view alone, so nodes with equal views agree. After the joins of the
@@ -32,11 +32,11 @@ use super::movement::{Move, movement};
 use super::view::{View, change_hash};
 
 /// The maximum number of preference list entries in all cached rings together. They take 64 MB.
-const RING_ENTRIES_MAX: usize = 1 << 24;
+const MAX_CACHED_RING_ENTRIES: usize = 1 << 24;
 /// The minimum and maximum number of cached rings.
-const RINGS: std::ops::RangeInclusive<usize> = 3..=64;
-const STEPS_MAX: usize = 128;
-const PLACEMENTS_MAX: usize = 64;
+const RING_CACHE_CAPACITY: std::ops::RangeInclusive<usize> = 3..=64;
+const MAX_CACHED_STEPS: usize = 128;
+const MAX_CACHED_PLACEMENTS: usize = 64;
 
 /// A transition from one ring to the next, with the data that must move. It applies one membership change, or several
 /// changes that come into force together (a joint step).
@@ -48,8 +48,8 @@ pub struct RingTransition {
     pub changes: Vec<u32>,
     /// The hash of the set of membership changes that are in force before the step.
     pub from: u128,
-    /// The id that pending replicas quote when they announce that they are ready. For a step of one change, it is the
-    /// hash of the changes in force afterwards.
+    /// The id that pending replicas include in their readiness announcements. For a single-change step, it is the hash
+    /// of the changes in force afterwards.
     pub to: u128,
     /// The ring before the step, or `None` if there was no member.
     pub before: Option<Rc<Ring>>,
@@ -72,10 +72,10 @@ impl RingTransition {
     }
 
     pub fn segment_move(&self, segment: SegmentId) -> Option<&Move> {
-        self.moves.binary_search_by_key(&segment, |m| m.segment).ok().map(|place| &self.moves[place])
+        self.moves.binary_search_by_key(&segment, |m| m.segment).ok().map(|index| &self.moves[index])
     }
 
-    /// Whether `node` ceases to be a replica of `segment` in this step.
+    /// Returns whether `node` ceases to be a replica of `segment` in this step.
     pub fn loses_segment(&self, node: NodeId, segment: SegmentId) -> bool {
         self.segment_move(segment).is_some_and(|m| m.losers.contains(&node))
     }
@@ -86,8 +86,7 @@ impl RingTransition {
     }
 }
 
-/// Where keys belong according to one view of the membership: the ring that serves requests, and the changes that are
-/// still pending.
+/// The data placement under one membership view: the ring that serves requests, and the pending changes.
 #[derive(Debug)]
 pub struct Placement {
     /// The hash of the membership view from which this placement was derived.
@@ -110,8 +109,8 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// The nodes that failure detection monitors, sorted by id: the members and, if `with_joiners` is set, the pending
-    /// replicas of the change in progress.
+    /// Returns the nodes that failure detection monitors, sorted by id: the members and, if `with_joiners` is set, the
+    /// pending replicas of the change in progress.
     pub(crate) fn monitored_nodes(&self, with_joiners: bool) -> Cow<'_, [NodeId]> {
         let step = match &self.step {
             Some(step) if with_joiners => step,
@@ -129,15 +128,15 @@ impl Placement {
     }
 }
 
-/// Computes placements, and caches them with their rings and steps, so that nodes with equal views share the work.
+/// A cache of placements, rings and transitions, so that nodes with equal views share the computation.
 #[derive(Debug, Default)]
 pub struct PlacementCache {
     rings: VecDeque<(u128, Option<Rc<Ring>>)>,
     steps: VecDeque<Rc<RingTransition>>,
     placements: VecDeque<(u128, Rc<Placement>)>,
     /// The size of each membership change, by its number. It is kept for measurement only.
-    by_change: Map<u32, TransitionSize>,
-    /// The ring of the initial members, if it is known beforehand.
+    transition_sizes: Map<u32, TransitionSize>,
+    /// The ring of the initial members, if precomputed.
     pub(crate) initial_ring: Option<Rc<Ring>>,
 }
 
@@ -166,23 +165,23 @@ impl Inputs<'_> {
 }
 
 impl PlacementCache {
-    /// Returns the placement that follows from a membership view, from the cache if possible.
+    /// Returns the placement for a membership view, from the cache if possible.
     pub fn placement(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, view: &View) -> Rc<Placement> {
         if let Some((_, found)) = self.placements.iter().rev().find(|(hash, _)| *hash == view.hash()) {
             return Rc::clone(found);
         }
         let placement = Rc::new(self.resolve(layout, changes, keys, view));
-        if self.placements.len() == PLACEMENTS_MAX {
+        if self.placements.len() == MAX_CACHED_PLACEMENTS {
             self.placements.pop_front();
         }
         self.placements.push_back((view.hash(), Rc::clone(&placement)));
         placement
     }
 
-    /// How much data a membership change moves, according to the step that completed it, or else to the first step that
-    /// attempted it. The whole size of a joint step is attributed to its first change.
+    /// Returns how much data a membership change moves, according to the step that completed it, or else to the first
+    /// step that attempted it. The whole size of a joint step is attributed to its first change.
     pub fn transition_size(&self, change: u32) -> Option<&TransitionSize> {
-        self.by_change.get(&change)
+        self.transition_sizes.get(&change)
     }
 
     fn resolve(&mut self, layout: &Layout, changes: &ChangeLog, keys: &Directory, view: &View) -> Placement {
@@ -197,18 +196,18 @@ impl PlacementCache {
                         in_force.add(changes, number);
                     }
                     pending.retain(|number| !step.changes.contains(number));
-                    self.by_change.insert(step.change, step.size());
+                    self.transition_sizes.insert(step.change, step.size());
                     step.changes[1..]
                         .iter()
-                        .for_each(|&number| _ = self.by_change.insert(number, TransitionSize::default()));
+                        .for_each(|&number| _ = self.transition_sizes.insert(number, TransitionSize::default()));
                 }
                 step => break step,
             }
         };
         if let Some(step) = &in_progress {
-            self.by_change.entry(step.change).or_insert_with(|| step.size());
+            self.transition_sizes.entry(step.change).or_insert_with(|| step.size());
         }
-        // A node that knows no member with data uses the initial ring.
+        // If the view has no member that stores data, fall back to the initial ring.
         let ring = self
             .ring(layout, changes, &in_force)
             .unwrap_or_else(|| Rc::new(layout.initial_ring(&layout.config().initial_members)));
@@ -240,29 +239,29 @@ impl PlacementCache {
     ) -> Option<Rc<RingTransition>> {
         let changes = inputs.changes;
         let mut in_progress = None;
-        let mut at = 0;
-        while at < pending.len() {
-            if at == 0
-                && let Some(step) = self.complete_joint_step(inputs, in_force, pending)
+        let mut index = 0;
+        while index < pending.len() {
+            if index == 0
+                && let Some(step) = self.find_completed_joint_step(inputs, in_force, pending)
             {
                 return Some(step);
             }
-            let number = pending[at];
+            let number = pending[index];
             let kind = changes.get(number).kind;
-            if waits_for_any(changes, number, pending[..at].iter().copied()) {
-                at += 1;
+            if is_blocked_by(changes, number, pending[..index].iter().copied()) {
+                index += 1;
                 continue;
             }
-            if !in_force.is_possible(kind) {
+            if !in_force.is_applicable(kind) {
                 // The change has no effect, or would remove the last member.
-                pending.remove(at);
+                pending.remove(index);
                 continue;
             }
             if changes.get(number).skips_transfer {
                 in_force.add(changes, number);
-                pending.remove(at);
+                pending.remove(index);
                 in_progress = None;
-                at = 0;
+                index = 0;
                 continue;
             }
             if in_progress.is_none() || changes.is_any_ready(in_force.name ^ change_hash(number)) {
@@ -272,22 +271,22 @@ impl PlacementCache {
                 }
                 in_progress.get_or_insert(step);
             }
-            if let Some(leave) = withdrawing_leave(changes, &pending[at..], kind) {
+            if let Some(leave) = find_cancelling_leave(changes, &pending[index..], kind) {
                 // A node whose leave is announced before its join is complete never had any data.
-                pending.remove(at + leave);
-                pending.remove(at);
+                pending.remove(index + leave);
+                pending.remove(index);
                 in_progress = None;
-                at = 0;
+                index = 0;
             } else {
-                at += 1;
+                index += 1;
             }
         }
-        in_progress.map(|step| self.with_removals(inputs, in_force, pending, step))
+        in_progress.map(|step| self.extend_with_removals(inputs, in_force, pending, step))
     }
 
-    /// Finds a step of several changes whose pending replicas are all ready. Such a step stays complete whichever other
-    /// changes a node learns of later.
-    fn complete_joint_step(
+    /// Finds a joint step whose pending replicas are all ready. Such a step stays complete regardless of changes that a
+    /// node learns of later.
+    fn find_completed_joint_step(
         &mut self,
         inputs: Inputs<'_>,
         in_force: &ChangesInForce,
@@ -300,7 +299,7 @@ impl PlacementCache {
 
     /// Extends a step by the announced removals of its pending replicas, which may be dead and would block it forever.
     /// Earlier joins are added too, where the removals would leave too few nodes.
-    fn with_removals(
+    fn extend_with_removals(
         &mut self,
         inputs: Inputs<'_>,
         in_force: &ChangesInForce,
@@ -314,13 +313,13 @@ impl PlacementCache {
             for &number in &step.changes {
                 after.add(changes, number);
             }
-            let removes_a_receiver = |&number: &u32| {
+            let removes_pending_replica = |&number: &u32| {
                 let kind = changes.get(number).kind;
                 kind.removed_node().is_some_and(|node| step.gainers.contains(&node))
-                    && after.is_possible(kind)
-                    && !waits_for_any(changes, number, others().take_while(|&other| other < number))
+                    && after.is_applicable(kind)
+                    && !is_blocked_by(changes, number, others().take_while(|&other| other < number))
             };
-            let Some(removal) = others().find(removes_a_receiver) else { break };
+            let Some(removal) = others().find(removes_pending_replica) else { break };
             let mut numbers = step.changes.clone();
             numbers.push(removal);
             after.add(changes, removal);
@@ -329,8 +328,8 @@ impl PlacementCache {
                 let kind = changes.get(join).kind;
                 if after.holders < inputs.layout.latest().config().replicas.min(in_force.holders)
                     && matches!(kind, ChangeKind::Join(_))
-                    && after.is_possible(kind)
-                    && !waits_for_any(changes, join, others().take_while(|&other| other < join))
+                    && after.is_applicable(kind)
+                    && !is_blocked_by(changes, join, others().take_while(|&other| other < join))
                 {
                     numbers.push(join);
                     after.add(changes, join);
@@ -351,12 +350,12 @@ impl PlacementCache {
         if let Some(step) = self.steps.iter().rev().find(|step| step.from == from.name && step.changes == numbers) {
             return Rc::clone(step);
         }
-        let mut with = from.clone();
+        let mut in_force_after = from.clone();
         for &number in numbers {
-            with.add(changes, number);
+            in_force_after.add(changes, number);
         }
         let before = self.ring(layout, changes, from);
-        let after = self.ring(layout, changes, &with);
+        let after = self.ring(layout, changes, &in_force_after);
         let moves = match (&before, &after) {
             (Some(before), Some(after)) => movement(before, after, before.replicas()),
             _ => Vec::new(),
@@ -366,7 +365,7 @@ impl PlacementCache {
             changes: numbers.to_vec(),
             from: from.name,
             // Readiness for a joint step must not count for the last of its changes alone, which moves other ranges.
-            to: if numbers.len() == 1 { with.name } else { with.name ^ !from.name.rotate_left(1) },
+            to: if numbers.len() == 1 { in_force_after.name } else { in_force_after.name ^ !from.name.rotate_left(1) },
             before,
             after,
             gainers: sorted_distinct(&mut moves.iter().flat_map(|m| m.gainers.iter().copied())),
@@ -376,7 +375,7 @@ impl PlacementCache {
         };
         step.copies = step.count_transfers(keys);
         let step = Rc::new(step);
-        if self.steps.len() == STEPS_MAX {
+        if self.steps.len() == MAX_CACHED_STEPS {
             self.steps.pop_front();
         }
         self.steps.push_back(Rc::clone(&step));
@@ -386,48 +385,49 @@ impl PlacementCache {
     /// Returns the ring that results from the membership changes in force. It starts from the cached ring of the
     /// longest prefix of those changes, and applies the rest.
     fn ring(&mut self, layout: &Layout, changes: &ChangeLog, in_force: &ChangesInForce) -> Option<Rc<Ring>> {
-        let mut name = in_force.name;
-        let mut from = in_force.numbers.len();
+        let mut hash = in_force.name;
+        let mut prefix_len = in_force.numbers.len();
         let mut ring = loop {
-            if let Some((_, ring)) = self.rings.iter().rev().find(|(of, _)| *of == name) {
+            if let Some((_, ring)) = self.rings.iter().rev().find(|(cached_hash, _)| *cached_hash == hash) {
                 break ring.clone();
             }
-            if from == 0 {
-                let known = self.initial_ring.clone().filter(|ring| ring.members() == &in_force.initial[..]);
-                let ring = known.or_else(|| {
+            if prefix_len == 0 {
+                let precomputed = self.initial_ring.clone().filter(|ring| ring.members() == &in_force.initial[..]);
+                let ring = precomputed.or_else(|| {
                     if in_force.initial.is_empty() {
                         return None;
                     }
                     Some(Rc::new(layout.initial_ring(&in_force.initial)))
                 });
-                self.cache_ring(name, &ring);
+                self.cache_ring(hash, &ring);
                 break ring;
             }
-            from -= 1;
-            name ^= change_hash(in_force.numbers[from]);
+            prefix_len -= 1;
+            hash ^= change_hash(in_force.numbers[prefix_len]);
         };
-        if in_force.numbers.len() - from > 1
+        if in_force.numbers.len() - prefix_len > 1
             && let Some(direct) = in_force.ring_from_members(layout_after(layout, changes, &in_force.numbers))
         {
             let direct = Some(Rc::new(direct));
             self.cache_ring(in_force.name, &direct);
             return direct;
         }
-        for (place, &number) in in_force.numbers.iter().enumerate().skip(from) {
-            ring = apply(layout_after(layout, changes, &in_force.numbers[..=place]), ring, changes.get(number).kind);
-            name ^= change_hash(number);
-            self.cache_ring(name, &ring);
+        for (index, &number) in in_force.numbers.iter().enumerate().skip(prefix_len) {
+            ring = apply(layout_after(layout, changes, &in_force.numbers[..=index]), ring, changes.get(number).kind);
+            hash ^= change_hash(number);
+            self.cache_ring(hash, &ring);
         }
         ring
     }
 
-    fn cache_ring(&mut self, name: u128, ring: &Option<Rc<Ring>>) {
+    fn cache_ring(&mut self, hash: u128, ring: &Option<Rc<Ring>>) {
         let entries = ring.as_ref().map_or(1, |ring| ring.segments() as usize * ring.list(SegmentId(0)).len());
-        let room = (RING_ENTRIES_MAX / entries.max(1)).clamp(*RINGS.start(), *RINGS.end());
-        while self.rings.len() >= room {
+        let capacity =
+            (MAX_CACHED_RING_ENTRIES / entries.max(1)).clamp(*RING_CACHE_CAPACITY.start(), *RING_CACHE_CAPACITY.end());
+        while self.rings.len() >= capacity {
             self.rings.pop_front();
         }
-        self.rings.push_back((name, ring.clone()));
+        self.rings.push_back((hash, ring.clone()));
     }
 }
 
@@ -438,24 +438,24 @@ fn sorted_distinct(nodes: &mut dyn Iterator<Item = NodeId>) -> Vec<NodeId> {
     nodes
 }
 
-/// The layout with the replication factor that applies after the changes `numbers`.
+/// Returns the layout with the replication factor that applies after the changes `numbers`.
 fn layout_after<'a>(layout: &'a Layout, changes: &ChangeLog, numbers: &[u32]) -> &'a Layout {
-    let era = |&number: &u32| match changes.get(number).kind {
-        ChangeKind::SetReplication(era) => Some(&layout.replication_epochs[era as usize]),
+    let epoch = |&number: &u32| match changes.get(number).kind {
+        ChangeKind::SetReplication(epoch) => Some(&layout.replication_epochs[epoch as usize]),
         _ => None,
     };
-    if layout.replication_epochs.is_empty() { layout } else { numbers.iter().rev().find_map(era).unwrap_or(layout) }
+    if layout.replication_epochs.is_empty() { layout } else { numbers.iter().rev().find_map(epoch).unwrap_or(layout) }
 }
 
-/// Whether the change `number` must wait because one of the `earlier` changes concerns a node that it also concerns.
-fn waits_for_any(changes: &ChangeLog, number: u32, mut earlier: impl Iterator<Item = u32>) -> bool {
+/// Returns whether change `number` is blocked by an `earlier` change that involves one of the same nodes.
+fn is_blocked_by(changes: &ChangeLog, number: u32, mut earlier: impl Iterator<Item = u32>) -> bool {
     let nodes = changes.get(number).kind.nodes();
     earlier.any(|other| changes.get(other).kind.nodes().iter().any(|node| nodes.contains(node)))
 }
 
-/// If `kind`, the first change of `pending`, is a join and the next change of that node is a leave, returns the index
-/// of the leave.
-fn withdrawing_leave(changes: &ChangeLog, pending: &[u32], kind: ChangeKind) -> Option<usize> {
+/// Returns the index of the leave that cancels a join: `kind`, the first change in `pending`, must be a join, and that
+/// node's next change a leave.
+fn find_cancelling_leave(changes: &ChangeLog, pending: &[u32], kind: ChangeKind) -> Option<usize> {
     let ChangeKind::Join(node) = kind else { return None };
     let next = (1..pending.len()).find(|&i| changes.get(pending[i]).kind.nodes().contains(&node))?;
     if changes.get(pending[next]).kind != ChangeKind::Leave(node) {
@@ -514,7 +514,7 @@ struct ChangesInForce {
     members: Vec<bool>,
     holders: u32,
     capacity: Vec<bool>,
-    replaced: bool,
+    has_replacement: bool,
 }
 
 impl ChangesInForce {
@@ -527,7 +527,7 @@ impl ChangesInForce {
             members: vec![false; capacity.len()],
             holders: 0,
             capacity,
-            replaced: false,
+            has_replacement: false,
         };
         for number in (0..changes.initial_count()).filter(|&number| view.contains(number)) {
             let ChangeKind::Join(node) = changes.get(number).kind else {
@@ -535,7 +535,7 @@ impl ChangesInForce {
             };
             in_force.initial.push(node);
             in_force.name ^= change_hash(number);
-            in_force.set(node, true);
+            in_force.set_member(node, true);
         }
         if in_force.holders == 0 {
             in_force.initial.clear();
@@ -543,7 +543,7 @@ impl ChangesInForce {
         in_force
     }
 
-    fn set(&mut self, node: NodeId, member: bool) {
+    fn set_member(&mut self, node: NodeId, member: bool) {
         let holds = u32::from(self.capacity[node.index()]);
         match (self.members[node.index()], member) {
             (false, true) => self.holders += holds,
@@ -553,14 +553,14 @@ impl ChangesInForce {
         self.members[node.index()] = member;
     }
 
-    fn is_possible(&self, kind: ChangeKind) -> bool {
+    fn is_applicable(&self, kind: ChangeKind) -> bool {
         let is_member = |node: NodeId| self.members[node.index()];
-        let others = |node: NodeId| self.holders > u32::from(is_member(node) && self.capacity[node.index()]);
+        let has_other_holder = |node: NodeId| self.holders > u32::from(is_member(node) && self.capacity[node.index()]);
         match kind {
             ChangeKind::Join(node) => !is_member(node),
-            ChangeKind::Leave(node) => is_member(node) && others(node),
+            ChangeKind::Leave(node) => is_member(node) && has_other_holder(node),
             ChangeKind::Replace { old, new } => {
-                is_member(old) && !is_member(new) && (others(old) || self.capacity[new.index()])
+                is_member(old) && !is_member(new) && (has_other_holder(old) || self.capacity[new.index()])
             }
             ChangeKind::SetReplication(_) => true,
             ChangeKind::Ready { .. } => false,
@@ -569,32 +569,32 @@ impl ChangesInForce {
 
     fn add(&mut self, changes: &ChangeLog, number: u32) {
         match changes.get(number).kind {
-            ChangeKind::Join(node) => self.set(node, true),
-            ChangeKind::Leave(node) => self.set(node, false),
+            ChangeKind::Join(node) => self.set_member(node, true),
+            ChangeKind::Leave(node) => self.set_member(node, false),
             ChangeKind::Replace { old, new } => {
-                self.set(new, true);
-                self.set(old, false);
-                self.replaced = true;
+                self.set_member(new, true);
+                self.set_member(old, false);
+                self.has_replacement = true;
             }
             ChangeKind::SetReplication(_) => {}
             ChangeKind::Ready { .. } => unreachable!("readiness is not a step"),
         }
         self.name ^= change_hash(number);
-        let at = self.numbers.partition_point(|&other| other < number);
-        self.numbers.insert(at, number);
+        let index = self.numbers.partition_point(|&other| other < number);
+        self.numbers.insert(index, number);
     }
 
     /// Builds the ring directly from the set of members. Returns `None` if the ring also depends on the order of
     /// changes, or no member stores data.
     fn ring_from_members(&self, layout: &Layout) -> Option<Ring> {
-        let by_members = match layout.config().kind {
+        let is_order_independent = match layout.config().kind {
             RingKind::RandomTokens { .. }
             | RingKind::RandomTokensOverPartitions { .. }
             | RingKind::Tokens(_)
             | RingKind::Modulo => true,
             RingKind::EqualPartitions { .. } | RingKind::Owners(_) => false,
         };
-        if !by_members || self.replaced || self.holders == 0 {
+        if !is_order_independent || self.has_replacement || self.holders == 0 {
             return None;
         }
         let members: Vec<NodeId> =
@@ -659,7 +659,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_in_force_when_all_who_gain_are_ready() {
+    fn change_takes_effect_when_all_pending_replicas_are_ready() {
         let mut fixture = Fixture::new(PARTITIONS);
         let mut view = View::below(5);
         let join = fixture.announce(ChangeKind::Join(NodeId(5)));
@@ -668,8 +668,8 @@ mod tests {
         let step = pending.step.clone().expect("the join is pending");
         assert!(!pending.is_in_force(join) && !pending.ring.is_member(NodeId(5)));
         assert!(step.moves.iter().all(|m| pending.gaining[&m.segment].iter().eq(m.gainers.iter())));
-        let stranger = fixture.announce(ChangeKind::Ready { change: join, by: NodeId(5), to: step.to + 1 });
-        view.insert(stranger);
+        let unrelated_ready = fixture.announce(ChangeKind::Ready { change: join, by: NodeId(5), to: step.to + 1 });
+        view.insert(unrelated_ready);
         assert!(!fixture.placement(&view).is_in_force(join), "ready for another step does not count");
         fixture.complete(&mut view);
         let done = fixture.placement(&view);
@@ -677,7 +677,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_received_late_does_not_undo_one_in_force() {
+    fn late_change_does_not_undo_completed_change() {
         let mut fixture = Fixture::new(PARTITIONS);
         let mut view = View::below(5);
         let early = fixture.announce(ChangeKind::Join(NodeId(5)));
@@ -694,7 +694,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leave_withdraws_a_join_that_is_not_in_place() {
+    fn leave_cancels_pending_join() {
         let mut fixture = Fixture::new(PARTITIONS);
         let mut view = View::below(5);
         let before = fixture.placement(&view);
@@ -706,13 +706,13 @@ mod tests {
     }
 
     #[test]
-    fn a_token_ring_is_equal_whether_built_directly_or_stepwise() {
+    fn direct_and_incremental_token_rings_are_equal() {
         let mut fixture = Fixture::new(RingKind::RandomTokens { per_node: 4 });
         let mut view = View::below(5);
         for kind in [ChangeKind::Join(NodeId(5)), ChangeKind::Leave(NodeId(2)), ChangeKind::Join(NodeId(6))] {
             view.insert(fixture.changes.announce(SimTime(1), kind, true));
         }
-        let at_once = fixture.placement(&view);
+        let direct_placement = fixture.placement(&view);
         let mut step_by_step = PlacementCache::default();
         for count in 6..=8 {
             let placement =
@@ -720,12 +720,12 @@ mod tests {
             assert_eq!(placement.in_force.len() as u32, count - 5);
         }
         let last = step_by_step.placement(&fixture.layout, &fixture.changes, &fixture.keys, &view);
-        assert_eq!(last.ring, at_once.ring);
+        assert_eq!(last.ring, direct_placement.ring);
         assert_eq!(last.ring.members(), [0, 1, 3, 4, 5, 6].map(NodeId));
     }
 
     #[test]
-    fn an_empty_view_falls_back_on_the_initial_ring() {
+    fn empty_view_falls_back_to_initial_ring() {
         let mut fixture = Fixture::new(PARTITIONS);
         let placement = fixture.placement(&View::empty());
         assert_eq!(placement.ring.members().len(), 5);

@@ -11,7 +11,7 @@ use super::layout::{NodeSpec, Spread};
 use super::regional::RegionalPicker;
 use super::walk::{RingWalker, WalkLimits};
 
-/// Builds the preference lists of one circle, one list after another.
+/// A reusable builder for the preference lists of one circle.
 pub(super) struct ListBuilder<'a> {
     walk: RingWalker,
     rule: ReplicaRule<'a>,
@@ -46,15 +46,15 @@ impl<'a> ListBuilder<'a> {
         lists.extend_from_slice(picked);
 
         // All other nodes follow in clockwise order.
-        let mut missing = length - picked.len();
+        let mut remaining = length - picked.len();
         let mut index = 0;
-        while missing > 0
+        while remaining > 0
             && let Some(node) = walk.nth_node(index)
         {
             index += 1;
             if !picked.contains(&node) {
                 lists.push(node);
-                missing -= 1;
+                remaining -= 1;
             }
         }
     }
@@ -95,7 +95,7 @@ impl<'a> ListBuilder<'a> {
         self
     }
 
-    /// The number of replicas in each list if regions have their own replication factors, and `None` otherwise.
+    /// Returns the number of replicas in each list if regions have their own replication factors, and `None` otherwise.
     pub fn regional_replica_count(&self) -> Option<usize> {
         match &self.rule {
             ReplicaRule::PerRegion(regional) => Some(regional.replica_count()),
@@ -103,12 +103,12 @@ impl<'a> ListBuilder<'a> {
         }
     }
 
-    /// The number of distinct nodes on the circle, which is the maximum length of a list.
+    /// Returns the number of distinct nodes on the circle, which is the maximum length of a list.
     pub fn node_count(&self) -> usize {
         self.walk.node_count
     }
 
-    /// The owner of each point of the circle, in clockwise order.
+    /// Returns the owner of each point of the circle, in clockwise order.
     pub fn circle(&self) -> &[NodeId] {
         &self.walk.circle
     }
@@ -124,7 +124,7 @@ impl<'a> ListBuilder<'a> {
         self.walk.circle.swap(a, b);
     }
 
-    /// The number of points that were visited to build the last list.
+    /// Returns the number of points that were visited to build the last list.
     pub fn points_visited(&self) -> usize {
         self.walk.points_visited
     }
@@ -135,40 +135,40 @@ mod tests {
     use super::*;
 
     /// Builds the preference list of nodes that are given as (rack, region), in clockwise order.
-    fn list(places: &[(u32, u32)], spread: Spread, n: u32) -> Vec<u32> {
+    fn list(locations: &[(u32, u32)], spread: Spread, n: u32) -> Vec<u32> {
         let nodes: Vec<NodeSpec> =
-            places.iter().map(|&(rack, region)| NodeSpec { capacity: 1.0, rack, region }).collect();
+            locations.iter().map(|&(rack, region)| NodeSpec { capacity: 1.0, rack, region }).collect();
         let circle: Vec<NodeId> = (0..nodes.len() as u32).map(NodeId).collect();
-        let mut rows = Vec::new();
-        ListBuilder::new(circle, WalkLimits::NONE, &nodes, spread, n).append_list(0, nodes.len(), &mut rows);
-        rows.iter().map(|node| node.0).collect()
+        let mut preference_list = Vec::new();
+        ListBuilder::new(circle, WalkLimits::NONE, &nodes, spread, n).append_list(0, nodes.len(), &mut preference_list);
+        preference_list.iter().map(|node| node.0).collect()
     }
 
     #[test]
-    fn first_n_are_on_distinct_racks_and_the_rest_follows_in_walk_order() {
-        let places = [(0, 0), (0, 0), (1, 0), (1, 0), (2, 0), (0, 0)];
-        assert_eq!(list(&places, Spread::Racks, 3), [0, 2, 4, 1, 3, 5]);
-        assert_eq!(list(&places, Spread::Nodes, 3), [0, 1, 2, 3, 4, 5]);
+    fn replicas_span_racks_and_stand_ins_follow_clockwise() {
+        let locations = [(0, 0), (0, 0), (1, 0), (1, 0), (2, 0), (0, 0)];
+        assert_eq!(list(&locations, Spread::Racks, 3), [0, 2, 4, 1, 3, 5]);
+        assert_eq!(list(&locations, Spread::Nodes, 3), [0, 1, 2, 3, 4, 5]);
     }
 
     #[test]
-    fn with_too_few_racks_each_is_used_once_before_any_is_used_again() {
-        let places = [(0, 0), (0, 0), (0, 0), (1, 0), (1, 0)];
-        assert_eq!(list(&places, Spread::Racks, 3), [0, 3, 1, 2, 4]);
-        assert_eq!(list(&places, Spread::Racks, 4), [0, 3, 1, 4, 2]);
+    fn every_rack_is_used_before_any_repeats() {
+        let locations = [(0, 0), (0, 0), (0, 0), (1, 0), (1, 0)];
+        assert_eq!(list(&locations, Spread::Racks, 3), [0, 3, 1, 2, 4]);
+        assert_eq!(list(&locations, Spread::Racks, 4), [0, 3, 1, 4, 2]);
     }
 
     #[test]
-    fn a_rack_that_runs_out_of_nodes_leaves_the_rest_to_the_others() {
+    fn exhausted_rack_is_skipped() {
         assert_eq!(list(&[(0, 0), (0, 0), (1, 0), (0, 0)], Spread::Racks, 4), [0, 2, 1, 3]);
     }
 
     #[test]
-    fn regions_come_first_then_racks() {
-        let places = [(0, 0), (1, 0), (2, 0), (3, 1), (3, 1), (4, 1)];
-        assert_eq!(list(&places, Spread::Regions, 3), [0, 3, 1, 2, 4, 5]);
+    fn regions_take_priority_over_racks() {
+        let locations = [(0, 0), (1, 0), (2, 0), (3, 1), (3, 1), (4, 1)];
+        assert_eq!(list(&locations, Spread::Regions, 3), [0, 3, 1, 2, 4, 5]);
         // The fourth replica goes to the region with fewer replicas, as long as that region has an unused rack.
-        assert_eq!(list(&places, Spread::Regions, 4), [0, 3, 1, 5, 2, 4]);
+        assert_eq!(list(&locations, Spread::Regions, 4), [0, 3, 1, 5, 2, 4]);
         // Region 1 has a single rack. Using distinct racks takes priority over balancing the regions.
         assert_eq!(list(&[(0, 0), (1, 0), (2, 0), (3, 1), (3, 1)], Spread::Regions, 4), [0, 3, 1, 2, 4]);
     }

@@ -38,8 +38,8 @@ fn configs() -> impl Strategy<Value = Config> {
         |(mut nodes, mut kind, boundary, spread, by_capacity, replicas, seed)| {
             // Node 0 never leaves, so that some member always holds data.
             nodes[0].capacity = 1.0;
-            if let RingKind::Tokens(given) = &mut kind {
-                given.retain(|node, _| node.index() < nodes.len());
+            if let RingKind::Tokens(explicit) = &mut kind {
+                explicit.retain(|node, _| node.index() < nodes.len());
             }
             let initial_members = (0..nodes.len().div_ceil(2) as u32).map(NodeId).collect();
             Config { nodes, kind, hash: HashKind::Md5, boundary, spread, by_capacity, replicas, seed, initial_members }
@@ -77,8 +77,8 @@ fn segments(ring: &Ring) -> impl Iterator<Item = SegmentId> + use<> {
     (0..ring.segments()).map(SegmentId)
 }
 
-/// Whether tokens decide which nodes store a key (strategies 1 and 2).
-fn by_tokens(layout: &Layout) -> bool {
+/// Returns whether tokens decide which nodes store a key (strategies 1 and 2).
+fn uses_tokens(layout: &Layout) -> bool {
     matches!(
         layout.config().kind,
         RingKind::RandomTokens { .. } | RingKind::RandomTokensOverPartitions { .. } | RingKind::Tokens(_)
@@ -89,17 +89,17 @@ fn has_partitions(layout: &Layout) -> bool {
     matches!(layout.config().kind, RingKind::EqualPartitions { .. })
 }
 
-fn places(layout: &Layout, list: &[NodeId], place: fn(&NodeSpec) -> u32) -> usize {
-    list.iter().map(|node| place(&layout.config().nodes[node.index()])).collect::<BTreeSet<u32>>().len()
+fn count_domains(layout: &Layout, list: &[NodeId], domain_of: fn(&NodeSpec) -> u32) -> usize {
+    list.iter().map(|node| domain_of(&layout.config().nodes[node.index()])).collect::<BTreeSet<u32>>().len()
 }
 
-/// Law R1: a preference list is as long as the members allow, repeats no node, and spreads its replicas over as many
-/// racks as possible.
-fn lists_are_distinct(layout: &Layout, ring: &Ring) {
+/// Checks law R1: a preference list is as long as the members allow, repeats no node, and spreads its replicas over as
+/// many racks as possible.
+fn assert_lists_distinct(layout: &Layout, ring: &Ring) {
     let n = layout.config().replicas;
-    let data: Vec<NodeId> = ring.members().iter().copied().filter(|&m| layout.holds_data(m)).collect();
-    if !has_partitions(layout) || data.len() <= ring.segments() as usize {
-        assert_eq!(ring.holders(), data, "every member that holds data owns a part of the circle");
+    let data_nodes: Vec<NodeId> = ring.members().iter().copied().filter(|&m| layout.holds_data(m)).collect();
+    if !has_partitions(layout) || data_nodes.len() <= ring.segments() as usize {
+        assert_eq!(ring.holders(), data_nodes, "every member that holds data owns a part of the circle");
     }
     for segment in segments(ring) {
         let list = ring.list(segment);
@@ -109,67 +109,79 @@ fn lists_are_distinct(layout: &Layout, ring: &Ring) {
         let first = ring.replicas_of(segment, n);
         let spread = layout.config().spread;
         if spread != Spread::Nodes {
-            let racks = places(layout, ring.holders(), |node| node.rack);
+            let racks = count_domains(layout, ring.holders(), |node| node.rack);
             assert_eq!(
-                places(layout, first, |node| node.rack),
+                count_domains(layout, first, |node| node.rack),
                 racks.min(n as usize).min(list.len()),
                 "racks of {first:?}"
             );
         }
         if spread == Spread::Regions {
-            let regions = places(layout, ring.holders(), |node| node.region);
-            assert_eq!(places(layout, first, |node| node.region), regions.min(n as usize), "regions of {first:?}");
+            let regions = count_domains(layout, ring.holders(), |node| node.region);
+            assert_eq!(
+                count_domains(layout, first, |node| node.region),
+                regions.min(n as usize),
+                "regions of {first:?}"
+            );
         }
     }
 }
 
-/// Law R2: a ring of tokens depends only on the set of members, not on the order of joins and leaves.
-fn history_does_not_matter(layout: &Layout, ring: &Ring) {
+/// Checks law R2: a token ring depends only on the set of members, not on the order of joins and leaves.
+fn assert_history_independent(layout: &Layout, ring: &Ring) {
     if !has_partitions(layout) {
         assert!(*ring == layout.initial_ring(ring.members()), "the same members, the same ring");
     }
 }
 
-/// Law R3: a membership change moves only the ranges that it has to move.
-fn movement_is_minimal(layout: &Layout, old: &Ring, new: &Ring, change: Change) {
+/// Checks law R3: a membership change moves no more ranges than necessary.
+fn assert_minimal_movement(layout: &Layout, old: &Ring, new: &Ring, change: Change) {
     if layout.config().kind == RingKind::Modulo {
         return;
     }
-    let plain = layout.config().spread == Spread::Nodes && by_tokens(layout);
+    let is_plain_token_ring = layout.config().spread == Spread::Nodes && uses_tokens(layout);
     for segment in segments(old) {
-        let was = old.primary(segment);
-        let is = new.primary(segment);
+        let old_primary = old.primary(segment);
+        let new_primary = new.primary(segment);
         match change {
-            Change::Join(node) => assert!(was == is || is == node, "only the new node takes first places"),
-            Change::Leave(node) => {
-                assert!(was == is || was == node, "only the old node's first places change")
+            Change::Join(node) => {
+                assert!(old_primary == new_primary || new_primary == node, "only the new node takes first places")
             }
-            Change::Replace(gone, node) if layout.holds_data(node) && layout.holds_data(gone) => {
-                assert_eq!(is, if was == gone { node } else { was }, "the new node has the old one's places")
+            Change::Leave(node) => {
+                assert!(old_primary == new_primary || old_primary == node, "only the old node's first places change")
+            }
+            Change::Replace(replaced_node, node) if layout.holds_data(node) && layout.holds_data(replaced_node) => {
+                assert_eq!(
+                    new_primary,
+                    if old_primary == replaced_node { node } else { old_primary },
+                    "the new node has the old one's places"
+                )
             }
             Change::Replace(..) => {}
         }
     }
     for Move { gainers, losers, segment } in movement(old, new, layout.config().replicas) {
         match change {
-            Change::Join(node) if plain => {
+            Change::Join(node) if is_plain_token_ring => {
                 assert_eq!(gainers[..], [node], "only the new node gains {segment}");
                 assert!(losers.len() <= 1, "one joins, at most one is pushed out");
             }
-            Change::Leave(node) if plain => {
+            Change::Leave(node) if is_plain_token_ring => {
                 assert_eq!(losers[..], [node], "only lists with the old node change");
                 assert!(gainers.len() <= 1, "one leaves, at most one comes in");
             }
-            Change::Replace(gone, node) if plain && layout.holds_data(node) && layout.holds_data(gone) => {
-                assert_eq!((&gainers[..], &losers[..]), (&[node][..], &[gone][..]));
+            Change::Replace(replaced_node, node)
+                if is_plain_token_ring && layout.holds_data(node) && layout.holds_data(replaced_node) =>
+            {
+                assert_eq!((&gainers[..], &losers[..]), (&[node][..], &[replaced_node][..]));
             }
             _ => {}
         }
     }
 }
 
-/// Law R4: the segments cover the circle exactly once, and their end points follow the configured [`Boundary`].
-fn ranges_cover_the_circle(layout: &Layout, ring: &Ring) {
+/// Checks law R4: the segments cover the circle exactly once, and their end points follow the configured [`Boundary`].
+fn assert_ranges_cover_circle(layout: &Layout, ring: &Ring) {
     let config = layout.config();
     if config.kind != RingKind::Modulo {
         let mut total = 0u128;
@@ -198,32 +210,31 @@ fn ranges_cover_the_circle(layout: &Layout, ring: &Ring) {
     }
 }
 
-/// Under strategy 3, every node owns its fair share of partitions to within one, or two if capacities count.
-fn partitions_are_fair(layout: &Layout, ring: &Ring) {
+/// Checks that under strategy 3 every node is within one partition of its fair share, or two if weighted by capacity.
+fn assert_partitions_balanced(layout: &Layout, ring: &Ring) {
     if !has_partitions(layout) {
         return;
     }
     let total: f64 = ring.members().iter().map(|&m| layout.weight(m)).sum();
     for &member in ring.members() {
         let fair = f64::from(ring.segments()) * layout.weight(member) / total;
-        let held = segments(ring).filter(|&s| ring.primary(s) == member).count() as f64;
+        let owned = segments(ring).filter(|&s| ring.primary(s) == member).count() as f64;
         // Changes move as few partitions as possible, so nodes of unequal capacity can drift up to two partitions from
         // their share.
-        let off = if layout.config().by_capacity { 2.0 } else { 1.0 };
-        assert!((held - fair).abs() < off, "{member} owns {held} partitions where {fair} are fair");
+        let tolerance = if layout.config().by_capacity { 2.0 } else { 1.0 };
+        assert!((owned - fair).abs() < tolerance, "{member} owns {owned} partitions where {fair} are fair");
     }
 }
 
-/// A reference implementation of the preference list, which sorts all tokens by their clockwise distance from
-/// `position`.
+/// Computes a reference preference list by sorting all tokens by their clockwise distance from `position`.
 fn brute_force_list(layout: &Layout, ring: &Ring, position: u128) -> Vec<NodeId> {
     let mut tokens: Vec<(u128, NodeId)> = Vec::new();
     for &member in ring.members().iter().filter(|&&m| layout.holds_data(m)) {
         let token_source = ring.token_source[member.index()];
-        tokens.extend(layout.tokens.iter().filter(|&&(_, node)| node == token_source).map(|&(at, _)| {
+        tokens.extend(layout.tokens.iter().filter(|&&(_, node)| node == token_source).map(|&(token, _)| {
             let distance = match layout.config().boundary {
-                Boundary::AtOrAfter => at.wrapping_sub(position),
-                Boundary::After => at.wrapping_sub(position).wrapping_sub(1),
+                Boundary::AtOrAfter => token.wrapping_sub(position),
+                Boundary::After => token.wrapping_sub(position).wrapping_sub(1),
             };
             (distance, member)
         }));
@@ -238,11 +249,11 @@ fn brute_force_list(layout: &Layout, ring: &Ring, position: u128) -> Vec<NodeId>
     list
 }
 
-fn lists_are_those_of_a_walk(layout: &Layout, ring: &Ring) {
+fn assert_lists_match_reference(layout: &Layout, ring: &Ring) {
     if layout.config().spread != Spread::Nodes || !layout.ranges_follow_tokens() {
         return;
     }
-    let ends = layout.tokens.iter().flat_map(|&(at, _)| [at.wrapping_sub(1), at, at.wrapping_add(1)]);
+    let ends = layout.tokens.iter().flat_map(|&(token, _)| [token.wrapping_sub(1), token, token.wrapping_add(1)]);
     for position in ends.chain([0, 1, u128::MAX]) {
         let list = ring.list(layout.segment_of(position));
         assert_eq!(list, brute_force_list(layout, ring, position), "list at {position}");
@@ -255,30 +266,30 @@ proptest! {
     #[test]
     fn laws_hold_after_every_change(
         config in configs(),
-        draws in prop::collection::vec((any::<usize>(), any::<usize>()), 0..8),
+        choices in prop::collection::vec((any::<usize>(), any::<usize>()), 0..8),
     ) {
         let layout = Layout::new(config);
         let nodes = layout.config().nodes.len();
         let mut ring = layout.initial_ring(&layout.config().initial_members);
         let mut replaced = false;
-        lists_are_distinct(&layout, &ring);
-        ranges_cover_the_circle(&layout, &ring);
-        partitions_are_fair(&layout, &ring);
-        lists_are_those_of_a_walk(&layout, &ring);
-        for (a, b) in draws {
+        assert_lists_distinct(&layout, &ring);
+        assert_ranges_cover_circle(&layout, &ring);
+        assert_partitions_balanced(&layout, &ring);
+        assert_lists_match_reference(&layout, &ring);
+        for (a, b) in choices {
             let Some(change) = change(&ring, nodes, a, b) else { continue };
             let next = apply(&layout, &ring, change);
             prop_assert!(next == apply(&layout, &ring, change), "a change is a function");
             if let Change::Replace(..) = change {
                 replaced = true;
             }
-            lists_are_distinct(&layout, &next);
-            movement_is_minimal(&layout, &ring, &next, change);
-            ranges_cover_the_circle(&layout, &next);
-            lists_are_those_of_a_walk(&layout, &next);
+            assert_lists_distinct(&layout, &next);
+            assert_minimal_movement(&layout, &ring, &next, change);
+            assert_ranges_cover_circle(&layout, &next);
+            assert_lists_match_reference(&layout, &next);
             if !replaced {
-                history_does_not_matter(&layout, &next);
-                partitions_are_fair(&layout, &next);
+                assert_history_independent(&layout, &next);
+                assert_partitions_balanced(&layout, &next);
             }
             ring = next;
         }
@@ -286,7 +297,7 @@ proptest! {
 }
 
 #[test]
-fn a_replaced_node_that_joins_again_finds_tokens_nobody_uses() {
+fn replaced_node_rejoins_with_unused_tokens() {
     let nodes = vec![NodeSpec { capacity: 1.0, rack: 0, region: 0 }; 4];
     let layout = Layout::new(Config {
         nodes,
@@ -301,8 +312,8 @@ fn a_replaced_node_that_joins_again_finds_tokens_nobody_uses() {
     });
     let ring = layout.initial_ring(&layout.config().initial_members);
     let replaced = layout.after_replace(&ring, NodeId(1), NodeId(3));
-    let again = layout.after_join(&replaced, NodeId(1));
-    assert_eq!(again.members().len(), 4);
-    assert_eq!(again.range_ends().len(), 16, "all four sets of tokens are in use");
-    lists_are_distinct(&layout, &again);
+    let rejoined = layout.after_join(&replaced, NodeId(1));
+    assert_eq!(rejoined.members().len(), 4);
+    assert_eq!(rejoined.range_ends().len(), 16, "all four sets of tokens are in use");
+    assert_lists_distinct(&layout, &rejoined);
 }

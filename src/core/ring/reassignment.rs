@@ -12,13 +12,12 @@ use super::walk::WalkLimits;
 
 /// Bounds on the cost of evaluating a reassignment: the partitions that one walk visits, and the preference lists that
 /// are examined. Lists that begin further away are rarely affected, and a choice that ignores them is still valid.
-const POINTS_MAX: usize = 256;
-const LISTS_MAX: usize = 64;
+const MAX_POINTS_PER_WALK: usize = 256;
+const MAX_LISTS_EXAMINED: usize = 64;
 
-/// How giving a partition to a new owner would change the replicas of that partition and the partitions before it.
+/// The effect of reassigning a partition on the replicas of that partition and its predecessors.
 pub(super) struct ReassignmentEffect {
-    /// How often a node would become a replica although the join or leave does not require it. Each case costs a
-    /// needless transfer.
+    /// The number of new replicas that the join or leave does not require. Each costs an unnecessary transfer.
     pub(super) extra_replicas: usize,
     /// The increase in the number of partitions of which the new owner is a replica.
     pub(super) partitions_gained: f64,
@@ -44,9 +43,9 @@ impl<'a> ReassignmentPlanner<'a> {
 
     /// Assigns a partition to a node permanently.
     pub(super) fn assign(&mut self, partition: u32, node: NodeId) {
-        let newcomer = !self.builder.circle().contains(&node);
+        let is_new_owner = !self.builder.circle().contains(&node);
         self.builder.set_owner(partition as usize, node);
-        if newcomer {
+        if is_new_owner {
             // The node may be in a rack that is new to the circle, so the racks must be counted again.
             self.builder = builder(self.layout, self.builder.circle().to_vec(), self.leaving);
         }
@@ -57,41 +56,41 @@ impl<'a> ReassignmentPlanner<'a> {
         self.builder.swap_owners(a as usize, b as usize);
     }
 
-    /// The owner of each partition after all reassignments.
+    /// Returns the owner of each partition after all reassignments.
     pub(super) fn into_owners(self) -> Vec<NodeId> {
         self.builder.circle().to_vec()
     }
 
     /// Evaluates how replicas would change if `node` owned `partition`, without making the assignment.
     pub(super) fn evaluate(&mut self, partition: u32, node: NodeId) -> ReassignmentEffect {
-        let copies = self.before.replicas();
-        let at = partition as usize;
+        let replication_factor = self.before.replicas();
+        let point = partition as usize;
         let count = self.builder.circle().len();
-        let mut needless_replicas = 0;
-        let mut lists = 0.0;
-        for back in 0..count.min(LISTS_MAX) {
-            let start = (at + count - back) % count;
+        let mut extra_replicas = 0;
+        let mut partitions_gained = 0.0;
+        for distance in 0..count.min(MAX_LISTS_EXAMINED) {
+            let start = (point + count - distance) % count;
             self.current_list.clear();
-            self.builder.append_list(start, copies as usize, &mut self.current_list);
+            self.builder.append_list(start, replication_factor as usize, &mut self.current_list);
             // This walk ended before the partition, so walks that begin even earlier do not reach the partition either.
-            if self.builder.points_visited() <= back {
+            if self.builder.points_visited() <= distance {
                 break;
             }
-            let owner = self.builder.set_owner(at, node);
+            let owner = self.builder.set_owner(point, node);
             self.proposed_list.clear();
-            self.builder.append_list(start, copies as usize, &mut self.proposed_list);
-            self.builder.set_owner(at, owner);
-            let before = self.before.replicas_of(SegmentId(start as u32), copies);
+            self.builder.append_list(start, replication_factor as usize, &mut self.proposed_list);
+            self.builder.set_owner(point, owner);
+            let before = self.before.replicas_of(SegmentId(start as u32), replication_factor);
             let new = self.proposed_list.iter().filter(|n| !before.contains(n));
-            needless_replicas += match self.leaving {
+            extra_replicas += match self.leaving {
                 // One new replica is necessary, to replace the leaving node.
                 Some(leaving) => new.count().saturating_sub(usize::from(before.contains(&leaving))),
                 None => new.filter(|&&n| n != node).count(),
             };
-            lists += f64::from(u8::from(self.proposed_list.contains(&node)))
+            partitions_gained += f64::from(u8::from(self.proposed_list.contains(&node)))
                 - f64::from(u8::from(self.current_list.contains(&node)));
         }
-        ReassignmentEffect { extra_replicas: needless_replicas, partitions_gained: lists }
+        ReassignmentEffect { extra_replicas, partitions_gained }
     }
 
     /// Counts the needless new replicas around a partition that already has its new owner.
@@ -102,7 +101,7 @@ impl<'a> ReassignmentPlanner<'a> {
 
 fn builder(layout: &Layout, owners: Vec<NodeId>, leaving: Option<NodeId>) -> ListBuilder<'_> {
     let config = layout.config();
-    let limits = WalkLimits { excluded_node: leaving, max_points: POINTS_MAX };
+    let limits = WalkLimits { excluded_node: leaving, max_points: MAX_POINTS_PER_WALK };
     ListBuilder::new(owners, limits, &config.nodes, config.spread, config.replicas)
         .with_region_replicas(layout.per_region(), config.spread)
 }

@@ -1,8 +1,8 @@
-//! Evens out the copies that nodes store after a join or leave, where replicas are spread over racks and regions.
+//! Balances ownership after a join or leave under rack- or region-aware placement.
 //!
-//! There a node stores the partitions back to the previous one of its rack, so a fair number of partitions is not yet a
-//! fair share of the data. This search swaps the owners of two partitions wherever that helps. Each node keeps its
-//! number of partitions, and only those of the joining or leaving node end with another owner than before the change.
+//! With such placement, a node stores every partition back to the previous one owned by its rack, so a fair partition
+//! count does not imply a fair share of the data. This local search swaps partition owners to reduce the imbalance.
+//! Each node keeps its partition count, and only partitions of the joining or leaving node end up with a new owner.
 
 use std::cmp::Ordering;
 
@@ -16,15 +16,16 @@ use super::movement::Owners;
 use super::preference_list::ListBuilder;
 use super::walk::WalkLimits;
 
-/// How many swaps are tried for each partition that moves.
-const ROUNDS: usize = 32;
-/// The search ends once its walks have visited this many points. That bounds its time if there are very many
-/// partitions, or if walks are long because a rack is tiny.
-const POINTS_MAX: usize = 1 << 19;
-/// A joining node can only take copies away. If it counted like the others, it would go short wherever they already do.
+/// The number of swaps attempted per moved partition.
+const SWAPS_PER_PARTITION: usize = 32;
+/// The total number of points that the search may visit. This bounds the running time when there are many partitions,
+/// or a tiny rack makes walks long.
+const MAX_POINTS_VISITED: usize = 1 << 19;
+/// The weight of the joining node's imbalance. It can only take replicas from other nodes, so with equal weight it
+/// would stay below target whenever they are.
 const JOINING_NODE_WEIGHT: f64 = 4.0;
-/// Smaller gains are rounding errors.
-const GAIN_MIN: f64 = 1e-9;
+/// The smallest improvement that is not treated as a rounding error.
+const MIN_IMPROVEMENT: f64 = 1e-9;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Change {
@@ -35,8 +36,8 @@ pub(super) enum Change {
 /// The replicas of a partition.
 struct Replicas {
     nodes: Owners,
-    /// The number of points that the walk visited to find them.
-    reach: usize,
+    /// The number of points that the walk visited to find the replicas.
+    walk_length: usize,
 }
 
 pub(super) struct Rebalancer<'a> {
@@ -46,62 +47,62 @@ pub(super) struct Rebalancer<'a> {
     replication_factor: usize,
     replicas: Vec<Replicas>,
     /// For each node, the number of partitions of which it is a replica.
-    copies: Vec<i32>,
+    replica_counts: Vec<i32>,
     /// For each node, the fraction of the partitions of which it should be a replica.
-    fair_copies: &'a [f64],
+    target_ownership: &'a [f64],
     points_visited: usize,
     list_buffer: Vec<NodeId>,
 }
 
 impl<'a> Rebalancer<'a> {
-    /// Starts from `owners`, a valid outcome of applying `change` to the ring `before`.
+    /// Creates a rebalancer that starts from `owners`, a valid result of applying `change` to the ring `before`.
     pub(super) fn new(
         layout: &'a Layout,
         before: &'a Ring,
         change: Change,
         owners: Vec<NodeId>,
-        fair_copies: &'a [f64],
+        target_ownership: &'a [f64],
     ) -> Rebalancer<'a> {
         let config = layout.config();
         let partitions = owners.len();
         let builder = ListBuilder::new(owners, WalkLimits::NONE, &config.nodes, config.spread, config.replicas)
             .with_region_replicas(layout.per_region(), config.spread);
-        let mut levelling = Rebalancer {
+        let mut rebalancer = Rebalancer {
             before,
             change,
             replication_factor: builder.regional_replica_count().unwrap_or(config.replicas as usize),
             builder,
             replicas: Vec::with_capacity(partitions),
-            copies: vec![0; config.nodes.len()],
-            fair_copies,
+            replica_counts: vec![0; config.nodes.len()],
+            target_ownership,
             points_visited: 0,
             list_buffer: Vec::new(),
         };
         for partition in 0..partitions {
-            let replicas = levelling.walk_from(partition);
+            let replicas = rebalancer.walk_from(partition);
             for node in &replicas.nodes {
-                levelling.copies[node.index()] += 1;
+                rebalancer.replica_counts[node.index()] += 1;
             }
-            levelling.replicas.push(replicas);
+            rebalancer.replicas.push(replicas);
         }
-        levelling
+        rebalancer
     }
 
-    /// Tries random swaps, and returns the owner of each partition after those that helped.
+    /// Tries random swaps, keeps the improving ones, and returns the owner of each partition.
     pub(super) fn run(mut self, stream: &mut Stream) -> Vec<NodeId> {
         let former_owners = &self.before.owners;
-        let formerly_held = partitions_by_node(former_owners, self.copies.len());
+        let formerly_owned = partitions_by_node(former_owners, self.replica_counts.len());
         let has_moved = |&partition: &usize| self.builder.circle()[partition] != former_owners[partition];
         let mut moved: Vec<usize> = (0..former_owners.len()).filter(has_moved).collect();
 
-        for attempt in 0..ROUNDS * moved.len() {
-            if self.points_visited > POINTS_MAX {
+        for attempt in 0..SWAPS_PER_PARTITION * moved.len() {
+            if self.points_visited > MAX_POINTS_VISITED {
                 break;
             }
             let index = attempt % moved.len();
             let partition = moved[index];
-            // Both had the same owner, so that no partition passes from one bystander to another.
-            let candidates = &formerly_held[former_owners[partition].index()];
+            // Swap only partitions with the same former owner, so that none moves between uninvolved nodes.
+            let candidates = &formerly_owned[former_owners[partition].index()];
             let other = candidates[stream.below(candidates.len() as u64) as usize] as usize;
             self.swap_if_better(partition, other);
             if self.builder.circle()[partition] == former_owners[partition] {
@@ -119,20 +120,20 @@ impl<'a> Rebalancer<'a> {
         affected.sort_unstable();
         affected.dedup();
 
-        let needless_before = self.needless_transfers(&affected);
+        let extra_before = self.extra_transfers(&affected);
         self.builder.swap_owners(a, b);
-        let mut gain = 0.0;
+        let mut improvement = 0.0;
         let mut replaced = Vec::with_capacity(affected.len());
         for &partition in &affected {
             let mut replicas = self.walk_from(partition);
-            self.points_visited += replicas.reach;
-            gain += self.exchange_replicas(partition, &mut replicas);
+            self.points_visited += replicas.walk_length;
+            improvement += self.exchange_replicas(partition, &mut replicas);
             replaced.push((partition, replicas));
         }
 
-        let is_better = match self.needless_transfers(&affected).cmp(&needless_before) {
-            Ordering::Less => gain > -GAIN_MIN,
-            Ordering::Equal => gain > GAIN_MIN,
+        let is_better = match self.extra_transfers(&affected).cmp(&extra_before) {
+            Ordering::Less => improvement > -MIN_IMPROVEMENT,
+            Ordering::Equal => improvement > MIN_IMPROVEMENT,
             Ordering::Greater => false,
         };
         if !is_better {
@@ -143,53 +144,53 @@ impl<'a> Rebalancer<'a> {
         }
     }
 
-    /// The partitions whose walks visit `point`, going back from it until a walk ends too early.
+    /// Returns the partitions whose walks visit `point`, scanning backwards until a walk falls short.
     fn walks_reaching(&self, point: usize) -> impl Iterator<Item = usize> {
         let count = self.replicas.len();
-        let start = move |back: usize| (point + count - back) % count;
-        (0..count).take_while(move |&back| self.replicas[start(back)].reach > back).map(start)
+        let start = move |distance: usize| (point + count - distance) % count;
+        (0..count).take_while(move |&distance| self.replicas[start(distance)].walk_length > distance).map(start)
     }
 
     fn walk_from(&mut self, partition: usize) -> Replicas {
         self.list_buffer.clear();
         self.builder.append_list(partition, self.replication_factor, &mut self.list_buffer);
-        Replicas { nodes: Owners::from_slice(&self.list_buffer), reach: self.builder.points_visited() }
+        Replicas { nodes: Owners::from_slice(&self.list_buffer), walk_length: self.builder.points_visited() }
     }
 
-    /// Gives a partition these `replicas`, and leaves its former ones in their place. Returns how far the imbalance falls.
+    /// Swaps a partition's replicas with `replicas`, and returns the resulting decrease in imbalance.
     fn exchange_replicas(&mut self, partition: usize, replicas: &mut Replicas) -> f64 {
-        let mut gain = 0.0;
+        let mut improvement = 0.0;
         std::mem::swap(&mut self.replicas[partition], replicas);
 
         let old = &replicas.nodes;
         let new = &self.replicas[partition].nodes;
         for &loser in old.iter().filter(|node| !new.contains(node)) {
-            gain += self.imbalance(loser);
-            self.copies[loser.index()] -= 1;
-            gain -= self.imbalance(loser);
+            improvement += self.imbalance(loser);
+            self.replica_counts[loser.index()] -= 1;
+            improvement -= self.imbalance(loser);
         }
         for &receiver in new.iter().filter(|node| !old.contains(node)) {
-            gain += self.imbalance(receiver);
-            self.copies[receiver.index()] += 1;
-            gain -= self.imbalance(receiver);
+            improvement += self.imbalance(receiver);
+            self.replica_counts[receiver.index()] += 1;
+            improvement -= self.imbalance(receiver);
         }
-        gain
+        improvement
     }
 
-    /// The squared distance of a node's copies from their fair number, relative to that number.
+    /// Returns the squared deviation of a node's replica count from its target, divided by the target.
     fn imbalance(&self, node: NodeId) -> f64 {
-        let fair = self.fair_copies[node.index()] * self.replicas.len() as f64;
-        let excess = f64::from(self.copies[node.index()]) - fair;
+        let target = self.target_ownership[node.index()] * self.replicas.len() as f64;
+        let excess = f64::from(self.replica_counts[node.index()]) - target;
         let weight = if self.change == Change::Join(node) { JOINING_NODE_WEIGHT } else { 1.0 };
-        weight * excess * excess / fair.max(1.0)
+        weight * excess * excess / target.max(1.0)
     }
 
-    /// The copies of some partitions that move from one bystander to another. No swap may add to them.
-    fn needless_transfers(&self, partitions: &[usize]) -> usize {
-        partitions.iter().map(|&partition| self.needless_transfers_at(partition)).sum()
+    /// Counts the replicas of `partitions` that move between uninvolved nodes. No swap may increase this count.
+    fn extra_transfers(&self, partitions: &[usize]) -> usize {
+        partitions.iter().map(|&partition| self.extra_transfers_at(partition)).sum()
     }
 
-    fn needless_transfers_at(&self, partition: usize) -> usize {
+    fn extra_transfers_at(&self, partition: usize) -> usize {
         let old = self.before.replicas_of(SegmentId(partition as u32), self.before.replicas());
         let new = &self.replicas[partition].nodes;
         match self.change {

@@ -1,4 +1,4 @@
-//! A replication factor for each region, by the rule of Cassandra's `NetworkTopologyStrategy`.
+//! Per-region replication factors, following Cassandra's `NetworkTopologyStrategy`.
 //!
 //! Each region picks its own replicas in clockwise order. A node in an unused rack is always picked. A node in a used
 //! rack is picked while the region may still repeat a rack, which it may do as often as its replication factor exceeds
@@ -13,35 +13,35 @@ use super::walk::RingWalker;
 /// How many more replicas a region needs in the current preference list, and how many of them may lie in a rack that is
 /// already used.
 #[derive(Clone, Copy, Default)]
-struct Vacancies {
+struct RegionQuota {
     replicas: u32,
     rack_repeats: u32,
 }
 
-/// Picks the replicas of each region, for one preference list after another.
+/// A reusable selector for the replicas of each region.
 pub(super) struct RegionalPicker {
-    /// The vacancies of each region before any replica is picked.
-    initial: Vec<Vacancies>,
-    remaining: Vec<Vacancies>,
+    /// The quota of each region before any replica is picked.
+    initial: Vec<RegionQuota>,
+    remaining: Vec<RegionQuota>,
     racks_used: Vec<u32>,
 }
 
 impl RegionalPicker {
-    /// Prepares to pick `copies[region]` replicas in each region, among the nodes `present` on the circle.
-    pub fn new(copies: &[u32], present: &[&NodeSpec], spread: Spread) -> RegionalPicker {
-        let vacancies = |(&copies, region): (&u32, u32)| {
+    /// Creates a picker that selects `factors[region]` replicas per region among the nodes `present` on the circle.
+    pub fn new(factors: &[u32], present: &[&NodeSpec], spread: Spread) -> RegionalPicker {
+        let quota = |(&factor, region): (&u32, u32)| {
             let mut racks: Vec<u32> = present.iter().filter(|n| n.region == region).map(|node| node.rack).collect();
-            let replicas = copies.min(racks.len() as u32);
+            let replicas = factor.min(racks.len() as u32);
             racks.sort_unstable();
             racks.dedup();
-            let rack_repeats = if spread.minds_racks() { copies.saturating_sub(racks.len() as u32) } else { copies };
-            Vacancies { replicas, rack_repeats }
+            let rack_repeats = if spread.minds_racks() { factor.saturating_sub(racks.len() as u32) } else { factor };
+            RegionQuota { replicas, rack_repeats }
         };
-        let initial: Vec<Vacancies> = copies.iter().zip(0..).map(vacancies).collect();
+        let initial: Vec<RegionQuota> = factors.iter().zip(0..).map(quota).collect();
         RegionalPicker { remaining: initial.clone(), initial, racks_used: Vec::new() }
     }
 
-    /// The number of replicas in each preference list, summed over all regions.
+    /// Returns the number of replicas in each preference list, summed over all regions.
     pub fn replica_count(&self) -> usize {
         self.initial.iter().map(|region| region.replicas as usize).sum()
     }

@@ -2,21 +2,21 @@
 //!
 //! The set only grows, so two views reconcile by union, in any order and any number of times. Thousands of nodes hold
 //! nearly equal views and compare them every second; therefore a view is an immutable list of shared chunks with a hash
-//! of each and of all. Equal views have equal hashes, a superset is adopted by its handle, and a merge copies only the
-//! chunks that differ.
+//! of each and of all. Equal views have equal hashes, a superset is adopted by cloning its pointer, and a merge copies
+//! only the chunks that differ.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use std::rc::Rc;
 
-const WORDS: usize = 16;
+const WORDS_PER_CHUNK: usize = 16;
 /// The number of membership changes that one chunk of the bit set covers.
-const CHUNK: u32 = 64 * WORDS as u32;
+const CHANGES_PER_CHUNK: u32 = 64 * WORDS_PER_CHUNK as u32;
 
 #[derive(Clone, Default, Debug)]
 struct Chunk {
     hash: u128,
-    words: [u64; WORDS],
+    words: [u64; WORDS_PER_CHUNK],
 }
 
 /// The set of membership changes that a node knows, by their numbers in the change log. Gossip merges these sets.
@@ -34,45 +34,47 @@ impl PartialEq for View {
 
 impl Eq for View {}
 
-/// How many changes each of two views has that the other lacks.
+/// The number of changes that each of two views has and the other lacks.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Difference {
     pub mine: u32,
     pub theirs: u32,
 }
 
-/// The hash of one membership change. The hash of a set of changes is the XOR of these hashes.
+/// Returns the hash of one membership change. The hash of a set of changes is the XOR of these hashes.
 pub(super) fn change_hash(number: u32) -> u128 {
     xxhash_rust::xxh3::xxh3_128(&number.to_le_bytes())
 }
 
 impl View {
-    /// The view of a node that knows no membership change, not even the initial joins.
+    /// Returns the view of a node that knows no membership change, not even the initial joins.
     pub fn empty() -> View {
         View { hash: 0, chunks: Rc::from([]) }
     }
 
-    /// A view that contains the changes numbered below `count`. The initial members start with such a view of their own
-    /// joins.
+    /// Returns a view that contains the changes numbered below `count`. The initial members start with such a view of
+    /// their own joins.
     pub fn below(count: u32) -> View {
-        let mut chunks = vec![Chunk::default(); count.div_ceil(CHUNK) as usize];
+        let mut chunks = vec![Chunk::default(); count.div_ceil(CHANGES_PER_CHUNK) as usize];
         let mut hash = 0;
         for number in 0..count {
-            let part = change_hash(number);
-            chunks[(number / CHUNK) as usize].add(number % CHUNK, part);
-            hash ^= part;
+            let entry_hash = change_hash(number);
+            chunks[(number / CHANGES_PER_CHUNK) as usize].add(number % CHANGES_PER_CHUNK, entry_hash);
+            hash ^= entry_hash;
         }
         View { hash, chunks: chunks.into_iter().map(Rc::new).collect() }
     }
 
-    /// A hash of the set of known changes. Views are compared by this hash alone.
+    /// Returns a hash of the set of known changes. Views are compared by this hash alone.
     pub fn hash(&self) -> u128 {
         self.hash
     }
 
-    /// Whether the view contains the membership change with this number.
+    /// Returns whether the view contains the membership change with this number.
     pub fn contains(&self, number: u32) -> bool {
-        self.chunks.get((number / CHUNK) as usize).is_some_and(|chunk| chunk.contains(number % CHUNK))
+        self.chunks
+            .get((number / CHANGES_PER_CHUNK) as usize)
+            .is_some_and(|chunk| chunk.contains(number % CHANGES_PER_CHUNK))
     }
 
     /// Adds a membership change to the view, and returns whether the change was unknown before.
@@ -80,14 +82,14 @@ impl View {
         if self.contains(number) {
             return false;
         }
-        let index = (number / CHUNK) as usize;
+        let index = (number / CHANGES_PER_CHUNK) as usize;
         let mut chunks = self.chunks.to_vec();
         while chunks.len() <= index {
             chunks.push(Rc::default());
         }
-        let part = change_hash(number);
-        Rc::make_mut(&mut chunks[index]).add(number % CHUNK, part);
-        self.hash ^= part;
+        let entry_hash = change_hash(number);
+        Rc::make_mut(&mut chunks[index]).add(number % CHANGES_PER_CHUNK, entry_hash);
+        self.hash ^= entry_hash;
         self.chunks = chunks.into();
         true
     }
@@ -135,16 +137,18 @@ impl View {
                 }
             }
             Difference { theirs: 0, .. } => {}
-            Difference { .. } => self.unite(other),
+            Difference { .. } => self.union_with(other),
         }
     }
 
-    fn unite(&mut self, other: &View) {
+    fn union_with(&mut self, other: &View) {
         let mut chunks = Vec::with_capacity(self.chunks.len().max(other.chunks.len()));
         let mut hash = 0;
         for index in 0..chunks.capacity() {
             let chunk = match (self.chunks.get(index), other.chunks.get(index)) {
-                (Some(mine), Some(theirs)) if mine.hash != theirs.hash => mine.united(theirs, index as u32 * CHUNK),
+                (Some(mine), Some(theirs)) if mine.hash != theirs.hash => {
+                    mine.union_from(theirs, index as u32 * CHANGES_PER_CHUNK)
+                }
                 (Some(chunk), _) | (None, Some(chunk)) => Rc::clone(chunk),
                 (None, None) => break,
             };
@@ -154,10 +158,10 @@ impl View {
         *self = View { hash, chunks: chunks.into() };
     }
 
-    /// The numbers of the membership changes in the view, in ascending order.
+    /// Returns the numbers of the membership changes in the view, in ascending order.
     pub fn numbers(&self) -> impl Iterator<Item = u32> + '_ {
         let words = self.chunks.iter().flat_map(|chunk| chunk.words.iter());
-        words.enumerate().flat_map(|(index, &word)| bits(word).map(move |bit| index as u32 * 64 + bit))
+        words.enumerate().flat_map(|(index, &word)| set_bits(word).map(move |bit| index as u32 * 64 + bit))
     }
 }
 
@@ -166,34 +170,34 @@ impl Chunk {
         self.words[(bit / 64) as usize] >> (bit % 64) & 1 == 1
     }
 
-    fn add(&mut self, bit: u32, part: u128) {
+    fn add(&mut self, bit: u32, entry_hash: u128) {
         self.words[(bit / 64) as usize] |= 1 << (bit % 64);
-        self.hash ^= part;
+        self.hash ^= entry_hash;
     }
 
     fn len(&self) -> u32 {
         self.words.iter().map(|word| word.count_ones()).sum()
     }
 
-    /// The union of two different chunks whose bit 0 stands for the change `first`. A chunk that contains the other is
-    /// reused.
-    fn united(self: &Rc<Chunk>, other: &Rc<Chunk>, first: u32) -> Rc<Chunk> {
-        let mut both = Chunk::clone(self);
+    /// Returns the union of two different chunks whose bit 0 stands for the change `first`. A chunk that contains the
+    /// other is reused.
+    fn union_from(self: &Rc<Chunk>, other: &Rc<Chunk>, first: u32) -> Rc<Chunk> {
+        let mut merged = Chunk::clone(self);
         for (index, &theirs) in other.words.iter().enumerate() {
-            for bit in bits(theirs & !self.words[index]) {
+            for bit in set_bits(theirs & !self.words[index]) {
                 let bit = index as u32 * 64 + bit;
-                both.add(bit, change_hash(first + bit));
+                merged.add(bit, change_hash(first + bit));
             }
         }
-        match both.hash {
+        match merged.hash {
             hash if hash == self.hash => Rc::clone(self),
             hash if hash == other.hash => Rc::clone(other),
-            _ => Rc::new(both),
+            _ => Rc::new(merged),
         }
     }
 }
 
-fn bits(mut word: u64) -> impl Iterator<Item = u32> {
+fn set_bits(mut word: u64) -> impl Iterator<Item = u32> {
     std::iter::from_fn(move || {
         let bit = word.trailing_zeros();
         word &= word.wrapping_sub(1);
@@ -228,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_view_that_has_it_all_is_adopted_without_a_copy() {
+    fn superset_is_adopted_without_copying() {
         let old = View::below(5_000);
         let mut newer = old.clone();
         newer.insert(5_000);
@@ -250,8 +254,8 @@ mod tests {
             let union: BTreeSet<u32> = a.iter().chain(&b).chain(&c).copied().collect();
             let (va, vb, vc) = (view(&a), view(&b), view(&c));
             let mut left = va.clone();
-            let news = left.merge(&vb);
-            prop_assert_eq!(news as usize, b.difference(&a).count());
+            let added = left.merge(&vb);
+            prop_assert_eq!(added as usize, b.difference(&a).count());
             left.merge(&vc);
             let mut right = vc.clone();
             right.merge(&vb);

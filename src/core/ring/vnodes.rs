@@ -1,25 +1,25 @@
-//! Riak's departure from the paper: the replicas of a key are the next N partitions (vnodes), even if one physical node
-//! owns several of them. That node then stores one copy, but its reply counts several times towards a quorum.
+//! Riak's variant of replica placement: a key's replicas are the next N partitions (vnodes), even if one physical node
+//! owns several of them. That node stores one copy, but its reply counts several times towards a quorum.
 
 use crate::kernel::ids::{NodeId, SegmentId};
 
 use super::Ring;
 
 impl Ring {
-    /// Whether one physical node may count as several replicas of a key, as with Riak's vnodes.
+    /// Returns whether one physical node may count as several replicas of a key, as with Riak's vnodes.
     pub(crate) fn has_vnodes(&self) -> bool {
         self.has_vnodes
     }
 
-    /// The owner of every partition, clockwise from `segment`, with repetitions. Meant for rings where
+    /// Returns the owner of every partition, clockwise from `segment`, with repetitions. Meant for rings where
     /// [`Ring::has_vnodes`] is true.
     pub(crate) fn vnode_owners(&self, segment: SegmentId) -> impl Iterator<Item = NodeId> {
         let (before, onward) = self.owners.split_at(segment.index());
         onward.iter().chain(before).copied()
     }
 
-    /// The replicas of a segment, each listed as often as its reply counts towards a quorum. The result differs from
-    /// [`Ring::replicas_of`] only where one node owns several of the `n` partitions.
+    /// Returns the replicas of a segment, each listed as often as its reply counts towards a quorum. The result differs
+    /// from [`Ring::replicas_of`] only where one node owns several of the `n` partitions.
     pub fn votes_of(&self, segment: SegmentId, n: u32) -> Vec<NodeId> {
         if self.has_vnodes {
             self.vnode_owners(segment).take(n as usize).collect()

@@ -7,7 +7,7 @@
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 
-/// Finds the distinct physical nodes clockwise from a point. One value serves many walks, to reuse its buffers.
+/// A cursor over the distinct physical nodes clockwise from a point. It reuses its buffers across walks.
 pub(super) struct RingWalker {
     /// The owner of each point, in clockwise order.
     pub circle: Vec<NodeId>,
@@ -50,15 +50,15 @@ impl RingWalker {
         self.points_visited = 0;
     }
 
-    /// Prepares walks over `circle`. It has `node_count` distinct owners besides the skipped node, and all node ids are
-    /// below `id_count`.
+    /// Creates a walker over `circle`, which has `node_count` distinct owners besides the excluded node. All node ids
+    /// must be below `id_count`.
     pub fn new(circle: Vec<NodeId>, limits: WalkLimits, node_count: usize, id_count: usize) -> RingWalker {
         let limits = WalkLimits { max_points: limits.max_points.min(circle.len()), ..limits };
         let found = FoundNodes { in_order: Vec::new(), last_found_in: vec![0; id_count], walk_number: 0 };
         RingWalker { circle, limits, node_count, found, start: 0, points_visited: 0 }
     }
 
-    /// The nodes that a full turn finds, sorted by id.
+    /// Returns the nodes that a full turn finds, sorted by id.
     pub fn all_nodes(&self) -> Vec<NodeId> {
         let mut nodes: Vec<NodeId> =
             self.circle.iter().copied().filter(|&node| Some(node) != self.limits.excluded_node).collect();
@@ -68,7 +68,7 @@ impl RingWalker {
     }
 }
 
-/// Restrictions on a walk, with which `trial` estimates cheaply what a join or leave would do to preference lists.
+/// Limits on a walk, which let `reassignment` cheaply estimate the effect of a join or leave on preference lists.
 #[derive(Clone, Copy)]
 pub(super) struct WalkLimits {
     /// A leaving node, whose points the walk ignores.

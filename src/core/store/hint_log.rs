@@ -1,7 +1,7 @@
-//! Hints in the order of [`HintKey`].
+//! Hint storage, ordered by [`HintKey`].
 //!
-//! A log has thousands of hints for a hot key. They arrive and leave in order, so each owner and key has a queue. One tree
-//! of all hints would outgrow the processor's caches in a long outage.
+//! In log mode, a hot key can have thousands of hints. They arrive and leave in order, so each (owner, key) pair has a
+//! queue. A single tree of all hints would outgrow the CPU caches in a long outage.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -11,35 +11,38 @@ use crate::kernel::ids::{KeyId, NodeId};
 #[derive(Clone, Debug, Default)]
 pub(super) struct HintLog(BTreeMap<(NodeId, KeyId), VecDeque<(HintKey, Hint)>>);
 
-fn place(queue: &VecDeque<(HintKey, Hint)>, at: HintKey) -> Result<usize, usize> {
-    if queue[0].0 == at { Ok(0) } else { queue.binary_search_by_key(&at, |(at, _)| *at) }
+fn search_queue(queue: &VecDeque<(HintKey, Hint)>, hint_key: HintKey) -> Result<usize, usize> {
+    if queue[0].0 == hint_key { Ok(0) } else { queue.binary_search_by_key(&hint_key, |(hint_key, _)| *hint_key) }
 }
 
 impl HintLog {
-    /// Adds a hint with a greater sequence number than all before.
-    pub fn push(&mut self, at: HintKey, hint: Hint) {
-        self.0.entry((at.owner, at.key)).or_insert_with(|| VecDeque::with_capacity(1)).push_back((at, hint));
+    /// Appends a hint, whose sequence number must exceed all earlier ones.
+    pub fn push(&mut self, hint_key: HintKey, hint: Hint) {
+        self.0
+            .entry((hint_key.owner, hint_key.key))
+            .or_insert_with(|| VecDeque::with_capacity(1))
+            .push_back((hint_key, hint));
     }
 
-    pub fn get(&self, at: HintKey) -> Option<&Hint> {
-        let queue = self.0.get(&(at.owner, at.key))?;
-        Some(&queue[place(queue, at).ok()?].1)
+    pub fn get(&self, hint_key: HintKey) -> Option<&Hint> {
+        let queue = self.0.get(&(hint_key.owner, hint_key.key))?;
+        Some(&queue[search_queue(queue, hint_key).ok()?].1)
     }
 
-    pub fn remove(&mut self, at: HintKey) -> Option<Hint> {
-        let queue = self.0.get_mut(&(at.owner, at.key))?;
-        let (_, hint) = queue.remove(place(queue, at).ok()?)?;
+    pub fn remove(&mut self, hint_key: HintKey) -> Option<Hint> {
+        let queue = self.0.get_mut(&(hint_key.owner, hint_key.key))?;
+        let (_, hint) = queue.remove(search_queue(queue, hint_key).ok()?)?;
         if queue.is_empty() {
-            self.0.remove(&(at.owner, at.key));
+            self.0.remove(&(hint_key.owner, hint_key.key));
         }
         Some(hint)
     }
 
-    /// All hints from one on, which need not exist.
+    /// Iterates over all hints at or after `first`, which need not exist.
     pub fn iter_from(&self, first: HintKey) -> impl Iterator<Item = (&HintKey, &Hint)> {
         let queues = self.0.range((first.owner, first.key)..).map(|(_, queue)| queue);
         queues
-            .flat_map(move |queue| queue.range(place(queue, first).unwrap_or_else(|next| next)..))
-            .map(|(at, hint)| (at, hint))
+            .flat_map(move |queue| queue.range(search_queue(queue, first).unwrap_or_else(|next| next)..))
+            .map(|(hint_key, hint)| (hint_key, hint))
     }
 }

@@ -1,7 +1,7 @@
 //! The hints that a stand-in keeps on disk for unreachable owners (Dynamo §4.6).
 //!
-//! Hints are separate from the node's own versions and are scanned by owner. When they are scanned and delivered is
-//! decided in `node::handoff`.
+//! Hints are stored separately from the node's own versions and are scanned by owner. `node::handoff` schedules their
+//! delivery.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -68,13 +68,13 @@ pub struct Hints {
     max: Option<u64>,
     /// Whether the store acts as a log, which keeps a hint even after a newer hint supersedes it.
     is_log: bool,
-    /// The real hints that a hint stands for, by its key, and their sum over the store.
+    /// Per-key sampling weights (real hints per stored hint). `weighted_len` is their sum over the store.
     weights: KeyWeights,
-    real_len: u64,
+    weighted_len: u64,
 }
 
 impl Hints {
-    /// An empty store of at most `max` hints; `None` for no limit.
+    /// Creates an empty store for at most `max` hints, or an unbounded store if `max` is `None`.
     pub fn new(max: Option<u64>) -> Hints {
         Hints { max, ..Hints::default() }
     }
@@ -84,7 +84,8 @@ impl Hints {
         Hints { is_log, ..self }
     }
 
-    /// Gives an empty store the weights of a sample. A log has a hint for each write, and any other store for each key.
+    /// Sets the sampling weights of an empty store. A log has one hint per write and uses only the default weight;
+    /// other stores have one per key.
     pub(crate) fn set_weights(&mut self, keys: &KeyWeights) {
         self.weights = if self.is_log {
             KeyWeights { strata: Vec::new(), default_weight: keys.default_weight }
@@ -93,133 +94,133 @@ impl Hints {
         };
     }
 
-    /// The number of real hints that a hint of this key stands for.
+    /// Returns the number of real hints that one stored hint for `key` represents.
     pub(crate) fn weight(&self, key: KeyId) -> u64 {
         self.weights.weight(key)
     }
 
-    /// The number of real hints that the stored ones stand for.
+    /// Returns the number of real hints that the stored hints represent.
     pub(crate) fn weighted_len(&self) -> u64 {
-        self.real_len
+        self.weighted_len
     }
 
     /// Stores `version` as a hint for the replica `owner`. Unless the store acts as a log, the owner's hints that the
     /// version supersedes are deleted.
     pub fn add(&mut self, owner: NodeId, key: KeyId, version: &Version, scheme: Scheme, now: SimTime) -> Added {
-        let mut covered = SmallVec::<[HintKey; 2]>::new();
+        let mut superseded = SmallVec::<[HintKey; 2]>::new();
         let mut is_obsolete = false;
-        for (&at, hint) in self.iter_key(key).filter(|(at, _)| at.owner == owner) {
+        for (&hint_key, hint) in self.iter_key(key).filter(|(hint_key, _)| hint_key.owner == owner) {
             match merge_effect(&hint.version, version, scheme, ClockScope::Write) {
                 MergeEffect::Obsolete if self.is_log => is_obsolete = true,
                 MergeEffect::Duplicate | MergeEffect::Obsolete => return Added::AlreadyThere,
-                MergeEffect::Replaces => covered.push(at),
+                MergeEffect::Replaces => superseded.push(hint_key),
                 MergeEffect::Concurrent => {}
             }
         }
-        let replaced = if self.is_log { 0 } else { covered.len() as u32 };
-        if replaced == 0 && self.max.is_some_and(|max| self.real_len >= max) {
+        let replaced = if self.is_log { 0 } else { superseded.len() as u32 };
+        if replaced == 0 && self.max.is_some_and(|max| self.weighted_len >= max) {
             return Added::Dropped;
         }
-        for &at in &covered {
+        for &hint_key in &superseded {
             if self.is_log {
-                self.remove_from_key_index(at);
+                self.remove_from_key_index(hint_key);
             } else {
-                self.remove(at);
+                self.remove(hint_key);
             }
         }
-        let at = HintKey { owner, key, seq: self.next_seq };
+        let hint_key = HintKey { owner, key, seq: self.next_seq };
         self.next_seq += 1;
         let bytes = version.wire_bytes();
-        self.real_len += self.weight(key);
+        self.weighted_len += self.weight(key);
         self.bytes += bytes * self.weight(key);
-        self.by_age.insert(at.seq, at);
-        self.by_owner.insert((owner, at.seq));
+        self.by_age.insert(hint_key.seq, hint_key);
+        self.by_owner.insert((owner, hint_key.seq));
         let hint = Hint { version: version.clone(), created_at: now, bytes };
         if !is_obsolete {
-            let of_key = self.by_key.entry(key).or_default();
-            of_key.insert(of_key.partition_point(|(other, _)| *other < at), (at, hint.clone()));
+            let key_hints = self.by_key.entry(key).or_default();
+            key_hints.insert(key_hints.partition_point(|(other, _)| *other < hint_key), (hint_key, hint.clone()));
         }
-        self.hints.push(at, hint);
+        self.hints.push(hint_key, hint);
         Added::Stored { replaced }
     }
 
-    /// The number of hints.
+    /// Returns the number of hints.
     pub fn len(&self) -> u64 {
         self.by_age.len() as u64
     }
 
-    /// Whether the store has no hints.
+    /// Returns whether the store has no hints.
     pub fn is_empty(&self) -> bool {
         self.by_age.is_empty()
     }
 
-    /// The total size of the real hints that the stored ones stand for, in bytes.
+    /// Returns the total size in bytes of the real hints that the stored hints represent.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// When the oldest hint was stored.
+    /// Returns the creation time of the oldest hint.
     pub fn oldest_at(&self) -> Option<SimTime> {
         Some(self.get(*self.by_age.values().next()?)?.created_at)
     }
 
-    /// When the oldest hint for an owner was stored.
+    /// Returns the creation time of the oldest hint for `owner`.
     pub fn oldest_of(&self, owner: NodeId) -> Option<SimTime> {
         let (_, seq) = self.by_owner.range((owner, 0)..=(owner, u64::MAX)).next()?;
         Some(self.get(self.by_age[seq])?.created_at)
     }
 
-    /// The sequence number that the next stored hint will get.
+    /// Returns the sequence number that the next stored hint will get.
     pub(crate) fn next_seq(&self) -> u64 {
         self.next_seq
     }
 
-    /// The nodes for which hints are waiting, sorted by id.
+    /// Returns the nodes for which hints are waiting, sorted by id.
     pub fn owners(&self) -> Vec<NodeId> {
         let mut owners = Vec::new();
         let mut from = NodeId(0);
         // Skips from owner to owner instead of iterating over their hints.
-        while let Some((at, _)) = self.hints.iter_from(first_of(from)).next() {
-            owners.push(at.owner);
-            from = NodeId(at.owner.0 + 1);
+        while let Some((hint_key, _)) = self.hints.iter_from(lower_bound(from)).next() {
+            owners.push(hint_key.owner);
+            from = NodeId(hint_key.owner.0 + 1);
         }
         owners
     }
 
-    /// Whether there is a hint for a key, of any owner.
+    /// Returns whether any owner has a hint for `key`.
     pub fn has_key(&self, key: KeyId) -> bool {
         self.by_key.get(&key).is_some()
     }
 
-    /// The hinted versions of a key, sorted by owner and then by arrival. Superseded hints are left out.
+    /// Returns the hinted versions of a key, sorted by owner and then by arrival. Superseded hints are left out.
     pub fn of_key(&self, key: KeyId) -> impl Iterator<Item = &Version> + '_ {
         self.iter_key(key).map(|(_, hint)| &hint.version)
     }
 
-    /// The hinted versions of a key for one owner. Superseded hints are left out.
+    /// Returns the hinted versions of a key for one owner. Superseded hints are left out.
     pub(crate) fn siblings(&self, owner: NodeId, key: KeyId) -> Siblings {
-        let for_owner = self.iter_key(key).filter(|(at, _)| at.owner == owner);
+        let for_owner = self.iter_key(key).filter(|(hint_key, _)| hint_key.owner == owner);
         Siblings::from_unsorted(for_owner.map(|(_, hint)| hint.version.clone()).collect())
     }
 
-    /// The hints for a key, sorted by owner and then by arrival. Superseded hints are left out.
+    /// Returns the hints for a key, sorted by owner and then by arrival. Superseded hints are left out.
     pub fn iter_key(&self, key: KeyId) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        self.by_key.get(&key).map_or(&[][..], |of_key| of_key).iter().map(|(at, hint)| (at, hint))
+        self.by_key.get(&key).map_or(&[][..], |key_hints| key_hints).iter().map(|(hint_key, hint)| (hint_key, hint))
     }
 
-    /// The hints in order of owner, key and arrival.
+    /// Returns the hints in order of owner, key and arrival.
     pub fn iter(&self) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        self.hints.iter_from(first_of(NodeId(0)))
+        self.hints.iter_from(lower_bound(NodeId(0)))
     }
 
-    /// An owner's hints in order of key and arrival.
+    /// Returns an owner's hints in order of key and arrival.
     pub fn of_owner(&self, owner: NodeId) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        self.hints.iter_from(first_of(owner)).take_while(move |(at, _)| at.owner == owner)
+        self.hints.iter_from(lower_bound(owner)).take_while(move |(hint_key, _)| hint_key.owner == owner)
     }
 
-    /// The next batch to hand off to `owner`: up to `max` hints that satisfy `is_due`, in key order, following the hint
-    /// `after`. The hints stay stored until [`Hints::remove`], because delivering a write twice is harmless and losing
-    /// it is not.
+    /// Returns the next batch to hand off to `owner`: up to `max` hints that satisfy `is_due`, in key order, following
+    /// the hint `after`. The hints stay stored until [`Hints::remove`], because delivering a write twice is harmless
+    /// and losing it is not.
     pub fn batch(
         &self,
         owner: NodeId,
@@ -227,46 +228,49 @@ impl Hints {
         max: u32,
         is_due: impl Fn(&HintKey) -> bool,
     ) -> Vec<(HintKey, Version)> {
-        let first = after.map_or(first_of(owner), |after| HintKey { seq: after.seq + 1, ..after });
-        let next = self.hints.iter_from(first).take_while(|(at, _)| at.owner == owner);
-        next.filter(|(at, _)| is_due(at)).take(max as usize).map(|(at, hint)| (*at, hint.version.clone())).collect()
+        let first = after.map_or(lower_bound(owner), |after| HintKey { seq: after.seq + 1, ..after });
+        let next = self.hints.iter_from(first).take_while(|(hint_key, _)| hint_key.owner == owner);
+        next.filter(|(hint_key, _)| is_due(hint_key))
+            .take(max as usize)
+            .map(|(hint_key, hint)| (*hint_key, hint.version.clone()))
+            .collect()
     }
 
-    /// Returns the hint that `at` identifies, if it is still stored.
-    pub fn get(&self, at: HintKey) -> Option<&Hint> {
-        self.hints.get(at)
+    /// Returns the hint that `hint_key` identifies, if it is still stored.
+    pub fn get(&self, hint_key: HintKey) -> Option<&Hint> {
+        self.hints.get(hint_key)
     }
 
     /// Deletes a hint, as after its owner's acknowledgement. Returns `false` if the hint was already replaced or has
     /// expired.
-    pub fn remove(&mut self, at: HintKey) -> bool {
-        let Some(hint) = self.hints.remove(at) else { return false };
-        self.by_age.remove(&at.seq);
-        self.by_owner.remove(&(at.owner, at.seq));
-        self.remove_from_key_index(at);
-        self.real_len -= self.weight(at.key);
-        self.bytes -= hint.bytes * self.weight(at.key);
+    pub fn remove(&mut self, hint_key: HintKey) -> bool {
+        let Some(hint) = self.hints.remove(hint_key) else { return false };
+        self.by_age.remove(&hint_key.seq);
+        self.by_owner.remove(&(hint_key.owner, hint_key.seq));
+        self.remove_from_key_index(hint_key);
+        self.weighted_len -= self.weight(hint_key.key);
+        self.bytes -= hint.bytes * self.weight(hint_key.key);
         true
     }
 
-    fn remove_from_key_index(&mut self, at: HintKey) {
-        let Some(of_key) = self.by_key.get_mut(&at.key) else { return };
-        of_key.retain(|(other, _)| *other != at);
-        if of_key.is_empty() {
-            self.by_key.remove(&at.key);
+    fn remove_from_key_index(&mut self, hint_key: HintKey) {
+        let Some(key_hints) = self.by_key.get_mut(&hint_key.key) else { return };
+        key_hints.retain(|(other, _)| *other != hint_key);
+        if key_hints.is_empty() {
+            self.by_key.remove(&hint_key.key);
         }
     }
 
     /// Deletes the hints that are older than `ttl` and returns them, oldest first.
     pub fn expire(&mut self, now: SimTime, ttl: Span) -> Vec<(HintKey, Version)> {
         let mut expired = Vec::new();
-        while let Some(&at) = self.by_age.values().next() {
-            let hint = self.hints.get(at).expect("it is in the index");
+        while let Some(&hint_key) = self.by_age.values().next() {
+            let hint = self.hints.get(hint_key).expect("indexed hint must exist");
             if now.since(hint.created_at) <= ttl && (expired.is_empty() || !mutant::is(Mutant::HINTS_EXPIRE_TOGETHER)) {
                 break;
             }
-            expired.push((at, hint.version.clone()));
-            self.remove(at);
+            expired.push((hint_key, hint.version.clone()));
+            self.remove(hint_key);
         }
         expired
     }
@@ -278,8 +282,8 @@ impl Hints {
     }
 }
 
-/// A bound below all hints for an owner.
-fn first_of(owner: NodeId) -> HintKey {
+/// Returns a lower bound on the hint keys of `owner`.
+fn lower_bound(owner: NodeId) -> HintKey {
     HintKey { owner, key: KeyId(0), seq: 0 }
 }
 
@@ -301,17 +305,20 @@ mod tests {
         coordinate(DOTTED, &[], context, Write { actor, now_ms, stamp, value, size, write, issued: 0 })
     }
 
-    fn at(seconds: u64) -> SimTime {
+    fn at_secs(seconds: u64) -> SimTime {
         SimTime::ZERO + Span::from_secs(seconds)
     }
 
     #[test]
-    fn a_hint_stays_until_its_owner_has_acknowledged_it() {
+    fn hint_is_kept_until_acknowledged() {
         let mut hints = Hints::new(None);
         let version = write(1, &[], 1);
-        assert_eq!(hints.add(A, KeyId(5), &version, DOTTED, at(1)), Added::Stored { replaced: 0 });
-        assert_eq!(hints.add(A, KeyId(5), &version, DOTTED, at(2)), Added::AlreadyThere);
-        assert_eq!((hints.owners(), hints.bytes(), hints.oldest_at()), (vec![A], version.wire_bytes(), Some(at(1))));
+        assert_eq!(hints.add(A, KeyId(5), &version, DOTTED, at_secs(1)), Added::Stored { replaced: 0 });
+        assert_eq!(hints.add(A, KeyId(5), &version, DOTTED, at_secs(2)), Added::AlreadyThere);
+        assert_eq!(
+            (hints.owners(), hints.bytes(), hints.oldest_at()),
+            (vec![A], version.wire_bytes(), Some(at_secs(1)))
+        );
         let batch = hints.batch(A, None, 10, |_| true);
         assert_eq!((batch.len(), hints.len()), (1, 1), "handing over does not delete");
         assert!(hints.remove(batch[0].0));
@@ -320,39 +327,39 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_version_replaces_the_hint_that_it_covers_and_a_sibling_joins() {
+    fn newer_version_replaces_hint_and_sibling_is_added() {
         let mut hints = Hints::new(Some(2));
         let v1 = write(1, &[], 1);
         let v2 = write(2, from_ref(&v1), 2);
         let v3 = write(3, from_ref(&v1), 3);
-        hints.add(A, KeyId(5), &v1, DOTTED, at(1));
+        hints.add(A, KeyId(5), &v1, DOTTED, at_secs(1));
         let old = hints.batch(A, None, 1, |_| true)[0].0;
-        assert_eq!(hints.add(A, KeyId(5), &v2, DOTTED, at(2)), Added::Stored { replaced: 1 });
+        assert_eq!(hints.add(A, KeyId(5), &v2, DOTTED, at_secs(2)), Added::Stored { replaced: 1 });
         assert!(!hints.remove(old), "a late acknowledgement of the old hint does not delete the new one");
-        assert_eq!(hints.add(A, KeyId(5), &v1, DOTTED, at(3)), Added::AlreadyThere);
-        assert_eq!(hints.add(A, KeyId(5), &v3, DOTTED, at(3)), Added::Stored { replaced: 0 });
-        assert_eq!(hints.oldest_at(), Some(at(2)));
+        assert_eq!(hints.add(A, KeyId(5), &v1, DOTTED, at_secs(3)), Added::AlreadyThere);
+        assert_eq!(hints.add(A, KeyId(5), &v3, DOTTED, at_secs(3)), Added::Stored { replaced: 0 });
+        assert_eq!(hints.oldest_at(), Some(at_secs(2)));
         // The store is now full, so it accepts only a hint that replaces another hint.
-        assert_eq!(hints.add(B, KeyId(5), &v1, DOTTED, at(4)), Added::Dropped);
+        assert_eq!(hints.add(B, KeyId(5), &v1, DOTTED, at_secs(4)), Added::Dropped);
         let v4 = write(4, &[v2, v3], 4);
-        assert_eq!(hints.add(A, KeyId(5), &v4, DOTTED, at(4)), Added::Stored { replaced: 2 });
+        assert_eq!(hints.add(A, KeyId(5), &v4, DOTTED, at_secs(4)), Added::Stored { replaced: 2 });
         assert_eq!((hints.len(), hints.bytes()), (1, v4.wire_bytes()));
     }
 
     #[test]
-    fn batches_go_through_one_owner_in_key_order() {
+    fn batches_cover_one_owner_in_key_order() {
         let mut hints = Hints::new(None);
         for key in [9, 3, 7, 1] {
-            hints.add(B, KeyId(key), &write(1, &[], u64::from(key)), DOTTED, at(1));
+            hints.add(B, KeyId(key), &write(1, &[], u64::from(key)), DOTTED, at_secs(1));
         }
-        hints.add(NodeId(7), KeyId(2), &write(1, &[], 2), DOTTED, at(1));
+        hints.add(NodeId(7), KeyId(2), &write(1, &[], 2), DOTTED, at_secs(1));
         assert_eq!(hints.owners(), [B, NodeId(7)]);
-        assert!(hints.of_owner(B).any(|(at, _)| at.key == KeyId(9)) && hints.of_owner(A).next().is_none());
-        let keys = |batch: &[(HintKey, Version)]| batch.iter().map(|(at, _)| at.key.0).collect::<Vec<_>>();
+        assert!(hints.of_owner(B).any(|(hint_key, _)| hint_key.key == KeyId(9)) && hints.of_owner(A).next().is_none());
+        let keys = |batch: &[(HintKey, Version)]| batch.iter().map(|(hint_key, _)| hint_key.key.0).collect::<Vec<_>>();
         let first = hints.batch(B, None, 3, |_| true);
         assert_eq!(keys(&first), [1, 3, 7]);
         assert_eq!(keys(&hints.batch(B, Some(first[2].0), 3, |_| true)), [9]);
-        assert_eq!(keys(&hints.batch(B, Some(first[0].0), 2, |at| at.key != KeyId(3))), [7, 9]);
+        assert_eq!(keys(&hints.batch(B, Some(first[0].0), 2, |hint_key| hint_key.key != KeyId(3))), [7, 9]);
         assert_eq!(keys(&hints.batch(A, None, 3, |_| true)), [0; 0]);
     }
 
@@ -360,12 +367,12 @@ mod tests {
     fn old_hints_expire_in_order_of_age() {
         let mut hints = Hints::new(None);
         for (key, second) in [(3, 1), (1, 2), (2, 3)] {
-            hints.add(A, KeyId(key), &write(1, &[], u64::from(key)), DOTTED, at(second));
+            hints.add(A, KeyId(key), &write(1, &[], u64::from(key)), DOTTED, at_secs(second));
         }
-        assert!(hints.expire(at(4), Span::from_secs(3)).is_empty(), "a hint lives as long as its limit says");
-        let expired = hints.expire(at(6), Span::from_secs(3));
-        assert_eq!(expired.iter().map(|(at, _)| at.key.0).collect::<Vec<_>>(), [3, 1]);
-        assert_eq!((hints.len(), hints.oldest_at()), (1, Some(at(3))));
+        assert!(hints.expire(at_secs(4), Span::from_secs(3)).is_empty(), "a hint lives as long as its limit says");
+        let expired = hints.expire(at_secs(6), Span::from_secs(3));
+        assert_eq!(expired.iter().map(|(hint_key, _)| hint_key.key.0).collect::<Vec<_>>(), [3, 1]);
+        assert_eq!((hints.len(), hints.oldest_at()), (1, Some(at_secs(3))));
         hints.clear();
         assert!(hints.is_empty() && hints.owners().is_empty());
     }

@@ -20,11 +20,11 @@ pub(crate) const NOT_PRELOADED: SegmentId = SegmentId(u32::MAX);
 pub(crate) struct InitialValues {
     /// The ring segment of each key, indexed by key id, or [`NOT_PRELOADED`] if the key is not preloaded.
     segments: Vec<SegmentId>,
-    /// The copies of each key. Empty if no operation has a larger N than the ring.
-    copies: Vec<u8>,
+    /// The replica count of each key. Empty if no operation has a larger N than the ring.
+    replica_counts: Vec<u8>,
     versions: Vec<OnceCell<Version>>,
     ring: Rc<Ring>,
-    make: VersionFactory,
+    factory: VersionFactory,
     /// The hash of each key's preloaded version, computed when a Merkle tree first needs any of them.
     hashes: OnceCell<Vec<u64>>,
     /// The sorted preloaded keys of each node, computed when a table is first scanned.
@@ -33,17 +33,30 @@ pub(crate) struct InitialValues {
 
 impl InitialValues {
     /// Preloads each key onto its replicas in `ring`. `segments` has the segment of each key, indexed by key id.
-    pub fn new(segments: Vec<SegmentId>, copies: Vec<u8>, ring: Rc<Ring>, make: VersionFactory) -> InitialValues {
+    pub fn new(
+        segments: Vec<SegmentId>,
+        replica_counts: Vec<u8>,
+        ring: Rc<Ring>,
+        factory: VersionFactory,
+    ) -> InitialValues {
         let versions = vec![OnceCell::new(); segments.len()];
-        InitialValues { segments, copies, versions, ring, make, hashes: OnceCell::new(), by_node: OnceCell::new() }
+        InitialValues {
+            segments,
+            replica_counts,
+            versions,
+            ring,
+            factory,
+            hashes: OnceCell::new(),
+            by_node: OnceCell::new(),
+        }
     }
 
-    /// Whether the run has no preloaded keys.
+    /// Returns whether the run has no preloaded keys.
     pub fn is_empty(&self) -> bool {
         self.segments.is_empty()
     }
 
-    /// The keys that have a preloaded value, in ascending order.
+    /// Returns the keys that have a preloaded value, in ascending order.
     pub fn keys(&self) -> impl Iterator<Item = KeyId> {
         (0..self.segments.len() as u32).map(KeyId).filter(|&key| self.segment(key).is_some())
     }
@@ -52,39 +65,39 @@ impl InitialValues {
         self.segments.get(key.index()).copied().filter(|&segment| segment != NOT_PRELOADED)
     }
 
-    /// The nodes that store all preloaded keys of a segment when the run starts.
+    /// Returns the nodes that store all preloaded keys of a segment when the run starts.
     #[inline]
     fn holders_of(&self, segment: SegmentId) -> &[NodeId] {
         self.ring.replicas_of(segment, self.ring.replicas())
     }
 
-    /// The nodes that store a key when the run starts. Empty if the key is not preloaded.
+    /// Returns the nodes that store a key when the run starts. Empty if the key is not preloaded.
     #[inline]
     pub fn holders(&self, key: KeyId) -> &[NodeId] {
-        let copies = self.copies.get(key.index()).map_or(self.ring.replicas(), |&copies| copies.into());
-        self.segment(key).map_or(&[], |segment| self.ring.replicas_of(segment, copies))
+        let n = self.replica_counts.get(key.index()).map_or(self.ring.replicas(), |&count| count.into());
+        self.segment(key).map_or(&[], |segment| self.ring.replicas_of(segment, n))
     }
 
-    /// The preloaded version of a key, if it has any. The version is created on first access.
+    /// Returns the preloaded version of a key, if it has any. The version is created on first access.
     pub fn get(&self, key: KeyId) -> Option<&Version> {
         self.segment(key)?;
         Some(self.versions[key.index()].get_or_init(|| self.create_version(key)))
     }
 
-    /// The preloaded version of a key, if `node` stores the key when the run starts.
+    /// Returns the preloaded version of a key, if `node` stores the key when the run starts.
     #[inline]
     pub fn get_on_node(&self, node: NodeId, key: KeyId) -> Option<&Version> {
-        let is_held = self.holders(key).contains(&node);
-        is_held.then(|| self.versions[key.index()].get_or_init(|| self.create_version(key)))
+        let is_replica = self.holders(key).contains(&node);
+        is_replica.then(|| self.versions[key.index()].get_or_init(|| self.create_version(key)))
     }
 
     #[inline(never)]
     fn create_version(&self, key: KeyId) -> Version {
-        (self.make)(key, self.holders(key).first().copied().unwrap_or(NodeId(0)))
+        (self.factory)(key, self.holders(key).first().copied().unwrap_or(NodeId(0)))
     }
 
-    /// The hash of a key's preloaded version at `node`, or 0 if the node does not start with the key. Versions that are
-    /// created only for hashing are not kept in memory.
+    /// Returns the hash of a key's preloaded version at `node`, or 0 if the node does not start with the key. Versions
+    /// that are created only for hashing are not kept in memory.
     pub fn hash_on_node(&self, node: NodeId, key: KeyId) -> u64 {
         if !self.holders(key).contains(&node) {
             return 0;
@@ -93,7 +106,7 @@ impl InitialValues {
         self.hashes.get_or_init(|| (0..self.segments.len() as u32).map(KeyId).map(hash).collect())[key.index()]
     }
 
-    /// The keys that `node` stores when the run starts, in ascending order.
+    /// Returns the keys that `node` stores when the run starts, in ascending order.
     pub fn keys_on_node(&self, node: NodeId) -> &[KeyId] {
         let by_node = self.by_node.get_or_init(|| {
             let mut lists =
@@ -108,8 +121,8 @@ impl InitialValues {
         by_node.get(node.index()).map_or(&[], Vec::as_slice)
     }
 
-    /// The sorted keys whose replicas on `ring` may disagree: keys that were touched in some node's table, and keys
-    /// that have a new replica. All other keys are still in their initial state at every replica.
+    /// Returns the sorted keys whose replicas on `ring` may disagree: keys that were touched in some node's table, and
+    /// keys that have a new replica. All other keys are still in their initial state at every replica.
     pub fn possibly_divergent_keys<'a>(
         self: &Rc<Self>,
         tables: impl Iterator<Item = (NodeId, &'a Table)>,
@@ -119,15 +132,15 @@ impl InitialValues {
         let changed = tables.flat_map(|(node, table)| {
             table.keys_changed_since(Some(&NodeInitialValues { values: Rc::clone(self), node }))
         });
-        let mut is_found = vec![false; keys.len() as usize];
-        let found = changed.chain(self.moved_segments(ring).flat_map(|segment| keys.keys_of(segment)).copied());
-        for key in found {
-            is_found[key.index()] = true;
+        let mut is_candidate = vec![false; keys.len() as usize];
+        let candidates = changed.chain(self.moved_segments(ring).flat_map(|segment| keys.keys_of(segment)).copied());
+        for key in candidates {
+            is_candidate[key.index()] = true;
         }
-        (0..).map(KeyId).zip(is_found).filter_map(|(key, is_found)| is_found.then_some(key)).collect()
+        (0..).map(KeyId).zip(is_candidate).filter_map(|(key, is_candidate)| is_candidate.then_some(key)).collect()
     }
 
-    /// The segments that have a replica on `ring` which was not their replica when the run started.
+    /// Returns the segments that have a replica on `ring` which was not their replica when the run started.
     pub fn moved_segments(&self, ring: &Ring) -> impl Iterator<Item = SegmentId> {
         let is_new = |segment, owner: &NodeId| !self.holders_of(segment).contains(owner);
         let segments = (0..if std::ptr::eq(ring, &*self.ring) { 0 } else { ring.segments() }).map(SegmentId);
@@ -136,10 +149,10 @@ impl InitialValues {
         })
     }
 
-    /// The number of preloaded keys at each node, for the node ids below `nodes`.
+    /// Returns the number of preloaded keys at each node, for the node ids below `nodes`.
     pub fn key_counts_by_node(&self, nodes: usize) -> Vec<u32> {
         let mut counts = vec![0; nodes];
-        if !self.copies.is_empty() {
+        if !self.replica_counts.is_empty() {
             for node in self.keys().flat_map(|key| self.holders(key)) {
                 counts[node.index()] += 1;
             }

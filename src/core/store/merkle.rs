@@ -54,35 +54,35 @@ impl MerkleTree {
         MerkleTree { depth, entries, prefix_sums }
     }
 
-    /// The root hash, which equals the hash that [`MerkleRoots`](super::Roots) keeps for the range.
+    /// Returns the root hash, which equals the hash that [`MerkleRoots`](super::MerkleRoots) keeps for the range.
     #[cfg(test)]
     pub fn root(&self) -> u64 {
         self.hash(0, 0)
     }
 
-    /// The hash of the `index`-th node of a level; 0 if no key lies below it.
+    /// Returns the hash of the `index`-th node at `level`, or 0 if its subtree has no keys.
     pub fn hash(&self, level: u32, index: u32) -> u64 {
-        let below = self.below(level, index);
-        self.prefix_sums[below.end].wrapping_sub(self.prefix_sums[below.start])
+        let range = self.entry_range(level, index);
+        self.prefix_sums[range.end].wrapping_sub(self.prefix_sums[range.start])
     }
 
-    /// The hashes of the two children of a node.
+    /// Returns the hashes of the two children of a node.
     pub fn child_hashes(&self, level: u32, index: u32) -> [u64; 2] {
         [self.hash(level + 1, 2 * index), self.hash(level + 1, 2 * index + 1)]
     }
 
-    /// The two child hashes of each tree node in `indexes` at `level`. A replica sends them when these nodes differ
-    /// from its peer's.
+    /// Returns the two child hashes of each tree node in `indexes` at `level`. A replica sends them when these nodes
+    /// differ from its peer's.
     pub fn collect_child_hashes(&self, level: u32, indexes: &[u32]) -> Vec<u64> {
         indexes.iter().flat_map(|&index| self.child_hashes(level, index)).collect()
     }
 
-    /// The keys of a leaf with their hashes, sorted by key.
+    /// Returns the keys of a leaf with their hashes, sorted by key.
     pub fn leaf_entries(&self, leaf: u32) -> &[LeafEntry] {
-        &self.entries[self.below(self.depth, leaf)]
+        &self.entries[self.entry_range(self.depth, leaf)]
     }
 
-    fn below(&self, level: u32, index: u32) -> std::ops::Range<usize> {
+    fn entry_range(&self, level: u32, index: u32) -> std::ops::Range<usize> {
         assert!(level <= self.depth, "a level lies inside the tree");
         let shift = self.depth - level;
         let first = u64::from(index) << shift;
@@ -124,7 +124,7 @@ pub enum KeyDiff {
     Mismatch(KeyId),
 }
 
-/// The differences between the keys of a leaf at two replicas. All lists are sorted by key.
+/// Returns the differences between the keys of a leaf at two replicas. All lists are sorted by key.
 pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<KeyDiff> {
     let mut differences = Vec::new();
     let mut i = 0;
@@ -152,22 +152,22 @@ pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<KeyDiff> 
     differences
 }
 
-/// The index of the leaf for a key at `offset` within a range of `length` positions. The leaves split the range into
-/// 2^depth equal parts. A length of 0 stands for the whole circle of 2^128 positions.
+/// Returns the index of the leaf for a key at `offset` within a range of `length` positions. The leaves split the range
+/// into 2^depth equal parts. A length of 0 stands for the whole circle of 2^128 positions.
 ///
 /// # Panics
 /// If `depth` is above 31.
 pub fn leaf_index(offset: u128, length: u128, depth: u32) -> u32 {
     assert!(depth <= 31, "a tree has at most 2^31 leaves");
-    let part = match (length, depth) {
+    let leaf_width = match (length, depth) {
         (0, 0) => return 0,
         (0, _) => 1 << (128 - depth),
         _ => length.div_ceil(1 << depth),
     };
-    ((offset / part) as u32).min((1 << depth) - 1)
+    ((offset / leaf_width) as u32).min((1 << depth) - 1)
 }
 
-/// The hash that a key with its versions contributes to a Merkle tree. It is 0 if the key has no version.
+/// Returns the hash that a key with its versions contributes to a Merkle tree. It is 0 if the key has no version.
 pub fn entry_hash(key: KeyId, versions_hash: u64) -> u64 {
     if versions_hash == 0 {
         return 0;
@@ -221,9 +221,9 @@ mod tests {
         assert_eq!(differences.collect::<Vec<_>>(), expected);
     }
 
-    // The cases of Riak's hashtree tests.
+    // Test cases from Riak's hashtree tests.
     #[test]
-    fn riak_differences() {
+    fn differing_keys_match_riak_cases() {
         let single = |key: u32, hash: u64| [entry(0, key, hash)];
         assert_eq!(differing_keys(&single(10, 42), &single(10, 52)), [KeyDiff::Mismatch(KeyId(10))]);
         let (missing, remote) = (KeyDiff::MissingLocally, KeyDiff::MissingRemotely);
@@ -234,19 +234,19 @@ mod tests {
     }
 
     #[test]
-    fn roots_kept_with_every_write_equal_those_of_trees() {
+    fn incremental_roots_match_rebuilt_trees() {
         let mut roots = MerkleRoots::new();
-        let mut chance = Stream::new(1, Purpose::Placement, 0);
+        let mut rng = Stream::new(1, Purpose::Placement, 0);
         let mut hashes = vec![[0u64; 50]; 40];
         for _ in 0..5_000 {
-            let (segment, key) = (chance.below(40) as usize, chance.below(50) as usize);
-            let new = if chance.chance(0.2) { 0 } else { entry_hash(KeyId(key as u32), chance.bits() | 1) };
+            let (segment, key) = (rng.below(40) as usize, rng.below(50) as usize);
+            let new = if rng.chance(0.2) { 0 } else { entry_hash(KeyId(key as u32), rng.bits() | 1) };
             roots.update(SegmentId(segment as u32), hashes[segment][key], new);
             hashes[segment][key] = new;
         }
         for (segment, keys) in hashes.iter().enumerate() {
-            let held = keys.iter().enumerate().filter(|(_, hash)| **hash != 0);
-            let entries = held.map(|(key, &hash)| entry(key as u32 % 16, key as u32, hash));
+            let present = keys.iter().enumerate().filter(|(_, hash)| **hash != 0);
+            let entries = present.map(|(key, &hash)| entry(key as u32 % 16, key as u32, hash));
             let tree = MerkleTree::from_leaves(4, entries);
             assert_eq!(roots.root(SegmentId(segment as u32)), tree.root());
         }
@@ -254,10 +254,9 @@ mod tests {
     }
 
     #[test]
-    fn every_inner_hash_is_the_sum_of_its_children_and_the_depth_leaves_the_root() {
-        let mut chance = Stream::new(2, Purpose::Placement, 0);
-        let entries: Vec<LeafEntry> =
-            (0..500).map(|key| entry(chance.below(1 << 6) as u32, key, chance.bits())).collect();
+    fn inner_hashes_sum_children_and_root_is_depth_independent() {
+        let mut rng = Stream::new(2, Purpose::Placement, 0);
+        let entries: Vec<LeafEntry> = (0..500).map(|key| entry(rng.below(1 << 6) as u32, key, rng.bits())).collect();
         let tree = MerkleTree::from_leaves(6, entries.iter().copied());
         for level in 0..6 {
             for index in 0..1 << level {
@@ -280,20 +279,20 @@ mod tests {
         }
         assert_eq!(compare(&empty, &empty.clone()), (0, vec![]), "equal trees compare their roots only");
         // With 16 million keys, the replicas exchange 32 hashes and the 244 keys of one leaf instead of all keys.
-        let keys_a_leaf = 16e6 / f64::from(1u32 << 16);
-        assert_eq!(keys_a_leaf, 244.140625);
+        let keys_per_leaf = 16e6 / f64::from(1u32 << 16);
+        assert_eq!(keys_per_leaf, 244.140625);
         assert!((1.0 - (32.0 + 244.0) / 16e6 - 0.999_982_8_f64).abs() < 1e-7);
     }
 
-    /// The fraction of the range below one tree node of `level`: 2^-level, computed without the platform's math
+    /// Returns the fraction of the range below one tree node of `level`: 2^-level, computed without the platform's math
     /// library.
-    fn share(level: u32) -> f64 {
+    fn node_fraction(level: u32) -> f64 {
         1.0 / f64::from(1u32 << level)
     }
 
-    /// The probability that none of `d` random keys lies below a given tree node of `level`: (1 - 2^-level)^d.
-    fn all_elsewhere(level: u32, d: u32) -> f64 {
-        (0..d).fold(1.0, |product, _| product * (1.0 - share(level)))
+    /// Returns the probability that none of `d` random keys lies below a given tree node of `level`: (1 - 2^-level)^d.
+    fn probability_subtree_empty(level: u32, d: u32) -> f64 {
+        (0..d).fold(1.0, |product, _| product * (1.0 - node_fraction(level)))
     }
 
     #[test]
@@ -301,14 +300,15 @@ mod tests {
         // Each case has a number d of random differing keys, and the published means of comparisons and of differing
         // leaves at depth 16.
         let cases = [(1, 32.0, 1.0), (2, 60.0, 2.0), (10, 255.2, 10.0), (100, 1893.0, 99.9), (1_000, 12_318.0, 992.0)];
-        let mut chance = Stream::new(3, Purpose::Placement, 0);
+        let mut rng = Stream::new(3, Purpose::Placement, 0);
         for (d, comparisons, leaves) in cases {
-            let exact: f64 = 2.0 * (0..16).map(|level| (1.0 - all_elsewhere(level, d)) / share(level)).sum::<f64>();
+            let exact: f64 = 2.0
+                * (0..16).map(|level| (1.0 - probability_subtree_empty(level, d)) / node_fraction(level)).sum::<f64>();
             assert!((exact - comparisons).abs() < 0.5 + comparisons * 1e-4, "d = {d}: {exact}");
             let runs = if d > 100 { 30 } else { 300 };
             let (mut sum, mut squares, mut leaf_sum) = (0.0, 0.0, 0.0);
             for _ in 0..runs {
-                let keys = (0..d).map(|key| entry(chance.below(1 << 16) as u32, key, chance.bits() | 1));
+                let keys = (0..d).map(|key| entry(rng.below(1 << 16) as u32, key, rng.bits() | 1));
                 let (compared, differing) =
                     compare(&MerkleTree::from_leaves(16, []), &MerkleTree::from_leaves(16, keys));
                 sum += compared as f64;
@@ -330,13 +330,14 @@ mod tests {
     fn visited_nodes_follow_the_closed_form() {
         for (depth, d, expected) in [(10, 1, 11.0), (10, 10, 77.66), (10, 100, 451.1), (15, 1, 16.0), (15, 100, 946.5)]
         {
-            let exact: f64 = (0..=depth).map(|level| (1.0 - all_elsewhere(level, d)) / share(level)).sum();
+            let exact: f64 =
+                (0..=depth).map(|level| (1.0 - probability_subtree_empty(level, d)) / node_fraction(level)).sum();
             assert!((exact - expected).abs() < 0.06, "depth {depth}, d = {d}: {exact}");
         }
     }
 
     #[test]
-    fn leaves_cut_a_range_into_equal_parts() {
+    fn leaves_split_range_evenly() {
         assert_eq!([0, 24, 25, 50, 99].map(|offset| leaf_index(offset, 100, 2)), [0, 0, 1, 2, 3]);
         assert_eq!([0, 1, 2].map(|offset| leaf_index(offset, 3, 10)), [0, 1, 2], "shorter than the tree is wide");
         assert_eq!([0, u128::MAX / 2, u128::MAX].map(|offset| leaf_index(offset, 0, 16)), [0, 32_767, 65_535]);

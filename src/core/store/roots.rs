@@ -4,8 +4,7 @@
 use crate::kernel::ids::SegmentId;
 use crate::kernel::prefetch::prefetch_entry;
 
-/// The Merkle root hash of each ring segment at one node. Once a root has first been needed, every write keeps the
-/// roots up to date.
+/// The Merkle root hash of each ring segment at one node. After first use, every write keeps the roots up to date.
 #[derive(Clone, Debug, Default)]
 pub struct MerkleRoots {
     /// A hash table of (segment, root hash) pairs with linear probing. `None` is a free slot.
@@ -24,52 +23,52 @@ impl MerkleRoots {
         if (u64::from(self.len) + 1) * 4 > self.slots.len() as u64 * 3 {
             self.grow();
         }
-        let at = self.find(segment);
-        let (_, root) = self.slots[at].get_or_insert_with(|| {
+        let index = self.find_slot(segment);
+        let (_, root) = self.slots[index].get_or_insert_with(|| {
             self.len += 1;
             (segment, 0)
         });
         *root = root.wrapping_add(new).wrapping_sub(old);
     }
 
-    /// The Merkle root hash of a segment, or 0 if the segment has no keys.
+    /// Returns the Merkle root hash of a segment, or 0 if the segment has no keys.
     #[inline]
     pub fn root(&self, segment: SegmentId) -> u64 {
         if self.slots.is_empty() {
             return 0;
         }
-        self.slots[self.find(segment)].map_or(0, |(_, root)| root)
+        self.slots[self.find_slot(segment)].map_or(0, |(_, root)| root)
     }
 
-    /// The segments for which a root hash is stored, in no particular order.
+    /// Returns the segments for which a root hash is stored, in no particular order.
     pub fn segments(&self) -> impl Iterator<Item = SegmentId> {
         self.slots.iter().flatten().map(|(segment, _)| *segment)
     }
 
     #[inline]
     pub(crate) fn prefetch(&self, segment: SegmentId) {
-        prefetch_entry(&self.slots, self.home(segment));
+        prefetch_entry(&self.slots, self.home_slot(segment));
     }
 
-    fn home(&self, segment: SegmentId) -> usize {
+    fn home_slot(&self, segment: SegmentId) -> usize {
         let mixed = u64::from(segment.0).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         ((u128::from(mixed) * self.slots.len() as u128) >> 64) as usize
     }
 
-    /// The index of the slot that holds `segment`, or of the free slot where it would be inserted.
-    fn find(&self, segment: SegmentId) -> usize {
-        let mut at = self.home(segment);
-        while self.slots[at].is_some_and(|(found, _)| found != segment) {
-            at = (at + 1) & (self.slots.len() - 1);
+    /// Returns the index of the slot that holds `segment`, or of the free slot where it would be inserted.
+    fn find_slot(&self, segment: SegmentId) -> usize {
+        let mut index = self.home_slot(segment);
+        while self.slots[index].is_some_and(|(found, _)| found != segment) {
+            index = (index + 1) & (self.slots.len() - 1);
         }
-        at
+        index
     }
 
     fn grow(&mut self) {
         let slots = (self.slots.len() * 2).max(8);
         for (segment, root) in std::mem::replace(&mut self.slots, vec![None; slots]).into_iter().flatten() {
-            let at = self.find(segment);
-            self.slots[at] = Some((segment, root));
+            let index = self.find_slot(segment);
+            self.slots[index] = Some((segment, root));
         }
     }
 }

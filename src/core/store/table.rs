@@ -1,4 +1,4 @@
-//! A node's versions by key (Dynamo §5, local persistence engine).
+//! A node's local key-value store (Dynamo §5, local persistence engine).
 //!
 //! A hash table with linear probing over 16-byte slots that hold a single version: a lookup takes one or two cache
 //! lines. The order of the slots depends on the history, so there is no iteration except over sorted keys.
@@ -19,9 +19,9 @@ use crate::version::{Applied, ClockScope, Scheme, Siblings, Version};
 #[derive(Clone, Default)]
 struct Slot {
     key_plus_1: u32,
-    /// For a key with several siblings, their index in `Table::many` plus 1. Otherwise 0.
-    many_plus_1: u32,
-    one: Option<Version>,
+    /// For a key with several siblings, their index in `Table::sibling_sets` plus 1. Otherwise 0.
+    sibling_set_plus_1: u32,
+    single: Option<Version>,
 }
 
 #[cfg(target_pointer_width = "64")]
@@ -32,8 +32,8 @@ const _: () = assert!(size_of::<Slot>() == 16);
 pub struct Table {
     slots: Vec<Slot>,
     /// The versions of the keys that have several siblings, which do not fit into a slot. Unused entries are empty.
-    many: Vec<Siblings>,
-    many_free: Vec<u32>,
+    sibling_sets: Vec<Siblings>,
+    free_sibling_sets: Vec<u32>,
     keys: u32,
     /// The number of occupied slots.
     occupied: u32,
@@ -50,18 +50,18 @@ pub struct ApplyResult {
 }
 
 impl Table {
-    /// An empty table.
+    /// Creates an empty table.
     pub fn new() -> Table {
         Table::default()
     }
 
-    /// Creates a table that starts with the preloaded values of `share`. `keys` is their number.
-    pub(crate) fn with_initial(share: NodeInitialValues, keys: u32) -> Table {
-        Table { keys, initial: Some(share), ..Table::default() }
+    /// Creates a table that starts with the values in `preloaded`, which has `keys` keys.
+    pub(crate) fn with_initial(preloaded: NodeInitialValues, keys: u32) -> Table {
+        Table { keys, initial: Some(preloaded), ..Table::default() }
     }
 
-    /// The preloaded values that the table started with. Returns `None` if there were none or the table has been
-    /// cleared.
+    /// Returns the preloaded values that the table started with. Returns `None` if there were none or the table has
+    /// been cleared.
     pub(crate) fn initial(&self) -> Option<&NodeInitialValues> {
         self.initial.as_ref()
     }
@@ -70,102 +70,103 @@ impl Table {
         self.initial.as_ref()?.get(key)
     }
 
-    /// The keys whose versions may differ from `share`, the preloaded values that the table started with. The list is
-    /// unsorted and may have duplicates.
-    pub(crate) fn keys_changed_since(&self, share: Option<&NodeInitialValues>) -> Vec<KeyId> {
-        let cleared = match share {
-            Some(share) if self.initial.is_none() => share.keys(),
+    /// Returns the keys whose versions may differ from `preloaded`, the preloaded values that the table started with.
+    /// The list is unsorted and may have duplicates.
+    pub(crate) fn keys_changed_since(&self, preloaded: Option<&NodeInitialValues>) -> Vec<KeyId> {
+        let cleared = match preloaded {
+            Some(preloaded) if self.initial.is_none() => preloaded.keys(),
             _ => &[],
         };
         let touched = self.slots.iter().filter_map(|slot| slot.key_plus_1.checked_sub(1)).map(KeyId);
         touched.chain(cleared.iter().copied()).collect()
     }
 
-    /// The number of keys with a version.
+    /// Returns the number of keys with a version.
     pub fn len(&self) -> u32 {
         self.keys
     }
 
-    /// Whether no key has a version.
+    /// Returns whether no key has a version.
     pub fn is_empty(&self) -> bool {
         self.keys == 0
     }
 
-    /// The versions of a key; empty if there is none.
+    /// Returns the versions of a key; empty if there is none.
     #[inline]
     pub fn get(&self, key: KeyId) -> &[Version] {
         match self.find(key) {
-            Some(at) => self.held(at),
+            Some(index) => self.versions_at(index),
             None => self.initial_value(key).map_or(&[], std::slice::from_ref),
         }
     }
 
     #[inline]
     pub(crate) fn prefetch(&self, key: KeyId) {
-        prefetch_entry(&self.slots, self.home(key_plus_1(key)));
+        prefetch_entry(&self.slots, self.home_slot(key_plus_1(key)));
     }
 
-    /// The versions of a key as an owned set, which does not borrow the table.
+    /// Returns the versions of a key as an owned set, which does not borrow the table.
     #[inline(always)]
     pub fn siblings(&self, key: KeyId) -> Siblings {
-        match self.find(key).map(|at| &self.slots[at]) {
-            Some(Slot { one: Some(only), .. }) => Siblings::one(only.clone()),
-            Some(Slot { many_plus_1: 0, .. }) => Siblings::new(),
-            Some(slot) => self.many[slot.many_plus_1 as usize - 1].clone(),
+        match self.find(key).map(|index| &self.slots[index]) {
+            Some(Slot { single: Some(only), .. }) => Siblings::one(only.clone()),
+            Some(Slot { sibling_set_plus_1: 0, .. }) => Siblings::new(),
+            Some(slot) => self.sibling_sets[slot.sibling_set_plus_1 as usize - 1].clone(),
             None => self.initial_value(key).cloned().map_or_else(Siblings::new, Siblings::one),
         }
     }
 
-    /// Whether applying `incoming` would replace at least one stored version of `key`.
+    /// Returns whether applying `incoming` would replace at least one stored version of `key`.
     pub fn replaces_any(&self, key: KeyId, incoming: &Version, scheme: Scheme, scope: ClockScope) -> bool {
-        self.get(key).iter().any(|held| merge_effect(held, incoming, scheme, scope) == MergeEffect::Replaces)
+        self.get(key).iter().any(|stored| merge_effect(stored, incoming, scheme, scope) == MergeEffect::Replaces)
     }
 
-    /// The hash that a key with its versions contributes to a Merkle tree, or 0 if the key has no version.
+    /// Returns the hash that a key with its versions contributes to a Merkle tree, or 0 if the key has no version.
     pub fn hash(&self, key: KeyId) -> u64 {
-        let initial = || self.initial.as_ref().map_or(0, |share| share.values.hash_on_node(share.node, key));
-        entry_hash(key, self.find(key).map_or_else(initial, |at| versions_hash(self.held(at))))
+        let initial =
+            || self.initial.as_ref().map_or(0, |preloaded| preloaded.values.hash_on_node(preloaded.node, key));
+        entry_hash(key, self.find(key).map_or_else(initial, |index| versions_hash(self.versions_at(index))))
     }
 
     /// Merges an incoming version into the stored versions of `key`, by the rule of [`Siblings::apply`].
     #[inline(always)]
     pub fn apply(&mut self, key: KeyId, incoming: &Version, scheme: Scheme, scope: ClockScope) -> ApplyResult {
-        let at = self.find_or_insert(key);
-        let old = versions_hash(self.held(at));
-        let slot = &mut self.slots[at];
-        let applied = match (&mut slot.one, slot.many_plus_1) {
+        let index = self.find_or_insert(key);
+        let old = versions_hash(self.versions_at(index));
+        let slot = &mut self.slots[index];
+        let applied = match (&mut slot.single, slot.sibling_set_plus_1) {
             (None, 0) => {
-                slot.one = Some(incoming.clone());
+                slot.single = Some(incoming.clone());
                 self.keys += 1;
                 Applied::Stored { dropped: 0 }
             }
-            (Some(held), _) => match merge_effect(held, incoming, scheme, scope) {
+            (Some(stored), _) => match merge_effect(stored, incoming, scheme, scope) {
                 MergeEffect::Duplicate => Applied::AlreadyThere,
                 MergeEffect::Obsolete => Applied::Obsolete,
                 MergeEffect::Replaces => {
-                    *held = incoming.clone();
+                    *stored = incoming.clone();
                     Applied::Stored { dropped: 1 }
                 }
                 MergeEffect::Concurrent => {
-                    let mut siblings = Siblings::one(held.clone());
+                    let mut siblings = Siblings::one(stored.clone());
                     let applied = siblings.apply(incoming, scheme, scope);
-                    self.set_many(at, siblings);
+                    self.store_siblings(index, siblings);
                     applied
                 }
             },
-            (None, many) => {
-                let siblings = &mut self.many[many as usize - 1];
+            (None, set_plus_1) => {
+                let siblings = &mut self.sibling_sets[set_plus_1 as usize - 1];
                 let applied = siblings.apply(incoming, scheme, scope);
                 if let [only] = &siblings[..] {
                     let only = only.clone();
-                    self.free_many(at);
-                    self.slots[at].one = Some(only);
+                    self.free_siblings(index);
+                    self.slots[index].single = Some(only);
                 }
                 applied
             }
         };
         let new = match applied {
-            Applied::Stored { .. } => versions_hash(self.held(at)),
+            Applied::Stored { .. } => versions_hash(self.versions_at(index)),
             Applied::AlreadyThere | Applied::Obsolete => old,
         };
         ApplyResult { applied, old, new }
@@ -175,11 +176,11 @@ impl Table {
     pub fn replace(&mut self, key: KeyId, siblings: Siblings) -> Siblings {
         let before = self.remove(key);
         if !siblings.is_empty() {
-            let at = self.find_or_insert(key);
+            let index = self.find_or_insert(key);
             self.keys += 1;
             match &siblings[..] {
-                [only] => self.slots[at].one = Some(only.clone()),
-                _ => self.set_many(at, siblings),
+                [only] => self.slots[index].single = Some(only.clone()),
+                _ => self.store_siblings(index, siblings),
             }
         }
         before
@@ -191,15 +192,15 @@ impl Table {
         if removed.is_empty() {
             return removed;
         }
-        let at = self.find_or_insert(key);
-        if self.slots[at].many_plus_1 != 0 {
-            self.free_many(at);
+        let index = self.find_or_insert(key);
+        if self.slots[index].sibling_set_plus_1 != 0 {
+            self.free_siblings(index);
         }
         self.keys -= 1;
-        self.slots[at].one = None;
+        self.slots[index].single = None;
         if self.initial_value(key).is_none() {
             self.occupied -= 1;
-            self.close_gap(at);
+            self.close_gap(index);
         }
         removed
     }
@@ -209,9 +210,9 @@ impl Table {
         *self = Table::default();
     }
 
-    /// The stored keys that satisfy `is_wanted`, in ascending order. This scans the whole table.
+    /// Returns the stored keys that satisfy `is_wanted`, in ascending order. This scans the whole table.
     pub fn keys_sorted_where(&self, is_wanted: impl Fn(KeyId) -> bool) -> Vec<KeyId> {
-        let occupied = self.slots.iter().filter(|slot| slot.one.is_some() || slot.many_plus_1 != 0);
+        let occupied = self.slots.iter().filter(|slot| slot.single.is_some() || slot.sibling_set_plus_1 != 0);
         let mut keys: Vec<KeyId> =
             occupied.map(|slot| KeyId(slot.key_plus_1 - 1)).filter(|key| is_wanted(*key)).collect();
         keys.sort_unstable();
@@ -222,51 +223,52 @@ impl Table {
         keys
     }
 
-    /// All keys, sorted. Scans the whole table.
+    /// Returns all keys in ascending order. This scans the whole table.
     pub fn keys_sorted(&self) -> Vec<KeyId> {
         self.keys_sorted_where(|_| true)
     }
 
     #[inline(always)]
-    fn held(&self, at: usize) -> &[Version] {
-        let slot = &self.slots[at];
-        match (&slot.one, slot.many_plus_1) {
+    fn versions_at(&self, index: usize) -> &[Version] {
+        let slot = &self.slots[index];
+        match (&slot.single, slot.sibling_set_plus_1) {
             (Some(only), _) => std::slice::from_ref(only),
             (None, 0) => &[],
-            (None, many) => &self.many[many as usize - 1],
+            (None, set_plus_1) => &self.sibling_sets[set_plus_1 as usize - 1],
         }
     }
 
-    fn set_many(&mut self, at: usize, siblings: Siblings) {
-        let place = self.many_free.pop().unwrap_or_else(|| {
-            self.many.push(Siblings::new());
-            self.many.len() as u32 - 1
+    fn store_siblings(&mut self, index: usize, siblings: Siblings) {
+        let set_index = self.free_sibling_sets.pop().unwrap_or_else(|| {
+            self.sibling_sets.push(Siblings::new());
+            self.sibling_sets.len() as u32 - 1
         });
-        self.many[place as usize] = siblings;
-        self.slots[at].one = None;
-        self.slots[at].many_plus_1 = place + 1;
+        self.sibling_sets[set_index as usize] = siblings;
+        self.slots[index].single = None;
+        self.slots[index].sibling_set_plus_1 = set_index + 1;
     }
 
-    fn free_many(&mut self, at: usize) {
-        let place = self.slots[at].many_plus_1 - 1;
-        self.slots[at].many_plus_1 = 0;
-        self.many[place as usize] = Siblings::new();
-        self.many_free.push(place);
+    fn free_siblings(&mut self, index: usize) {
+        let set_index = self.slots[index].sibling_set_plus_1 - 1;
+        self.slots[index].sibling_set_plus_1 = 0;
+        self.sibling_sets[set_index as usize] = Siblings::new();
+        self.free_sibling_sets.push(set_index);
     }
 
-    fn home(&self, key_plus_1: u32) -> usize {
+    fn home_slot(&self, key_plus_1: u32) -> usize {
         // Fibonacci hashing: a multiple of 2^64 divided by the golden ratio, scaled from 2^64 to the number of slots.
         let mixed = u64::from(key_plus_1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         ((u128::from(mixed) * self.slots.len() as u128) >> 64) as usize
     }
 
-    /// The index of the slot after `at`, wrapping around at the end of the table.
-    fn next(&self, at: usize) -> usize {
-        if at + 1 < self.slots.len() { at + 1 } else { 0 }
+    /// Returns the index of the slot after `index`, wrapping around at the end of the table.
+    fn next(&self, index: usize) -> usize {
+        if index + 1 < self.slots.len() { index + 1 } else { 0 }
     }
 
-    /// The number of probe steps from the slot `from` to the slot `to`, wrapping around at the end of the table.
-    fn steps(&self, from: usize, to: usize) -> usize {
+    /// Returns the number of probe steps from the slot `from` to the slot `to`, wrapping around at the end of the
+    /// table.
+    fn probe_distance(&self, from: usize, to: usize) -> usize {
         if from <= to { to - from } else { to + self.slots.len() - from }
     }
 
@@ -279,12 +281,12 @@ impl Table {
     /// inserted.
     #[inline(always)]
     fn search(&self, wanted: u32) -> Result<usize, usize> {
-        let mut at = self.home(wanted);
+        let mut index = self.home_slot(wanted);
         loop {
-            match self.slots[at].key_plus_1 {
-                0 => return Err(at),
-                found if found == wanted => return Ok(at),
-                _ => at = self.next(at),
+            match self.slots[index].key_plus_1 {
+                0 => return Err(index),
+                found if found == wanted => return Ok(index),
+                _ => index = self.next(index),
             }
         }
     }
@@ -303,7 +305,8 @@ impl Table {
             self.grow_to((self.slots.len() * 2).max(16));
         }
         let free = self.search(key_plus_1(key)).expect_err("a key has one slot");
-        self.slots[free] = Slot { key_plus_1: key_plus_1(key), many_plus_1: 0, one: self.initial_value(key).cloned() };
+        self.slots[free] =
+            Slot { key_plus_1: key_plus_1(key), sibling_set_plus_1: 0, single: self.initial_value(key).cloned() };
         free
     }
 
@@ -329,16 +332,16 @@ impl Table {
 
     /// Empties the slot `gap`, and shifts later entries back so that linear probing still finds them.
     fn close_gap(&mut self, mut gap: usize) {
-        let mut at = gap;
+        let mut index = gap;
         loop {
-            at = self.next(at);
-            let key_plus_1 = self.slots[at].key_plus_1;
+            index = self.next(index);
+            let key_plus_1 = self.slots[index].key_plus_1;
             if key_plus_1 == 0 {
                 break;
             }
-            if self.steps(self.home(key_plus_1), at) >= self.steps(gap, at) {
-                self.slots[gap] = std::mem::take(&mut self.slots[at]);
-                gap = at;
+            if self.probe_distance(self.home_slot(key_plus_1), index) >= self.probe_distance(gap, index) {
+                self.slots[gap] = std::mem::take(&mut self.slots[index]);
+                gap = index;
             }
         }
         self.slots[gap] = Slot::default();
@@ -366,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_has_one_version_then_two_then_one_again() {
+    fn siblings_are_added_then_superseded() {
         let mut table = Table::new();
         let key = KeyId(7);
         assert!(table.get(key).is_empty());
@@ -388,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_of_a_key_depends_on_the_key() {
+    fn hash_depends_on_key() {
         let mut table = Table::new();
         let version = write(1, &[], &[], 1);
         let [a, b] = [KeyId(1), KeyId(2)].map(|key| {
@@ -400,7 +403,7 @@ mod tests {
 
     /// A node stores only a subset of the key ids, and no pattern of ids may cause long probe sequences.
     #[test]
-    fn keys_lie_close_to_their_homes_whatever_their_numbers() {
+    fn probe_sequences_stay_short_for_any_key_pattern() {
         let version = write(1, &[], &[], 1);
         let owns: [fn(u32) -> bool; 4] =
             [|_| true, |key| key % 5 < 3, |key| key < 3_000 || key % 50 == 0, |key| key % 64 == 0];
@@ -410,13 +413,18 @@ mod tests {
                 table.apply(KeyId(key), &version, DOTTED, ClockScope::Write);
             }
             let occupied = table.slots.iter().enumerate().filter(|(_, slot)| slot.key_plus_1 != 0);
-            let steps: usize = occupied.map(|(at, slot)| table.steps(table.home(slot.key_plus_1), at)).sum();
-            assert!(steps < 2 * table.len() as usize, "{pattern}: {steps} steps for {} keys", table.len());
+            let probe_distance: usize =
+                occupied.map(|(index, slot)| table.probe_distance(table.home_slot(slot.key_plus_1), index)).sum();
+            assert!(
+                probe_distance < 2 * table.len() as usize,
+                "{pattern}: {probe_distance} steps for {} keys",
+                table.len()
+            );
         }
     }
 
     #[test]
-    fn the_table_does_what_a_map_does() {
+    fn table_matches_btree_map() {
         // In the small table, probe sequences often wrap around the end.
         [12, 300].into_iter().for_each(behaves_like_a_map);
     }
@@ -427,29 +435,29 @@ mod tests {
         // Reserving gives the table sizes that are not powers of two.
         table.reserve(7);
         let mut map: BTreeMap<KeyId, Siblings> = BTreeMap::new();
-        let mut chance = 1u64;
+        let mut rng_state = 1u64;
         for number in 0..20_000u64 {
-            chance = chance.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            let draw = chance >> 33;
+            rng_state = rng_state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            let sample = rng_state >> 33;
             // Some key ids are adjacent and some a thousand apart, so that clusters of occupied slots form and break
             // up.
-            let key = KeyId((draw % keys) as u32 * if draw & 512 == 0 { 1 } else { 1_000 });
-            let held = map.get(&key).cloned().unwrap_or_default();
-            assert_eq!(table.get(key), &held[..]);
-            match draw >> 10 & 7 {
+            let key = KeyId((sample % keys) as u32 * if sample & 512 == 0 { 1 } else { 1_000 });
+            let stored = map.get(&key).cloned().unwrap_or_default();
+            assert_eq!(table.get(key), &stored[..]);
+            match sample >> 10 & 7 {
                 0 | 1 => {
-                    assert_eq!(table.remove(key), held);
+                    assert_eq!(table.remove(key), stored);
                     map.remove(&key);
                 }
                 2 => {
-                    let single = Siblings::one(write(9, &held, &held, number));
-                    assert_eq!(table.replace(key, single.clone()), held);
+                    let single = Siblings::one(write(9, &stored, &stored, number));
+                    assert_eq!(table.replace(key, single.clone()), stored);
                     map.insert(key, single);
                 }
                 choice => {
-                    let context = if choice & 1 == 0 { &held[..] } else { &[] };
-                    let version = write(choice as u32, &held, context, number);
-                    let before = versions_hash(&held);
+                    let context = if choice & 1 == 0 { &stored[..] } else { &[] };
+                    let version = write(choice as u32, &stored, context, number);
+                    let before = versions_hash(&stored);
                     let change = table.apply(key, &version, DOTTED, ClockScope::Write);
                     let applied = map.entry(key).or_default().apply(&version, DOTTED, ClockScope::Write);
                     assert_eq!(
@@ -461,9 +469,9 @@ mod tests {
         }
         assert_eq!(table.keys_sorted(), map.keys().copied().collect::<Vec<_>>());
         assert_eq!(u64::from(table.len()), map.len() as u64);
-        assert!(map.values().any(|held| held.len() > 2), "the side slab was used");
-        for (key, held) in &map {
-            assert_eq!(table.remove(*key), *held);
+        assert!(map.values().any(|stored| stored.len() > 2), "the side slab was used");
+        for (key, stored) in &map {
+            assert_eq!(table.remove(*key), *stored);
         }
         assert!(table.is_empty());
     }

@@ -15,7 +15,7 @@ use crate::kernel::map::Map;
 use crate::version::{Version, WriteId};
 
 /// Columns up to this length are plain lists, because compressing them would cost more space and time than it saves.
-const SHORT: usize = 500;
+const MAX_PLAIN_LEN: usize = 500;
 
 /// How the numbers of a column are transformed before they are encoded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,45 +44,45 @@ impl ColumnEncoding {
 /// A column that is being filled.
 #[derive(Debug)]
 struct Column {
-    form: ColumnEncoding,
+    encoding: ColumnEncoding,
     last: i64,
     codes: Vec<u64>,
 }
 
 impl Column {
-    const fn new(form: ColumnEncoding) -> Column {
-        Column { form, last: 0, codes: Vec::new() }
+    const fn new(encoding: ColumnEncoding) -> Column {
+        Column { encoding, last: 0, codes: Vec::new() }
     }
 
     fn push(&mut self, number: i64) {
-        let from_last = number - std::mem::replace(&mut self.last, number);
-        self.codes.push(match self.form {
+        let delta = number - std::mem::replace(&mut self.last, number);
+        self.codes.push(match self.encoding {
             ColumnEncoding::Plain => number as u64,
-            ColumnEncoding::Delta => from_last as u64,
+            ColumnEncoding::Delta => delta as u64,
             ColumnEncoding::Signed => zigzag(number),
-            ColumnEncoding::SignedDelta => zigzag(from_last),
+            ColumnEncoding::SignedDelta => zigzag(delta),
         });
     }
 
     fn packed(&self) -> Json {
-        if self.codes.len() <= SHORT {
-            return json!([self.form.name(), self.codes]);
+        if self.codes.len() <= MAX_PLAIN_LEN {
+            return json!([self.encoding.name(), self.codes]);
         }
         let mut bytes = Vec::with_capacity(self.codes.len());
         for code in &self.codes {
-            varint(*code, &mut bytes);
+            write_varint(*code, &mut bytes);
         }
-        json!([self.form.name(), deflate_base64(&bytes)])
+        json!([self.encoding.name(), deflate_base64(&bytes)])
     }
 }
 
-/// Small numbers of either sign become small numbers: 0, -1, 1, -2, …
+/// Zigzag-encodes a signed integer, in the order 0, -1, 1, -2 and so on.
 const fn zigzag(number: i64) -> u64 {
     (number << 1 ^ number >> 63) as u64
 }
 
-/// Seven bits a byte, the lowest first; all bytes but the last have the eighth set.
-fn varint(mut code: u64, bytes: &mut Vec<u8>) {
+/// Appends a LEB128 varint: seven bits per byte, lowest first, with the high bit marking continuation.
+fn write_varint(mut code: u64, bytes: &mut Vec<u8>) {
     while code > 0x7f {
         bytes.push(code as u8 | 0x80);
         code >>= 7;
@@ -90,7 +90,7 @@ fn varint(mut code: u64, bytes: &mut Vec<u8>) {
     bytes.push(code as u8);
 }
 
-/// Not generic, so that it is optimised whichever crate calls.
+/// Appends a row. Not generic, so that it is optimised regardless of the calling crate.
 #[inline(never)]
 fn push_row(columns: &mut [Column], row: &[i64]) {
     for (column, number) in columns.iter_mut().zip(row) {
@@ -111,18 +111,18 @@ impl VersionNumbers {
         self.0.get(&(key, version.write(), version.hash())).copied()
     }
 
-    /// The page's numbers for these versions, relative to `origin`. Versions without a number are skipped.
+    /// Returns the page's numbers for these versions, relative to `origin`. Versions without a number are skipped.
     pub fn relative_to(&self, origin: i64, key: KeyId, versions: &[Version]) -> Vec<i64> {
         versions.iter().filter_map(|version| Some(self.get(key, version)? - origin)).collect()
     }
 }
 
-/// Rows of numbers as named columns.
+/// Encodes rows of numbers as named columns.
 pub fn encode_table<const N: usize>(
     columns: [(&str, ColumnEncoding); N],
     rows: impl Iterator<Item = [i64; N]>,
 ) -> Json {
-    let mut filled = columns.map(|(_, form)| Column::new(form));
+    let mut filled = columns.map(|(_, encoding)| Column::new(encoding));
     for row in rows {
         push_row(&mut filled, &row);
     }
@@ -130,9 +130,9 @@ pub fn encode_table<const N: usize>(
 }
 
 /// Encodes one list of numbers per row, as the lists' lengths and their concatenated numbers.
-pub fn encode_lists<I: IntoIterator<Item = i64>>(form: ColumnEncoding, rows: impl Iterator<Item = I>) -> Json {
+pub fn encode_lists<I: IntoIterator<Item = i64>>(encoding: ColumnEncoding, rows: impl Iterator<Item = I>) -> Json {
     let mut counts = Column::new(ColumnEncoding::Plain);
-    let mut items = Column::new(form);
+    let mut items = Column::new(encoding);
     for row in rows {
         let mut count = 0;
         for item in row {
@@ -147,14 +147,15 @@ pub fn encode_lists<I: IntoIterator<Item = i64>>(form: ColumnEncoding, rows: imp
 /// Encodes strings, and replaces each line feed in them by a space.
 pub fn encode_strings(texts: impl Iterator<Item = String>) -> Json {
     let lines: Vec<String> = texts.map(|text| text.replace('\n', " ")).collect();
-    if lines.len() <= SHORT { json!(lines) } else { json!(deflate_base64(lines.join("\n").as_bytes())) }
+    if lines.len() <= MAX_PLAIN_LEN { json!(lines) } else { json!(deflate_base64(lines.join("\n").as_bytes())) }
 }
 
-/// Deflated, in base64. The highest level takes four times as long, and saves 2 %.
+/// Deflates the bytes and encodes them in Base64. The highest compression level would take four times as long to save 2
+/// %.
 pub fn deflate_base64(bytes: &[u8]) -> String {
     let mut deflated = DeflateEncoder::new(Vec::new(), Compression::new(4));
     let written = deflated.write_all(bytes).and_then(|()| deflated.finish());
-    BASE64_STANDARD.encode(written.expect("memory takes all that is written to it"))
+    BASE64_STANDARD.encode(written.expect("writing to a Vec cannot fail"))
 }
 
 #[cfg(test)]
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_column_is_a_list_and_a_long_one_has_a_byte_for_each_number_near_the_last() {
+    fn short_columns_are_lists_and_long_columns_are_varints() {
         let rows = [[1_000, 300, -1, 70], [1_001, 0, 2, 69]];
         let columns = [
             ("at", ColumnEncoding::Delta),
@@ -185,17 +186,17 @@ mod tests {
         let short = encode_table(columns, rows.into_iter());
         let expected = json!({ "at": ["rising", [1_000, 1]], "lane": ["plain", [300, 0]], "by": ["signed", [1, 4]], "of": ["walking", [140, 1]] });
         assert_eq!(short, expected);
-        let long = encode_table(columns, rows.into_iter().cycle().take(SHORT + 1));
+        let long = encode_table(columns, rows.into_iter().cycle().take(MAX_PLAIN_LEN + 1));
         assert_eq!(bytes(&long["lane"][1])[..4], [0xac, 0x02, 0, 0xac]);
         assert_eq!(bytes(&long["by"][1])[..3], [1, 4, 1]);
     }
 
     #[test]
-    fn lists_are_encoded_with_their_lengths_and_texts_without_line_feeds() {
+    fn encodes_list_lengths_and_replaces_line_feeds() {
         let lists = encode_lists(ColumnEncoding::Plain, [vec![5, 6], vec![], vec![7]].into_iter());
         assert_eq!(lists, json!([["plain", [2, 0, 1]], ["plain", [5, 6, 7]]]));
         assert_eq!(encode_strings(["a".to_string(), "b\nc".to_string()].into_iter()), json!(["a", "b c"]));
-        let many = encode_strings((0..=SHORT).map(|number| number.to_string()));
+        let many = encode_strings((0..=MAX_PLAIN_LEN).map(|number| number.to_string()));
         assert!(bytes(&many).starts_with(b"0\n1\n2\n"));
     }
 }

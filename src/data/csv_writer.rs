@@ -1,4 +1,4 @@
-//! Writes tables.
+//! Writes CSV tables, escaping cells that a spreadsheet would evaluate as formulas.
 
 use std::io::Write;
 
@@ -9,36 +9,36 @@ use crate::measure::number::{push_decimal, push_plain};
 /// A CSV file that is written row by row.
 pub struct CsvWriter<'a> {
     writer: csv::Writer<&'a mut dyn Write>,
-    written: Result<(), csv::Error>,
+    status: Result<(), csv::Error>,
 }
 
 impl<'a> CsvWriter<'a> {
     pub fn new(out: &'a mut dyn Write, header: Vec<String>) -> CsvWriter<'a> {
         let writer = csv::WriterBuilder::new().terminator(csv::Terminator::Any(b'\n')).from_writer(out);
-        let mut lines = CsvWriter { writer, written: Ok(()) };
-        lines.write_row(header);
-        lines
+        let mut csv_writer = CsvWriter { writer, status: Ok(()) };
+        csv_writer.write_row(header);
+        csv_writer
     }
 
     /// Writes one row. After the first error, further rows are dropped.
     pub fn write_row(&mut self, row: Vec<String>) {
-        if self.written.is_ok() {
-            self.written = self.writer.write_record(row.into_iter().map(escape_formula));
+        if self.status.is_ok() {
+            self.status = self.writer.write_record(row.into_iter().map(escape_formula));
         }
     }
 
-    /// Writes one row: the `labels`, the `numbers` of the `metrics`, and the numbers of `further` columns. All cells of
-    /// a column have one type, whatever their values.
+    /// Writes one row: the `labels`, the `numbers` of the `metrics`, and any `extra` columns. All cells in a column are
+    /// formatted as the same type, whatever their values.
     pub fn write_numbers(
         &mut self,
         labels: Vec<String>,
         metrics: &[Metric],
         numbers: &[Option<f64>],
-        further: &[Option<f64>],
+        extra: &[Option<f64>],
     ) {
         let mut row = csv::ByteRecord::from_iter(labels.into_iter().map(escape_formula));
         let mut cell = String::new();
-        for (column, number) in numbers.iter().chain(further).enumerate() {
+        for (column, number) in numbers.iter().chain(extra).enumerate() {
             cell.clear();
             match *number {
                 Some(number) if metrics.get(column).is_some_and(Metric::is_whole) => push_plain(&mut cell, number),
@@ -47,15 +47,17 @@ impl<'a> CsvWriter<'a> {
             }
             row.push_field(cell.as_bytes());
         }
-        if self.written.is_ok() {
-            self.written = self.writer.write_byte_record(&row);
+        if self.status.is_ok() {
+            self.status = self.writer.write_byte_record(&row);
         }
     }
 
+    /// Flushes the writer.
+    ///
     /// # Errors
-    /// The first I/O error that occurred while rows were written.
+    /// Returns the first I/O error that occurred while writing.
     pub fn finish(mut self) -> std::io::Result<()> {
-        self.written?;
+        self.status?;
         self.writer.flush()
     }
 }

@@ -12,9 +12,9 @@ pub struct Decimal {
 /// Why a decimal cannot be converted to a whole number of units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Inexact {
-    /// A part of a unit remains.
+    /// The result has a fractional part.
     Fraction,
-    /// More than 2^128 units.
+    /// The result overflows 128 bits.
     TooMany,
 }
 
@@ -23,19 +23,19 @@ impl Decimal {
     ///
     /// `None` if there is no digit before the point, none behind it, or more than 38 digits.
     pub fn split(text: &str) -> Option<(Decimal, &str)> {
-        let digits_of = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
-        let whole = digits_of(text);
+        let count_digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
+        let whole = count_digits(text);
         if whole == 0 {
             return None;
         }
         let mut fraction = "";
         let mut rest = &text[whole..];
-        if let Some(behind) = rest.strip_prefix('.') {
-            let length = digits_of(behind);
+        if let Some(after_point) = rest.strip_prefix('.') {
+            let length = count_digits(after_point);
             if length == 0 {
                 return None;
             }
-            (fraction, rest) = behind.split_at(length);
+            (fraction, rest) = after_point.split_at(length);
         }
         let fraction = fraction.trim_end_matches('0');
         let mut digits: u128 = 0;
@@ -45,7 +45,7 @@ impl Decimal {
         Some((Decimal { digits, scale: fraction.len() as u32 }, rest))
     }
 
-    /// The number times `unit`, if that is whole.
+    /// Multiplies by `unit`, failing unless the result is an integer.
     pub fn times(self, unit: u128) -> Result<u128, Inexact> {
         let product = self.digits.checked_mul(unit).ok_or(Inexact::TooMany)?;
         let divisor = 10u128.checked_pow(self.scale).ok_or(Inexact::Fraction)?;
@@ -56,8 +56,8 @@ impl Decimal {
         Decimal { digits, scale: 0 }
     }
 
-    /// The number times 10^`power`. Like the other arithmetic here, it saturates at 128 bits, a value that all callers
-    /// reject as too large.
+    /// Multiplies by 10^`power`. Like the other arithmetic here, saturates at 128 bits, which all callers reject as too
+    /// large.
     pub fn shifted(self, power: i32) -> Decimal {
         let scale = if self.digits == 0 { 0 } else { i64::from(self.scale) - i64::from(power) };
         let digits = self.digits.saturating_mul(10u128.saturating_pow((-scale).max(0) as u32));
@@ -79,7 +79,7 @@ impl Decimal {
         10u128.checked_pow(self.scale).map_or(0, |divisor| self.digits / divisor)
     }
 
-    /// The nearest floating-point number.
+    /// Returns the nearest floating-point number.
     pub fn to_f64(self) -> f64 {
         format!("{}e-{}", self.digits, self.scale).parse().expect("digits and an exponent are a number")
     }

@@ -7,27 +7,27 @@ use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
 use crate::measure::histogram::Histogram;
 
-/// One interval for each tagged histogram of nanoseconds. No tag has a comma.
-pub fn write(comment: &str, from: Duration, length: Duration, all: &[(String, &Histogram<11>)]) -> Vec<u8> {
+/// Encodes a log with one interval per tagged histogram of nanoseconds. Tags must not contain commas.
+pub fn write(comment: &str, start: Duration, length: Duration, histograms: &[(String, &Histogram<11>)]) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut serializer = V2DeflateSerializer::new();
     let mut builder = IntervalLogWriterBuilder::new();
     let mut log =
-        builder.add_comment(comment).begin_log_with(&mut bytes, &mut serializer).expect("memory does not fail");
-    for (tag, histogram) in all {
-        log.write_histogram(&hdr(histogram), from, length, Tag::new(tag)).expect("memory does not fail");
+        builder.add_comment(comment).begin_log_with(&mut bytes, &mut serializer).expect("writing to a Vec cannot fail");
+    for (tag, histogram) in histograms {
+        log.write_histogram(&to_hdr(histogram), start, length, Tag::new(tag)).expect("writing to a Vec cannot fail");
     }
     bytes
 }
 
 /// Converts a histogram into an HDR histogram with three significant digits.
-fn hdr(ours: &Histogram<11>) -> hdrhistogram::Histogram<u64> {
+fn to_hdr(source: &Histogram<11>) -> hdrhistogram::Histogram<u64> {
     // Readers allocate the whole range, so it exceeds about an hour only if a value does.
-    let greatest = ours.range().map_or(0, |(_, greatest)| greatest).max(4_000_000_000_000);
-    let bounds = hdrhistogram::Histogram::new_with_bounds(1, greatest, 3);
+    let max = source.range().map_or(0, |(_, max)| max).max(4_000_000_000_000);
+    let bounds = hdrhistogram::Histogram::new_with_bounds(1, max, 3);
     let mut histogram = bounds.expect("it is a valid range");
-    for (least, _, count) in ours.cells() {
-        histogram.record_n(least, count).expect("the ranges are the same");
+    for (lower_bound, _, count) in source.cells() {
+        histogram.record_n(lower_bound, count).expect("the ranges are the same");
     }
     histogram
 }

@@ -7,7 +7,7 @@ use std::fmt;
 
 use super::suggestions::spelling_hint;
 
-/// Reads as `file:line: field: reason (got …, allowed …); hint`, without the parts that it lacks.
+/// An input error, displayed as `file:line: field: reason (got …, allowed …); hint`. Unset parts are omitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InputError(Box<Parts>);
 
@@ -36,7 +36,7 @@ impl InputError {
         InputError::from_reason(Reason::Other(reason.into()))
     }
 
-    /// An error for input with two possible meanings. `readings` are unambiguous spellings of both.
+    /// Returns an error for input with two possible meanings. `readings` are unambiguous spellings of both.
     pub fn ambiguous(what: String, readings: [String; 2]) -> InputError {
         InputError::from_reason(Reason::Ambiguous { what, readings })
     }
@@ -45,7 +45,7 @@ impl InputError {
         InputError::from_reason(Reason::OverLimit { limit, unit })
     }
 
-    /// An error for a name that is not among the `known` names of its kind.
+    /// Returns an error for a name that is not among the `known` names of its kind.
     pub fn unknown<'a>(kind: &'static str, name: &str, known: impl IntoIterator<Item = &'a str>) -> InputError {
         InputError::from_reason(Reason::Unknown { kind, name: name.into() }).suggest(name, known)
     }
@@ -60,7 +60,7 @@ impl InputError {
         self
     }
 
-    /// The line counts from 1, and is shown only with a file.
+    /// Sets the one-based line number, which is displayed only with a file name.
     pub fn on_line(mut self, line: u32) -> InputError {
         self.0.line = Some(line);
         self
@@ -139,7 +139,7 @@ impl From<std::io::Error> for InputError {
     }
 }
 
-/// For the functions whose released signatures have a text as their error.
+/// Supports the released functions whose error type is `String`.
 impl From<InputError> for String {
     fn from(error: InputError) -> String {
         error.to_string()
@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_parts_of_a_message_are_printed_in_a_fixed_order() {
+    fn displays_parts_in_fixed_order() {
         let error = InputError::new("not a count").hint("is the row cut?").allowed("0 to 255").got("-1");
         assert_eq!(
             error.field("east").on_line(7).field("replication").in_file("a.cql").to_string(),
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_omits_the_parts_that_are_not_set() {
+    fn omits_unset_parts() {
         assert_eq!(InputError::over_limit(9, "lines").in_file("a").to_string(), "a: more than the limit of 9 lines");
         assert_eq!(InputError::unknown("node", "n9", ["n1"]).to_string(), "unknown node \"n9\"; did you mean `n1`?");
     }

@@ -1,9 +1,11 @@
-//! JSON to text and back. `serde_json`'s functions are generic, so they are optimised only if they are called from here.
+//! Non-generic wrappers around `serde_json`, whose generic functions are optimised only if instantiated in this crate.
 
 use serde_json::Value as Json;
 
+/// Parses JSON.
+///
 /// # Errors
-/// The bytes are not JSON.
+/// Fails if the bytes are not valid JSON.
 #[inline(never)]
 pub fn parse(bytes: &[u8]) -> serde_json::Result<Json> {
     serde_json::from_slice(bytes)
@@ -11,7 +13,7 @@ pub fn parse(bytes: &[u8]) -> serde_json::Result<Json> {
 
 /// Formats JSON for result files: indented by two spaces, with a final newline.
 pub fn pretty(json: &Json) -> String {
-    let mut text = serde_json::to_string_pretty(json).expect("a JSON value has a text");
+    let mut text = serde_json::to_string_pretty(json).expect("serialising a JSON value cannot fail");
     text.push('\n');
     text
 }

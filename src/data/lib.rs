@@ -1,8 +1,8 @@
-//! Bytes to values and back: text, quantities, tables, histories, packed numbers and the words of traces. Nothing here
-//! knows scenarios.
+//! Parsing and serialisation for text, quantities, tables, histories, packed numbers and trace output. This crate does
+//! not depend on scenarios.
 //!
-//! This is a crate of its own so that the work for each row of a file is optimised, while the code above it is built fast.
-//! Only what the crate `dynamo-sim` exports of it is a stable API.
+//! It is a separate crate so that per-row work is optimised while the code above it compiles quickly. Only the items
+//! that `dynamo-sim` re-exports are a stable API.
 
 #![allow(missing_docs, reason = "an item whose name says it has no comment")]
 

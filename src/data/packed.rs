@@ -9,7 +9,7 @@ use crate::measure::{Metric, MetricValue};
 const DIGITS: &[u8; 64] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-_";
 
 /// The number of a float's bits that follow its tag. The top four bits are stored with the tag.
-const FLOAT: u32 = 60;
+const FLOAT_LOW_BITS: u32 = 60;
 
 /// The tag of an encoded value, stored in the lowest three bits of its first number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -17,7 +17,7 @@ enum Kind {
     /// A run of metrics that have no value.
     Absent,
     /// A run of repetitions of the previous value.
-    Again,
+    Repeat,
     Whole,
     Millionths,
     /// A count of millionths that is decoded by multiplying by 1e-6, which rounds differently from dividing by 1e6.
@@ -25,13 +25,13 @@ enum Kind {
     /// A numerator, followed by the denominator.
     Ratio,
     Float,
-    /// A non-numeric value, as its index in [`OTHERS`].
+    /// A non-numeric value, stored as its index in [`NON_NUMERIC`].
     Other,
 }
 
 const KINDS: [Kind; 8] = [
     Kind::Absent,
-    Kind::Again,
+    Kind::Repeat,
     Kind::Whole,
     Kind::Millionths,
     Kind::ByMillionth,
@@ -40,11 +40,11 @@ const KINDS: [Kind; 8] = [
     Kind::Other,
 ];
 
-const OTHERS: [MetricValue; 4] =
+const NON_NUMERIC: [MetricValue; 4] =
     [MetricValue::TooFewSamples, MetricValue::Never, MetricValue::NotJudged, MetricValue::NothingToMeasure];
 
 /// The code, under `Kind::Other`, of a lower bound. The bound's number follows.
-const AT_LEAST: u64 = OTHERS.len() as u64;
+const AT_LEAST: u64 = NON_NUMERIC.len() as u64;
 
 /// Encodes numbers as compact text.
 #[derive(Clone, Debug, Default)]
@@ -75,27 +75,27 @@ impl Packer {
             return self.write_value(MetricValue::Number(least));
         }
         let MetricValue::Number(number) = value else {
-            let index = OTHERS.iter().position(|other| *other == value);
-            return self.tagged(Kind::Other, index.expect("it is no number") as u64);
+            let index = NON_NUMERIC.iter().position(|other| *other == value);
+            return self.tagged(Kind::Other, index.expect("non-numeric values are listed in NON_NUMERIC") as u64);
         };
-        let is = |float: f64| float.to_bits() == number.to_bits();
+        let equals = |float: f64| float.to_bits() == number.to_bits();
         let whole = number as u64;
         let millionths = (number * 1e6).round() as u64;
         // Larger integers would take at least as many characters as a float.
-        if whole < 1 << 50 && is(whole as f64) {
+        if whole < 1 << 50 && equals(whole as f64) {
             self.tagged(Kind::Whole, whole);
-        } else if millionths < 1 << 50 && is(millionths as f64 / 1e6) {
+        } else if millionths < 1 << 50 && equals(millionths as f64 / 1e6) {
             self.tagged(Kind::Millionths, millionths);
-        } else if millionths < 1 << 50 && is(millionths as f64 * 1e-6) {
+        } else if millionths < 1 << 50 && equals(millionths as f64 * 1e-6) {
             self.tagged(Kind::ByMillionth, millionths);
-        } else if let Some((part, tagged)) = ratio(number) {
-            self.tagged(Kind::Ratio, part);
-            self.write_u64(tagged);
+        } else if let Some((numerator, denominator)) = ratio(number) {
+            self.tagged(Kind::Ratio, numerator);
+            self.write_u64(denominator);
         } else {
             let bits = number.to_bits();
-            self.tagged(Kind::Float, bits >> FLOAT);
-            for from in (0..FLOAT).step_by(6) {
-                self.digit(bits >> from);
+            self.tagged(Kind::Float, bits >> FLOAT_LOW_BITS);
+            for shift in (0..FLOAT_LOW_BITS).step_by(6) {
+                self.digit(bits >> shift);
             }
         }
     }
@@ -109,7 +109,7 @@ impl Packer {
             let value = values.next_if(|(known, _)| known == metric).map(|(_, value)| *value);
             let kind = match value {
                 None => Some(Kind::Absent),
-                Some(value) if last.is_some_and(|last| is_same(last, value)) => Some(Kind::Again),
+                Some(value) if last.is_some_and(|last| is_bit_identical(last, value)) => Some(Kind::Repeat),
                 Some(_) => None,
             };
             if pending.1 > 0 && kind != Some(pending.0) {
@@ -123,20 +123,20 @@ impl Packer {
                 last = Some(value);
             }
         }
-        assert!(values.next().is_none(), "a metric of results is in the vocabulary, and in its order");
+        assert!(values.next().is_none(), "values must be in vocabulary order");
         if pending.1 > 0 {
             self.tagged(pending.0, pending.1);
         }
     }
 
-    /// The text: letters, digits, `-` and `_`.
+    /// Returns the encoded text, which consists of letters, digits, `-` and `_`.
     pub fn finish(self) -> String {
         self.0
     }
 }
 
-/// Whether two values are the same to the last bit.
-fn is_same(left: MetricValue, right: MetricValue) -> bool {
+/// Returns whether two values are the same to the last bit.
+fn is_bit_identical(left: MetricValue, right: MetricValue) -> bool {
     match (left, right) {
         (MetricValue::Number(number), MetricValue::Number(right)) => number.to_bits() == right.to_bits(),
         _ => left == right,
@@ -145,18 +145,18 @@ fn is_same(left: MetricValue, right: MetricValue) -> bool {
 
 /// Finds, by continued fractions, a ratio of integers that equals this float exactly and is shorter to encode.
 fn ratio(number: f64) -> Option<(u64, u64)> {
-    const MOST: f64 = (1u64 << 24) as f64;
-    let mut before = (0.0, 1.0);
-    let mut now = (1.0, 0.0);
+    const MAX_TERM: f64 = (1u64 << 24) as f64;
+    let mut previous = (0.0, 1.0);
+    let mut current = (1.0, 0.0);
     let mut rest = number;
-    while (0.0..MOST).contains(&rest) {
+    while (0.0..MAX_TERM).contains(&rest) {
         let whole = rest.floor();
-        (before, now) = (now, (whole * now.0 + before.0, whole * now.1 + before.1));
-        if now.0 > MOST || now.1 > MOST {
+        (previous, current) = (current, (whole * current.0 + previous.0, whole * current.1 + previous.1));
+        if current.0 > MAX_TERM || current.1 > MAX_TERM {
             return None;
         }
-        if (now.0 / now.1).to_bits() == number.to_bits() {
-            return Some((now.0 as u64, now.1 as u64));
+        if (current.0 / current.1).to_bits() == number.to_bits() {
+            return Some((current.0 as u64, current.1 as u64));
         }
         rest = 1.0 / (rest - whole);
     }
@@ -172,7 +172,7 @@ impl<'a> Unpacker<'a> {
         Unpacker(text.as_bytes().iter())
     }
 
-    /// Whether the whole text has been read.
+    /// Returns whether the whole text has been read.
     pub fn is_at_end(&self) -> bool {
         self.0.len() == 0
     }
@@ -191,18 +191,18 @@ impl<'a> Unpacker<'a> {
     /// Reads an integer.
     pub fn read_u64(&mut self) -> Option<u64> {
         let mut number = 0u64;
-        let mut at = 0;
+        let mut shift = 0;
         loop {
             let digit = self.digit()?;
             let bits = digit % 32;
-            if at >= u64::BITS || bits << at >> at != bits {
+            if shift >= u64::BITS || bits << shift >> shift != bits {
                 return None;
             }
-            number |= bits << at;
+            number |= bits << shift;
             if digit < 32 {
                 return Some(number);
             }
-            at += 5;
+            shift += 5;
         }
     }
 
@@ -211,32 +211,32 @@ impl<'a> Unpacker<'a> {
         Some((KINDS[(number % 8) as usize], number / 8))
     }
 
-    fn value_of(&mut self, kind: Kind, number: u64) -> Option<MetricValue> {
+    fn decode_value(&mut self, kind: Kind, number: u64) -> Option<MetricValue> {
         Some(MetricValue::Number(match kind {
-            Kind::Absent | Kind::Again => return None,
+            Kind::Absent | Kind::Repeat => return None,
             Kind::Whole => number as f64,
             Kind::Millionths => number as f64 / 1e6,
             Kind::ByMillionth => number as f64 * 1e-6,
             Kind::Ratio => number as f64 / self.read_u64()? as f64,
             Kind::Float => {
-                let mut bits = Some(number).filter(|bits| *bits < 16)? << FLOAT;
-                for from in (0..FLOAT).step_by(6) {
-                    bits |= self.digit()? << from;
+                let mut bits = Some(number).filter(|bits| *bits < 16)? << FLOAT_LOW_BITS;
+                for shift in (0..FLOAT_LOW_BITS).step_by(6) {
+                    bits |= self.digit()? << shift;
                 }
                 f64::from_bits(bits)
             }
             Kind::Other if number == AT_LEAST => {
                 let (kind, number) = self.tagged().filter(|(kind, _)| *kind != Kind::Other)?;
-                return self.value_of(kind, number)?.number().map(MetricValue::AtLeast);
+                return self.decode_value(kind, number)?.number().map(MetricValue::AtLeast);
             }
-            Kind::Other => return OTHERS.get(usize::try_from(number).ok()?).copied(),
+            Kind::Other => return NON_NUMERIC.get(usize::try_from(number).ok()?).copied(),
         }))
     }
 
     /// Reads a metric's value.
     pub fn read_value(&mut self) -> Option<MetricValue> {
         let (kind, number) = self.tagged()?;
-        self.value_of(kind, number)
+        self.decode_value(kind, number)
     }
 
     /// Reads the rest of the text as values of the columns in `vocabulary`, omitting absent ones.
@@ -245,16 +245,16 @@ impl<'a> Unpacker<'a> {
         let mut rest = vocabulary;
         while !rest.is_empty() {
             let (kind, number) = self.tagged()?;
-            let count = if matches!(kind, Kind::Absent | Kind::Again) { usize::try_from(number).ok()? } else { 1 };
-            let (here, after) = rest.split_at_checked(count)?;
+            let count = if matches!(kind, Kind::Absent | Kind::Repeat) { usize::try_from(number).ok()? } else { 1 };
+            let (columns, after) = rest.split_at_checked(count)?;
             rest = after;
             match kind {
                 Kind::Absent => {}
-                Kind::Again => {
+                Kind::Repeat => {
                     let (_, last) = *values.last()?;
-                    values.extend(here.iter().map(|metric| (metric.clone(), last)));
+                    values.extend(columns.iter().map(|metric| (metric.clone(), last)));
                 }
-                kind => values.push((here[0].clone(), self.value_of(kind, number)?)),
+                kind => values.push((columns[0].clone(), self.decode_value(kind, number)?)),
             }
         }
         self.is_at_end().then_some(values)
@@ -272,15 +272,16 @@ mod tests {
     }
 
     #[test]
-    fn numbers_read_back_to_the_last_bit() {
+    fn numbers_round_trip_exactly() {
         let lengths = [(0.0, 1), (3.0, 1), (98.0, 2), (2.208768, 5), (97.0 / 98.0, 4), (0.1 + 0.2, 11), (1e300, 12)];
         for (number, length) in lengths {
             assert_eq!(packed(number).len(), length, "{number} is {}", packed(number));
         }
         let hard = [-0.0, 5e-324, f64::MAX, f64::INFINITY, -7.0, 1e21, 123_456_789.123_456_79, (1u64 << 50) as f64];
-        let shares =
-            (1..2_000).map(|tagged| 7.0 / f64::from(tagged)).chain((1..2_000).map(|ns| f64::from(ns) * 1.7 / 1e6));
-        for number in hard.into_iter().chain(lengths.map(|(number, _)| number)).chain(shares) {
+        let fractions = (1..2_000)
+            .map(|denominator| 7.0 / f64::from(denominator))
+            .chain((1..2_000).map(|ns| f64::from(ns) * 1.7 / 1e6));
+        for number in hard.into_iter().chain(lengths.map(|(number, _)| number)).chain(fractions) {
             let text = packed(number);
             let read = Unpacker::new(&text).read_value().and_then(MetricValue::number).map(f64::to_bits);
             assert_eq!(read, Some(number.to_bits()), "{number} is {text}");
@@ -293,16 +294,20 @@ mod tests {
     }
 
     #[test]
-    fn packed_values_are_read_back_with_their_metrics() {
+    fn metric_values_round_trip() {
         let vocabulary = Metric::all();
         let values: Vec<(Metric, MetricValue)> = vocabulary
             .iter()
             .enumerate()
-            .filter(|(at, _)| at % 7 > 1)
-            .map(|(at, metric)| {
+            .filter(|(index, _)| index % 7 > 1)
+            .map(|(index, metric)| {
                 (
                     metric.clone(),
-                    if at % 5 == 0 { OTHERS[at % 4] } else { MetricValue::Number((at / 20 % 3) as f64 / 3.0) },
+                    if index % 5 == 0 {
+                        NON_NUMERIC[index % 4]
+                    } else {
+                        MetricValue::Number((index / 20 % 3) as f64 / 3.0)
+                    },
                 )
             })
             .collect();

@@ -1,4 +1,4 @@
-//! The parts of a run that a journal packs: values of metrics, latencies and freshness.
+//! Packs a run's metric values, latencies and freshness data into text for the journal.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -18,16 +18,16 @@ use dynamo_sim_core::measure::samples::Samples;
 /// The number of outcomes of an operation: success and failure.
 pub const OUTCOMES: usize = 2;
 
-/// Metrics of some scope, in the order of the vocabulary.
+/// The metric values of one scope, in vocabulary order.
 pub type Values = Vec<(Metric, MetricValue)>;
 
-/// Values that another build has stored and this one has no metric for, by the name of their column.
+/// Values stored by another build for metrics that this build lacks, keyed by column name.
 pub type UnknownValues = Vec<(String, MetricValue)>;
 
-/// Reads the line that starts at byte offset `at`.
-pub fn read_line_at(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
+/// Reads the line that starts at byte `offset`.
+pub fn read_line_at(mut file: &File, offset: u64) -> std::io::Result<Vec<u8>> {
     let mut line = Vec::new();
-    file.seek(SeekFrom::Start(at))?;
+    file.seek(SeekFrom::Start(offset))?;
     BufReader::with_capacity(4_096, file).read_until(b'\n', &mut line)?;
     Ok(line)
 }
@@ -44,7 +44,7 @@ pub enum JournalColumn {
     Unknown(Arc<str>),
 }
 
-/// Separates the values of this build's metrics, in its order, from the others.
+/// Splits stored values into this build's metrics, sorted in vocabulary order, and unknown columns.
 pub fn partition_known(stored: Vec<(JournalColumn, MetricValue)>) -> (Values, UnknownValues) {
     let mut known = Vec::with_capacity(stored.len());
     let mut unknown = Vec::new();
@@ -63,7 +63,7 @@ pub fn partition_known(stored: Vec<(JournalColumn, MetricValue)>) -> (Values, Un
 /// The columns whose values a journal packs, in their order.
 #[derive(Clone, Debug)]
 pub enum JournalColumns {
-    /// All are metrics of this build, in its order. Their values need no [`partition_known`].
+    /// Every column is a metric of this build, in vocabulary order, so [`partition_known`] is not needed.
     Known(Vec<Metric>),
     Mixed(Vec<JournalColumn>),
 }
@@ -91,104 +91,106 @@ impl JournalColumns {
 }
 
 pub fn unpack_metric_values(text: &str) -> Option<Vec<MetricValue>> {
-    let mut from = Unpacker::new(text);
-    std::iter::from_fn(|| (!from.is_at_end()).then(|| from.read_value())).collect()
+    let mut unpacker = Unpacker::new(text);
+    std::iter::from_fn(|| (!unpacker.is_at_end()).then(|| unpacker.read_value())).collect()
 }
 
 /// Packs a latency histogram as the gaps between its occupied buckets, and the counts that differ from one.
-pub fn pack_latency(to: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &SparseHistogram)) {
+pub fn pack_latency(packer: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &SparseHistogram)) {
     let head = [*kind as u64, *outcome as u64, cells.min, cells.max, cells.cells.len() as u64];
     for number in head {
-        to.write_u64(number);
+        packer.write_u64(number);
     }
     let mut last = 0;
     for (cell, count) in &cells.cells {
-        to.write_u64(((cell - last) as u64) << 1 | u64::from(*count > 1));
+        packer.write_u64(((cell - last) as u64) << 1 | u64::from(*count > 1));
         if *count > 1 {
-            to.write_u64(*count);
+            packer.write_u64(*count);
         }
         last = *cell;
     }
 }
 
-/// Whether a count is plausible. The limit exceeds the operations of any one run.
+/// Returns whether a count is plausible. The limit exceeds the operations of any one run.
 pub fn is_plausible_count(count: u64) -> bool {
     u32::try_from(count).is_ok()
 }
 
-/// The index of the bucket that lies `step` after the previous bucket, if it is in range.
-fn next_cell(last: usize, step: u64, greatest: usize) -> Option<usize> {
-    usize::try_from(step).ok().and_then(|step| last.checked_add(step)).filter(|cell| *cell <= greatest)
+/// Returns the index of the bucket that lies `step` after the previous bucket, if it is in range.
+fn next_cell(last: usize, step: u64, max_cell: usize) -> Option<usize> {
+    usize::try_from(step).ok().and_then(|step| last.checked_add(step)).filter(|cell| *cell <= max_cell)
 }
 
 pub fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), SparseHistogram>> {
-    let greatest = Histogram::<11>::cell(LARGEST);
-    let mut from = Unpacker::new(text);
-    let mut all = BTreeMap::new();
-    while !from.is_at_end() {
-        let kind = from.read_u64()? as usize;
-        let outcome = from.read_u64()? as usize;
-        let mut cells = SparseHistogram { min: from.read_u64()?, max: from.read_u64()?, ..SparseHistogram::default() };
+    let max_cell = Histogram::<11>::cell(LARGEST);
+    let mut unpacker = Unpacker::new(text);
+    let mut histograms = BTreeMap::new();
+    while !unpacker.is_at_end() {
+        let kind = unpacker.read_u64()? as usize;
+        let outcome = unpacker.read_u64()? as usize;
+        let mut cells =
+            SparseHistogram { min: unpacker.read_u64()?, max: unpacker.read_u64()?, ..SparseHistogram::default() };
         let mut last = 0;
-        for _ in 0..from.read_u64()? {
-            let step = from.read_u64()?;
-            last = next_cell(last, step >> 1, greatest)?;
-            let count = if step & 1 == 1 { from.read_u64()? } else { 1 };
+        for _ in 0..unpacker.read_u64()? {
+            let step = unpacker.read_u64()?;
+            last = next_cell(last, step >> 1, max_cell)?;
+            let count = if step & 1 == 1 { unpacker.read_u64()? } else { 1 };
             cells.count = cells.count.checked_add(count).filter(|count| is_plausible_count(*count))?;
             cells.cells.push((last, count));
         }
-        let is_sound = kind < OpClass::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
-        if !is_sound {
+        let is_valid = kind < OpClass::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
+        if !is_valid {
             return None;
         }
-        all.insert((kind, outcome), cells);
+        histograms.insert((kind, outcome), cells);
     }
-    Some(all)
+    Some(histograms)
 }
 
-/// Cells with their reads, one and fresh unless said otherwise, and pairs by threshold; nothing if there was no read.
-pub fn pack_freshness(to: &mut Packer, freshness: &Freshness) {
+/// Packs the read counts of each cell, which default to one fresh read, and then the pair count of each threshold.
+/// Writes nothing if there were no reads.
+pub fn pack_freshness(packer: &mut Packer, freshness: &Freshness) {
     let cells: Vec<(usize, [u64; 2])> = freshness.cells().collect();
     let thresholds: Vec<(Threshold, u64)> = freshness.thresholds().collect();
     if cells.is_empty() && thresholds.is_empty() {
         return;
     }
-    to.write_u64(cells.len() as u64);
+    packer.write_u64(cells.len() as u64);
     let mut last = 0;
     for (cell, [fresh, reads]) in cells {
         let stale = reads - fresh;
-        to.write_u64(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
-        for (count, _) in [(reads, 1), (stale, 0)].into_iter().filter(|(count, usual)| count > usual) {
-            to.write_u64(count);
+        packer.write_u64(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
+        for (count, _) in [(reads, 1), (stale, 0)].into_iter().filter(|(count, default)| count > default) {
+            packer.write_u64(count);
         }
         last = cell;
     }
     for (threshold, pairs) in thresholds {
-        // Zero is no pair.
+        // A pair count is never zero, so a leading zero marks `Never`.
         match threshold {
-            Threshold::From(after) => [pairs, after.0].map(|number| to.write_u64(number)),
-            Threshold::Never => [0, pairs].map(|number| to.write_u64(number)),
+            Threshold::From(after) => [pairs, after.0].map(|number| packer.write_u64(number)),
+            Threshold::Never => [0, pairs].map(|number| packer.write_u64(number)),
         };
     }
 }
 
 pub fn unpack_freshness(text: &str) -> Option<Freshness> {
-    let mut from = Unpacker::new(text);
+    let mut unpacker = Unpacker::new(text);
     let mut freshness = Freshness::default();
     let mut last = 0;
     let mut reads = 0u64;
     let mut pairs = 0u64;
-    for _ in 0..if from.is_at_end() { 0 } else { from.read_u64()? } {
-        let step = from.read_u64()?;
+    for _ in 0..if unpacker.is_at_end() { 0 } else { unpacker.read_u64()? } {
+        let step = unpacker.read_u64()?;
         last = next_cell(last, step >> 2, Freshness::last_cell())?;
-        let here = if step & 2 == 2 { from.read_u64()? } else { 1 };
-        let stale = if step & 1 == 1 { from.read_u64()? } else { 0 };
-        reads = reads.checked_add(here).filter(|reads| is_plausible_count(*reads))?;
-        freshness.add_cell(last, [here.checked_sub(stale)?, here]);
+        let cell_reads = if step & 2 == 2 { unpacker.read_u64()? } else { 1 };
+        let stale = if step & 1 == 1 { unpacker.read_u64()? } else { 0 };
+        reads = reads.checked_add(cell_reads).filter(|reads| is_plausible_count(*reads))?;
+        freshness.add_cell(last, [cell_reads.checked_sub(stale)?, cell_reads]);
     }
-    while !from.is_at_end() {
-        let count = from.read_u64()?;
-        let other = from.read_u64()?;
+    while !unpacker.is_at_end() {
+        let count = unpacker.read_u64()?;
+        let other = unpacker.read_u64()?;
         let (threshold, count) =
             if count == 0 { (Threshold::Never, other) } else { (Threshold::From(Span(other)), count) };
         pairs = pairs.checked_add(count).filter(|pairs| is_plausible_count(*pairs))?;
@@ -197,21 +199,21 @@ pub fn unpack_freshness(text: &str) -> Option<Freshness> {
     Some(freshness)
 }
 
-/// Samples as text, in which form they stay until a number needs them. The first character tells their kind.
+/// Packs samples into text, where they stay until a statistic needs them. The first character identifies their kind.
 pub fn pack_samples(samples: &Samples) -> String {
-    let mut to = Packer::default();
+    let mut packer = Packer::default();
     if let Samples::Freshness(freshness) = samples {
-        pack_freshness(&mut to, freshness);
-        return tag_freshness_samples(&to.finish());
+        pack_freshness(&mut packer, freshness);
+        return tag_freshness_samples(&packer.finish());
     }
     if let Samples::Histogram(ok, failed) = samples {
-        pack_latency(&mut to, (&(0, 0), ok));
-        return format!("h{failed}.{}", to.finish());
+        pack_latency(&mut packer, (&(0, 0), ok));
+        return format!("h{failed}.{}", packer.finish());
     }
     unreachable!("there are two kinds of samples")
 }
 
-/// The text of [`pack_freshness`] as that of [`pack_samples`].
+/// Converts the output of [`pack_freshness`] to the format of [`pack_samples`].
 pub fn tag_freshness_samples(packed: &str) -> String {
     format!("f{packed}")
 }
@@ -224,30 +226,30 @@ pub fn unpack_samples(text: &str) -> Option<Samples> {
     Some(Samples::Histogram(unpack_latency(packed)?.pop_first()?.1, failed.parse::<u32>().ok()?.into()))
 }
 
-pub fn pack_series(to: &mut Packer, values: &[BucketValue]) {
+pub fn pack_series(packer: &mut Packer, values: &[BucketValue]) {
     for bucket in values {
-        to.write_value(bucket.value);
-        to.write_u64(bucket.samples);
-        to.write_value(MetricValue::Number(bucket.weight));
-        to.write_u64(bucket.failed);
+        packer.write_value(bucket.value);
+        packer.write_u64(bucket.samples);
+        packer.write_value(MetricValue::Number(bucket.weight));
+        packer.write_u64(bucket.failed);
         if bucket.failed > 0 {
-            to.write_value(bucket.with_failures_last.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
+            packer.write_value(bucket.with_failures_last.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
         }
     }
 }
 
-/// Journals before format 13 have no weights and no failures.
+/// Unpacks a time series. Journals before format 13 have no weights or failure counts.
 pub fn unpack_series(text: &str, has_weights: bool) -> Option<Vec<BucketValue>> {
-    let mut from = Unpacker::new(text);
-    std::iter::from_fn(|| (!from.is_at_end()).then(|| unpack_bucket(has_weights, &mut from))).collect()
+    let mut unpacker = Unpacker::new(text);
+    std::iter::from_fn(|| (!unpacker.is_at_end()).then(|| unpack_bucket(has_weights, &mut unpacker))).collect()
 }
 
-fn unpack_bucket(has_weights: bool, from: &mut Unpacker) -> Option<BucketValue> {
-    let mut bucket = BucketValue::new(from.read_value()?, from.read_u64()?);
+fn unpack_bucket(has_weights: bool, unpacker: &mut Unpacker) -> Option<BucketValue> {
+    let mut bucket = BucketValue::new(unpacker.read_value()?, unpacker.read_u64()?);
     if has_weights {
-        bucket.weight = from.read_value()?.number()?;
-        bucket.failed = from.read_u64()?;
-        bucket.with_failures_last = if bucket.failed > 0 { from.read_value()?.number() } else { None };
+        bucket.weight = unpacker.read_value()?.number()?;
+        bucket.failed = unpacker.read_u64()?;
+        bucket.with_failures_last = if bucket.failed > 0 { unpacker.read_value()?.number() } else { None };
     }
     Some(bucket)
 }

@@ -1,4 +1,4 @@
-//! Turns the rows of a sweep's runs into columns.
+//! Transposes the per-run rows of a sweep into columns.
 
 use crate::measure::{Metric, MetricValue};
 use crate::packed_run::Values;
@@ -11,7 +11,7 @@ pub fn metric_value(values: &Values, metric: &Metric) -> Option<f64> {
     found.ok().and_then(|index| values[index].1.number())
 }
 
-/// Looks up the value of each metric as files hold it. This is fastest if the metrics are in the order of the vocabulary.
+/// Looks up each metric's value as result files store it. Fastest if `metrics` is in vocabulary order.
 pub fn metric_values(values: &Values, metrics: &[Metric]) -> Vec<Option<f64>> {
     let mut next = 0;
     let found = metrics.iter().map(|metric| {
@@ -35,12 +35,12 @@ pub fn add_metrics(known: &mut Vec<Metric>, values: &Values) {
     }
 }
 
-/// The numbers that are not `None`.
+/// Returns the numbers that are not `None`.
 pub fn present_values(numbers: &[Option<f64>]) -> Vec<f64> {
     numbers.iter().copied().flatten().collect()
 }
 
-/// Some columns with a number for each run.
+/// A column-oriented table with one row per run.
 #[derive(Clone, Debug)]
 pub struct RunColumns {
     /// NaN marks a missing value, which takes half the memory of an `Option`.
@@ -51,7 +51,7 @@ pub struct RunColumns {
 }
 
 impl RunColumns {
-    /// `seeds` are those of all runs, in ascending order.
+    /// Creates an empty table. `seeds` must list the seeds of all runs in ascending order.
     pub fn new(count: usize, runs: usize, seeds: Vec<u64>) -> RunColumns {
         RunColumns {
             columns: (0..count).map(|_| Vec::with_capacity(runs)).collect(),
@@ -67,7 +67,7 @@ impl RunColumns {
         }
     }
 
-    /// The column at `index`, grouped by setting. Without an index, all values are missing.
+    /// Returns the column at `index`, grouped by setting. Without an index, all values are missing.
     pub fn get(&self, index: Option<usize>, settings: usize) -> Numbers {
         let mut numbers = vec![vec![None; self.seeds.len()]; settings];
         for ((setting, seed), number) in self.runs.iter().zip(index.map_or(&[][..], |index| &self.columns[index])) {
@@ -77,7 +77,7 @@ impl RunColumns {
     }
 }
 
-/// Adds the values of the metrics that a list lacks, and keeps it in the order of the vocabulary.
+/// Adds the values from `more` for metrics that `known` lacks, keeping vocabulary order.
 pub fn add_missing_values(known: &mut Vec<(Metric, MetricValue)>, more: &[(Metric, MetricValue)]) {
     known.extend_from_slice(more);
     known.sort_by(|left, right| left.0.cmp(&right.0));

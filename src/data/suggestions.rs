@@ -1,10 +1,10 @@
-//! The known name that a misspelled one may stand for.
+//! Spelling suggestions for unknown names.
 
-const LONGEST_NAME: usize = 200;
+const MAX_NAME_LEN: usize = 200;
 
-/// The known name nearest to `name`, if it is near enough to be meant.
+/// Returns the known name closest to `name`, if it is close enough to be a likely typo.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    nearest_of(name, &mut known.into_iter())
+    nearest_dyn(name, &mut known.into_iter())
 }
 
 /// The names that real stores use for settings, each with this program's name. Edit distance would not find these.
@@ -19,9 +19,9 @@ const SYNONYMS: [(&str, &str); 8] = [
     ("vnodes", "per_node"),
 ];
 
-fn nearest_of<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {
+fn nearest_dyn<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {
     // Comparing a name of megabytes would take minutes, and no known name is that long.
-    if name.len() > LONGEST_NAME {
+    if name.len() > MAX_NAME_LEN {
         return None;
     }
     let lower = name.to_lowercase();
@@ -37,14 +37,14 @@ fn nearest_of<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Optio
             continue;
         }
         let distance = strsim::damerau_levenshtein(&lower, &other);
-        if distance <= limit && best.is_none_or(|(least, _)| distance < least) {
+        if distance <= limit && best.is_none_or(|(best_distance, _)| distance < best_distance) {
             best = Some((distance, candidate));
         }
     }
     best.map(|(_, candidate)| candidate)
 }
 
-/// `; did you mean X?` when a known name is near, otherwise the list of what is known.
+/// Returns `; did you mean X?` if a known name is close, and otherwise lists the known names.
 pub fn suggestion<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     format!("; {}", spelling_hint(name, &mut known.into_iter()))
 }
@@ -55,6 +55,6 @@ pub fn spelling_hint(name: &str, known: &mut dyn Iterator<Item = &str>) -> Strin
         (Some(near), _) => format!("did you mean `{near}`?"),
         (None, 0) => "none are known".to_string(),
         (None, 1..=24) => format!("known: {}", all.join(", ")),
-        (None, many) => format!("known: {} … {} ({many})", all[..3].join(", "), all[many - 1]),
+        (None, count) => format!("known: {} … {} ({count})", all[..3].join(", "), all[count - 1]),
     }
 }

@@ -1,6 +1,6 @@
-//! Bytes to text, for every file that users hand in: scenarios, tables, histogram logs and histories.
+//! Reads and decodes users' input files: scenarios, tables, histogram logs and histories.
 //!
-//! This module knows compression, encodings, line ends and size limits, and nothing of what a text says.
+//! This module handles compression, encodings, line endings and size limits. Callers parse the resulting text.
 
 use std::borrow::Cow;
 use std::io::Read;
@@ -10,10 +10,10 @@ use flate2::read::MultiGzDecoder;
 
 use super::input_error::InputError;
 
-/// The longest line of any input, in bytes.
-const LINE_BYTES: usize = 64 << 20;
+/// The maximum length of an input line, in bytes.
+const MAX_LINE_BYTES: usize = 64 << 20;
 
-/// Files that are mistaken for text, by their first bytes.
+/// The magic bytes of binary formats that are often mistaken for text, each with advice for the user.
 const BINARY_FORMATS: [(&[u8], &str); 8] = [
     (b"PK\x03\x04", "a workbook or a zip archive; save the sheet as CSV, or unpack the archive"),
     (b"\xd0\xcf\x11\xe0", "an Excel workbook; save the sheet as CSV"),
@@ -25,7 +25,7 @@ const BINARY_FORMATS: [(&[u8], &str); 8] = [
     (b"{\\rtf", "rich text (RTF); save it as plain text"),
 ];
 
-/// The characters of Windows-1252 from 0x80 to 0x9f. The other bytes are those of Unicode.
+/// The Windows-1252 characters from 0x80 to 0x9f. All other bytes equal their Unicode code points.
 const WINDOWS_1252: [char; 32] = [
     '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}', '\u{90}', '‘', '’',
     '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
@@ -34,16 +34,17 @@ const WINDOWS_1252: [char; 32] = [
 /// The text of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecodedText {
-    /// With its line ends and a UTF-8 byte-order mark, since stored hashes cover those; [`normalize_text`] removes them.
+    /// The text, with its line endings and any UTF-8 byte-order mark intact, since stored hashes cover them. See
+    /// [`normalize_text`].
     pub text: String,
     /// Set if the encoding is a guess.
     pub notice: Option<String>,
 }
 
-/// The bytes of a file of at most `limit` bytes.
+/// Reads a file of at most `limit` bytes.
 ///
-/// Only regular files are opened, because a named pipe without a writer would block forever. The pipes that a shell makes
-/// for `<(…)` are below `/dev`.
+/// Only regular files are opened, because a named pipe without a writer would block forever. Paths under `/dev` are
+/// exempt, for the shell's `<(…)`.
 pub fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError> {
     let meta = std::fs::metadata(path)?;
     if meta.is_dir() {
@@ -62,7 +63,7 @@ pub fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError> {
     read_stream(std::fs::File::open(path)?, limit)
 }
 
-/// The bytes of a stream. Reading stops as soon as the stream or one of its lines is too long.
+/// Reads a stream to its end, failing as soon as the stream or one of its lines is too long.
 pub fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, InputError> {
     const CHUNK: u64 = 1 << 20;
     let mut bytes = Vec::new();
@@ -77,8 +78,8 @@ pub fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, Input
         }
         let chunk = &bytes[bytes.len() - count..];
         line_bytes = if chunk.contains(&b'\n') || chunk.contains(&b'\r') { 0 } else { line_bytes + count };
-        if line_bytes > LINE_BYTES {
-            return Err(InputError::new(format!("a line is longer than the limit of {} MiB", LINE_BYTES >> 20)));
+        if line_bytes > MAX_LINE_BYTES {
+            return Err(InputError::new(format!("a line is longer than the limit of {} MiB", MAX_LINE_BYTES >> 20)));
         }
     }
 }
@@ -87,7 +88,7 @@ fn too_large(limit: usize) -> InputError {
     InputError::new(format!("larger than the limit of {} MiB", limit >> 20))
 }
 
-/// Unpacks and decodes a file of at most `limit` bytes.
+/// Decompresses and decodes a file of at most `limit` bytes.
 pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<DecodedText, InputError> {
     if bytes.len() > limit {
         return Err(too_large(limit));
@@ -99,23 +100,23 @@ pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<DecodedText, InputErro
     if let Some((_, format)) = BINARY_FORMATS.iter().find(|(start, _)| bytes.starts_with(start)) {
         return Err(InputError::new(format!("this file is {format}")));
     }
-    // Without a byte-order mark, the zero bytes of the first two characters give UTF-16 away.
+    // Without a byte-order mark, UTF-16 is detected from the zero bytes in the first two characters.
     let text = match bytes[..] {
-        [0xff, 0xfe, 0, 0, ..] => utf_32(&bytes[4..], u32::from_le_bytes),
-        [0, 0, 0xfe, 0xff, ..] => utf_32(&bytes[4..], u32::from_be_bytes),
-        [0xff, 0xfe, ..] => utf_16(&bytes[2..], u16::from_le_bytes),
-        [0xfe, 0xff, ..] => utf_16(&bytes[2..], u16::from_be_bytes),
-        [1..=0xff, 0, 1..=0xff, 0, ..] => utf_16(&bytes, u16::from_le_bytes),
-        [0, 1..=0xff, 0, 1..=0xff, ..] => utf_16(&bytes, u16::from_be_bytes),
+        [0xff, 0xfe, 0, 0, ..] => decode_utf32(&bytes[4..], u32::from_le_bytes),
+        [0, 0, 0xfe, 0xff, ..] => decode_utf32(&bytes[4..], u32::from_be_bytes),
+        [0xff, 0xfe, ..] => decode_utf16(&bytes[2..], u16::from_le_bytes),
+        [0xfe, 0xff, ..] => decode_utf16(&bytes[2..], u16::from_be_bytes),
+        [1..=0xff, 0, 1..=0xff, 0, ..] => decode_utf16(&bytes, u16::from_le_bytes),
+        [0, 1..=0xff, 0, 1..=0xff, ..] => decode_utf16(&bytes, u16::from_be_bytes),
         _ => match String::from_utf8(bytes) {
             Ok(text) => Ok(text),
-            Err(error) => return windows_1252(error.as_bytes(), error.utf8_error().valid_up_to()),
+            Err(error) => return decode_windows_1252(error.as_bytes(), error.utf8_error().valid_up_to()),
         },
     };
     Ok(DecodedText { text: text?, notice: None })
 }
 
-fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, InputError> {
+fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, InputError> {
     let (units, rest) = bytes.as_chunks();
     let text: Result<String, _> = char::decode_utf16(units.iter().copied().map(unit)).collect();
     match text {
@@ -124,7 +125,7 @@ fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, InputError> 
     }
 }
 
-fn utf_32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, InputError> {
+fn decode_utf32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, InputError> {
     let (units, rest) = bytes.as_chunks();
     let text: Option<String> = units.iter().map(|bytes| char::from_u32(unit(*bytes))).collect();
     match text {
@@ -135,11 +136,11 @@ fn utf_32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, InputError> 
 
 /// Decodes Windows-1252, the default of Excel and Windows PowerShell in western locales. A file that is partly UTF-8 is
 /// refused, because one name could then be spelled in two ways.
-fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<DecodedText, InputError> {
+fn decode_windows_1252(bytes: &[u8], first_invalid: usize) -> Result<DecodedText, InputError> {
     if bytes.contains(&0) {
         return Err(InputError::new("this is not a text file"));
     }
-    let line = 1 + bytes[..first_wrong].iter().filter(|byte| **byte == b'\n').count();
+    let line = 1 + bytes[..first_invalid].iter().filter(|byte| **byte == b'\n').count();
     if bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) {
         let reason = format!("line {line} is not UTF-8, though other parts are");
         return Err(InputError::new(reason).hint("save the file as UTF-8"));
@@ -155,8 +156,8 @@ fn windows_1252_character(byte: &u8) -> char {
     }
 }
 
-/// The text as [`str::lines`] needs it: without lone CRs, and without byte-order marks, which joined files have in
-/// the middle too.
+/// Prepares text for [`str::lines`]: replaces lone CRs and strips byte-order marks, including those in the middle of
+/// concatenated files.
 pub fn normalize_text(text: &str) -> Cow<'_, str> {
     let text = lone_cr_to_lf(text.trim_start_matches('\u{feff}'));
     if text.contains("\n\u{feff}") { text.replace("\n\u{feff}", "\n").into() } else { text }
@@ -170,7 +171,7 @@ pub fn lone_cr_to_lf(text: &str) -> Cow<'_, str> {
     text.split("\r\n").map(|part| part.replace('\r', "\n")).collect::<Vec<_>>().join("\r\n").into()
 }
 
-/// The text with LF for each CRLF.
+/// Replaces each CRLF with LF.
 pub fn crlf_to_lf(text: &str) -> Cow<'_, str> {
     if text.contains('\r') { text.replace("\r\n", "\n").into() } else { text.into() }
 }
@@ -187,7 +188,7 @@ pub fn ascii_lowercase(text: &str) -> String {
     text.to_ascii_lowercase()
 }
 
-/// Refuses a text of more than `limit` lines.
+/// Returns an error if the text has more than `limit` lines.
 pub fn check_line_count(text: &str, limit: usize) -> Result<(), InputError> {
     if text.len() > limit && text.lines().nth(limit).is_some() {
         return Err(InputError::over_limit(limit, "lines"));
@@ -195,16 +196,16 @@ pub fn check_line_count(text: &str, limit: usize) -> Result<(), InputError> {
     Ok(())
 }
 
-/// The text with escapes such as `\u{1b}` for its control characters, which a terminal would obey.
+/// Escapes control characters, as in `\u{1b}`, so that a terminal does not interpret them.
 pub fn escape_control_chars(text: &str) -> Cow<'_, str> {
     if !text.contains(char::is_control) {
         return text.into();
     }
-    let shown = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
-    text.chars().map(shown).collect::<String>().into()
+    let escape = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
+    text.chars().map(escape).collect::<String>().into()
 }
 
-/// The beginning of a user's text in quotes, for a message.
+/// Quotes and truncates user input for an error message.
 pub fn excerpt(text: &str) -> String {
     const LENGTH: usize = 60;
     match text.char_indices().nth(LENGTH) {
@@ -230,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn every_encoding_gives_the_same_text() {
+    fn decodes_all_supported_encodings() {
         const TEXT: &str = "a,µs\n€";
         let marked = format!("\u{feff}{TEXT}");
         for text in [TEXT, &marked] {
@@ -245,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_not_text_is_refused_with_the_reason() {
+    fn rejects_non_text_files_with_reason() {
         let reason = |bytes: &[u8]| decoded(bytes.to_vec()).expect_err("it is refused").to_string();
         assert!(reason(b"PK\x03\x04\x14\0").contains("save the sheet as CSV"));
         assert!(reason(b"\xc3\xa4\n\xe4\n").starts_with("line 2 is not UTF-8, though other parts are"));
@@ -256,13 +257,13 @@ mod tests {
     }
 
     #[test]
-    fn an_endless_line_is_not_read_to_its_end() {
+    fn stops_reading_at_line_length_limit() {
         let read = read_stream(std::io::repeat(b'x'), 1 << 30);
         assert_eq!(read.expect_err("it has no end").to_string(), "a line is longer than the limit of 64 MiB");
     }
 
     #[test]
-    fn lines_end_as_on_any_system() {
+    fn normalizes_all_line_endings() {
         assert_eq!(
             normalize_text("\u{feff}a\rb\r\n\u{feff}c\n\rd").lines().collect::<Vec<_>>(),
             ["a", "b", "c", "", "d"]
@@ -270,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn control_characters_are_shown_as_escapes() {
+    fn escapes_control_characters() {
         assert_eq!(escape_control_chars("größe\u{1b}[2J\u{9b}\n"), "größe\\u{1b}[2J\\u{9b}\\n");
     }
 }

@@ -1,4 +1,4 @@
-//! The tables that have a row for each value: `slices.csv` and `series.csv`.
+//! Writes and reads the long-format tables `slices.csv` and `series.csv`, which have one row per value.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -11,7 +11,7 @@ use dynamo_sim_core::measure::{Metric, MetricValue};
 use crate::csv_writer::CsvWriter;
 use crate::files::cell_escape::unescape_formula;
 
-/// The columns after those of the setting.
+/// The columns that follow the setting's columns.
 pub const SLICE_COLUMNS: [&str; 10] =
     ["seed", "window", "client", "region", "node", "step", "metric", "unit", "value", "at_least"];
 pub const SERIES_COLUMNS: [&str; 13] = [
@@ -33,19 +33,19 @@ pub const SERIES_COLUMNS: [&str; 13] = [
 /// Writes a table with one row per value. Many rows share their leading cells, so those are quoted only once.
 pub struct TidyCsvWriter<'a> {
     out: &'a mut dyn Write,
-    /// The cells with the path and the unit of each metric.
+    /// The preformatted path and unit cells of each metric.
     metrics: BTreeMap<Metric, String>,
 }
 
 /// Encodes cells as the start of a CSV row, without a line ending.
-fn joined(cells: Vec<String>) -> io::Result<Vec<u8>> {
+fn encode_row_prefix(cells: Vec<String>) -> io::Result<Vec<u8>> {
     let mut text = Vec::new();
     CsvWriter::new(&mut text, cells).finish()?;
     text.pop();
     Ok(text)
 }
 
-fn whose(narrow: &Narrow) -> [String; 3] {
+fn scope_cells(narrow: &Narrow) -> [String; 3] {
     let nodes = narrow.nodes.as_ref().map(|nodes| nodes.join(" "));
     [narrow.group(), narrow.region(), nodes.as_deref()].map(|name| name.unwrap_or_default().into())
 }
@@ -55,7 +55,7 @@ fn cell(value: MetricValue) -> String {
 }
 
 impl<'a> TidyCsvWriter<'a> {
-    /// An axis with the name of another column gets the ending `_axis`.
+    /// Writes the header. An axis whose name collides with another column gets the suffix `_axis`.
     pub fn new(out: &'a mut dyn Write, axes: &[String], columns: &[&str]) -> io::Result<TidyCsvWriter<'a>> {
         let mut header = vec!["setting".to_string()];
         for mut axis in axes.iter().cloned() {
@@ -69,24 +69,25 @@ impl<'a> TidyCsvWriter<'a> {
         Ok(TidyCsvWriter { out, metrics: BTreeMap::new() })
     }
 
-    /// `run` has the cells of the setting, and the seed.
+    /// Writes one row per metric. `run` holds the setting's cells and the seed.
     pub fn write_slice(&mut self, run: &[String], narrow: &Narrow, values: &[(Metric, MetricValue)]) -> io::Result<()> {
         let window = narrow.window.clone().unwrap_or("all".into());
         let step = narrow.step.clone().unwrap_or_default();
-        let start = joined([run, &[window], &whose(narrow), &[step]].concat())?;
+        let prefix = encode_row_prefix([run, &[window], &scope_cells(narrow), &[step]].concat())?;
         let mut rows = Vec::new();
         for (metric, value) in values {
             let name =
                 self.metrics.entry(metric.clone()).or_insert_with(|| format!(",{metric},{},", metric.unit().name()));
-            let least = if let MetricValue::AtLeast(least) = value { decimal(*least) } else { String::new() };
-            for text in [&start, name.as_bytes(), cell(*value).as_bytes(), b",", least.as_bytes(), b"\n"] {
+            let lower_bound =
+                if let MetricValue::AtLeast(lower_bound) = value { decimal(*lower_bound) } else { String::new() };
+            for text in [&prefix, name.as_bytes(), cell(*value).as_bytes(), b",", lower_bound.as_bytes(), b"\n"] {
                 rows.extend_from_slice(text);
             }
         }
         self.out.write_all(&rows)
     }
 
-    /// The buckets are `bucket_ns` long, and the last one ends at `until_ns`.
+    /// Writes one row per bucket. Buckets are `bucket_ns` long, and the last ends at `until_ns`.
     pub fn write_series(
         &mut self,
         run: &[String],
@@ -95,11 +96,11 @@ impl<'a> TidyCsvWriter<'a> {
         values: &[BucketValue],
     ) -> io::Result<()> {
         let metric = [query.metric.to_string(), query.metric.unit().name().into()];
-        let start = joined([run, &whose(&query.narrow), &metric].concat())?;
+        let prefix = encode_row_prefix([run, &scope_cells(&query.narrow), &metric].concat())?;
         let mut rows = Vec::new();
         let time = |bucket: u64| decimal(bucket.saturating_mul(bucket_ns).min(until_ns) as f64 / 1e6);
         for (bucket, entry) in (0..).zip(values) {
-            rows.extend_from_slice(&start);
+            rows.extend_from_slice(&prefix);
             let [samples, failed] =
                 [entry.samples, entry.failed].map(|count| if count > 0 { count.to_string() } else { String::new() });
             let weight = if entry.weight > 0.0 { decimal(entry.weight) } else { String::new() };
@@ -111,13 +112,13 @@ impl<'a> TidyCsvWriter<'a> {
     }
 }
 
-/// Passes the cells of each row to `take`.
+/// Calls `visit` with the cells of each row.
 ///
 /// # Errors
-/// The line that cannot be read, or for which `take` returns `None`.
-pub fn for_each_row(table: &mut dyn io::Read, take: &mut dyn FnMut(&[&str]) -> Option<()>) -> Result<(), u64> {
+/// Returns the number of the first line that cannot be read, or for which `visit` returns `None`.
+pub fn for_each_row(table: &mut dyn io::Read, visit: &mut dyn FnMut(&[&str]) -> Option<()>) -> Result<(), u64> {
     for (line, row) in (2u64..).zip(csv::Reader::from_reader(table).records()) {
-        row.ok().and_then(|row| take(&Vec::from_iter(row.iter().map(unescape_formula)))).ok_or(line)?;
+        row.ok().and_then(|row| visit(&Vec::from_iter(row.iter().map(unescape_formula)))).ok_or(line)?;
     }
     Ok(())
 }

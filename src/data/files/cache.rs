@@ -27,10 +27,10 @@ impl ParseCache {
         let key = (name, TypeId::of::<T>());
         let hash = hash(&bytes);
         let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) =
+        if let Some(cached) =
             entries.get(&key).filter(|(stored, _)| *stored == hash).and_then(|(_, any)| any.downcast_ref::<T>())
         {
-            return Ok(known.clone());
+            return Ok(cached.clone());
         }
         let parsed = parse(bytes)?;
         entries.insert(key, (hash, Box::new(parsed.clone())));
@@ -38,7 +38,7 @@ impl ParseCache {
     }
 }
 
-/// Not inlined, because a caller in another crate may not be optimised.
+/// Hashes a file's contents. Not inlined, because the calling crate may be built without optimisation.
 #[inline(never)]
 pub fn hash(bytes: &[u8]) -> u128 {
     xxh3_128(bytes)
@@ -49,11 +49,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_parsed_again_only_if_it_has_changed() {
-        let files = ParseCache::default();
+    fn reparses_only_changed_files() {
+        let cache = ParseCache::default();
         let calls = [("a", "x", 1), ("a", "x", 2), ("b", "x", 3), ("a", "y", 4)];
-        let found =
-            calls.map(|(name, text, call)| files.get_or_parse(name.into(), text.into(), |_| Ok::<i32, ()>(call)));
-        assert_eq!(found, [1, 1, 3, 4].map(Ok));
+        let results =
+            calls.map(|(name, text, call)| cache.get_or_parse(name.into(), text.into(), |_| Ok::<i32, ()>(call)));
+        assert_eq!(results, [1, 1, 3, 4].map(Ok));
     }
 }

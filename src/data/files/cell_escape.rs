@@ -12,8 +12,8 @@ pub fn unescape_formula(cell: &str) -> &str {
     cell.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(cell)
 }
 
-/// Whether a cell needs escaping. Numbers and quantities such as `-5ms` do not. A leading apostrophe does, so that
-/// unescaping is unambiguous.
+/// Returns whether a cell needs escaping. Numbers and quantities such as `-5ms` do not. A leading apostrophe does, so
+/// that unescaping is unambiguous.
 fn is_formula(cell: &str) -> bool {
     let Some(rest) = cell.strip_prefix(['+', '-']) else { return cell.starts_with(['=', '@', '\t', '\r', '\'']) };
     let is_quantity = || cell.parse::<f64>().is_ok() || rest.chars().all(|c| c.is_alphanumeric() || c == '.');
@@ -26,7 +26,7 @@ pub fn encode_key_cell(key: &str) -> String {
     if is_plain { key.into() } else { serde_json::Value::from(key).to_string() }
 }
 
-/// The key that a cell of a trace stands for.
+/// Decodes a trace cell into its key, reversing [`encode_key_cell`] and [`escape_formula`].
 pub fn decode_key_cell(cell: &str) -> Cow<'_, str> {
     let cell = unescape_formula(cell);
     quoted_key(cell).map_or(cell.into(), Cow::Owned)
@@ -36,9 +36,9 @@ pub fn decode_key_cell(cell: &str) -> Cow<'_, str> {
 /// of the key.
 fn quoted_key(cell: &str) -> Option<String> {
     let key: String = cell.starts_with('"').then(|| serde_json::from_str(cell).ok())??;
-    let has_reason =
+    let needs_quoting =
         key.is_empty() || key.contains(|c: char| c.is_whitespace() || c.is_control()) || key.starts_with('"');
-    has_reason.then_some(key)
+    needs_quoting.then_some(key)
 }
 
 #[cfg(test)]
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_cell_is_a_formula() {
+    fn escapes_formulas_but_not_numbers() {
         for label in ["=1+1", "@sum", "-1+1", "+cmd|x", "'", "'=1", "-hints", "+repair", "-A1", "-nan"] {
             assert_eq!(escape_formula(label.into()), format!("'{label}"));
             assert_eq!(unescape_formula(&escape_formula(label.into())), label);
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn every_key_is_read_back() {
+    fn keys_round_trip() {
         for key in ["basket one", "=x", "'a'", "\"a\"", "\"a b\"", "\"\"", " a", "", "a\nb", "\u{1b}[2J", "größe"] {
             let cell = escape_formula(encode_key_cell(key));
             assert!(cell.trim() == cell && !cell.is_empty() && !cell.contains(char::is_control), "{cell}");

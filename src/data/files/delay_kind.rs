@@ -43,7 +43,7 @@ impl DelayKind {
 /// Returns lower-case words with a space on either side, without filler words, and with each term as one word.
 fn normalize(text: &str) -> String {
     let text = text.to_lowercase().replace('/', " over ");
-    let words = text.split(|sign: char| !sign.is_alphanumeric());
+    let words = text.split(|c: char| !c.is_alphanumeric());
     let words = Vec::from_iter(words.filter(|word| !["", "a", "an", "the", "of", "time", "times"].contains(word)));
     format!(" {} ", words.join(" "))
         .replace("round trip", "roundtrip")

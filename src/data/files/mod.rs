@@ -1,7 +1,7 @@
-//! Tables and logs: samples, traces, round trips and measured latencies.
+//! Parsers for tables and logs: samples, traces, round-trip times and measured latencies.
 //!
-//! `table` splits the lines of a text, `sheet` finds header and data, and `quantity` reads cells. An error names the line
-//! and the column.
+//! `table` splits lines into cells, `sheet` locates the header and data, and `quantity` parses cells. Errors name the
+//! line and column.
 
 pub mod cache;
 pub mod cell_escape;
@@ -23,7 +23,7 @@ pub mod ycsb_workload;
 
 use crate::input_error::InputError;
 
-/// The most errors that are listed individually.
+/// The maximum number of errors listed individually.
 pub const SHOWN_AT_MOST: usize = 20;
 
 /// The parsed content of a file, with notices of what was guessed or skipped.
@@ -33,7 +33,7 @@ pub struct Parsed<T> {
     pub notices: Vec<String>,
 }
 
-/// What is wrong with a file: the first errors, and how many more there are.
+/// The first errors found in a file, and a count of the rest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FileErrors {
     pub errors: Vec<InputError>,
@@ -57,12 +57,12 @@ impl FileErrors {
         }
     }
 
-    /// Returns `read` if there are no errors, and otherwise the errors.
-    pub fn into_result<T>(self, read: T) -> Result<T, FileErrors> {
-        if self.errors.is_empty() { Ok(read) } else { Err(self) }
+    /// Returns `value` if there are no errors, and otherwise the errors.
+    pub fn into_result<T>(self, value: T) -> Result<T, FileErrors> {
+        if self.errors.is_empty() { Ok(value) } else { Err(self) }
     }
 
-    /// A line for each error, which begins with the name of the file.
+    /// Formats the errors one per line, each prefixed with the file name.
     pub fn render(self, file: &str) -> String {
         let more = if self.omitted > 0 { Some(InputError::new(format!("and {} more", self.omitted))) } else { None };
         let lines = self.errors.into_iter().chain(more).map(|error| error.in_file(file).to_string());

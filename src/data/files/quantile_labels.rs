@@ -1,4 +1,4 @@
-//! The fractions of quantiles, as tables and reports spell them.
+//! Parses the quantile labels used in tables and reports.
 
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
@@ -17,8 +17,10 @@ pub fn parse_quantile(cell: &str, context: ParseContext, in_percent: bool) -> Re
         },
         Ok,
     );
-    let at = number.map(Decimal::to_f64).and_then(|at| if at <= 1.0 { Ok(at) } else { Err(QuantityError::NotANumber) });
-    at.map_err(|refusal| refusal.to_input_error(cell, "fraction", "0 to 1, or 0% to 100%"))
+    let fraction = number
+        .map(Decimal::to_f64)
+        .and_then(|fraction| if fraction <= 1.0 { Ok(fraction) } else { Err(QuantityError::NotANumber) });
+    fraction.map_err(|error| error.to_input_error(cell, "fraction", "0 to 1, or 0% to 100%"))
 }
 
 pub fn parse_named_quantile(cell: &str) -> Option<Decimal> {

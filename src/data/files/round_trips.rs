@@ -1,4 +1,4 @@
-//! Tables of round trips between regions: a matrix, or a row for each pair.
+//! Parses tables of inter-region round-trip times, given as a matrix or with one row per pair.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,10 @@ use crate::quantity::{DecimalMark, Dimension, ParsedUnit};
 use crate::suggestions::spelling_hint;
 use crate::text::{escape_control_chars, excerpt};
 
-/// The most regions of a table. A scenario uses some of them.
+/// The maximum number of regions in a table. A scenario may use a subset.
 const MAX_REGIONS: usize = 1_024;
 
-/// Names of the columns of a table with a row for each pair.
+/// Accepted names for the source and destination columns of a table with one row per pair.
 const SOURCES: [&str; 4] = ["from", "source", "src", "origin"];
 const TARGETS: [&str; 5] = ["to", "destination", "dst", "dest", "target"];
 
@@ -33,7 +33,7 @@ pub struct RoundTripTable {
     lacks_unit: bool,
     /// Whether the table has one-way delays in place of round trips.
     is_one_way: bool,
-    /// The kind that the heading of the entries states, which overrides the title.
+    /// The delay kind stated in the value column's heading, which overrides the title.
     heading_kind: Option<DelayKind>,
 }
 
@@ -45,7 +45,7 @@ struct Entry {
     one_way: Result<Option<Span>, Box<str>>,
 }
 
-/// The names of rows and columns, numbered together.
+/// The region names from both rows and columns, mapped to shared indices.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Regions(BTreeMap<String, usize>);
 
@@ -58,26 +58,26 @@ pub struct OneWayDelays {
 
 impl Regions {
     fn add(&mut self, name: &str) -> Result<usize, InputError> {
-        if let Some(number) = self.0.get(name) {
-            return Ok(*number);
+        if let Some(index) = self.0.get(name) {
+            return Ok(*index);
         }
         // Rows and columns may spell each name in two ways.
         if self.0.len() == 2 * MAX_REGIONS {
-            return Err(too_many());
+            return Err(too_many_regions_error());
         }
         self.0.insert(name.into(), self.0.len());
         Ok(self.0.len() - 1)
     }
 
-    /// The numbers of a region: that of its exact name, then those of other spellings such as `US East` for `us-east`,
-    /// unless they are other regions of the scenario.
-    fn spellings(&self, name: &str, regions: &[String]) -> Vec<usize> {
-        let similar = self.0.iter().filter(|(known, _)| is_alike(known, name) && !regions.contains(known));
-        self.0.get(name).into_iter().chain(similar.map(|(_, number)| number)).copied().collect()
+    /// Returns the indices for a region: the exact match first, then variants such as `US East` for `us-east`, unless
+    /// those are other regions of the scenario.
+    fn matching_indices(&self, name: &str, regions: &[String]) -> Vec<usize> {
+        let similar = self.0.iter().filter(|(known, _)| names_match(known, name) && !regions.contains(known));
+        self.0.get(name).into_iter().chain(similar.map(|(_, index)| index)).copied().collect()
     }
 }
 
-/// Explains how the entries are read, unless their heading leaves no doubt.
+/// Returns a notice of how the entries are interpreted, unless their heading makes that clear.
 fn kind_notice(title: Option<DelayKind>, heading: Option<DelayKind>) -> Option<String> {
     let kind = heading.or(title)?;
     let reading = if kind.is_one_way { "one-way delays" } else { "round trips, and halved" };
@@ -98,11 +98,11 @@ fn kind_notice(title: Option<DelayKind>, heading: Option<DelayKind>) -> Option<S
     }
 }
 
-fn too_many() -> InputError {
+fn too_many_regions_error() -> InputError {
     InputError::over_limit(MAX_REGIONS, "regions")
 }
 
-fn is_alike(left: &str, right: &str) -> bool {
+fn names_match(left: &str, right: &str) -> bool {
     fn letters(name: &str) -> impl Iterator<Item = char> {
         name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
     }
@@ -115,39 +115,41 @@ impl RoundTripTable {
         if sheet.headings.is_empty() {
             return Err(FileErrors::for_line(sheet.line, "the first row must name the regions"));
         }
-        let mut trips = RoundTripTable { first_line: sheet.line, ..RoundTripTable::default() };
+        let mut table = RoundTripTable { first_line: sheet.line, ..RoundTripTable::default() };
         let titles = String::from_iter(text.split_inclusive('\n').take(sheet.line as usize - 1));
         let title_kind = DelayKind::from_text(&titles);
-        trips.is_one_way = title_kind.is_some_and(|kind| kind.is_one_way);
+        table.is_one_way = title_kind.is_some_and(|kind| kind.is_one_way);
         let find = |names: &[&str]| sheet.headings.iter().position(|heading| names.contains(&&*heading.name));
         match (find(&SOURCES), find(&TARGETS)) {
-            (Some(from), Some(to)) => trips.read_pairs(&mut sheet, [from, to])?,
-            _ => trips.read_matrix(&mut sheet)?,
+            (Some(from), Some(to)) => table.read_pairs(&mut sheet, [from, to])?,
+            _ => table.read_matrix(&mut sheet)?,
         }
-        sheet.notices.extend(kind_notice(title_kind, trips.heading_kind));
-        Ok(Parsed { value: trips, notices: sheet.notices })
+        sheet.notices.extend(kind_notice(title_kind, table.heading_kind));
+        Ok(Parsed { value: table, notices: sheet.notices })
     }
 
     fn read_pairs(&mut self, sheet: &mut Sheet<'_>, ends: [usize; 2]) -> Result<(), FileErrors> {
         let first = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))).ok_or_else(no_rows_error)?;
         let mut likely = likely_value_columns(&sheet.headings, &first, Dimension::Time);
         if likely.len() > 1 {
-            // Beside extremes and a spread, as `ping` prints them, the typical value is meant.
-            likely.retain(|&at| {
-                sheet.headings[at]
+            // If the table also has extremes and a deviation, as `ping` prints them, use the mean or median.
+            likely.retain(|&index| {
+                sheet.headings[index]
                     .name
                     .split('_')
                     .any(|word| ["mean", "avg", "average", "median", "p50"].contains(&word))
             });
             sheet.notices.extend(
-                likely.iter().map(|&at| format!("the round trips are those of {}", excerpt(&sheet.headings[at].text))),
+                likely
+                    .iter()
+                    .map(|&index| format!("the round trips are those of {}", excerpt(&sheet.headings[index].text))),
             );
         }
-        let [number] = likely[..] else {
+        let [index] = likely[..] else {
             return Err(FileErrors::for_line(sheet.line, "call the one column with the round trips `rtt_ms`"));
         };
-        let mark = sheet.detect_decimal_mark(&[number]);
-        let column = self.column(sheet, number, mark)?;
+        let mark = sheet.detect_decimal_mark(&[index]);
+        let column = self.column(sheet, index, mark)?;
         let mut errors = FileErrors::default();
         let width = sheet.headings.len();
         for row in sheet.rows() {
@@ -155,7 +157,7 @@ impl RoundTripTable {
             let (from, to) = (from?, to?);
             if let Err(reason) = sheet.check_width(&row, width, width) {
                 errors.add(row.line, reason);
-            } else if self.put(from, to, Entry::new(&row, &column, self.is_one_way)).is_some() {
+            } else if self.insert_entry(from, to, Entry::new(&row, &column, self.is_one_way)).is_some() {
                 let [from, to] = ends.map(|end| excerpt(row.cell(end)));
                 errors.add(row.line, InputError::new(format!("a second row from {from} to {to}")));
             }
@@ -166,20 +168,21 @@ impl RoundTripTable {
     fn read_matrix(&mut self, sheet: &mut Sheet<'_>) -> Result<(), FileErrors> {
         let rows: Vec<TableLine<'_>> = sheet.rows().take(MAX_REGIONS + 1).collect();
         if rows.len() > MAX_REGIONS || sheet.headings.len() > MAX_REGIONS + 2 {
-            return Err(too_many().into());
+            return Err(too_many_regions_error().into());
         }
         let labels = label_column(sheet, &rows);
-        let numbers: Vec<usize> =
-            (0..sheet.headings.len()).filter(|at| *at != labels && !sheet.headings[*at].text.is_empty()).collect();
-        let mark = sheet.detect_decimal_mark(&numbers);
+        let indices: Vec<usize> = (0..sheet.headings.len())
+            .filter(|index| *index != labels && !sheet.headings[*index].text.is_empty())
+            .collect();
+        let mark = sheet.detect_decimal_mark(&indices);
         let common = self.column(sheet, labels, mark)?;
         let mut errors = FileErrors::default();
         let mut columns = BTreeMap::new();
         let names: Vec<&str> = rows.iter().map(|row| row.cell(labels)).collect();
-        for number in numbers {
-            let (name, unit) = region_and_unit(&sheet.headings[number], &names);
+        for index in indices {
+            let (name, unit) = region_and_unit(&sheet.headings[index], &names);
             self.lacks_unit &= unit.is_none();
-            let mut column = QuantityColumn { index: number, ..common };
+            let mut column = QuantityColumn { index, ..common };
             column.context.default_unit = unit.or(common.context.default_unit);
             if columns.insert(self.regions.add(name)?, column).is_some() {
                 errors.add(sheet.line, InputError::new(format!("a second column of {}", excerpt(name))));
@@ -193,33 +196,28 @@ impl RoundTripTable {
             } else if self.entries.get(from).is_some_and(|entries| !entries.is_empty()) {
                 errors.add(row.line, InputError::new(format!("a second row of {}", excerpt(row.cell(labels)))));
             } else {
-                columns
-                    .iter()
-                    .for_each(|(to, column)| _ = self.put(from, *to, Entry::new(row, column, self.is_one_way)));
+                columns.iter().for_each(|(to, column)| {
+                    _ = self.insert_entry(from, *to, Entry::new(row, column, self.is_one_way))
+                });
             }
         }
         errors.into_result(())
     }
 
-    /// A column in the unit of its heading, of a title, or else in milliseconds.
-    fn column(
-        &mut self,
-        sheet: &mut Sheet<'_>,
-        number: usize,
-        mark: DecimalMark,
-    ) -> Result<QuantityColumn, FileErrors> {
-        // In `rtt_min` and `region(s)` there is no unit.
-        if let Some(heading) = sheet.headings.get_mut(number) {
+    /// Creates a duration column, taking its unit from the heading, then from a title, and defaulting to milliseconds.
+    fn column(&mut self, sheet: &mut Sheet<'_>, index: usize, mark: DecimalMark) -> Result<QuantityColumn, FileErrors> {
+        // The suffixes of `rtt_min` and `region(s)` are not units.
+        if let Some(heading) = sheet.headings.get_mut(index) {
             self.heading_kind = DelayKind::from_text(&heading.text);
             if let Some(kind) = self.heading_kind {
                 self.is_one_way = kind.is_one_way;
             }
             let is_plural = heading.text.ends_with("(s)") && ["region", "site", "location"].contains(&&*heading.name);
-            let is_brief =
+            let is_second_or_less =
                 matches!(heading.parse_unit(Dimension::Time), ParsedUnit::Known(ns) if ns.digits <= 1_000_000_000);
-            heading.unit.take_if(|_| is_plural || !is_brief);
+            heading.unit.take_if(|_| is_plural || !is_second_or_less);
         }
-        let mut column = sheet.column(number, Dimension::Time, mark)?;
+        let mut column = sheet.column(index, Dimension::Time, mark)?;
         sheet.inherit_unit(&mut column);
         self.lacks_unit = column.context.default_unit.is_none();
         column.context.default_unit.get_or_insert(Decimal::whole(1_000_000));
@@ -227,82 +225,88 @@ impl RoundTripTable {
     }
 
     /// Stores an entry, and returns the entry that it replaces.
-    fn put(&mut self, from: usize, to: usize, entry: Entry) -> Option<Entry> {
+    fn insert_entry(&mut self, from: usize, to: usize, entry: Entry) -> Option<Entry> {
         self.entries.resize(self.entries.len().max(from + 1), Vec::new());
         let row = &mut self.entries[from];
         row.resize(row.len().max(to + 1), None);
         row[to].replace(entry)
     }
 
-    /// The numbers of a region's rows and columns. A label such as `EU (Paris) eu-west-3` has its name as a word.
-    fn numbers_of(&self, name: &str, regions: &[String], notices: &mut Vec<String>) -> Result<Vec<usize>, InputError> {
-        let mut numbers = self.regions.spellings(name, regions);
+    /// Returns the indices of a region's rows and columns. Also matches one word of a label such as `EU (Paris)
+    /// eu-west-3`.
+    fn region_indices(
+        &self,
+        name: &str,
+        regions: &[String],
+        notices: &mut Vec<String>,
+    ) -> Result<Vec<usize>, InputError> {
+        let mut indices = self.regions.matching_indices(name, regions);
         // A table may have the bare code on one side and a long label on the other.
         let is_code = name.contains(|c: char| c.is_ascii_digit());
-        if regions.len() == 1 || !numbers.is_empty() && !is_code {
-            return Ok(numbers);
+        if regions.len() == 1 || !indices.is_empty() && !is_code {
+            return Ok(indices);
         }
         let has_name = |label: &str| {
-            label.split(|c: char| c.is_whitespace() || "()[],:/".contains(c)).any(|word| is_alike(word, name))
+            label.split(|c: char| c.is_whitespace() || "()[],:/".contains(c)).any(|word| names_match(word, name))
         };
-        let labels = self.regions.0.iter().filter(|(label, _)| !is_alike(label, name) && has_name(label));
+        let labels = self.regions.0.iter().filter(|(label, _)| !names_match(label, name) && has_name(label));
         let (rows, columns): (Vec<_>, Vec<_>) =
-            labels.partition(|(_, number)| self.entries.get(**number).is_some_and(|row| !row.is_empty()));
+            labels.partition(|(_, index)| self.entries.get(**index).is_some_and(|row| !row.is_empty()));
         if let ([(first, _), (other, _), ..], _) | (_, [(first, _), (other, _), ..]) = (&rows[..], &columns[..]) {
             let error = InputError::new(format!("the region {name:?} may be {} or {}", excerpt(first), excerpt(other)));
             let hint = "call it by a word that only one label has, such as its code";
-            return if numbers.is_empty() { Err(error.hint(hint)) } else { Ok(numbers) };
+            return if indices.is_empty() { Err(error.hint(hint)) } else { Ok(indices) };
         }
-        for (label, number) in rows.into_iter().chain(columns) {
+        for (label, index) in rows.into_iter().chain(columns) {
             if !is_code {
                 notices.push(format!("the region {name:?} is taken to be {}", excerpt(label)));
             }
-            numbers.push(*number);
+            indices.push(*index);
         }
-        if numbers.is_empty() {
+        if indices.is_empty() {
             let hint = spelling_hint(name, &mut self.regions.0.keys().map(String::as_str));
             return Err(
                 InputError::new(format!("no row or column for the region {name:?}")).hint(escape_control_chars(&hint))
             );
         }
-        Ok(numbers)
+        Ok(indices)
     }
 
-    /// The one-way delays between all pairs of these regions.
+    /// Returns the one-way delays between all pairs of these regions.
     ///
     /// # Errors
     /// The table lacks a region or a pair, or a needed cell is invalid.
     pub fn one_way_delays(&self, regions: &[String]) -> Result<OneWayDelays, FileErrors> {
-        let mut numbers = Vec::new();
+        let mut indices = Vec::new();
         let mut notices = Vec::new();
         let mut errors = FileErrors::default();
         for name in regions {
-            match self.numbers_of(name, regions, &mut notices) {
-                Ok(found) => numbers.push(found),
+            match self.region_indices(name, regions, &mut notices) {
+                Ok(found) => indices.push(found),
                 Err(error) => errors.add(self.first_line, error),
             }
         }
         errors.clone().into_result(())?;
         let entry = |from: usize, to: usize| {
-            let rows = numbers[from].iter().filter_map(|from| self.entries.get(*from));
-            rows.flat_map(|row| numbers[to].iter().filter_map(move |to| row.get(*to)?.as_ref())).next()
+            let rows = indices[from].iter().filter_map(|from| self.entries.get(*from));
+            rows.flat_map(|row| indices[to].iter().filter_map(move |to| row.get(*to)?.as_ref())).next()
         };
-        let mut all = Vec::new();
+        let mut delays = Vec::new();
         let mut mirrored = Vec::new();
         for (from, to) in (0..regions.len())
             .flat_map(|from| (0..regions.len()).filter(move |to| *to != from).map(move |to| (from, to)))
         {
             let line = entry(from, to).map_or(self.first_line, |entry| entry.line);
-            let [forth, back] =
+            let [forward, reverse] =
                 [entry(from, to), entry(to, from)].map(|entry| entry.map_or(&Ok(None), |entry| &entry.one_way));
-            match (forth, back) {
+            match (forward, reverse) {
                 (Err(reason), _) => errors.add(line, InputError::new(&**reason).field(&regions[to])),
                 // Half of a table is often left empty, or filled with zeros.
-                (Ok(None), Ok(Some(back))) | (Ok(Some(Span::ZERO)), Ok(Some(back @ Span(1..)))) => {
+                (Ok(None), Ok(Some(reverse))) | (Ok(Some(Span::ZERO)), Ok(Some(reverse @ Span(1..)))) => {
                     mirrored.push([&regions[from], &regions[to]]);
-                    all.push((from as u32, to as u32, *back));
+                    delays.push((from as u32, to as u32, *reverse));
                 }
-                (Ok(Some(forth)), _) => all.push((from as u32, to as u32, *forth)),
+                (Ok(Some(forward)), _) => delays.push((from as u32, to as u32, *forward)),
                 (Ok(None), Ok(None)) if from < to => {
                     let reason = format!("the round trip between {:?} and {:?} is missing", regions[from], regions[to]);
                     errors.add(line, InputError::new(reason));
@@ -315,16 +319,13 @@ impl RoundTripTable {
             format!("entries that are missing or 0 take the round trip of the opposite direction ({count}), first from {from} to {to}")
         });
         let is_tiny = self.lacks_unit
-            && all.iter().map(|(.., span)| span.0).max().is_some_and(|most| (1..500_000).contains(&most));
+            && delays.iter().map(|(.., span)| span.0).max().is_some_and(|max| (1..500_000).contains(&max));
         let tiny = if is_tiny {
             Some("all round trips are below 1 ms; if they are seconds, write `s` in the corner of the table".into())
         } else {
             None
         };
-        errors.into_result(OneWayDelays {
-            delays: all,
-            notices: notices.into_iter().chain(mirrored).chain(tiny).collect(),
-        })
+        errors.into_result(OneWayDelays { delays, notices: notices.into_iter().chain(mirrored).chain(tiny).collect() })
     }
 }
 
@@ -337,33 +338,33 @@ impl Entry {
             Ok(ms) if ms <= 86_400_000.0 => Ok(Some(Span((ms * ns_per_ms).round() as u64))),
             Ok(_) => Err(format!("a round trip takes at most a day (got {})", excerpt(cell)).into()),
             Err(_) if is_missing(cell) => Ok(None),
-            Err(refusal) => Err(column.cell_error(&refusal, cell).to_string().into()),
+            Err(error) => Err(column.cell_error(&error, cell).to_string().into()),
         };
         Entry { line: row.line, one_way }
     }
 }
 
-/// The column that names the rows. Where the header has no corner, as in R and in aligned text, it gets one.
+/// Finds the column of row labels. Inserts the header's corner cell if it is missing, as in R output and aligned text.
 fn label_column(sheet: &mut Sheet<'_>, rows: &[TableLine<'_>]) -> usize {
-    let some = &rows[..rows.len().min(8)];
+    let first_rows = &rows[..rows.len().min(8)];
     let first = &sheet.headings[0].text;
     if !first.is_empty()
-        && rows.iter().any(|row| is_alike(row.cell(0), first))
+        && rows.iter().any(|row| names_match(row.cell(0), first))
         && rows.iter().any(|row| row.width() > sheet.headings.len())
     {
         sheet.headings.insert(0, Heading::default());
     }
     let is_region = |cell: &str| {
-        !is_missing(cell) && !is_numeric(cell) && sheet.headings.iter().any(|heading| is_alike(&heading.text, cell))
+        !is_missing(cell) && !is_numeric(cell) && sheet.headings.iter().any(|heading| names_match(&heading.text, cell))
     };
-    let width = some.iter().map(TableLine::width).max().unwrap_or(0);
-    (0..width).find(|column| some.iter().any(|row| is_region(row.cell(*column)))).unwrap_or(0)
+    let width = first_rows.iter().map(TableLine::width).max().unwrap_or(0);
+    (0..width).find(|column| first_rows.iter().any(|row| is_region(row.cell(*column)))).unwrap_or(0)
 }
 
-/// The region of a column, and its unit. `tokyo (s)` has one, but `east_us` is a region.
+/// Splits a heading into region and unit. `tokyo (s)` has a unit, but `east_us` is a region name.
 fn region_and_unit<'a>(heading: &'a Heading, labels: &[&'a str]) -> (&'a str, Option<Decimal>) {
     let ParsedUnit::Known(unit) = heading.parse_unit(Dimension::Time) else { return (&heading.text, None) };
-    let label = |name: &str| labels.iter().copied().find(|label| is_alike(label, name));
+    let label = |name: &str| labels.iter().copied().find(|label| names_match(label, name));
     // A unit that is not in the heading's text comes from a row of units.
     if Heading::new(&heading.text).unit != heading.unit {
         return (&heading.text, Some(unit));
@@ -380,15 +381,15 @@ mod tests {
 
     const TABLE: &str = "ms,east_us,west\neast_us,,80.5\nwest,79,0.3\n";
 
-    /// The one-way delays from east to west and back in microseconds, and the notices.
+    /// Returns the one-way delays from east to west and back in microseconds, and the notices.
     fn read(text: &str) -> Result<(Vec<u64>, String), FileErrors> {
-        let ways = RoundTripTable::read(text)
+        let one_way = RoundTripTable::read(text)
             .and_then(|read| read.value.one_way_delays(&["east_us".into(), "west".into()]))?;
-        Ok((ways.delays.iter().map(|(.., span)| span.0 / 1_000).collect(), ways.notices.join("\n")))
+        Ok((one_way.delays.iter().map(|(.., span)| span.0 / 1_000).collect(), one_way.notices.join("\n")))
     }
 
     #[test]
-    fn the_one_way_delay_is_half_of_the_round_trip_in_every_layout() {
+    fn halves_round_trips_in_every_layout() {
         for text in [
             TABLE,
             "RTT (s);east_us;west\neast_us;-;0,0805\nwest;0,079;n/a\n",
@@ -408,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn a_triangle_is_mirrored_with_a_notice() {
+    fn mirrors_triangular_matrix_with_notice() {
         for text in [
             "ms,east_us,west\neast_us,0,79\nwest,0,0\n",
             "ms,east_us,west\neast_us\nwest,79\n",
@@ -421,15 +422,18 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_or_missing_names_line_and_column() {
-        let wrong = |from: &str, to: &str| read(&TABLE.replace(from, to)).expect_err(to).render("");
-        assert_eq!(wrong("79", "-79"), ":3: east_us: must not be negative (got \"-79\")");
-        assert_eq!(wrong("0.3", "0.3,7"), ":3: 4 cells, but line 1 has 3; a cell with a comma needs quotes");
-        assert_eq!(wrong("west,79", "east_us,79"), ":3: a second row of \"east_us\"");
-        assert_eq!(wrong("west\n", "west,west\n"), ":1: a second column of \"west\"");
-        assert_eq!(wrong("west", "wets"), ":1: no row or column for the region \"west\"; did you mean `wets`?");
-        assert_eq!(wrong("80.5\nwest,79", "\nwest,"), ":2: the round trip between \"east_us\" and \"west\" is missing");
-        let both = wrong("80.5\nwest,79", "slow\nwest,inf");
+    fn errors_name_line_and_column() {
+        let error_for = |from: &str, to: &str| read(&TABLE.replace(from, to)).expect_err(to).render("");
+        assert_eq!(error_for("79", "-79"), ":3: east_us: must not be negative (got \"-79\")");
+        assert_eq!(error_for("0.3", "0.3,7"), ":3: 4 cells, but line 1 has 3; a cell with a comma needs quotes");
+        assert_eq!(error_for("west,79", "east_us,79"), ":3: a second row of \"east_us\"");
+        assert_eq!(error_for("west\n", "west,west\n"), ":1: a second column of \"west\"");
+        assert_eq!(error_for("west", "wets"), ":1: no row or column for the region \"west\"; did you mean `wets`?");
+        assert_eq!(
+            error_for("80.5\nwest,79", "\nwest,"),
+            ":2: the round trip between \"east_us\" and \"west\" is missing"
+        );
+        let both = error_for("80.5\nwest,79", "slow\nwest,inf");
         assert_eq!(both, ":2: west: not a number (got \"slow\")\n:3: east_us: not a number (got \"inf\")");
     }
 }

@@ -1,4 +1,4 @@
-//! Measured values: a column of a table, or the histograms of a load generator's log.
+//! Reads measured samples from a table column or from a load generator's histogram log.
 
 #![expect(clippy::disallowed_types, reason = "the sorted samples are a function of the others")]
 
@@ -14,13 +14,13 @@ use crate::kernel::shared_samples::SharedSamples;
 use crate::quantity::{Dimension, ParseContext, ParsedUnit, QuantityError};
 use crate::text::excerpt;
 
-/// Names of columns that say when a sample was taken, or number the rows.
+/// Names of columns that hold timestamps or row numbers.
 const INDEX_COLUMNS: [&str; 13] =
     ["", "at", "time", "t", "ts", "timestamp", "start", "end", "date", "index", "id", "seq", "unnamed_0"];
-/// Names of columns that make a table a summary of samples.
+/// Names of columns that indicate aggregated data rather than raw samples.
 const WEIGHT_COLUMNS: [&str; 9] =
     ["count", "counts", "frequency", "freq", "weight", "quantile", "percentile", "fraction", "cdf"];
-/// Names of columns that say what a row measures.
+/// Names of columns that identify each row's metric.
 const METRIC_COLUMNS: [&str; 11] =
     ["metric", "measure", "measurement", "variable", "field", "series", "stat", "statistic", "phase", "stage", "unit"];
 
@@ -40,12 +40,12 @@ impl SampleSet {
         self.shared.get_or_init(|| SharedSamples::new(self.expanded()));
     }
 
-    /// The sorted samples, if [`SampleSet::init_shared`] has been called.
+    /// Returns the sorted samples, if [`SampleSet::init_shared`] has been called.
     pub fn shared(&self) -> Option<&Arc<SharedSamples>> {
         self.shared.get()?.as_ref()
     }
 
-    /// All samples, each repeated according to its weight.
+    /// Returns all samples, each repeated according to its weight.
     pub fn expanded(&self) -> Vec<u64> {
         if self.weights.is_empty() {
             return self.amounts.clone();
@@ -66,7 +66,7 @@ pub struct SampleFile {
     pub sets: BTreeMap<String, SampleSet>,
     /// Whether the file is an HdrHistogram log, which does not state its unit.
     pub is_histogram_log: bool,
-    /// Whether the log looks like one of YCSB, which records microseconds.
+    /// Whether the log appears to come from YCSB, which records microseconds.
     pub is_ycsb: bool,
 }
 
@@ -80,13 +80,13 @@ impl SampleFile {
         sheet.skip_summaries();
         let first =
             sheet.rows().find(|row| row.cells.iter().any(|cell| !is_missing(cell))).ok_or_else(no_rows_error)?;
-        let numbers = value_columns(&mut sheet, &first, dimension)?;
-        let mixed = mixed_metrics_warning(&sheet, numbers[0], &numbers, &|_| true);
+        let indices = value_columns(&mut sheet, &first, dimension)?;
+        let mixed = mixed_metrics_warning(&sheet, indices[0], &indices, &|_| true);
         sheet.notices.extend(mixed.map(|reason| format!("all rows are samples, but {reason}")));
-        let mark = sheet.detect_decimal_mark(&numbers);
+        let mark = sheet.detect_decimal_mark(&indices);
         let mut columns = Vec::new();
-        for number in numbers {
-            let mut column = sheet.column(number, dimension, mark)?;
+        for index in indices {
+            let mut column = sheet.column(index, dimension, mark)?;
             sheet.inherit_unit(&mut column);
             columns.push(column);
         }
@@ -95,9 +95,9 @@ impl SampleFile {
         Ok(Parsed { value, notices: sheet.notices })
     }
 
-    /// The samples with this tag. Without a tag, the file must have exactly one set of samples.
+    /// Returns the samples with this tag. Without a tag, the file must have exactly one set of samples.
     pub fn by_tag(&self, tag: Option<&str>) -> Result<&SampleSet, InputError> {
-        const SHOWN: usize = 20;
+        const MAX_LISTED: usize = 20;
         if let Some(values) = tag.and_then(|tag| self.sets.get(tag)) {
             return Ok(values);
         }
@@ -109,13 +109,13 @@ impl SampleFile {
             return Ok(only);
         }
 
-        let tags: Vec<String> = self.sets.keys().take(SHOWN).map(|tag| excerpt(tag)).collect();
-        let more = if self.sets.len() > SHOWN { ", …" } else { "" };
+        let tags: Vec<String> = self.sets.keys().take(MAX_LISTED).map(|tag| excerpt(tag)).collect();
+        let more = if self.sets.len() > MAX_LISTED { ", …" } else { "" };
         let kind = if self.is_histogram_log { "tags" } else { "columns" };
         Err(InputError::new(format!("`tag` must be one of its {kind}: {}{more}", tags.join(", "))))
     }
 
-    /// A notice if the values of a log are too small to be durations in nanoseconds.
+    /// Returns a notice if the values of a log are too small to be durations in nanoseconds.
     pub fn unit_warning(&self, values: &SampleSet) -> Option<String> {
         let median =
             self.is_histogram_log.then(|| values.expanded()).and_then(|all| all.get(all.len() / 2).copied())?;
@@ -165,30 +165,30 @@ fn read_columns(
     })
 }
 
-/// The columns that may have the samples. If there are several, the scenario chooses one by its `tag`.
+/// Returns the columns that may have the samples. If there are several, the scenario chooses one by its `tag`.
 fn value_columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimension) -> Result<Vec<usize>, FileErrors> {
-    let is_used = |at: &usize| {
-        !first.cell(*at).is_empty() || sheet.headings.get(*at).is_some_and(|heading| !heading.text.is_empty())
+    let is_used = |index: &usize| {
+        !first.cell(*index).is_empty() || sheet.headings.get(*index).is_some_and(|heading| !heading.text.is_empty())
     };
     let used: Vec<usize> = (0..first.width().max(sheet.headings.len())).filter(is_used).collect();
     if used.len() == 1 || sheet.headings.len() == 1 {
         return Ok(used[..1].to_vec());
     }
-    let refuse = |reason: String| Err(FileErrors::for_line(sheet.line, reason));
+    let reject = |reason: String| Err(FileErrors::for_line(sheet.line, reason));
     if sheet.headings.is_empty() {
-        return refuse(format!(
+        return reject(format!(
             "{} columns, or decimal commas, without a header; add a first line that names each column, such as `value`",
             used.len()
         ));
     }
     if let Some(weight) = sheet.headings.iter().find(|heading| WEIGHT_COLUMNS.contains(&&*heading.name)) {
         let column = excerpt(&weight.text);
-        return refuse(format!("with the column {column}, rows are not single samples; remove it, or use `quantiles`"));
+        return reject(format!("with the column {column}, rows are not single samples; remove it, or use `quantiles`"));
     }
     let chosen = likely_value_columns(&sheet.headings, first, dimension);
     match chosen[..] {
         [] => {
-            return refuse(
+            return reject(
                 "no column is known to have the samples; call it `value`, with its unit as in `value_ms`".into(),
             );
         }
@@ -201,70 +201,76 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimens
     for &column in &chosen {
         let name = &sheet.headings[column].text;
         if names.contains(&name) {
-            return refuse(format!("a second column {}", excerpt(name)));
+            return reject(format!("a second column {}", excerpt(name)));
         }
         names.push(name);
     }
     Ok(chosen)
 }
 
-/// Says so if the rows that count have `values` of several metrics. The columns in `used` have another known meaning.
+/// Returns a warning if the included rows mix several metrics in the `values` column. Ignores the columns in `used`,
+/// whose roles are known.
 pub(super) fn mixed_metrics_warning(
     sheet: &Sheet<'_>,
     values: usize,
     used: &[usize],
-    counts: &dyn Fn(&TableLine<'_>) -> bool,
+    is_included: &dyn Fn(&TableLine<'_>) -> bool,
 ) -> Option<String> {
-    const SHOWN: usize = 12;
-    // A heading such as `value` leaves it to another column to say what was measured.
+    const MAX_LISTED: usize = 12;
+    // With a generic heading such as `value`, another column identifies the metric.
     let is_bare = matches!(&*sheet.headings.get(values)?.name, "value" | "");
-    let names_metrics = |at: &usize| {
-        let name = &*sheet.headings[*at].name;
+    let names_metrics = |index: &usize| {
+        let name = &*sheet.headings[*index].name;
         METRIC_COLUMNS.contains(&name.trim_end_matches("_name"))
             || is_bare && ["name", "type", "kind", "label", "event"].contains(&name)
     };
-    (0..sheet.headings.len()).filter(|at| *at != values && !used.contains(at)).filter(names_metrics).find_map(|at| {
-        let mut names = Vec::<String>::new();
-        for row in sheet.rows().filter(counts) {
-            let name = row.cell(at);
-            if names.len() <= SHOWN && names.iter().all(|known| known != name) && !is_missing(name) && !is_numeric(name)
-            {
-                names.push(name.into());
+    (0..sheet.headings.len()).filter(|index| *index != values && !used.contains(index)).filter(names_metrics).find_map(
+        |index| {
+            let mut names = Vec::<String>::new();
+            for row in sheet.rows().filter(is_included) {
+                let name = row.cell(index);
+                if names.len() <= MAX_LISTED
+                    && names.iter().all(|known| known != name)
+                    && !is_missing(name)
+                    && !is_numeric(name)
+                {
+                    names.push(name.into());
+                }
             }
-        }
-        let shown = Vec::from_iter(names.iter().take(SHOWN).map(|name| excerpt(name))).join(", ");
-        let column = excerpt(&sheet.headings[at].text);
-        let more = if names.len() > SHOWN { ", …" } else { "" };
-        if names.len() <= 1 {
-            return None;
-        }
-        Some(format!("by the column {column}, the rows measure different things: {shown}{more}"))
-    })
+            let shown = Vec::from_iter(names.iter().take(MAX_LISTED).map(|name| excerpt(name))).join(", ");
+            let column = excerpt(&sheet.headings[index].text);
+            let more = if names.len() > MAX_LISTED { ", …" } else { "" };
+            if names.len() <= 1 {
+                return None;
+            }
+            Some(format!("by the column {column}, the rows measure different things: {shown}{more}"))
+        },
+    )
 }
 
-/// The columns that look most like measurements, by their names and units.
+/// Returns the columns that look most like measurements, by their names and units.
 pub fn likely_value_columns(headings: &[Heading], first: &TableLine<'_>, dimension: Dimension) -> Vec<usize> {
-    let rank = |(heading, at): (&Heading, usize)| {
-        let cell = first.cell(at);
+    let rank = |(heading, index): (&Heading, usize)| {
+        let cell = first.cell(index);
         let in_cell = dimension.parse(cell, ParseContext::default());
         let has_own_unit =
             cell.contains(char::is_alphabetic) && matches!(in_cell, Ok(_) | Err(QuantityError::Ambiguous(_)));
         let has_unit = heading.parse_unit(dimension) != ParsedUnit::Unknown || has_own_unit;
-        let is_position = INDEX_COLUMNS.contains(&&*heading.name) && !heading.is_bare_unit();
+        let is_index = INDEX_COLUMNS.contains(&&*heading.name) && !heading.is_bare_unit();
         let is_named = heading.suggests_dimension(dimension);
         let is_number = is_numeric(cell) || has_unit || is_missing(cell) && is_named;
         // A column with a matching name but no unit is chosen and then fails. That is better than silently reading the
         // timestamps next to it.
         let is_other = heading.unit.is_some() && !has_unit;
-        if is_number && !is_other && (has_unit || !is_position) {
-            Some((is_named, has_unit && !is_position, !is_position))
+        if is_number && !is_other && (has_unit || !is_index) {
+            Some((is_named, has_unit && !is_index, !is_index))
         } else {
             None
         }
     };
     let ranks: Vec<_> = headings.iter().zip(0..).map(rank).collect();
     let best = ranks.iter().flatten().max();
-    (0..ranks.len()).filter(|at| best.is_some() && ranks[*at].as_ref() == best).collect()
+    (0..ranks.len()).filter(|index| best.is_some() && ranks[*index].as_ref() == best).collect()
 }
 
 #[cfg(test)]
@@ -277,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_are_read_as_tools_write_them() {
+    fn reads_common_sample_formats() {
         for text in [
             "0.5ms\n1.25ms\n",
             "value\n500 µs\n# slow\n1 250 µs",
@@ -301,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn every_guess_has_a_notice() {
+    fn reports_a_notice_for_each_guess() {
         let notices = |text: &str| read(text).expect(text).1.join("\n");
         assert_eq!(notices("latency_ms\n0.5\n"), "");
         assert_eq!(notices("Ping\nlatency_ms\n0.5\n"), "line 1 is skipped as a title (\"Ping\")");
@@ -311,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn ambiguous_or_unreadable_samples_are_refused_with_the_cause() {
+    fn rejects_ambiguous_or_invalid_samples() {
         for (text, cause) in [
             ("1ms\n2\n", ":2: value: \"2\" has no unit"),
             ("1mss\n2ms\n", ":1: value: unknown unit"),
@@ -326,8 +332,8 @@ mod tests {
             ("host,latency_us\na,inf\nb,5\n", ":2: latency_us: not a number"),
             ("value\n", ": the file has no rows of data"),
         ] {
-            let said = read(text).expect_err(text).render("");
-            assert!(said.starts_with(cause), "{text}: {said}");
+            let message = read(text).expect_err(text).render("");
+            assert!(message.starts_with(cause), "{text}: {message}");
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The one reader of tables: it finds the separator, the header and the data among titles, comments and totals, and reads
-//! columns of quantities. What the columns mean is up to the reader of each kind of file.
+//! Locates the separator, header and data of a table among titles, comments and totals, and parses columns of
+//! quantities. All table parsers build on this module, and interpret the columns themselves.
 
 use super::FileErrors;
 use super::heading::{Heading, is_unit};
@@ -11,9 +11,9 @@ use crate::quantity::{DecimalMark, Dimension, Numeral, ParseContext, ParsedUnit,
 use crate::text::excerpt;
 
 /// The number of leading rows that are searched for the header.
-const SEARCHED_ROWS: usize = 256;
+const HEADER_SEARCH_ROWS: usize = 256;
 
-/// What stands for a missing value, in lower case.
+/// Placeholders for a missing value, in lower case.
 const MISSING: [&str; 12] = ["", "-", "--", "–", "—", "n/a", "#n/a", "na", "<na>", "nan", "null", "none"];
 
 /// The labels of rows that summarise those above them, in lower case.
@@ -35,11 +35,11 @@ const SUMMARIES: [&str; 13] = [
 
 /// A table whose header and data have been found.
 pub struct Sheet<'a> {
-    /// One for each column; empty without a header.
+    /// One heading per column; empty if there is no header.
     pub headings: Vec<Heading>,
-    /// The line of the header, or else of the first data.
+    /// The line number of the header, or of the first data row if there is no header.
     pub line: u32,
-    /// What was guessed or skipped.
+    /// Notices about guesses and skipped input.
     pub notices: Vec<String>,
     header: Option<TableLine<'a>>,
     /// Titles and comments above the header.
@@ -62,7 +62,7 @@ impl<'a> Sheet<'a> {
         let mut best: Option<((usize, bool), TableLine<'a>)> = None;
         let tables = Table::candidates(text)?;
         for (table, row) in
-            tables.iter().flat_map(|table| table.rows().take(SEARCHED_ROWS).map(move |row| (table, row)))
+            tables.iter().flat_map(|table| table.rows().take(HEADER_SEARCH_ROWS).map(move |row| (table, row)))
         {
             let is_comment = row.is_comment();
             let row = if is_comment { row.strip_comment_marker() } else { row };
@@ -76,45 +76,48 @@ impl<'a> Sheet<'a> {
         let (_, header) = best.ok_or_else(no_rows_error)?;
         let table =
             tables.into_iter().find(|table| table.separator == header.remaining.separator).ok_or_else(no_rows_error)?;
-        Ok(Sheet::below(table, header))
+        Ok(Sheet::with_header(table, header))
     }
 
-    /// Opens a table of numbers with at least `least_columns` columns. The header, if any, is the row of words above
-    /// the data that has the most cells.
-    pub fn parse_numeric(text: &'a str, least_columns: usize) -> Result<Sheet<'a>, FileErrors> {
+    /// Parses a numeric table with at least `min_columns` columns. The header, if any, is the non-numeric row above the
+    /// data that has the most cells.
+    pub fn parse_numeric(text: &'a str, min_columns: usize) -> Result<Sheet<'a>, FileErrors> {
         let tables = Table::candidates(text)?;
         let layouts = || tables.iter().filter_map(|table| Layout::find(*table));
-        let is_wide = |layout: &Layout<'_>| layout.first.cells.len() >= least_columns;
-        let layout = layouts().find(|layout| is_wide(layout) && layout.is_consistent(least_columns));
+        let is_wide = |layout: &Layout<'_>| layout.first.cells.len() >= min_columns;
+        let layout = layouts().find(|layout| is_wide(layout) && layout.is_consistent(min_columns));
         if let Some(layout) = layout.or_else(|| layouts().find(is_wide)) {
-            return Ok(layout.into_sheet(least_columns));
+            return Ok(layout.into_sheet(min_columns));
         }
         // No cell looks like a number. Assuming the usual layout gives errors that name the offending cells.
         let first_rows = tables.iter().filter_map(|table| Some((*table, table.rows().find(|row| !row.is_comment())?)));
         let usable = first_rows.filter(|(table, _)| table.separator != Separator::Spaces);
         let (table, header) = usable.max_by_key(|(_, row)| row.cells.len()).ok_or_else(no_rows_error)?;
         Ok(if header.cells.iter().any(|cell| is_numeric(cell)) {
-            Sheet::bare(table, header)
+            Sheet::without_header(table, header)
         } else {
-            Sheet::below(table, header)
+            Sheet::with_header(table, header)
         })
     }
 
-    /// A table without a header, in a format whose columns are known. `None` unless its first row is one of that format.
+    /// Parses a headerless table with known column `names`. Returns `None` unless the first row matches the format.
     pub fn parse_headerless(
         text: &'a str,
         names: &[&str],
         is_row: impl Fn(&TableLine<'_>) -> bool,
     ) -> Option<Sheet<'a>> {
         let first = |table: Table<'a>| Some((table, table.rows().find(|row| !row.is_comment())?));
-        let mut firsts = Table::candidates(text).ok()?.into_iter().filter_map(first);
+        let mut first_rows = Table::candidates(text).ok()?.into_iter().filter_map(first);
         let (table, first) =
-            firsts.find(|(_, row)| (row.width()..=row.cells.len()).contains(&names.len()) && is_row(row))?;
-        Some(Sheet { headings: names.iter().copied().map(Heading::new).collect(), ..Sheet::bare(table, first) })
+            first_rows.find(|(_, row)| (row.width()..=row.cells.len()).contains(&names.len()) && is_row(row))?;
+        Some(Sheet {
+            headings: names.iter().copied().map(Heading::new).collect(),
+            ..Sheet::without_header(table, first)
+        })
     }
 
-    /// A sheet without a header, from its first row of data on.
-    fn bare(table: Table<'a>, first: TableLine<'a>) -> Sheet<'a> {
+    /// Creates a headerless sheet whose data starts at `first`.
+    fn without_header(table: Table<'a>, first: TableLine<'a>) -> Sheet<'a> {
         let preamble: Vec<TableLine<'a>> = table.rows().take_while(|row| row.line < first.line).collect();
         let mut titles = preamble.iter().filter(|row| !row.is_comment());
         let notice = titles.next().map(|title| match titles.next_back() {
@@ -125,7 +128,7 @@ impl<'a> Sheet<'a> {
         Sheet { headings: Vec::new(), line: first.line, notices, header: None, preamble, body: first.remaining }
     }
 
-    fn below(table: Table<'a>, header: TableLine<'a>) -> Sheet<'a> {
+    fn with_header(table: Table<'a>, header: TableLine<'a>) -> Sheet<'a> {
         let mut headings = headings(&header);
         let mut body = header.remaining.skip_first_line();
         if let Some(units) = body.rows().next().filter(is_row_of_units) {
@@ -138,15 +141,15 @@ impl<'a> Sheet<'a> {
             }
             body = units.remaining.skip_first_line();
         }
-        Sheet { headings, body, header: Some(header.clone()), ..Sheet::bare(table, header) }
+        Sheet { headings, body, header: Some(header.clone()), ..Sheet::without_header(table, header) }
     }
 
-    /// Whether cells are separated by runs of spaces, so that an empty cell leaves no trace.
+    /// Returns whether cells are separated by runs of spaces, so that an empty cell leaves no trace.
     pub fn is_space_separated(&self) -> bool {
         self.body.separator == Separator::Spaces
     }
 
-    /// Leaves out totals and averages below the data.
+    /// Drops summary rows, such as totals and averages, from the end of the data.
     pub fn skip_summaries(&mut self) {
         let labels = self.body.strip_footer(|row| is_summary(row.cell(0)));
         if let Some(label) = labels.first() {
@@ -154,36 +157,36 @@ impl<'a> Sheet<'a> {
         }
     }
 
-    /// The rows of data.
+    /// Returns the rows of data.
     pub fn rows(&self) -> impl Iterator<Item = TableLine<'a>> {
         self.rows_and_comments().filter(|row| !row.is_comment())
     }
 
-    /// The rows below the header, including comments. Repeated headers, as in concatenated files, are skipped.
+    /// Returns the rows below the header, including comments. Repeated headers, as in concatenated files, are skipped.
     pub fn rows_and_comments(&self) -> impl Iterator<Item = TableLine<'a>> {
         self.body.rows().filter(|row| self.header.as_ref().is_none_or(|header| header.cells != row.cells))
     }
 
-    /// Refuses a row that is damaged, or whose cells may be in the wrong columns.
-    pub fn check_width(&self, row: &TableLine<'_>, least: usize, most: usize) -> Result<(), InputError> {
-        if let Some(flaw) = &row.error {
-            return Err(flaw.clone());
+    /// Returns an error if the row is malformed, or if its cell count suggests misaligned columns.
+    pub fn check_width(&self, row: &TableLine<'_>, min_cells: usize, max_cells: usize) -> Result<(), InputError> {
+        if let Some(error) = &row.error {
+            return Err(error.clone());
         }
-        if row.cells.len() >= least && row.width() <= most {
+        if row.cells.len() >= min_cells && row.width() <= max_cells {
             return Ok(());
         }
-        let has_commas = row.width() > most && self.body.separator == Separator::Character(',');
-        let count = if row.width() > most { row.width() } else { row.cells.len() };
+        let has_commas = row.width() > max_cells && self.body.separator == Separator::Character(',');
+        let count = if row.width() > max_cells { row.width() } else { row.cells.len() };
         let cells = pluralize(count, "cell");
-        let error = InputError::new(format!("{cells}, but line {} has {most}", self.line));
+        let error = InputError::new(format!("{cells}, but line {} has {max_cells}", self.line));
         Err(if has_commas { error.hint("a cell with a comma needs quotes") } else { error })
     }
 
-    /// The decimal mark of the numbers in these columns.
+    /// Detects the decimal mark used in these columns.
     pub fn detect_decimal_mark(&mut self, columns: &[usize]) -> DecimalMark {
         let mut mark = DecimalMark::Unknown;
-        let mut if_point = None;
-        let mut if_comma = None;
+        let mut point_example = None;
+        let mut comma_example = None;
         // In most files nothing can contradict the first decimal point, which saves a pass over their rows.
         let is_plain = !self.body.may_have_commas_or_groups();
         if is_plain && !self.body.contains_period() {
@@ -203,17 +206,17 @@ impl<'a> Sheet<'a> {
                 mark = mark.merge(numeral.decimal_mark());
                 let is_unseparated =
                     self.body.separator == Separator::None && numeral.decimal_mark() == DecimalMark::Comma;
-                if if_comma.is_none() && (numeral.depends_on_mark(DecimalMark::Comma) || is_unseparated) {
-                    if_comma = Some(excerpt(cell));
+                if comma_example.is_none() && (numeral.depends_on_mark(DecimalMark::Comma) || is_unseparated) {
+                    comma_example = Some(excerpt(cell));
                 }
-                if if_point.is_none() && numeral.depends_on_mark(DecimalMark::Point) {
-                    if_point = Some(excerpt(cell));
+                if point_example.is_none() && numeral.depends_on_mark(DecimalMark::Point) {
+                    point_example = Some(excerpt(cell));
                 }
             }
         }
         let guess = match mark {
-            DecimalMark::Point => if_point.map(|cell| (cell, "point")),
-            DecimalMark::Comma => if_comma.map(|cell| (cell, "comma")),
+            DecimalMark::Point => point_example.map(|cell| (cell, "point")),
+            DecimalMark::Comma => comma_example.map(|cell| (cell, "comma")),
             DecimalMark::Unknown | DecimalMark::Mixed => None,
         };
         self.notices.extend(
@@ -222,23 +225,23 @@ impl<'a> Sheet<'a> {
         mark
     }
 
-    /// A column whose bare numbers have the unit of its heading.
+    /// Creates a column whose default unit comes from its heading.
     pub fn column(
         &mut self,
-        number: usize,
+        index: usize,
         dimension: Dimension,
         mark: DecimalMark,
     ) -> Result<QuantityColumn, FileErrors> {
-        let unit = self.headings.get(number).map(|heading| heading.unit_factor(dimension, &mut self.notices));
+        let unit = self.headings.get(index).map(|heading| heading.unit_factor(dimension, &mut self.notices));
         let unit = unit.transpose().map_err(|error| error.on_line(self.line))?.flatten();
         Ok(QuantityColumn {
-            index: number,
+            index,
             dimension,
             context: ParseContext { decimal_mark: mark, default_unit: unit, is_measured: true },
         })
     }
 
-    /// Gives a column without a unit the one that a title or comment states.
+    /// Sets the column's default unit from a title or comment, unless it already has one.
     pub fn inherit_unit(&mut self, column: &mut QuantityColumn) {
         if column.context.default_unit.is_some() {
             return;
@@ -254,33 +257,33 @@ impl<'a> Sheet<'a> {
 }
 
 impl QuantityColumn {
-    /// Whole nanoseconds or bytes, rounded down; `None` if the value is missing.
+    /// Parses the row's cell into nanoseconds or bytes, rounded down. Returns `None` if the value is missing.
     pub fn parse_amount(&self, row: &TableLine<'_>) -> Result<Option<u64>, InputError> {
         let cell = row.cell(self.index);
         if cell.is_empty() {
             return Ok(None);
         }
-        if let Some(amount) = self.plain_amount(cell) {
+        if let Some(amount) = self.parse_plain_amount(cell) {
             return Ok(Some(amount));
         }
         match self.dimension.parse(cell, self.context).map(|amount| u64::try_from(amount.floor())) {
             Ok(Ok(amount)) if amount <= Span::MAX.0 => Ok(Some(amount)),
             Ok(_) => Err(InputError::new("too large").got(excerpt(cell))),
             Err(_) if is_missing(cell) => Ok(None),
-            Err(refusal) => Err(self.cell_error(&refusal, cell)),
+            Err(error) => Err(self.cell_error(&error, cell)),
         }
     }
 
-    /// The amount of the usual cell, a few digits with at most one point, without the grammar of quantities.
-    fn plain_amount(&self, cell: &str) -> Option<u64> {
+    /// Parses a cell of digits with at most one decimal point. This fast path bypasses the full quantity parser.
+    fn parse_plain_amount(&self, cell: &str) -> Option<u64> {
         let unit = u64::try_from(self.context.default_unit.filter(|unit| unit.scale == 0)?.digits).ok()?;
         let is_point_decimal = matches!(self.context.decimal_mark, DecimalMark::Point | DecimalMark::Unknown);
         let mut digits = 0_u64;
         let mut decimals = None;
-        for (at, byte) in cell.bytes().enumerate() {
+        for (index, byte) in cell.bytes().enumerate() {
             match byte {
                 b'0'..=b'9' => digits = digits.checked_mul(10)?.checked_add(u64::from(byte - b'0'))?,
-                b'.' if is_point_decimal && at > 0 && decimals.is_none() => decimals = Some(cell.len() - at - 1),
+                b'.' if is_point_decimal && index > 0 && decimals.is_none() => decimals = Some(cell.len() - index - 1),
                 _ => return None,
             }
         }
@@ -288,20 +291,20 @@ impl QuantityColumn {
         (amount <= Span::MAX.0).then_some(amount)
     }
 
-    /// The cell's amount in whole nanoseconds or bytes. A missing value is an error.
+    /// Parses the row's cell into whole nanoseconds or bytes. A missing value is an error.
     pub fn parse_required_amount(&self, row: &TableLine<'_>) -> Result<u64, InputError> {
         self.parse_amount(row)?.ok_or_else(|| InputError::new("is missing"))
     }
 
-    /// Why a cell is refused.
-    pub fn cell_error(&self, refusal: &QuantityError, cell: &str) -> InputError {
+    /// Converts a cell's parse error into a user-facing error.
+    pub fn cell_error(&self, error: &QuantityError, cell: &str) -> InputError {
         let unit = if self.dimension == Dimension::Time { "ms" } else { "bytes" };
-        match refusal {
+        match error {
             QuantityError::MissingUnit => InputError::new(format!("{} has no unit", excerpt(cell)))
                 .hint(format!("give it one, or end the name of its column in one, such as `_{unit}`")),
             QuantityError::NotANumber => InputError::new("not a number").got(excerpt(cell)),
             QuantityError::Negative => InputError::new("must not be negative").got(excerpt(cell)),
-            _ => self.dimension.to_input_error(refusal, cell),
+            _ => self.dimension.to_input_error(error, cell),
         }
     }
 }
@@ -309,24 +312,24 @@ impl QuantityColumn {
 /// The position of the header and the data in a table, under one choice of separator.
 struct Layout<'a> {
     table: Table<'a>,
-    /// The rows before the first with a number.
+    /// The rows above the first numeric row.
     above: Vec<TableLine<'a>>,
     first: TableLine<'a>,
 }
 
 impl<'a> Layout<'a> {
     fn find(table: Table<'a>) -> Option<Layout<'a>> {
-        let mut rows: Vec<TableLine<'a>> = table.rows().take(SEARCHED_ROWS).collect();
+        let mut rows: Vec<TableLine<'a>> = table.rows().take(HEADER_SEARCH_ROWS).collect();
         let numeric: Vec<bool> =
             rows.iter().map(|row| !row.is_comment() && row.cells.iter().any(|cell| is_numeric(cell))).collect();
         // Notes such as `Rows,1000` may stand above the header, which has more cells than any of them.
-        let mut fullest = 0;
+        let mut max_filled = 0;
         let mut header = 0;
-        for (at, row) in rows.iter().enumerate().filter(|(_, row)| !row.is_comment()) {
-            if !numeric[at] && filled(row) > fullest.max(2) && numeric.get(at + 1) == Some(&true) {
-                header = at;
+        for (index, row) in rows.iter().enumerate().filter(|(_, row)| !row.is_comment()) {
+            if !numeric[index] && count_filled(row) > max_filled.max(2) && numeric.get(index + 1) == Some(&true) {
+                header = index;
             }
-            fullest = fullest.max(if numeric[at] { row.width() } else { filled(row) });
+            max_filled = max_filled.max(if numeric[index] { row.width() } else { count_filled(row) });
         }
         let first = header + numeric[header..].iter().position(|is_numeric| *is_numeric)?;
         rows.truncate(first + 1);
@@ -334,12 +337,12 @@ impl<'a> Layout<'a> {
         Some(Layout { table, above: rows, first })
     }
 
-    /// Whether the header and the numbers agree on the separator.
-    fn is_consistent(&self, least_columns: usize) -> bool {
+    /// Returns whether the header and the numbers agree on the separator.
+    fn is_consistent(&self, min_columns: usize) -> bool {
         let cells = &self.first.cells;
         let before = self.above.iter().rfind(|row| !row.is_comment()).cloned();
         let before = before.or_else(|| {
-            if least_columns == 1 && self.commented_header(cells.len()).is_none() {
+            if min_columns == 1 && self.commented_header(cells.len()).is_none() {
                 self.commented_header(1)
             } else {
                 None
@@ -353,12 +356,12 @@ impl<'a> Layout<'a> {
             Separator::Character(_) => cells.len() > 1 && !is_padding && agrees(|header, _| header > 1),
             Separator::Spaces => {
                 let has_loose_unit = cells.iter().skip(1).any(|cell| is_unit(&normalize_ascii(cell)));
-                cells.len() > 1 && !has_loose_unit && (least_columns > 1 || agrees(|header, data| header == data))
+                cells.len() > 1 && !has_loose_unit && (min_columns > 1 || agrees(|header, data| header == data))
             }
         }
     }
 
-    /// The last comment line with `width` cells, preferably one that names a unit.
+    /// Returns the last comment line with `width` cells, preferably one that names a unit.
     fn commented_header(&self, width: usize) -> Option<TableLine<'a>> {
         let comments = self.above.iter().filter(|row| row.is_comment()).map(TableLine::strip_comment_marker);
         let is_named = |row: &TableLine<'_>| {
@@ -371,22 +374,26 @@ impl<'a> Layout<'a> {
             .max_by_key(has_unit)
     }
 
-    fn into_sheet(self, least_columns: usize) -> Sheet<'a> {
+    fn into_sheet(self, min_columns: usize) -> Sheet<'a> {
         // A data row with a word in place of its number has as many cells as the header, so the cell count alone cannot
         // identify the header.
         let is_header = |row: &TableLine<'_>| headings(row).iter().any(Heading::is_quantity);
-        let titled =
-            self.above.iter().filter(|row| !row.is_comment() && row.cells.len() >= least_columns && filled(row) > 0);
-        let header = titled.max_by_key(|row| (!is_row_of_units(row), filled(row), is_header(row))).cloned();
-        // Below `# ms,a,b` the first row of a triangle may have no number.
+        let candidates = self
+            .above
+            .iter()
+            .filter(|row| !row.is_comment() && row.cells.len() >= min_columns && count_filled(row) > 0);
+        let header = candidates.max_by_key(|row| (!is_row_of_units(row), count_filled(row), is_header(row))).cloned();
+        // In a triangular matrix below `# ms,a,b`, the first row may contain no number.
         let commented = self.commented_header(self.first.cells.len());
         let header = match (header, commented) {
-            (Some(header), Some(commented)) if filled(&header) == 1 && filled(&commented) > 1 => Some(commented),
+            (Some(header), Some(commented)) if count_filled(&header) == 1 && count_filled(&commented) > 1 => {
+                Some(commented)
+            }
             (header, commented) => header.or(commented),
         };
         match header {
-            Some(header) => Sheet::below(self.table, header),
-            None => Sheet::bare(self.table, self.first),
+            Some(header) => Sheet::with_header(self.table, header),
+            None => Sheet::without_header(self.table, self.first),
         }
     }
 }
@@ -399,8 +406,8 @@ fn headings(row: &TableLine<'_>) -> Vec<Heading> {
     row.cells[..row.width()].iter().map(|cell| Heading::new(cell)).collect()
 }
 
-/// The number of cells that hold a value.
-fn filled(row: &TableLine<'_>) -> usize {
+/// Returns the number of cells that hold a value.
+fn count_filled(row: &TableLine<'_>) -> usize {
     row.cells.iter().filter(|cell| !is_missing(cell)).count()
 }
 
@@ -413,7 +420,8 @@ pub fn is_summary(label: &str) -> bool {
     SUMMARIES.iter().any(|word| word.eq_ignore_ascii_case(label))
 }
 
-/// Whether a cell is meant as a number. A number with a misspelled unit counts, or its row would be skipped as a title.
+/// Returns whether a cell looks like a number. A misspelled unit is accepted, so that the row is not skipped as a
+/// title.
 pub fn is_numeric(cell: &str) -> bool {
     let is_short = |rest: &str| rest.len() <= 4 && !rest.contains(|c: char| c.is_ascii_digit());
     let cell = normalize_ascii(cell);
@@ -422,7 +430,7 @@ pub fn is_numeric(cell: &str) -> bool {
     })
 }
 
-/// Whether a row has nothing but units, or dashes for columns without one.
+/// Returns whether a row has nothing but units, or dashes for columns without one.
 fn is_row_of_units(row: &TableLine<'_>) -> bool {
     let is_unit = |cell: &str| Heading::new(cell).is_bare_unit() || cell == "B";
     row.cells.iter().all(|cell| cell.is_empty() || cell == "-" || is_unit(cell))
@@ -437,11 +445,11 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_fast_path_agrees_with_full_parsing(cell in "[0-9.]{1,4}\\.?[0-9]{0,4}|[0-9.]{15,22}", power in -1..10) {
+        fn fast_path_matches_full_parser(cell in "[0-9.]{1,4}\\.?[0-9]{0,4}|[0-9.]{15,22}", power in -1..10) {
             for mark in [DecimalMark::Unknown, DecimalMark::Point, DecimalMark::Comma, DecimalMark::Mixed] {
                 let context = ParseContext { decimal_mark: mark, default_unit: Some(Decimal::whole(1).shifted(power)), is_measured: true };
                 let column = QuantityColumn { index: 0, dimension: Dimension::Time, context };
-                if let Some(amount) = column.plain_amount(&cell) {
+                if let Some(amount) = column.parse_plain_amount(&cell) {
                     prop_assert_eq!(Dimension::Time.parse(&cell, context).map(Decimal::floor), Ok(amount.into()));
                 }
             }
@@ -449,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_row_may_contradict_the_first_decimal_point() {
+    fn detects_mixed_decimal_marks_in_later_rows() {
         for last in ["\"2,5\"", "1.000.000", "1.00.000"] {
             let text = format!("host,ms\na,0.5\nb,0.7\nc,{last}\n");
             assert_eq!(

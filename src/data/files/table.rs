@@ -1,19 +1,19 @@
-//! Lines to cells, as programs, spreadsheets and people separate and quote them.
+//! Splits lines into cells, supporting the common separators and quoting styles.
 //!
-//! A row is one line, so a quote that is never closed cannot swallow the rows after it. The `csv` crate is not used for
-//! reading because it takes a quote after a space for text, and cannot split at runs of spaces.
+//! Each row is a single line, so an unclosed quote cannot swallow later rows. The `csv` crate is not used for reading
+//! because it treats a quote after a space as text, and cannot split on runs of spaces.
 
 use std::borrow::Cow;
 
 use crate::input_error::InputError;
 use crate::text::check_line_count;
 
-/// The most lines of a table.
+/// The maximum number of lines in a table.
 pub const MAX_LINES: usize = 10_000_000;
-/// The most cells of a row.
+/// The maximum number of cells in a row.
 const MAX_COLUMNS: usize = 4_096;
 
-/// What stands between cells.
+/// The delimiter between cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Separator {
     Character(char),
@@ -34,9 +34,9 @@ pub struct Table<'a> {
 /// A line that is not blank.
 #[derive(Clone, Debug)]
 pub struct TableLine<'a> {
-    /// The line number, from 1.
+    /// The one-based line number.
     pub line: u32,
-    /// Without quotes and surrounding spaces.
+    /// The cells, unquoted and trimmed.
     pub cells: Vec<Cow<'a, str>>,
     /// An error in splitting the line, which makes its cells unreliable.
     pub error: Option<InputError>,
@@ -46,7 +46,8 @@ pub struct TableLine<'a> {
 }
 
 impl<'a> Table<'a> {
-    /// The table under each possible separator, ordered so that separators least likely to fit by accident come first.
+    /// Returns the table under each possible separator, ordered so that separators least likely to fit by accident come
+    /// first.
     pub fn candidates(text: &'a str) -> Result<Vec<Table<'a>>, InputError> {
         check_line_count(text, MAX_LINES)?;
         let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
@@ -59,19 +60,20 @@ impl<'a> Table<'a> {
         Ok(separators.map(|separator| Table { text, first_line: 1, separator }).collect())
     }
 
-    /// The rows, comments included. Blank rows and rules such as `|---|---|` are left out.
+    /// Returns the rows, comments included. Blank rows and rules such as `|---|---|` are left out.
     pub fn rows(self) -> impl Iterator<Item = TableLine<'a>> {
-        let mut onward = self;
+        let mut remaining = self;
         let rows = self.text.split_inclusive('\n').map(move |text| {
-            let row = TableLine::new(text.trim_end_matches(['\n', '\r']), onward);
-            onward.text = &onward.text[text.len()..];
-            onward.first_line += 1;
+            let row = TableLine::new(text.trim_end_matches(['\n', '\r']), remaining);
+            remaining.text = &remaining.text[text.len()..];
+            remaining.first_line += 1;
             row
         });
         let is_rule = |cell: &str| cell.bytes().all(|byte| matches!(byte, b'-' | b'=' | b':' | b'+' | b' '));
         rows.filter(move |row| {
-            let is_drawn = row.cells.iter().all(|cell| is_rule(cell)) && row.cells.iter().any(|cell| cell.len() > 2);
-            (row.width() > 0 || row.error.is_some()) && !is_drawn && !row.text.starts_with("```")
+            let is_horizontal_rule =
+                row.cells.iter().all(|cell| is_rule(cell)) && row.cells.iter().any(|cell| cell.len() > 2);
+            (row.width() > 0 || row.error.is_some()) && !is_horizontal_rule && !row.text.starts_with("```")
         })
     }
 
@@ -79,8 +81,8 @@ impl<'a> Table<'a> {
         self.text.contains('.')
     }
 
-    /// Whether any cell may contain a comma, or points between groups of digits as in `1.000.000`. The check scans the
-    /// text without splitting rows.
+    /// Returns whether any cell may contain a comma, or points between groups of digits as in `1.000.000`. The check
+    /// scans the text without splitting rows.
     pub(super) fn may_have_commas_or_groups(self) -> bool {
         let only_separates = self.separator == Separator::Character(',') && !self.text.contains('"');
         let is_group = |part: &[u8]| matches!(part.len(), 2 | 3) && part.iter().all(u8::is_ascii_digit);
@@ -89,7 +91,7 @@ impl<'a> Table<'a> {
             || self.text.as_bytes().split(|byte| *byte == b'.').skip(1).any(is_group)
     }
 
-    /// The table without its first line.
+    /// Returns the table without its first line.
     pub fn skip_first_line(self) -> Table<'a> {
         let text = self.text.split_once('\n').map_or("", |(_, rest)| rest);
         Table { text, first_line: self.first_line + 1, ..self }
@@ -112,12 +114,12 @@ impl<'a> Table<'a> {
 }
 
 impl<'a> TableLine<'a> {
-    fn new(text: &'a str, onward: Table<'a>) -> TableLine<'a> {
-        let mut row = TableLine { line: onward.first_line, cells: Vec::new(), error: None, text, remaining: onward };
-        if let Some(cells) = bare_cells(text, onward.separator) {
+    fn new(text: &'a str, remaining: Table<'a>) -> TableLine<'a> {
+        let mut row = TableLine { line: remaining.first_line, cells: Vec::new(), error: None, text, remaining };
+        if let Some(cells) = split_unquoted(text, remaining.separator) {
             return TableLine { cells, ..row };
         }
-        let mut rest = Some(match onward.separator {
+        let mut rest = Some(match remaining.separator {
             Separator::Character('|') => {
                 text.trim().strip_prefix('|').map_or(text, |inner| inner.strip_suffix('|').unwrap_or(inner))
             }
@@ -134,7 +136,7 @@ impl<'a> TableLine<'a> {
         row
     }
 
-    /// Takes the first cell of a text, and returns what follows its separator.
+    /// Appends the first cell of `text` to the row, and returns the text after its separator.
     fn push_cell(&mut self, text: &'a str) -> Option<&'a str> {
         let separator = self.remaining.separator;
         let text = text.trim_start_matches(|c: char| c.is_whitespace() && separator != Separator::Character(c));
@@ -161,17 +163,18 @@ impl<'a> TableLine<'a> {
         rest
     }
 
-    /// The cell of a column; empty beyond the end of the row.
+    /// Returns the cell of a column; empty beyond the end of the row.
     pub fn cell(&self, column: usize) -> &str {
         self.cells.get(column).map_or("", |cell| cell)
     }
 
-    /// The number of cells up to the last that is not empty.
+    /// Returns the number of cells up to the last that is not empty.
     pub fn width(&self) -> usize {
         self.cells.iter().rposition(|cell| !cell.is_empty()).map_or(0, |last| last + 1)
     }
 
-    /// Whether it begins with `#` or `//`. The errors of a spreadsheet, such as `#N/A` and `#DIV/0!`, are cells.
+    /// Returns whether the line begins with `#` or `//`. Spreadsheet errors such as `#N/A` and `#DIV/0!` are not
+    /// comments.
     pub fn is_comment(&self) -> bool {
         let first = self.cell(0);
         let is_error = || {
@@ -180,23 +183,23 @@ impl<'a> TableLine<'a> {
         matches!(first.as_bytes(), [b'/', b'/', ..]) || matches!(first.as_bytes(), [b'#', ..]) && !is_error()
     }
 
-    /// The cells of a comment after its marker, where NumPy writes the header.
+    /// Re-parses a comment without its marker. NumPy writes the header in a comment.
     pub fn strip_comment_marker(&self) -> TableLine<'a> {
         TableLine::new(self.text.trim_start().trim_start_matches(['#', '/']), self.remaining)
     }
 }
 
-/// The cells of a line without quotes and padding, as programs write it, in one pass. `None` for other lines.
-fn bare_cells(text: &str, separator: Separator) -> Option<Vec<Cow<'_, str>>> {
+/// Splits a line without quotes or padding in a single pass. Returns `None` for any other line.
+fn split_unquoted(text: &str, separator: Separator) -> Option<Vec<Cow<'_, str>>> {
     if text.len() >= MAX_COLUMNS || separator == Separator::Character('|') {
         return None;
     }
     let mut cells = Vec::with_capacity(8);
     let mut start = 0;
-    for (at, byte) in text.bytes().enumerate() {
+    for (index, byte) in text.bytes().enumerate() {
         if byte.is_ascii() && separator == Separator::Character(byte.into()) {
-            cells.push(Cow::Borrowed(&text[start..at]));
-            start = at + 1;
+            cells.push(Cow::Borrowed(&text[start..index]));
+            start = index + 1;
         } else if !byte.is_ascii_graphic() || byte == b'"' {
             return None;
         }
@@ -205,7 +208,7 @@ fn bare_cells(text: &str, separator: Separator) -> Option<Vec<Cow<'_, str>>> {
     Some(cells)
 }
 
-/// The byte offset of the first quote that is not doubled.
+/// Returns the byte offset of the first quote that is not doubled.
 fn closing_quote(text: &str) -> Option<usize> {
     let mut from = 0;
     loop {
@@ -227,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn cells_lose_their_quotes_and_spaces() {
+    fn strips_quotes_and_padding() {
         let cells = |line, cells: [&str; 2]| (line, cells.map(String::from).to_vec());
         let expected = [cells(1, ["a", "b"]), cells(3, ["1", "x, \"y\""]), cells(4, ["2", "5\""])];
         assert_eq!(rows("a,b\r\n , \n1, \"x, \"\"y\"\"\" \n2 ,5\"", Separator::Character(',')), expected);
@@ -236,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn an_open_quote_spoils_only_its_own_row() {
+    fn unclosed_quote_affects_only_its_row() {
         let table = Table { text: "1,\"x\n2,z\n", first_line: 1, separator: Separator::Character(',') };
         assert_eq!(table.rows().map(|row| row.error.is_some()).collect::<Vec<_>>(), [true, false]);
     }

@@ -1,4 +1,4 @@
-//! Traces of operations: a header that names the columns, then a row for each operation in the order of time.
+//! Parses workload traces: a header, followed by one row per operation in chronological order.
 
 use std::sync::Arc;
 
@@ -31,13 +31,13 @@ pub struct Trace {
     pub clients: Option<u32>,
     /// Whether the times seem to be truncated to seconds.
     pub has_truncated_times: bool,
-    /// Without a column of times, all rows are at zero.
+    /// Whether the trace has a time column. Without one, every row is at time zero.
     pub has_times: bool,
     /// Cached copies of the rows, with the timings that client groups have asked for.
     pub(super) retimed_rows: Vec<(TraceTiming, Arc<Vec<TraceRow>>)>,
 }
 
-/// The accepted names of each column. Later names count only if the first is absent. Only `op` and `key` are required.
+/// The accepted names for each column, in order of preference. Only `op` and `key` are required.
 const COLUMNS: [&[&str]; 6] = [
     &[
         "at",
@@ -60,16 +60,16 @@ const COLUMNS: [&[&str]; 6] = [
     &["op_count"],
 ];
 
-/// The column of times in CacheLib's traces, which counts seconds.
+/// The time column in CacheLib's traces, in seconds.
 const OP_TIME: &str = "op_time";
 
-/// The names under which small bare numbers are seconds, as in the cache traces of Twitter.
-const TIMESTAMPS: [&str; 3] = ["timestamp", "time_stamp", "ts"];
+/// Column names for which small unitless numbers are read as seconds, as in Twitter's cache traces.
+const TIMESTAMP_NAMES: [&str; 3] = ["timestamp", "time_stamp", "ts"];
 
 /// The columns of Twitter's cache traces, which are published without a header.
-const TWITTER: [&str; 7] = ["at_s", "key", "key_size", "size_bytes", "client", "op", "ttl"];
+const TWITTER_COLUMNS: [&str; 7] = ["at_s", "key", "key_size", "size_bytes", "client", "op", "ttl"];
 
-/// The words for operations; other stores have other words.
+/// The accepted operation names, including those of other stores.
 const OPERATIONS: [(&str, OperationKind); 22] = [
     ("get", OperationKind::Get),
     ("put", OperationKind::Put),
@@ -83,7 +83,7 @@ const OPERATIONS: [(&str, OperationKind); 22] = [
     ("del", OperationKind::Delete),
     ("r", OperationKind::Get),
     ("w", OperationKind::Put),
-    // The verbs of memcached. The read before a `cas` is a row of its own.
+    // Memcached commands. The read before a `cas` has its own row.
     ("gets", OperationKind::Get),
     ("get_lease", OperationKind::Get),
     ("set_lease", OperationKind::Put),
@@ -100,7 +100,7 @@ const OPERATIONS: [(&str, OperationKind); 22] = [
 const UNIX_TIMES: std::ops::Range<u128> = 1_262_304_000..2_208_988_800;
 
 /// Parses the rows of a trace, and numbers the keys and clients seen so far.
-struct Reader {
+struct RowParser {
     /// The file's name of each column, for errors.
     names: Vec<String>,
     at: Option<QuantityColumn>,
@@ -110,36 +110,36 @@ struct Reader {
     size: Option<QuantityColumn>,
     client: Option<usize>,
     op_count: Option<usize>,
-    keys: Numbering,
-    clients: Numbering,
+    keys: NameInterner,
+    clients: NameInterner,
 }
 
 impl Trace {
     pub fn read(text: &str) -> Result<Parsed<Trace>, FileErrors> {
         let mut sheet = sheet(text)?;
-        let mut reader = Reader::new(&mut sheet)?;
+        let mut parser = RowParser::new(&mut sheet)?;
         // A key may begin with `#`. A time, an operation and a size cannot.
         let may_look_like_comment =
-            reader.op != 0 && [reader.at, reader.size].iter().flatten().all(|column| column.index != 0);
+            parser.op != 0 && [parser.at, parser.size].iter().flatten().all(|column| column.index != 0);
         let mut rows = Vec::<TraceRow>::new();
         let mut errors = FileErrors::default();
-        let mut marked = None;
+        let mut comment_like_line = None;
         for row in sheet.rows_and_comments().filter(|row| may_look_like_comment || !row.is_comment()) {
             let width = sheet.headings.len();
-            match sheet.check_width(&row, width, width).and_then(|()| reader.row(&row)) {
+            match sheet.check_width(&row, width, width).and_then(|()| parser.row(&row)) {
                 Ok((_, repeats)) if repeats > MAX_LINES - rows.len() => {
                     return Err(InputError::over_limit(MAX_LINES, "operations").on_line(row.line).into());
                 }
-                Ok((read, repeats)) => {
-                    if let Some(at) = reader.at
-                        && rows.last().is_some_and(|last| last.at > read.at)
+                Ok((parsed, repeats)) => {
+                    if let Some(at) = parser.at
+                        && rows.last().is_some_and(|last| last.at > parsed.at)
                     {
                         let error =
-                            InputError::new("the rows are not in the order of time").field(&reader.names[at.index]);
+                            InputError::new("the rows are not in the order of time").field(&parser.names[at.index]);
                         errors.add(row.line, error.got(excerpt(row.cell(at.index))).hint("sort them"));
                     }
-                    marked = marked.or(row.is_comment().then_some(row.line));
-                    rows.extend(std::iter::repeat_n(read, repeats));
+                    comment_like_line = comment_like_line.or(row.is_comment().then_some(row.line));
+                    rows.extend(std::iter::repeat_n(parsed, repeats));
                 }
                 Err(_) if row.is_comment() => {}
                 Err(reason) => errors.add(row.line, reason),
@@ -149,37 +149,33 @@ impl Trace {
         if rows.is_empty() {
             return Err(no_rows_error());
         }
-        sheet
-            .notices
-            .extend(marked.map(|line| format!("line {line} begins like a comment, but is read as an operation")));
+        sheet.notices.extend(
+            comment_like_line.map(|line| format!("line {line} begins like a comment, but is read as an operation")),
+        );
         rows.shrink_to_fit();
-        let keys = reader.keys.names;
-        let clients = reader.client.map(|_| reader.clients.names.len() as u32);
-        let has_times = reader.at.is_some();
-        let is_in_whole_seconds = has_times && whole_seconds::has_truncated_times(&rows);
-        let trace = Trace {
-            rows: Arc::new(rows),
-            keys,
-            clients,
-            has_truncated_times: is_in_whole_seconds,
-            has_times,
-            retimed_rows: Vec::new(),
-        };
+        let keys = parser.keys.names;
+        let clients = parser.client.map(|_| parser.clients.names.len() as u32);
+        let has_times = parser.at.is_some();
+        let has_truncated_times = has_times && whole_seconds::has_truncated_times(&rows);
+        let trace =
+            Trace { rows: Arc::new(rows), keys, clients, has_truncated_times, has_times, retimed_rows: Vec::new() };
         Ok(Parsed { value: trace, notices: sheet.notices })
     }
 }
 
 fn sheet(text: &str) -> Result<Sheet<'_>, FileErrors> {
-    let score = |headings: &[Heading]| (0..3).filter(|kind| !find(headings, *kind).is_empty()).count();
+    let score = |headings: &[Heading]| (0..3).filter(|kind| !matching_columns(headings, *kind).is_empty()).count();
     let named = Sheet::parse_with_header(text, score)?;
     if score(&named.headings) == 3 {
         return Ok(named);
     }
-    let is_twitters = |row: &TableLine<'_>| {
-        [0, 2, 3, 6].iter().all(|at| row.cell(*at).parse::<u64>().is_ok()) && operation(row.cell(5)).is_some()
+    let is_twitter_row = |row: &TableLine<'_>| {
+        [0, 2, 3, 6].iter().all(|index| row.cell(*index).parse::<u64>().is_ok()) && operation(row.cell(5)).is_some()
     };
-    let Some(mut sheet) = Sheet::parse_headerless(text, &TWITTER, is_twitters) else { return Ok(named) };
-    sheet.notices.push(format!("without a header, it is read as a cache trace of Twitter: {}", TWITTER.join(",")));
+    let Some(mut sheet) = Sheet::parse_headerless(text, &TWITTER_COLUMNS, is_twitter_row) else { return Ok(named) };
+    sheet
+        .notices
+        .push(format!("without a header, it is read as a cache trace of Twitter: {}", TWITTER_COLUMNS.join(",")));
     Ok(sheet)
 }
 
@@ -187,24 +183,26 @@ fn operation(word: &str) -> Option<OperationKind> {
     OPERATIONS.iter().find(|(known, _)| word.eq_ignore_ascii_case(known)).map(|(_, operation)| *operation)
 }
 
-/// The columns that match entry `kind` of [`COLUMNS`], using the first of its names that occurs.
-fn find(headings: &[Heading], kind: usize) -> Vec<usize> {
+/// Returns the columns that match entry `kind` of [`COLUMNS`], using the first of its names that occurs.
+fn matching_columns(headings: &[Heading], kind: usize) -> Vec<usize> {
     let dimension = [Some(Dimension::Time), None, None, Some(Dimension::Size), None, None][kind];
     let fits = |heading: &Heading| {
         heading.unit.is_none()
             || dimension.is_some_and(|dimension| heading.parse_unit(dimension) != ParsedUnit::Unknown)
     };
     let named = |name: &str, is_strict: bool| -> Vec<usize> {
-        (0..headings.len()).filter(|at| headings[*at].name == name && (!is_strict || fits(&headings[*at]))).collect()
+        (0..headings.len())
+            .filter(|index| headings[*index].name == name && (!is_strict || fits(&headings[*index])))
+            .collect()
     };
     // A required column may have a remark in brackets: `time (UTC)`.
     let found = COLUMNS[kind].iter().flat_map(|name| [named(name, true), named(name, kind >= 3)]);
     found.into_iter().find(|columns| !columns.is_empty()).unwrap_or_default()
 }
 
-/// The index in the sheet of each of [`COLUMNS`]. Guessed and ignored columns get a notice.
+/// Returns the sheet index of each entry in [`COLUMNS`]. Adds notices for guessed and ignored columns.
 fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()], InputError> {
-    let found: [Vec<usize>; COLUMNS.len()] = std::array::from_fn(|kind| find(&sheet.headings, kind));
+    let found: [Vec<usize>; COLUMNS.len()] = std::array::from_fn(|kind| matching_columns(&sheet.headings, kind));
     if found.iter().all(Vec::is_empty) {
         let names = COLUMNS.map(|names| names[0])[..5].join(",");
         return Err(InputError::new(format!("the first row must name the columns ({names})")));
@@ -217,8 +215,8 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
                 let error = InputError::new(format!("no column {name:?}"));
                 return Err(error.hint(escape_control_chars(&hint.replace("known:", "there are"))));
             }
-            [at] if sheet.headings[at].name != name => {
-                sheet.notices.push(format!("the column {} is read as {name:?}", excerpt(&sheet.headings[at].text)));
+            [index] if sheet.headings[index].name != name => {
+                sheet.notices.push(format!("the column {} is read as {name:?}", excerpt(&sheet.headings[index].text)));
             }
             [_, _, ..] => return Err(InputError::new(format!("a second column {name:?}"))),
             _ => {}
@@ -229,7 +227,7 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
         .headings
         .iter()
         .zip(0..)
-        .filter(|(heading, at)| !heading.text.is_empty() && !column_indices.contains(&Some(*at)));
+        .filter(|(heading, index)| !heading.text.is_empty() && !column_indices.contains(&Some(*index)));
     let unused: Vec<String> = unused.map(|(heading, _)| excerpt(&heading.text)).collect();
     match &unused[..] {
         [] => {}
@@ -239,45 +237,45 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
     Ok(column_indices)
 }
 
-/// The column of times. If its heading has no unit, the size of its numbers or its name may give one.
-fn time_column(sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Result<QuantityColumn, FileErrors> {
-    let mut at = sheet.column(number, Dimension::Time, mark)?;
-    if at.context.default_unit.is_some() {
-        return Ok(at);
+/// Creates the time column. If the heading has no unit, infers one from the magnitude of the values or the column name.
+fn time_column(sheet: &mut Sheet<'_>, index: usize, mark: DecimalMark) -> Result<QuantityColumn, FileErrors> {
+    let mut column = sheet.column(index, Dimension::Time, mark)?;
+    if column.context.default_unit.is_some() {
+        return Ok(column);
     }
-    let bare = |row: &TableLine<'_>| quantity::parse_number(row.cell(number), at.context).ok();
-    let first = sheet.rows().find_map(|row| bare(&row));
-    // Zero needs no unit, so it does not show whether the others have one.
-    let after_zero = sheet.rows().find(|row| bare(row).is_none_or(|time| time.digits > 0));
-    let without_unit = after_zero.and_then(|row| Some((bare(&row)?, row)));
+    let parse_unitless = |row: &TableLine<'_>| quantity::parse_number(row.cell(index), column.context).ok();
+    let first = sheet.rows().find_map(|row| parse_unitless(&row));
+    // Zero needs no unit, so check the first non-zero value.
+    let after_zero = sheet.rows().find(|row| parse_unitless(row).is_none_or(|time| time.digits > 0));
+    let without_unit = after_zero.and_then(|row| Some((parse_unitless(&row)?, row)));
     let units = [("seconds", 9), ("milliseconds", 6), ("microseconds", 3), ("nanoseconds", 0)];
     let is_unix_time =
         |(_, power): &(&str, i32)| first.is_some_and(|first| UNIX_TIMES.contains(&first.shifted(power - 9).floor()));
     if let Some((name, power)) = units.into_iter().find(is_unix_time) {
-        at.context.default_unit = Some(Decimal::whole(1).shifted(power));
+        column.context.default_unit = Some(Decimal::whole(1).shifted(power));
         sheet.notices.push(format!("the times have no unit and are read as Unix times in {name}"));
-    } else if first.is_some() && sheet.headings[number].name == OP_TIME {
-        at.context.default_unit = Some(Decimal::whole(1).shifted(9));
+    } else if first.is_some() && sheet.headings[index].name == OP_TIME {
+        column.context.default_unit = Some(Decimal::whole(1).shifted(9));
         sheet.notices.push("the times have no unit and are read in seconds, as CacheLib logs them".into());
     } else if let Some((time, row)) = without_unit {
-        let Heading { name, unit, .. } = &sheet.headings[number];
-        if !TIMESTAMPS.contains(&name.as_str()) || unit.is_some() || time.floor() >= UNIX_TIMES.start {
-            return Err(at
-                .cell_error(&QuantityError::MissingUnit, row.cell(number))
+        let Heading { name, unit, .. } = &sheet.headings[index];
+        if !TIMESTAMP_NAMES.contains(&name.as_str()) || unit.is_some() || time.floor() >= UNIX_TIMES.start {
+            return Err(column
+                .cell_error(&QuantityError::MissingUnit, row.cell(index))
                 .field(name)
                 .on_line(row.line)
                 .into());
         }
-        at.context.default_unit = Some(Decimal::whole(1).shifted(9));
+        column.context.default_unit = Some(Decimal::whole(1).shifted(9));
         sheet
             .notices
             .push(format!("the times have no unit and are read in seconds; a name such as `{name}_ms` gives another"));
     }
-    Ok(at)
+    Ok(column)
 }
 
-impl Reader {
-    fn new(sheet: &mut Sheet<'_>) -> Result<Reader, FileErrors> {
+impl RowParser {
+    fn new(sheet: &mut Sheet<'_>) -> Result<RowParser, FileErrors> {
         let column_indices = column_indices(sheet).map_err(|error| error.on_line(sheet.line))?;
         let [at, Some(op), Some(key), size, client, op_count] = column_indices else {
             unreachable!("`op` and `key` are required")
@@ -299,7 +297,7 @@ impl Reader {
         }
         let date_order = DateOrder::infer(sheet.rows().map_while(|row| Some(row.cell(at?.index).to_string())));
         let names = sheet.headings.iter().map(|heading| heading.name.clone()).collect();
-        Ok(Reader {
+        Ok(RowParser {
             names,
             at,
             date_order,
@@ -308,8 +306,8 @@ impl Reader {
             size,
             client,
             op_count,
-            keys: Numbering::default(),
-            clients: Numbering::default(),
+            keys: NameInterner::default(),
+            clients: NameInterner::default(),
         })
     }
 
@@ -339,8 +337,8 @@ impl Reader {
             }
         }
         let repeats = self.op_count.map_or(Ok(1), |column| operation_count(row.cell(column)))?;
-        let key = self.keys.number(&decode_key_cell(row.cell(self.key)));
-        let client = self.client.map(|client| self.clients.number(row.cell(client)));
+        let key = self.keys.intern(&decode_key_cell(row.cell(self.key)));
+        let client = self.client.map(|client| self.clients.intern(row.cell(client)));
         Ok((TraceRow { at, key, client, size, operation }, repeats))
     }
 }
@@ -352,23 +350,23 @@ fn operation_count(cell: &str) -> Result<usize, InputError> {
 
 /// Assigns numbers to names in order of first appearance.
 #[derive(Default)]
-struct Numbering {
+struct NameInterner {
     names: Vec<String>,
-    numbers: Map<String, u32>,
+    ids: Map<String, u32>,
     /// A reusable buffer for lookups in the map, which saves an allocation for each row.
-    wanted: String,
+    lookup_buffer: String,
 }
 
-impl Numbering {
-    fn number(&mut self, name: &str) -> u32 {
-        name.clone_into(&mut self.wanted);
-        if let Some(number) = self.numbers.get(&self.wanted) {
-            return *number;
+impl NameInterner {
+    fn intern(&mut self, name: &str) -> u32 {
+        name.clone_into(&mut self.lookup_buffer);
+        if let Some(id) = self.ids.get(&self.lookup_buffer) {
+            return *id;
         }
-        let number = self.names.len() as u32;
+        let id = self.names.len() as u32;
         self.names.push(name.into());
-        self.numbers.insert(name.into(), number);
-        number
+        self.ids.insert(name.into(), id);
+        id
     }
 }
 
@@ -381,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trace_is_rows_in_the_order_of_time() {
+    fn parses_common_trace_layouts() {
         let rows = [row(0, OperationKind::Get, 0, None, None), row(5_500, OperationKind::Put, 1, Some(2_000), None)];
         for text in [
             "at,op,key,size\n0s,get,a,\n5.5ms,put,b,2kB\n",
@@ -391,7 +389,7 @@ mod tests {
             "#,at,op,key,size,\n,ms,,,kB\n1,0,get,a,,\n2,5.5,put,b,2,\n,,,,\n",
             "key\tat\top\tsize\na\t00:00:00\tget\t\n# a remark\nb\t00:00:00.0055\tput\t2 KB\n",
         ] {
-            let trace = Trace::read(text).unwrap_or_else(|wrong| panic!("{text}: {wrong:?}")).value;
+            let trace = Trace::read(text).unwrap_or_else(|errors| panic!("{text}: {errors:?}")).value;
             assert_eq!(
                 (&trace.rows[..], trace.keys, trace.clients),
                 (&rows[..], vec!["a".into(), "b".into()], None),
@@ -402,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trace_accepts_units_any_column_order_and_the_words_of_other_stores() {
+    fn accepts_units_reordered_columns_and_operation_aliases() {
         let text = "client,at_ms,Key,host,size_bytes,op\r\nx,0.5,a,h1,,READ\r\n#y,1,\"b,c\",h1,1024.0,Set\r\nx,1e1,a,h2,7,insert\r\n";
         let Parsed { value: trace, notices } = Trace::read(text).expect("a trace");
         let rows = [
@@ -418,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn unix_times_show_their_unit_by_their_size() {
+    fn infers_unix_time_unit_from_magnitude() {
         for at in ["1777629600.25", "1777629600250", "1777629600250000", "1777629600250000000"] {
             let read = Trace::read(&format!("timestamp,op,key\n{at},get,a\n")).expect(at);
             assert_eq!(read.value.rows[0].at, Span(1_777_629_600_250_000_000));
@@ -427,23 +425,26 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_trace_names_line_and_column() {
-        let wrong = |text: &str| Trace::read(text).expect_err(text).render("");
-        assert_eq!(wrong("at,opp,key,size\n"), ":1: no column \"op\"; did you mean `opp`?");
-        assert_eq!(wrong("0s,get,a,\n"), ":1: the first row must name the columns (at,op,key,size,client)");
-        assert_eq!(wrong("at,op,key,at_ms\n"), ":1: a second column \"at\"");
-        assert_eq!(wrong("at,op,key,size\n1s,get,a\n"), ":2: 3 cells, but line 1 has 4");
-        assert!(wrong("at,op,key,size\n5,get,a,\n").starts_with(":2: at: \"5\" has no unit"));
-        assert_eq!(wrong("at_s,op,key\n-5,get,a\n"), ":2: at: must not be negative (got \"-5\")");
+    fn errors_name_line_and_column() {
+        let error_for = |text: &str| Trace::read(text).expect_err(text).render("");
+        assert_eq!(error_for("at,opp,key,size\n"), ":1: no column \"op\"; did you mean `opp`?");
+        assert_eq!(error_for("0s,get,a,\n"), ":1: the first row must name the columns (at,op,key,size,client)");
+        assert_eq!(error_for("at,op,key,at_ms\n"), ":1: a second column \"at\"");
+        assert_eq!(error_for("at,op,key,size\n1s,get,a\n"), ":2: 3 cells, but line 1 has 4");
+        assert!(error_for("at,op,key,size\n5,get,a,\n").starts_with(":2: at: \"5\" has no unit"));
+        assert_eq!(error_for("at_s,op,key\n-5,get,a\n"), ":2: at: must not be negative (got \"-5\")");
         let unordered = ":3: at: the rows are not in the order of time (got \"1s\"); sort them";
-        assert_eq!(wrong("at,op,key,size\n2s,get,a,\n1s,get,a,\n"), unordered);
-        assert_eq!(wrong("at,op,key,size\n1s,gett,a,\n"), ":2: op: unknown operation \"gett\"; did you mean `get`?");
-        assert!(wrong("at,op,key,size_K\n1s,put,a,2\n").ends_with("is ambiguous; write \"kB\" or \"KiB\""));
-        assert!(wrong("at,op,key,size\n\n1s,get,\"a,\n2s,get,a,\n").starts_with(":3: a quote is not closed"));
-        assert_eq!(wrong("at,op,key,client\n1s,get,a,\n"), ":2: client: is empty");
-        assert_eq!(wrong("at,op,key,size\n"), ": the file has no rows of data");
+        assert_eq!(error_for("at,op,key,size\n2s,get,a,\n1s,get,a,\n"), unordered);
+        assert_eq!(
+            error_for("at,op,key,size\n1s,gett,a,\n"),
+            ":2: op: unknown operation \"gett\"; did you mean `get`?"
+        );
+        assert!(error_for("at,op,key,size_K\n1s,put,a,2\n").ends_with("is ambiguous; write \"kB\" or \"KiB\""));
+        assert!(error_for("at,op,key,size\n\n1s,get,\"a,\n2s,get,a,\n").starts_with(":3: a quote is not closed"));
+        assert_eq!(error_for("at,op,key,client\n1s,get,a,\n"), ":2: client: is empty");
+        assert_eq!(error_for("at,op,key,size\n"), ": the file has no rows of data");
         // A single row with too late a time must not cause errors in all rows after it.
-        let all = wrong("at_s,op,key\n1,gett,a\n9,get,a\n2,get,a\n3,get,\n4,get,a\n");
+        let all = error_for("at_s,op,key\n1,gett,a\n9,get,a\n2,get,a\n3,get,\n4,get,a\n");
         assert_eq!(all.lines().map(|line| &line[..6]).collect::<Vec<_>>(), [":2: op", ":4: at", ":5: ke"]);
     }
 }

@@ -1,4 +1,4 @@
-//! The rows of a trace, retimed as a client group asks for.
+//! Retimes the rows of a trace as a client group requests.
 
 use std::mem::discriminant;
 use std::sync::Arc;
@@ -19,11 +19,11 @@ pub enum TraceTiming {
 }
 
 impl Trace {
-    pub fn rows_with_timing(&self, times: TraceTiming) -> Arc<Vec<TraceRow>> {
-        if let Some((_, rows)) = self.retimed_rows.iter().find(|(known, _)| *known == times) {
+    pub fn rows_with_timing(&self, timing: TraceTiming) -> Arc<Vec<TraceRow>> {
+        if let Some((_, rows)) = self.retimed_rows.iter().find(|(cached, _)| *cached == timing) {
             return rows.clone();
         }
-        match times {
+        match timing {
             TraceTiming::Recorded => self.rows.clone(),
             TraceTiming::Spread => Arc::new(whole_seconds::spread_evenly(&self.rows)),
             TraceTiming::Rate(rate) => Arc::new(at_rate(&self.rows, rate)),
@@ -32,9 +32,9 @@ impl Trace {
 
     /// Caches the rows with this timing, so that runs share them. Only the first rate is cached, since a sweep may have
     /// many; a run at another rate makes a temporary copy.
-    pub fn cache_timing(&mut self, times: TraceTiming) {
-        if self.retimed_rows.iter().all(|(known, _)| discriminant(known) != discriminant(&times)) {
-            self.retimed_rows.push((times, self.rows_with_timing(times)));
+    pub fn cache_timing(&mut self, timing: TraceTiming) {
+        if self.retimed_rows.iter().all(|(cached, _)| discriminant(cached) != discriminant(&timing)) {
+            self.retimed_rows.push((timing, self.rows_with_timing(timing)));
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Traces that are logged in whole seconds, as those of Twitter and Meta are. Replayed as they stand, each second would
-//! be one burst.
+//! Detects and spreads out traces with one-second timestamps, such as Twitter's and Meta's. Replayed unchanged, each
+//! second would be a single burst.
 
 use crate::kernel::time::Span;
 use crate::workload::config::TraceRow;
@@ -10,10 +10,10 @@ fn by_second(rows: &[TraceRow]) -> impl Iterator<Item = &[TraceRow]> {
     rows.chunk_by(|row, next| row.at.0 / SECOND_NS == next.at.0 / SECOND_NS)
 }
 
-/// Whether all times are whole seconds, and most rows share theirs with another row.
+/// Returns whether all times are whole seconds, and most rows share theirs with another row.
 pub fn has_truncated_times(rows: &[TraceRow]) -> bool {
-    let alone = || by_second(rows).filter(|rows| rows.len() == 1).count();
-    rows.iter().all(|row| row.at.0.is_multiple_of(SECOND_NS)) && 2 * alone() < rows.len()
+    let singleton_count = || by_second(rows).filter(|rows| rows.len() == 1).count();
+    rows.iter().all(|row| row.at.0.is_multiple_of(SECOND_NS)) && 2 * singleton_count() < rows.len()
 }
 
 /// Spreads the rows of each second evenly over that second, keeping their order.

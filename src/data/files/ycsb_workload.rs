@@ -1,4 +1,4 @@
-//! The lines of a YCSB workload file, and how such a file is recognised.
+//! Recognises YCSB workload files and splits their property lines.
 
 /// The properties by which a workload is recognised.
 const MARKERS: &str = "recordcount operationcount threadcount requestdistribution readproportion updateproportion \
@@ -7,7 +7,7 @@ const MARKERS: &str = "recordcount operationcount threadcount requestdistributio
                      scylla.writeconsistencylevel scylla.local_dc insertstart insertcount hotspotdatafraction \
                      hotspotopnfraction fieldlengthdistribution readallfields writeallfields maxexecutiontime";
 
-/// The name, the separator and the value in a line.
+/// Splits a property line into name, separator and value.
 pub fn split_property(line: &str) -> Option<(&str, char, &str)> {
     let line = line.trim();
     let end = line.find(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c))?;
@@ -18,13 +18,13 @@ pub fn split_property(line: &str) -> Option<(&str, char, &str)> {
     }
 }
 
-/// Whether this line marks the text as a YCSB workload.
+/// Returns whether this line marks the text as a YCSB workload.
 pub fn is_workload_property(line: &str) -> bool {
     split_property(line).is_some_and(|(name, separator, value)| match name {
         // These two words also occur in notes and manifests, so their values are checked too.
         "workload" => value.contains(".ycsb."),
         "target" => value.parse::<i32>().is_ok() && (separator == '=' || line.starts_with(name)),
-        _ => MARKERS.split(' ').any(|sign| sign == name),
+        _ => MARKERS.split(' ').any(|marker| marker == name),
     })
 }
 

@@ -28,20 +28,20 @@ pub struct EventInfo {
 struct PendingOperation {
     line: u32,
     index: usize,
-    given_up: bool,
+    is_abandoned: bool,
 }
 
 /// Assembles operations from invocation and completion events. Each process has at most one operation in flight.
 #[derive(Default)]
 pub struct HistoryBuilder {
-    under_way: BTreeMap<i64, PendingOperation>,
+    in_flight: BTreeMap<i64, PendingOperation>,
     /// The operations in order of invocation. The slot of an operation that had no effect is `None`.
     operations: Vec<Option<OperationRecord>>,
     void: Vec<OperationRecord>,
     instant: u64,
     /// The number of rejected invocations of each process. Their unmatched completions are not reported as further
     /// problems.
-    refused: BTreeMap<i64, u32>,
+    rejected: BTreeMap<i64, u32>,
 }
 
 impl HistoryBuilder {
@@ -50,16 +50,19 @@ impl HistoryBuilder {
         let EventInfo { line, process, at_ns } = event;
         let call = match call {
             Ok(call) => call,
-            Err((field, wrong)) => return self.refuse(process, problems, (line, field, wrong)),
+            Err((field, message)) => return self.reject(process, problems, (line, field, message)),
         };
-        if let Some(before) = self.under_way.get(&process) {
-            let why =
-                if before.given_up { ", whose outcome nobody knows: it must go on under a new number" } else { "" };
-            let since = format!("process {process} has an operation in flight, invoked in line {}", before.line);
-            return self.refuse(process, problems, (line, "process", format!("{since}{why}")));
+        if let Some(pending) = self.in_flight.get(&process) {
+            let why = if pending.is_abandoned {
+                ", whose outcome nobody knows: it must go on under a new number"
+            } else {
+                ""
+            };
+            let since = format!("process {process} has an operation in flight, invoked in line {}", pending.line);
+            return self.reject(process, problems, (line, "process", format!("{since}{why}")));
         }
         self.instant += 1;
-        self.under_way.insert(process, PendingOperation { line, index: self.operations.len(), given_up: false });
+        self.in_flight.insert(process, PendingOperation { line, index: self.operations.len(), is_abandoned: false });
         // The outcome is unknown until the completion is read, and the file may end before that.
         self.operations.push(Some(OperationRecord {
             key,
@@ -71,9 +74,9 @@ impl HistoryBuilder {
         }));
     }
 
-    fn refuse(&mut self, process: i64, problems: &mut Problems, (line, field, wrong): (u32, &'static str, String)) {
-        *self.refused.entry(process).or_default() += 1;
-        problems.add(line, field, wrong);
+    fn reject(&mut self, process: i64, problems: &mut Problems, (line, field, message): (u32, &'static str, String)) {
+        *self.rejected.entry(process).or_default() += 1;
+        problems.add(line, field, message);
     }
 
     /// Records the completion of a process's operation. `end` receives the invoked call, and returns the outcome.
@@ -84,48 +87,49 @@ impl HistoryBuilder {
         end: impl FnOnce(&Call) -> Result<Completion, FieldError>,
     ) {
         let EventInfo { line, process, at_ns } = event;
-        let begun = match self.under_way.get_mut(&process) {
-            Some(begun) if !begun.given_up => begun,
+        let pending = match self.in_flight.get_mut(&process) {
+            Some(pending) if !pending.is_abandoned => pending,
             before => {
-                if let Some(refused) = self.refused.get_mut(&process).filter(|refused| **refused > 0) {
-                    *refused -= 1;
+                if let Some(rejected) = self.rejected.get_mut(&process).filter(|rejected| **rejected > 0) {
+                    *rejected -= 1;
                     return;
                 }
                 let since = match before {
-                    Some(begun) => format!("the operation of line {} was given up before", begun.line),
+                    Some(pending) => format!("the operation of line {} was given up before", pending.line),
                     None => "no line invokes it".into(),
                 };
                 return problems.add(line, "process", format!("process {process} returns from nothing: {since}"));
             }
         };
-        let recorded = self.operations[begun.index].as_mut().expect("it is under way");
+        let record = self.operations[pending.index].as_mut().expect("an in-flight operation has a record");
         self.instant += 1;
-        let ended = end(&recorded.operation.input).unwrap_or_else(|(field, wrong)| {
-            problems.add(line, field, wrong);
+        let completion = end(&record.operation.input).unwrap_or_else(|(field, message)| {
+            problems.add(line, field, message);
             Completion::NoEffect
         });
         let failure = |effect| Some(Failure { instant: self.instant, at_ns, effect, error: None });
-        match ended {
+        match completion {
             Completion::Ok(call) => {
-                recorded.lines.1 = Some(line);
-                recorded.at_ns = recorded.at_ns.map(|(from, _)| (from, at_ns));
-                recorded.operation = Operation::new(recorded.operation.invoked, self.instant, call);
+                record.lines.1 = Some(line);
+                record.at_ns = record.at_ns.map(|(from, _)| (from, at_ns));
+                record.operation = Operation::new(record.operation.invoked, self.instant, call);
             }
             Completion::NoEffect => {
-                recorded.failure = failure(Effect::None);
-                self.void.extend(self.operations[begun.index].take());
+                record.failure = failure(Effect::None);
+                self.void.extend(self.operations[pending.index].take());
             }
             Completion::Unknown => {
-                recorded.failure = failure(Effect::Unknown);
-                begun.given_up = true;
+                record.failure = failure(Effect::Unknown);
+                pending.is_abandoned = true;
                 return;
             }
         }
-        self.under_way.remove(&process);
+        self.in_flight.remove(&process);
     }
 
     pub fn finish(mut self, object: Object, mut notices: Vec<String>) -> History {
-        if let Some(first) = self.operations.iter().flatten().chain(&self.void).find(|record| runs_backwards(record)) {
+        if let Some(first) = self.operations.iter().flatten().chain(&self.void).find(|record| ends_before_start(record))
+        {
             notices.push(format!(
                 "times are ignored, because the operation of line {} ends before it begins; the order of lines counts",
                 first.lines.0
@@ -137,14 +141,16 @@ impl HistoryBuilder {
                 }
             }
         }
-        let tells = |record: &OperationRecord| record.operation.returned.is_some() || !record.operation.input.is_read();
-        let (operations, mut void): (Vec<_>, Vec<_>) = self.operations.into_iter().flatten().partition(tells);
+        let constrains_history =
+            |record: &OperationRecord| record.operation.returned.is_some() || !record.operation.input.is_read();
+        let (operations, mut void): (Vec<_>, Vec<_>) =
+            self.operations.into_iter().flatten().partition(constrains_history);
         void.extend(self.void);
         History { object, operations, void, notices, texts: Vec::new() }
     }
 }
 
-fn runs_backwards(record: &OperationRecord) -> bool {
+fn ends_before_start(record: &OperationRecord) -> bool {
     let failed_at = record.failure.as_ref().and_then(|failure| failure.at_ns);
     record.at_ns.is_some_and(|(from, to)| to.or(failed_at).is_some_and(|to| to < from))
 }

@@ -1,5 +1,5 @@
-//! Parses the subset of EDN that histories use: nil, booleans, integers, texts, keywords, lists, vectors and maps. Tags
-//! are skipped, and the value behind them counts; `#_` discards a value.
+//! Parses the subset of EDN that histories use: nil, booleans, integers, strings, keywords, lists, vectors and maps.
+//! Tags are ignored in favour of the tagged value, and `#_` discards a value.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ const MAX_DEPTH: u32 = 32;
 /// The largest number of values in a file. Each value takes 40 bytes of memory.
 const MAX_VALUES: usize = 1 << 25;
 
-/// A value and the line it begins in.
+/// A value and the line on which it starts.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Node<'a> {
     /// The line number, from 1.
@@ -35,7 +35,7 @@ pub enum Edn<'a> {
 }
 
 impl<'a> Edn<'a> {
-    /// The value of a keyword in a map.
+    /// Returns the value of a keyword in a map.
     pub fn get(&self, keyword: &str) -> Option<&Edn<'a>> {
         let Edn::Map(entries) = self else { return None };
         let is_wanted = |key: &Node<'_>| key.value == Edn::Keyword(keyword);
@@ -43,7 +43,7 @@ impl<'a> Edn<'a> {
     }
 }
 
-/// Whether a line begins with a tag or `#_`, rather than with a comment in the style of a shell.
+/// Returns whether a line begins with a tag or `#_`, rather than a shell-style comment.
 pub fn starts_with_tag(line: &str) -> bool {
     let Some(rest) = line.strip_prefix('#') else { return false };
     let tag = rest.split(['{', '[', '(', ' ']).next().unwrap_or(rest);
@@ -79,7 +79,7 @@ fn read_all<'a>(mut reader: Reader<'a>, problems: &mut Problems) -> Vec<Node<'a>
     }
 }
 
-/// Why a text is not EDN.
+/// An EDN syntax error.
 #[derive(Debug)]
 pub enum EdnError {
     TooDeep,
@@ -106,7 +106,7 @@ impl fmt::Display for EdnError {
     }
 }
 
-/// Reads one value after another.
+/// A streaming reader of EDN values.
 #[derive(Default)]
 pub struct Reader<'a> {
     rest: &'a str,
@@ -125,7 +125,7 @@ impl<'a> Reader<'a> {
         self.is_row = true;
     }
 
-    /// The input that has not been read yet.
+    /// Returns the input that has not been read yet.
     pub fn rest(&self) -> &'a str {
         self.rest
     }
@@ -143,7 +143,8 @@ impl<'a> Reader<'a> {
         taken
     }
 
-    /// Skips spaces, commas, comments and discarded values. Between events, lines may be commented out as in other languages.
+    /// Skips whitespace, commas, comments and discarded values. Between events, also accepts other languages' comment
+    /// markers.
     fn skip_ignored(&mut self, depth: u32, is_between_events: bool) -> Result<(), EdnError> {
         if depth > MAX_DEPTH {
             return Err(EdnError::TooDeep);
@@ -180,7 +181,7 @@ impl<'a> Reader<'a> {
         let first = self.rest.chars().next().ok_or(EdnError::EofInValue)?;
         let value = match first {
             '{' => {
-                let nodes = self.until('}', 1, depth)?;
+                let nodes = self.read_until('}', 1, depth)?;
                 if nodes.len() % 2 == 1 {
                     return Err(EdnError::KeyWithoutValue);
                 }
@@ -189,15 +190,15 @@ impl<'a> Reader<'a> {
                 entries.extend(std::iter::from_fn(|| Some((nodes.next()?, nodes.next()?))));
                 Edn::Map(entries)
             }
-            '[' => Edn::List(self.until(']', 1, depth)?),
-            '(' => Edn::List(self.until(')', 1, depth)?),
+            '[' => Edn::List(self.read_until(']', 1, depth)?),
+            '(' => Edn::List(self.read_until(')', 1, depth)?),
             '"' => {
                 let start = self.rest;
                 let text = self.text()?;
                 let written = &start[1..start.len() - self.rest.len() - 1];
                 if self.is_json && written == text { Edn::Keyword(written) } else { Edn::String(text) }
             }
-            '#' if self.rest.starts_with("#{") => Edn::List(self.until('}', 2, depth)?),
+            '#' if self.rest.starts_with("#{") => Edn::List(self.read_until('}', 2, depth)?),
             '#' if self.rest.starts_with("##") => Edn::Token(self.word()),
             // A character literal may be a bracket or a quote.
             '\\' => {
@@ -225,7 +226,7 @@ impl<'a> Reader<'a> {
         Ok(Node { line, value })
     }
 
-    fn until(&mut self, end: char, opening: usize, depth: u32) -> Result<Vec<Node<'a>>, EdnError> {
+    fn read_until(&mut self, end: char, opening: usize, depth: u32) -> Result<Vec<Node<'a>>, EdnError> {
         self.take(opening);
         let mut nodes = Vec::new();
         loop {
@@ -250,10 +251,10 @@ impl<'a> Reader<'a> {
         self.take(1);
         let mut text = String::new();
         let mut characters = self.rest.char_indices();
-        while let Some((at, c)) = characters.next() {
+        while let Some((index, c)) = characters.next() {
             match c {
                 '"' => {
-                    self.take(at + 1);
+                    self.take(index + 1);
                     return Ok(text);
                 }
                 '\\' => match characters.next().map(|(_, escaped)| escaped) {
@@ -296,7 +297,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn maps_are_read_with_the_lines_they_stand_in() {
+    fn parses_maps_with_line_numbers() {
         let mut problems = Problems::default();
         let text = "; a history\n[{:process 3, :f :cas, :value [1 nil]}\n #jepsen.op{:key \"a \\\"b\\\"\"}]";
         let nodes = read(text, &mut problems);
@@ -308,7 +309,7 @@ mod tests {
 
     #[test]
     fn truncated_or_malformed_input_is_reported_with_its_line() {
-        for (text, wanted) in [
+        for (text, expected) in [
             ("{:a 1}\n{:b", "2: the file ends"),
             ("{:a}", "1: a map has a key without"),
             ("\n)", "2: `)` closes nothing"),
@@ -318,7 +319,7 @@ mod tests {
         ] {
             let mut problems = Problems::default();
             read(text, &mut problems);
-            assert!(problems.text("x").contains(wanted), "{text}: {}", problems.text("x"));
+            assert!(problems.text("x").contains(expected), "{text}: {}", problems.text("x"));
         }
     }
 }

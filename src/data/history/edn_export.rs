@@ -1,4 +1,4 @@
-//! A history in EDN, as Jepsen writes it: every `:invoke` is completed by `:ok`, `:fail` or `:info`.
+//! Exports a history as Jepsen-style EDN, in which every `:invoke` is completed by `:ok`, `:fail` or `:info`.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use super::edn::quote_string;
 use super::{Call, Effect, History, OperationRecord};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
-/// A fault that begins or ends.
+/// The start or end of a fault, exported as an event of Jepsen's nemesis.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Nemesis {
     pub at_ns: u64,
@@ -16,7 +16,7 @@ pub struct Nemesis {
 
 /// Jepsen's `:type`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Type {
+enum EventType {
     Invoke,
     Ok,
     Fail,
@@ -24,22 +24,22 @@ enum Type {
 }
 
 struct Event<'a> {
-    recorded: &'a OperationRecord,
+    record: &'a OperationRecord,
     /// The index of the operation, which its invocation and its completion share.
     operation: usize,
     instant: u64,
     at_ns: Option<u64>,
-    kind: Type,
+    kind: EventType,
     error: Option<&'static str>,
 }
 
-/// The history in EDN. Each client is a process, and its name is in `:client`. After an `:info` the process is gone, and
-/// the client continues under a new number.
+/// Formats a history as EDN. Each client is a process, with its name in `:client`. After an `:info`, the client
+/// continues under a new process number.
 pub fn to_edn(history: &History) -> String {
     to_edn_with(history, &[])
 }
 
-/// The history in EDN, with `faults` merged in by time as events of Jepsen's nemesis.
+/// Formats a history as EDN, with `faults` merged in by time as nemesis events.
 pub fn to_edn_with(history: &History, faults: &[Nemesis]) -> String {
     let events = events(history, faults.last().map_or(0, |fault| fault.at_ns));
     let (threads, concurrency) = threads(&events);
@@ -52,7 +52,7 @@ pub fn to_edn_with(history: &History, faults: &[Nemesis]) -> String {
         }
         let process = &mut processes[threads[event.operation]];
         text.push_str(&event_line(history, event, *process));
-        if event.kind == Type::Info {
+        if event.kind == EventType::Info {
             // Jepsen's rule: the process modulo the concurrency is the thread.
             *process += concurrency;
         }
@@ -61,22 +61,24 @@ pub fn to_edn_with(history: &History, faults: &[Nemesis]) -> String {
     text
 }
 
-/// Invocations and completions in their order. Operations that never ended are completed last, at `end_ns` or later.
+/// Returns the invocations and completions in order. Unfinished operations complete last, at `end_ns` or later.
 fn events(history: &History, end_ns: u64) -> Vec<Event<'_>> {
     let mut events = Vec::new();
-    for (operation, recorded) in history.operations.iter().chain(&history.void).enumerate() {
-        let event = |instant, at_ns, kind, error| Event { recorded, operation, instant, at_ns, kind, error };
-        let (invoked_ns, returned_ns) = recorded.at_ns.unzip();
-        events.push(event(recorded.operation.invoked, invoked_ns, Type::Invoke, None));
-        let is_mismatch = matches!(recorded.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }));
-        events.push(match (recorded.operation.returned, &recorded.failure) {
-            (Some(instant), _) if is_mismatch => event(instant, returned_ns.flatten(), Type::Fail, Some("mismatch")),
-            (Some(instant), _) => event(instant, returned_ns.flatten(), Type::Ok, None),
+    for (operation, record) in history.operations.iter().chain(&history.void).enumerate() {
+        let event = |instant, at_ns, kind, error| Event { record, operation, instant, at_ns, kind, error };
+        let (invoked_ns, returned_ns) = record.at_ns.unzip();
+        events.push(event(record.operation.invoked, invoked_ns, EventType::Invoke, None));
+        let is_mismatch = matches!(record.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }));
+        events.push(match (record.operation.returned, &record.failure) {
+            (Some(instant), _) if is_mismatch => {
+                event(instant, returned_ns.flatten(), EventType::Fail, Some("mismatch"))
+            }
+            (Some(instant), _) => event(instant, returned_ns.flatten(), EventType::Ok, None),
             (None, Some(failure)) => {
-                let kind = if failure.effect == Effect::None { Type::Fail } else { Type::Info };
+                let kind = if failure.effect == Effect::None { EventType::Fail } else { EventType::Info };
                 event(failure.instant, failure.at_ns, kind, failure.error)
             }
-            (None, None) => event(u64::MAX, invoked_ns, Type::Info, Some("unfinished")),
+            (None, None) => event(u64::MAX, invoked_ns, EventType::Info, Some("unfinished")),
         });
     }
     let end_ns = events.iter().filter_map(|event| event.at_ns).fold(end_ns, u64::max);
@@ -84,19 +86,19 @@ fn events(history: &History, end_ns: u64) -> Vec<Event<'_>> {
         event.at_ns = event.at_ns.and(Some(end_ns));
     }
     // Within an instant, invocations come before completions, so operations that touch count as concurrent.
-    events.sort_by_key(|event| (event.instant, event.kind != Type::Invoke, event.operation));
+    events.sort_by_key(|event| (event.instant, event.kind != EventType::Invoke, event.operation));
     events
 }
 
-/// The thread of each operation, and the number of threads. A thread does one thing at a time, so a client whose
-/// operations overlap has several.
+/// Assigns a thread to each operation, and returns the assignment and the thread count. A thread runs one operation at
+/// a time, so a client with overlapping operations needs several.
 fn threads(events: &[Event<'_>]) -> (Vec<usize>, usize) {
     let mut threads = vec![0; events.len() / 2];
     let mut idle: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     let mut count = 0;
     for event in events {
-        let idle = idle.entry(&event.recorded.client).or_default();
-        if event.kind == Type::Invoke {
+        let idle = idle.entry(&event.record.client).or_default();
+        if event.kind == EventType::Invoke {
             threads[event.operation] = idle.pop().unwrap_or_else(|| {
                 count += 1;
                 count - 1
@@ -114,12 +116,12 @@ fn fault_line(Nemesis { at_ns, begins, what }: &Nemesis) -> String {
 }
 
 fn event_line(history: &History, event: &Event<'_>, process: usize) -> String {
-    let recorded = event.recorded;
-    let call = &recorded.operation.input;
+    let record = event.record;
+    let call = &record.operation.input;
     let value = |value: Option<i64>| value.map_or("nil".into(), |value| history.written(value));
     let list = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
     let (f, argument) = match call {
-        _ if call.is_read() && event.kind != Type::Ok => {
+        _ if call.is_read() && event.kind != EventType::Ok => {
             (if matches!(call, Call::Text(_)) { "get" } else { "read" }, "nil".into())
         }
         Call::Register(RegisterCall::Read(read)) => ("read", value(*read)),
@@ -135,16 +137,15 @@ fn event_line(history: &History, event: &Event<'_>, process: usize) -> String {
         }
     };
     let kind = match event.kind {
-        Type::Invoke => "invoke",
-        Type::Ok => "ok",
-        Type::Fail => "fail",
-        Type::Info => "info",
+        EventType::Invoke => "invoke",
+        EventType::Ok => "ok",
+        EventType::Fail => "fail",
+        EventType::Info => "info",
     };
     let error = event.error.map_or(String::new(), |error| format!(", :error :{}", error.replace('_', "-")));
     // Histories of many objects have the key in the value, as `jepsen.independent` writes them.
-    let argument =
-        if recorded.key.is_empty() { argument } else { format!("[{} {argument}]", quote_string(&recorded.key)) };
+    let argument = if record.key.is_empty() { argument } else { format!("[{} {argument}]", quote_string(&record.key)) };
     let time = event.at_ns.map_or(String::new(), |at| format!(", :time {at}"));
-    let client = quote_string(&recorded.client);
+    let client = quote_string(&record.client);
     format!("{{:process {process}, :type :{kind}, :f :{f}, :value {argument}{error}{time}, :client {client}}}\n")
 }

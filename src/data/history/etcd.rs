@@ -1,30 +1,30 @@
-//! The log lines of Porcupine's etcd corpus: `INFO  jepsen.util - 3<tab>:invoke<tab>:cas<tab>[4 1]`,
-//! or with spaces for tabs.
+//! Parses the logs of Porcupine's etcd corpus: `INFO  jepsen.util - 3<tab>:invoke<tab>:cas<tab>[4 1]`. Spaces may
+//! replace the tabs.
 //!
-//! A log describes one register that begins as nil. A `:fail` of `cas` without an error says that the register held
-//! something else, which is an observation. Any other `:fail` did not happen; `:info` may still happen at any later
-//! time.
+//! A log describes one register, initially nil. A `cas` that fails without an error observed a different value. Any
+//! other `:fail` had no effect, and an `:info` may take effect at any later time.
 
 use super::builder::{Completion, EventInfo, HistoryBuilder};
 use super::{Call, FieldError, History, Object, Problems, is_remark, jepsen_log};
 use crate::check::linear::models::RegisterCall;
 
-/// Whether a log is like those of the corpus: no time or thread stands before the logger, and there is one register.
+/// Returns whether a log is like those of the corpus: no time or thread stands before the logger, and there is one
+/// register.
 pub fn is_etcd_corpus(text: &str) -> bool {
     let lines = || text.lines().filter(|line| !is_remark(line));
     let mut events = lines().filter(|line| jepsen_log::event_row(line).is_some()).peekable();
-    if events.peek().is_some() { events.all(is_plain) } else { lines().next().is_none_or(is_plain) }
+    if events.peek().is_some() { events.all(is_corpus_line) } else { lines().next().is_none_or(is_corpus_line) }
 }
 
-/// Whether a line has the bare prefix of the corpus, and no key.
-fn is_plain(line: &str) -> bool {
+/// Returns whether a line has the bare prefix of the corpus, and no key.
+fn is_corpus_line(line: &str) -> bool {
     let is_bare = jepsen_log::split_log_line(line).is_some_and(|(before, _)| before.trim_end().ends_with("INFO"));
     let has_key = |[_, _, call, value, _]: [&str; 5]| matches!(call, ":read" | ":write") && value.starts_with('[');
     is_bare && !jepsen_log::event_row(line).and_then(fields).is_some_and(has_key)
 }
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
-    let mut pairs = HistoryBuilder::default();
+    let mut builder = HistoryBuilder::default();
     let mut skipped = 0;
     for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
         let Some((_, event)) = jepsen_log::split_log_line(line) else {
@@ -37,7 +37,7 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             }
             continue;
         };
-        // The nemesis does nothing to the register.
+        // Nemesis events do not affect the register.
         if event.starts_with(":nemesis") {
             continue;
         }
@@ -59,17 +59,17 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
         }
         let event = EventInfo { line: number, process, at_ns: None };
         match kind {
-            ":invoke" => pairs.invoke(event, String::new(), invocation(call, value), problems),
+            ":invoke" => builder.invoke(event, String::new(), invocation(call, value), problems),
             ":ok" | ":fail" | ":info" => {
-                pairs.complete(event, problems, |invoked| outcome([kind, call, value, error], invoked))
+                builder.complete(event, problems, |invoked| outcome([kind, call, value, error], invoked))
             }
             _ => problems.add(number, "type", format!("`{kind}` is none of :invoke, :ok, :fail, :info")),
         }
     }
-    pairs.finish(Object::Register, jepsen_log::skipped_lines_notice(skipped).into_iter().collect())
+    builder.finish(Object::Register, jepsen_log::skipped_lines_notice(skipped).into_iter().collect())
 }
 
-/// Process, type, operation, value and error, with tabs or spaces between them. The error is free text, or empty.
+/// Splits an event into process, type, operation, value and error. The error is free text, and may be empty.
 fn fields(event: &str) -> Option<[&str; 5]> {
     let (process, rest) = event.trim().split_once(char::is_whitespace)?;
     let (kind, rest) = rest.trim_start().split_once(char::is_whitespace)?;
@@ -80,7 +80,7 @@ fn fields(event: &str) -> Option<[&str; 5]> {
     Some([process, kind, call, value, error.trim_start()])
 }
 
-fn number(text: &str) -> Result<Option<i64>, FieldError> {
+fn parse_value(text: &str) -> Result<Option<i64>, FieldError> {
     if text == "nil" {
         return Ok(None);
     }
@@ -91,12 +91,12 @@ fn number(text: &str) -> Result<Option<i64>, FieldError> {
 fn invocation(call: &str, value: &str) -> Result<Call, FieldError> {
     Ok(Call::Register(match call {
         ":read" => RegisterCall::Read(None),
-        ":write" => RegisterCall::Write(number(value)?),
+        ":write" => RegisterCall::Write(parse_value(value)?),
         _ => {
             let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
             let pair = inner.and_then(|inner| inner.trim().split_once([' ', ',']));
             let (from, to) = pair.ok_or(("value", "a cas has the form [from to]".to_string()))?;
-            RegisterCall::Cas { from: number(from)?, to: number(to.trim_start())?, done: true }
+            RegisterCall::Cas { from: parse_value(from)?, to: parse_value(to.trim_start())?, done: true }
         }
     }))
 }
@@ -107,7 +107,7 @@ fn outcome([kind, call, value, error]: [&str; 4], invoked: &Call) -> Result<Comp
         return Err(("value", format!("{call} ends what was invoked as something else")));
     }
     match (kind, invoked) {
-        (":ok", _) if is_read => Ok(Completion::Ok(Call::Register(RegisterCall::Read(number(value)?)))),
+        (":ok", _) if is_read => Ok(Completion::Ok(Call::Register(RegisterCall::Read(parse_value(value)?)))),
         _ if is_read => Ok(Completion::NoEffect),
         (":ok", _) => match invocation(call, value)? {
             returned if returned == *invoked => Ok(Completion::Ok(returned)),

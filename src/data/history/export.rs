@@ -1,4 +1,4 @@
-//! Histories as text: our own JSON lines, and EDN as Jepsen has it.
+//! Exports histories as JSON lines, this program's own format, or as Jepsen-style EDN.
 
 use serde_json::json;
 
@@ -7,47 +7,48 @@ use super::jsonl::{FORMAT, VERSION};
 use super::{Call, History, Object, OperationRecord};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
-/// The invocations and completions in order, each as the index of the operation and whether it is the completion.
+/// Returns the invocations and completions in order, each as the index of the operation and whether it is the
+/// completion.
 fn events(records: &[&OperationRecord]) -> Vec<(usize, bool)> {
     let mut events: Vec<(u64, bool, usize)> = Vec::new();
-    for (index, recorded) in records.iter().enumerate() {
-        events.push((recorded.operation.invoked, false, index));
-        events.extend(recorded.operation.returned.map(|at| (at, true, index)));
+    for (index, record) in records.iter().enumerate() {
+        events.push((record.operation.invoked, false, index));
+        events.extend(record.operation.returned.map(|at| (at, true, index)));
     }
     // Within an instant, invocations come before completions, so operations that touch count as concurrent.
     events.sort_unstable();
-    events.into_iter().map(|(_, ends, index)| (index, ends)).collect()
+    events.into_iter().map(|(_, is_completion, index)| (index, is_completion)).collect()
 }
 
-/// The first line of our own format.
+/// Returns the header line of the JSON lines format.
 pub fn header(object: Object) -> String {
     format!("{}\n", json!({ "format": FORMAT, "version": VERSION, "object": object.name() }))
 }
 
-/// A history in the program's own format, JSON lines.
+/// Formats a history as JSON lines.
 pub fn to_jsonl(history: &History) -> String {
     let mut text = header(history.object);
     let mut records = Vec::from_iter(&history.operations);
-    // Only then does the verdict depend on the reads without a result.
+    // Reads without a result affect the verdict only in this case.
     if history.lack_of_evidence().is_some() {
         records.extend(history.void.iter().filter(|record| record.operation.input.is_read()));
     }
-    for (index, ends) in events(&records) {
-        let recorded = records[index];
+    for (index, is_completion) in events(&records) {
+        let record = records[index];
         let op = index as u64 + 1;
         let mut line = |mut event: serde_json::Value| {
-            if let (Some(at), Some(event)) = (time(recorded, ends), event.as_object_mut()) {
+            if let (Some(at), Some(event)) = (time(record, is_completion), event.as_object_mut()) {
                 event.shift_insert(0, "at_ns".into(), json!(at));
             }
             text.push_str(&format!("{event}\n"));
         };
-        if ends {
-            line(answer(op, &recorded.operation.input));
+        if is_completion {
+            line(return_event(op, &record.operation.input));
             continue;
         }
-        let call = &recorded.operation.input;
+        let call = &record.operation.input;
         let mut invoke =
-            json!({ "event": "invoke", "op": op, "client": recorded.client, "kind": kind(call), "key": recorded.key });
+            json!({ "event": "invoke", "op": op, "client": record.client, "kind": kind(call), "key": record.key });
         match call {
             Call::Register(RegisterCall::Cas { from, to, .. }) => {
                 invoke["from"] = json!(from);
@@ -78,21 +79,21 @@ fn kind(call: &Call) -> &'static str {
     }
 }
 
-fn answer(op: u64, call: &Call) -> serde_json::Value {
-    let mut answer = json!({ "event": "return", "op": op, "outcome": "ok" });
+fn return_event(op: u64, call: &Call) -> serde_json::Value {
+    let mut return_event = json!({ "event": "return", "op": op, "outcome": "ok" });
     match call {
-        Call::Register(RegisterCall::Read(value)) => answer["values"] = json!(value.iter().collect::<Vec<_>>()),
-        Call::Register(RegisterCall::Write(value)) => answer["write"] = json!(value),
-        Call::Register(RegisterCall::Cas { done: false, .. }) => answer["outcome"] = json!("mismatch"),
-        Call::Text(TextCall::Get(text)) => answer["text"] = json!(text),
-        Call::Siblings(MultiValueCall::Read(ids)) => answer["values"] = json!(ids),
-        Call::Siblings(MultiValueCall::Write { id, .. }) => answer["write"] = json!(id),
+        Call::Register(RegisterCall::Read(value)) => return_event["values"] = json!(value.iter().collect::<Vec<_>>()),
+        Call::Register(RegisterCall::Write(value)) => return_event["write"] = json!(value),
+        Call::Register(RegisterCall::Cas { done: false, .. }) => return_event["outcome"] = json!("mismatch"),
+        Call::Text(TextCall::Get(text)) => return_event["text"] = json!(text),
+        Call::Siblings(MultiValueCall::Read(ids)) => return_event["values"] = json!(ids),
+        Call::Siblings(MultiValueCall::Write { id, .. }) => return_event["write"] = json!(id),
         Call::Register(RegisterCall::Cas { .. }) | Call::Text(_) => {}
     }
-    answer
+    return_event
 }
 
-/// The time of an operation's invocation, or of its completion if `ends` is set.
-fn time(recorded: &OperationRecord, ends: bool) -> Option<u64> {
-    recorded.at_ns.and_then(|(from, to)| if ends { to } else { Some(from) })
+/// Returns the time of an operation's invocation, or of its completion if `is_completion` is set.
+fn time(record: &OperationRecord, is_completion: bool) -> Option<u64> {
+    record.at_ns.and_then(|(from, to)| if is_completion { to } else { Some(from) })
 }

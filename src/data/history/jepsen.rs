@@ -1,9 +1,10 @@
-//! Histories as maps: `{:process 3, :type :invoke, :f :cas, :value [4 1]}`, as Jepsen, Knossos and Porcupine's
-//! key-value corpus have them; or the same fields as JSON, or as rows, Jepsen's `history.txt`.
+//! Parses Jepsen-style histories of maps such as `{:process 3, :type :invoke, :f :cas, :value [4 1]}`, as used by
+//! Jepsen, Knossos and Porcupine's key-value corpus. Also accepts the same fields as JSON, or as rows of Jepsen's
+//! `history.txt`.
 //!
-//! `:fail` means that the operation did not happen; `:info` that it may have, at any later time. A failed `cas` is an
-//! observation only if it says so: `:error :mismatch`. The object follows from the operations: `:append`, `:get` and
-//! `:put` are of a text; reads of a vector and writes of a map are of siblings; anything else is a register.
+//! `:fail` means that the operation had no effect, and `:info` that it may take effect at any later time. A failed
+//! `cas` counts as an observation only with `:error :mismatch`. The object type is inferred: `:append`, `:get` and
+//! `:put` imply text; reads of a vector and writes of a map imply siblings; anything else is a register.
 
 use std::collections::BTreeMap;
 
@@ -16,11 +17,11 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
     if text.lines().any(is_row) {
         return parse_rows((1_u32..).zip(text.lines()).filter(|(_, row)| !is_remark(row)), problems);
     }
-    let events = if is_json(text) { events_of_json(text, problems) } else { read(text, problems) };
-    of_events(events, problems)
+    let events = if is_json(text) { parse_json_events(text, problems) } else { read(text, problems) };
+    build_history(events, problems)
 }
 
-/// Whether a text is JSON whose first events have Jepsen's fields.
+/// Returns whether a text is JSON whose first events have Jepsen's fields.
 pub fn is_json(text: &str) -> bool {
     let head: String = text.lines().filter(|line| !is_remark(line)).flat_map(str::chars).take(65_536).collect();
     head.trim_start_matches(|c: char| c.is_whitespace() || "[{".contains(c)).starts_with('"')
@@ -28,12 +29,13 @@ pub fn is_json(text: &str) -> bool {
         && !head.contains("dynamo-sim history")
 }
 
-/// JSON has strings both for Jepsen's keywords and for the values that clients write.
-fn events_of_json<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
-    fn into_texts(value: &mut Edn<'_>) {
+/// Parses JSON events. JSON uses strings both for Jepsen's keywords and for clients' values, so they are distinguished
+/// by field.
+fn parse_json_events<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
+    fn keywords_to_strings(value: &mut Edn<'_>) {
         match value {
             Edn::Keyword(word) => *value = Edn::String(word.to_string()),
-            Edn::List(nodes) => nodes.iter_mut().for_each(|node| into_texts(&mut node.value)),
+            Edn::List(nodes) => nodes.iter_mut().for_each(|node| keywords_to_strings(&mut node.value)),
             _ => {}
         }
     }
@@ -42,7 +44,7 @@ fn events_of_json<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
         let Edn::Map(entries) = &mut event.value else { continue };
         for (name, Node { value, .. }) in entries {
             match (&name.value, &*value) {
-                (Edn::Keyword("value" | "key"), _) => into_texts(value),
+                (Edn::Keyword("value" | "key"), _) => keywords_to_strings(value),
                 (_, Edn::Keyword(word)) => {
                     *value = word.parse().map_or(Edn::Keyword(word.trim_start_matches(':')), Edn::Int)
                 }
@@ -56,19 +58,19 @@ fn events_of_json<'a>(text: &'a str, problems: &mut Problems) -> Vec<Node<'a>> {
 /// Builds a history from rows of `history.txt`, each with its line number.
 pub fn parse_rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Problems) -> History {
     let events = rows(numbered, problems);
-    of_events(events, problems)
+    build_history(events, problems)
 }
 
-fn of_events(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
+fn build_history(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
     extract_keys(&mut nodes);
-    let object = object_of(&nodes);
-    let mut values = Values {
+    let object = infer_object(&nodes);
+    let mut values = ValueInterner {
         texts: Vec::new(),
         indices: BTreeMap::new(),
-        are_texts: object == Object::Register && has_texts(&nodes),
+        has_texts: object == Object::Register && has_texts(&nodes),
     };
-    let mut pairs = HistoryBuilder::default();
-    let mut others = 0;
+    let mut builder = HistoryBuilder::default();
+    let mut skipped = 0;
     for Node { line, value } in &nodes {
         let line = *line;
         if !matches!(value, Edn::Map(_)) {
@@ -79,7 +81,7 @@ fn of_events(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
             Some(Edn::Int(process)) => *process,
             // The nemesis and other named processes do not operate on the object.
             Some(Edn::Keyword(_)) => {
-                others += 1;
+                skipped += 1;
                 continue;
             }
             _ => {
@@ -105,22 +107,22 @@ fn of_events(mut nodes: Vec<Node<'_>>, problems: &mut Problems) -> History {
         };
         match keyword(value, "type") {
             Some("invoke") => match key(value) {
-                Ok(key) => pairs.invoke(event, key, call, problems),
-                Err(wrong) => pairs.invoke(event, String::new(), Err(wrong), problems),
+                Ok(key) => builder.invoke(event, key, call, problems),
+                Err(error) => builder.invoke(event, String::new(), Err(error), problems),
             },
             Some(kind @ ("ok" | "fail" | "info")) => {
-                pairs.complete(event, problems, |invoked| ended(kind, value, call, invoked));
+                builder.complete(event, problems, |invoked| parse_completion(kind, value, call, invoked));
             }
             Some(kind) => problems.add(line, ":type", format!("`:{kind}` is none of :invoke, :ok, :fail, :info")),
             None => problems.add(line, ":type", "is missing or no keyword"),
         }
     }
     let notices =
-        if others > 0 { vec![format!("events that belong to no client are skipped ({others})")] } else { Vec::new() };
-    History { texts: values.texts, ..pairs.finish(object, notices) }
+        if skipped > 0 { vec![format!("events that belong to no client are skipped ({skipped})")] } else { Vec::new() };
+    History { texts: values.texts, ..builder.finish(object, notices) }
 }
 
-/// Whether a line is one of Jepsen's `history.txt`: process, type, function, value and perhaps an error.
+/// Returns whether a line is one of Jepsen's `history.txt`: process, type, function, value and perhaps an error.
 pub fn is_row(line: &str) -> bool {
     let mut words = line.split_whitespace();
     let process = words.next().is_some_and(|word| word == ":nemesis" || word.parse::<i64>().is_ok());
@@ -138,7 +140,7 @@ fn rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Probl
             continue;
         }
         reader.begin_row(row, line);
-        // What the nemesis reports need not be EDN.
+        // A nemesis value may not be valid EDN.
         let count = if row.trim_start().starts_with(":nemesis") { 3 } else { 4 };
         let values = std::iter::from_fn(|| reader.next_value().transpose()).take(count).collect::<Result<Vec<_>, _>>();
         let mut values = match values {
@@ -211,25 +213,25 @@ fn key(event: &Edn) -> Result<String, FieldError> {
 }
 
 /// Numbers the values of registers. If the values are not all integers, each is represented by its index in `texts`.
-struct Values {
+struct ValueInterner {
     texts: Vec<String>,
     indices: BTreeMap<String, usize>,
-    are_texts: bool,
+    has_texts: bool,
 }
 
-impl Values {
+impl ValueInterner {
     fn number(&mut self, value: &Edn) -> Result<Option<i64>, FieldError> {
         let text = match value {
             Edn::Nil => return Ok(None),
-            Edn::Int(number) if !self.are_texts => return Ok(Some(*number)),
-            // Only a failure gets here, with a reason such as `:timed-out` in place of its value.
-            _ if !self.are_texts => return wrong_value("a number, a text, a keyword or nil"),
+            Edn::Int(number) if !self.has_texts => return Ok(Some(*number)),
+            // Only a failed operation reaches this arm, with a reason such as `:timed-out` in place of its value.
+            _ if !self.has_texts => return value_error("a number, a text, a keyword or nil"),
             Edn::Int(number) => number.to_string(),
             Edn::String(text) => quote_string(text),
             Edn::Keyword(word) => format!(":{word}"),
             Edn::Token(word) => word.to_string(),
             Edn::Bool(value) => value.to_string(),
-            Edn::List(_) | Edn::Map(_) => return wrong_value("a number, a text, a keyword or nil"),
+            Edn::List(_) | Edn::Map(_) => return value_error("a number, a text, a keyword or nil"),
         };
         let index = *self.indices.entry(text).or_insert_with_key(|text| {
             self.texts.push(text.clone());
@@ -239,7 +241,7 @@ impl Values {
     }
 }
 
-/// Whether clients write or read a value that is no number.
+/// Returns whether clients write or read any non-integer value.
 fn has_texts(nodes: &[Node]) -> bool {
     let is_text = |value: &Edn| !matches!(value, Edn::Nil | Edn::Int(_) | Edn::List(_) | Edn::Map(_));
     nodes.iter().filter(|node| is_client_call_or_success(node)).filter_map(|node| node.value.get("value")).any(
@@ -262,7 +264,7 @@ fn keyword<'a>(value: &Edn<'a>, name: &str) -> Option<&'a str> {
     }
 }
 
-fn object_of(nodes: &[Node]) -> Object {
+fn infer_object(nodes: &[Node]) -> Object {
     for Node { value, .. } in nodes {
         match (keyword(value, "f"), value.get("value")) {
             (Some("append" | "get" | "put"), _) => return Object::Text,
@@ -273,12 +275,12 @@ fn object_of(nodes: &[Node]) -> Object {
     Object::Register
 }
 
-fn wrong_value<T>(wanted: &str) -> Result<T, FieldError> {
-    Err((":value", format!("is not {wanted}")))
+fn value_error<T>(expected: &str) -> Result<T, FieldError> {
+    Err((":value", format!("is not {expected}")))
 }
 
 fn numbers(value: Option<&Edn>) -> Result<Vec<u64>, FieldError> {
-    let Some(Edn::List(nodes)) = value else { return wrong_value("a vector of write numbers") };
+    let Some(Edn::List(nodes)) = value else { return value_error("a vector of write numbers") };
     let mut numbers: Vec<u64> = nodes.iter().map(write_number).collect::<Result<_, _>>()?;
     numbers.sort_unstable();
     numbers.dedup();
@@ -288,12 +290,12 @@ fn numbers(value: Option<&Edn>) -> Result<Vec<u64>, FieldError> {
 fn write_number(node: &Node) -> Result<u64, FieldError> {
     match node.value {
         Edn::Int(number) if number >= 0 => Ok(number as u64),
-        _ => wrong_value("a vector of write numbers"),
+        _ => value_error("a vector of write numbers"),
     }
 }
 
 /// Parses an event's `:f` and `:value` into a call. A read's value matters only in its completion.
-fn call(object: Object, f: &str, value: &Edn, values: &mut Values) -> Result<Call, FieldError> {
+fn call(object: Object, f: &str, value: &Edn, values: &mut ValueInterner) -> Result<Call, FieldError> {
     Ok(match (object, f) {
         (Object::Text, "get") => Call::Text(TextCall::Get(text_value(value)?)),
         (Object::Text, "put") => Call::Text(TextCall::Put(text_value(value)?)),
@@ -301,7 +303,7 @@ fn call(object: Object, f: &str, value: &Edn, values: &mut Values) -> Result<Cal
         (Object::Siblings, "read") if *value == Edn::Nil => Call::Siblings(MultiValueCall::Read(Vec::new())),
         (Object::Siblings, "read") => Call::Siblings(MultiValueCall::Read(numbers(Some(value))?)),
         (Object::Siblings, "write") => {
-            let Some(&Edn::Int(id @ 0..)) = value.get("id") else { return wrong_value("a map with the write's :id") };
+            let Some(&Edn::Int(id @ 0..)) = value.get("id") else { return value_error("a map with the write's :id") };
             let replaces = numbers(value.get("replaces"))?;
             let deletes = value.get("deletes") == Some(&Edn::Bool(true));
             Call::Siblings(MultiValueCall::Write { id: id as u64, replaces, deletes })
@@ -309,8 +311,8 @@ fn call(object: Object, f: &str, value: &Edn, values: &mut Values) -> Result<Cal
         (Object::Register, "read") => Call::Register(RegisterCall::Read(values.number(value)?)),
         (Object::Register, "write") => Call::Register(RegisterCall::Write(values.number(value)?)),
         (Object::Register, "cas") => {
-            let Edn::List(pair) = value else { return wrong_value("a vector of two, [from to]") };
-            let [from, to] = &pair[..] else { return wrong_value("a vector of two, [from to]") };
+            let Edn::List(pair) = value else { return value_error("a vector of two, [from to]") };
+            let [from, to] = &pair[..] else { return value_error("a vector of two, [from to]") };
             let (from, to) = (values.number(&from.value)?, values.number(&to.value)?);
             Call::Register(RegisterCall::Cas { from, to, done: true })
         }
@@ -322,12 +324,12 @@ fn text_value(value: &Edn) -> Result<String, FieldError> {
     match value {
         Edn::String(text) => Ok(text.clone()),
         Edn::Nil => Ok(String::new()),
-        _ => wrong_value("a text"),
+        _ => value_error("a text"),
     }
 }
 
 /// Interprets the completion of an operation. `returned` is the call as the completion event states it.
-fn ended(
+fn parse_completion(
     kind: &str,
     event: &Edn,
     returned: Result<Call, FieldError>,
@@ -359,7 +361,7 @@ mod tests {
     use super::super::{export::to_edn, parse, show};
     use super::*;
 
-    fn judged(text: &str) -> (History, Vec<KeyReport>) {
+    fn parse_and_check(text: &str) -> (History, Vec<KeyReport>) {
         let history = parse(text, None).unwrap_or_else(|problems| panic!("{}", problems.text("h")));
         let reports = judge(&history, None, 1_000);
         (history, reports)
@@ -370,15 +372,19 @@ mod tests {
         1\t:ok\t:write\t[b 2]\n0\t:invoke\t:read\t[a nil]\n0\t:ok\t:read\t[a 1]\n1\t:invoke\t:cas\t[b [2 3]]\n1\t:info\t:cas\t[b [2 3]]\t:timeout\n";
 
     #[test]
-    fn log_rows_are_read_as_events_with_keys_taken_from_their_values() {
-        let (history, reports) = judged(ROWS);
+    fn parses_rows_and_extracts_keys() {
+        let (history, reports) = parse_and_check(ROWS);
         let keys: Vec<_> =
             reports.iter().map(|report| (&*report.key, report.operations, report.verdict.is_legal())).collect();
         assert_eq!(keys, [("a", 2, true), ("b", 2, true)]);
         assert_eq!(history.notices, ["events that belong to no client are skipped (1)"]);
-        assert!(!judged(&ROWS.replace("[a 1]\n1\t:invoke\t:cas", "[a 2]\n1\t:invoke\t:cas")).1[0].verdict.is_legal());
+        assert!(
+            !parse_and_check(&ROWS.replace("[a 1]\n1\t:invoke\t:cas", "[a 2]\n1\t:invoke\t:cas")).1[0]
+                .verdict
+                .is_legal()
+        );
         let spaces = "INFO  jepsen.util - 0   :invoke :cas   [0 1]\nINFO  jepsen.util - 0   :fail :cas   [0 1]\n";
-        assert_eq!(judged(spaces).0.operations.len(), 1);
+        assert_eq!(parse_and_check(spaces).0.operations.len(), 1);
     }
 
     #[test]
@@ -386,33 +392,36 @@ mod tests {
         let text = "{:process 0, :type :invoke, :f :write, :value \"x y\"}\n{:process 0, :type :ok, :f :write, :value \"x y\"}\n\
             {:process 0, :type :invoke, :f :cas, :value [\"x y\" :b]}\n{:process 0, :type :ok, :f :cas, :value [\"x y\" :b]}\n\
             {:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value 7}\n";
-        let (history, reports) = judged(text);
-        let shown = show::text("h", &history, &reports);
-        assert!(shown.contains("linearizable if it begins with 7") || shown.contains("process 0 read 7"), "{shown}");
+        let (history, reports) = parse_and_check(text);
+        let output = show::text("h", &history, &reports);
+        assert!(output.contains("linearizable if it begins with 7") || output.contains("process 0 read 7"), "{output}");
         assert!(
             !reports[0].verdict.is_legal()
-                && judged(&text.replace("read, :value 7", "read, :value :b")).1[0].verdict.is_legal()
+                && parse_and_check(&text.replace("read, :value 7", "read, :value :b")).1[0].verdict.is_legal()
         );
         assert!(to_edn(&history).contains(":value [\"x y\" :b]"), "{}", to_edn(&history));
     }
 
     #[test]
-    fn a_register_that_needs_an_initial_value_gets_a_hint() {
+    fn suggests_missing_initial_value() {
         let text = "0 :invoke :read nil\n0 :ok :read 0\n0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 1\n";
-        let (history, reports) = judged(text);
-        let shown = show::text("h", &history, &reports);
-        assert!(shown.ends_with("  linearizable if it begins with 0: use `--initial 0`\n"), "{shown}");
+        let (history, reports) = parse_and_check(text);
+        let output = show::text("h", &history, &reports);
+        assert!(output.ends_with("  linearizable if it begins with 0: use `--initial 0`\n"), "{output}");
         assert!(judge(&history, history.number("0"), 1_000)[0].verdict.is_legal());
-        assert_eq!(judged(&text.replace(":read 1", ":read 0")).1[0].begins_with, None, "it was written over");
+        assert_eq!(parse_and_check(&text.replace(":read 1", ":read 0")).1[0].begins_with, None, "it was written over");
     }
 
     #[test]
-    fn a_rejected_invocation_and_its_completion_give_one_error() {
-        let wrong = |text: &str| parse(text, None).expect_err("it is wrong").text("h");
+    fn rejected_invocation_is_reported_once() {
+        let error = |text: &str| parse(text, None).expect_err("it is wrong").text("h");
         let text = "0 :invoke :jump 1\n0 :ok :jump 1\n0 :invoke :write 1\n0 :invoke :write 2\n0 :ok :write 1\n0 :ok :write 2\n";
-        let said = wrong(text);
-        assert_eq!(said.lines().count(), 2, "{said}");
-        assert!(said.starts_with("h:1: :f: ") && said.contains("\nh:4: process: process 0 has an operation in flight"));
-        assert!(wrong("0 :ok :write 1\n").contains("returns from nothing"));
+        let message = error(text);
+        assert_eq!(message.lines().count(), 2, "{message}");
+        assert!(
+            message.starts_with("h:1: :f: ")
+                && message.contains("\nh:4: process: process 0 has an operation in flight")
+        );
+        assert!(error("0 :ok :write 1\n").contains("returns from nothing"));
     }
 }

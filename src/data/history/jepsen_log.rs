@@ -1,9 +1,9 @@
-//! Jepsen's `jepsen.log`: the rows of its `history.txt`, each behind a time, a thread and a logger, among all else that a
-//! test has logged.
+//! Extracts a history from Jepsen's `jepsen.log`, where the rows of `history.txt` are prefixed with a time, a thread
+//! and a logger, and interleaved with other log output.
 
 use super::{History, Problems, is_remark, jepsen};
 
-/// The loggers of operations, in older and newer versions.
+/// The loggers that record operations, in older and newer Jepsen versions.
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
 
 /// Splits a log line into the text before the logger's name and the message after it.
@@ -17,12 +17,12 @@ pub fn split_log_line(line: &str) -> Option<(&str, &str)> {
     Some((before, message.trim_start()))
 }
 
-/// The row of a line that logs an event.
+/// Returns the `history.txt` row in a log line, if the line logs an event.
 pub fn event_row(line: &str) -> Option<&str> {
     split_log_line(line).map(|(_, message)| message).filter(|message| jepsen::is_row(message))
 }
 
-/// Whether a line has a level and one of Jepsen's loggers.
+/// Returns whether a line has a level and one of Jepsen's loggers.
 pub fn is_log_line(line: &str) -> bool {
     line.contains("jepsen.") && line.split_whitespace().take(4).any(|word| ["INFO", "WARN"].contains(&word))
 }

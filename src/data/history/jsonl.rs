@@ -1,4 +1,4 @@
-//! Our own history files: one JSON object a line, an event each. `docs/reference/histories.md` describes them.
+//! Parses this program's own history format, which has one JSON event per line. See `docs/reference/histories.md`.
 //!
 //! Each version that a coordinator created for a write becomes an operation of its own; a retried write may have
 //! several. The version acknowledged to the client has completed, and the others have an unknown outcome.
@@ -21,7 +21,7 @@ pub const VERSION: u64 = 2;
 /// The pseudo-client that writes the initial value of a key.
 pub const INITIAL_VALUE_CLIENT: &str = "first value";
 
-const RENUMBERED: &str =
+const RENUMBERING_NOTICE: &str =
     "this file of version 1 numbers sessions from 0; they are shown from 1, as in traces (`NAME/0` is `NAME/1`)";
 
 const TIMEOUT: &str = "timeout";
@@ -42,8 +42,8 @@ struct PendingOperation {
     key: String,
     kind: OperationKind,
     /// The versions that coordinators created for the operation.
-    writes: Vec<Written>,
-    returned: Option<(EventPosition, Answer)>,
+    writes: Vec<WrittenVersion>,
+    returned: Option<(EventPosition, Response)>,
 }
 
 #[derive(PartialEq, Eq)]
@@ -52,16 +52,16 @@ enum OperationKind {
     Put,
     Delete,
     /// An operation whose invocation states the complete call.
-    Whole(Call),
+    FullCall(Call),
 }
 
-struct Written {
+struct WrittenVersion {
     id: Option<i64>,
     context: Vec<u64>,
 }
 
 #[derive(PartialEq, Eq)]
-enum Answer {
+enum Response {
     Values(Vec<i64>),
     Text(String),
     /// A successful write, with the version acknowledged to the client if the event names it.
@@ -71,11 +71,11 @@ enum Answer {
     Failed(&'static str),
 }
 
-/// The largest event, in bytes.
+/// The maximum size of an event, in bytes.
 const MAX_EVENT_BYTES: usize = 16 << 20;
 
-/// Parses a history of JSON lines. Events may also stand in one array, or on several lines each, as `jq` and pandas
-/// write them.
+/// Parses a history of JSON lines. Also accepts an array of events, or multi-line events, as written by `jq` and
+/// pandas.
 pub fn parse(text: &str, problems: &mut Problems) -> History {
     let mut reader = Reader::default();
     let mut rest = text;
@@ -86,7 +86,9 @@ pub fn parse(text: &str, problems: &mut Problems) -> History {
             b' ' | b'\t' | b'\r' | b'\n' | b',' | b'[' | b']' => 1,
             b'{' => match first_event(rest) {
                 Ok((event, length)) => {
-                    reader.event(number, &event).unwrap_or_else(|(field, wrong)| problems.add(number, field, wrong));
+                    reader
+                        .event(number, &event)
+                        .unwrap_or_else(|(field, message)| problems.add(number, field, message));
                     length
                 }
                 Err(error) => {
@@ -113,7 +115,7 @@ fn first_event(text: &str) -> Result<(Map<String, Json>, usize), InputError> {
     let mut objects = serde_json::Deserializer::from_slice(bytes).into_iter::<Map<String, Json>>();
     match objects.next() {
         Some(Ok(mut event)) => {
-            // A data frame has all fields in each row, and floats in columns with gaps.
+            // A data frame exports every field in every row, and uses floats for columns with missing values.
             event.retain(|field, value| !value.is_null() || ["write", "from", "to"].contains(&field.as_str()));
             event.values_mut().for_each(floats_to_integers);
             Ok((event, objects.byte_offset()))
@@ -128,7 +130,7 @@ fn first_event(text: &str) -> Result<(Map<String, Json>, usize), InputError> {
     }
 }
 
-/// Turns `5.0` into `5`, where a float is exact.
+/// Converts floats such as `5.0` to integers where that is exact.
 fn floats_to_integers(value: &mut Json) {
     match value {
         Json::Array(list) => list.iter_mut().for_each(floats_to_integers),
@@ -145,11 +147,11 @@ struct Reader {
     object: Option<Object>,
     counts_sessions_from_zero: bool,
     has_renumbered: bool,
-    begun: BTreeMap<u64, PendingOperation>,
+    pending: BTreeMap<u64, PendingOperation>,
     /// The initial values of keys, as line, key, write number and instant.
-    first: Vec<(u32, String, i64, u64)>,
+    initial_values: Vec<(u32, String, i64, u64)>,
     /// The line that created each sibling, by the sibling's number.
-    made: BTreeMap<u64, u32>,
+    sibling_lines: BTreeMap<u64, u32>,
     instant: u64,
     clock: u64,
 }
@@ -180,7 +182,7 @@ impl Reader {
                 }
                 let write = integer(event, "write")?.ok_or(("write", "must be a number".to_string()))?;
                 self.register_sibling(line, write, object)?;
-                self.first.push((line, text(event, "key")?.to_string(), write, self.instant));
+                self.initial_values.push((line, text(event, "key")?.to_string(), write, self.instant));
                 Ok(())
             }
             "invoke" => self.invoke(at, event, object),
@@ -190,19 +192,19 @@ impl Reader {
                     Some(list) if object == Object::Siblings => numbers(integers(list, "context")?, "context")?,
                     _ => Vec::new(),
                 };
-                let begun = self.operation(event)?;
-                if !matches!(begun.kind, OperationKind::Put | OperationKind::Delete) {
-                    return Err(("op", format!("the operation of line {} is no put or delete", begun.at.line)));
+                let pending = self.operation(event)?;
+                if !matches!(pending.kind, OperationKind::Put | OperationKind::Delete) {
+                    return Err(("op", format!("the operation of line {} is no put or delete", pending.at.line)));
                 }
                 match id {
                     Some(id) => self.register_sibling(line, id, object)?,
                     None if object == Object::Siblings => return Err(("write", "a sibling has a number".into())),
                     None => {}
                 }
-                self.operation(event)?.writes.push(Written { id, context });
+                self.operation(event)?.writes.push(WrittenVersion { id, context });
                 Ok(())
             }
-            "return" => self.ends(at, event, object),
+            "return" => self.complete(at, event, object),
             other => Err(("event", format!("`{other}` is none of first, invoke, write, return"))),
         }
     }
@@ -226,41 +228,43 @@ impl Reader {
             return Ok(());
         }
         let id = numbers(vec![id], "write")?[0];
-        match self.made.insert(id, line) {
+        match self.sibling_lines.insert(id, line) {
             None => Ok(()),
-            Some(before) => Err(("write", format!("{id} was made in line {before} already"))),
+            Some(previous) => Err(("write", format!("{id} was made in line {previous} already"))),
         }
     }
 
     fn operation(&mut self, event: &Map<String, Json>) -> Result<&mut PendingOperation, FieldError> {
         let number = unsigned(event, "op")?;
-        self.begun.get_mut(&number).ok_or(("op", format!("no line invokes operation {number}")))
+        self.pending.get_mut(&number).ok_or(("op", format!("no line invokes operation {number}")))
     }
 
     fn invoke(&mut self, at: EventPosition, event: &Map<String, Json>, object: Object) -> Result<(), FieldError> {
         let number = unsigned(event, "op")?;
         let kind = match (text(event, "kind")?, object) {
             ("get", _) => OperationKind::Get,
-            ("put", Object::Text) => OperationKind::Whole(Call::Text(TextCall::Put(text(event, "text")?.into()))),
-            ("append", Object::Text) => OperationKind::Whole(Call::Text(TextCall::Append(text(event, "text")?.into()))),
+            ("put", Object::Text) => OperationKind::FullCall(Call::Text(TextCall::Put(text(event, "text")?.into()))),
+            ("append", Object::Text) => {
+                OperationKind::FullCall(Call::Text(TextCall::Append(text(event, "text")?.into())))
+            }
             ("put", _) => OperationKind::Put,
             ("delete", Object::Register | Object::Siblings) => OperationKind::Delete,
             ("cas", Object::Register) => {
                 let (from, to) = (integer(event, "from")?, integer(event, "to")?);
-                OperationKind::Whole(Call::Register(RegisterCall::Cas { from, to, done: true }))
+                OperationKind::FullCall(Call::Register(RegisterCall::Cas { from, to, done: true }))
             }
             (other, _) => return Err(("kind", format!("`{other}` is nothing that a {} can do", object.name()))),
         };
         let key = text(event, "key")?.to_string();
         let client = self.client(event.get("client").and_then(Json::as_str).unwrap_or(""));
-        if let Some(before) = self.begun.get(&number) {
-            return Err(("op", format!("operation {number} was invoked in line {} already", before.at.line)));
+        if let Some(previous) = self.pending.get(&number) {
+            return Err(("op", format!("operation {number} was invoked in line {} already", previous.at.line)));
         }
-        self.begun.insert(number, PendingOperation { at, client, key, kind, writes: Vec::new(), returned: None });
+        self.pending.insert(number, PendingOperation { at, client, key, kind, writes: Vec::new(), returned: None });
         Ok(())
     }
 
-    /// The name that traces and violations give this client.
+    /// Returns the name that traces and violations give this client.
     fn client(&mut self, written: &str) -> String {
         let session = written.rsplit_once('/').and_then(|(group, number)| Some((group, number.parse::<u32>().ok()?)));
         match session {
@@ -272,65 +276,65 @@ impl Reader {
         }
     }
 
-    fn ends(&mut self, at: EventPosition, event: &Map<String, Json>, object: Object) -> Result<(), FieldError> {
+    fn complete(&mut self, at: EventPosition, event: &Map<String, Json>, object: Object) -> Result<(), FieldError> {
         let outcome = text(event, "outcome")?;
-        let begun = self.operation(event)?;
-        if let Some((before, _)) = &begun.returned {
-            return Err(("op", format!("it returned in line {} already", before.line)));
+        let pending = self.operation(event)?;
+        if let Some((previous, _)) = &pending.returned {
+            return Err(("op", format!("it returned in line {} already", previous.line)));
         }
-        let answer = match (outcome, &begun.kind) {
-            ("ok", OperationKind::Get) if object == Object::Text => Answer::Text(text(event, "text")?.to_string()),
+        let response = match (outcome, &pending.kind) {
+            ("ok", OperationKind::Get) if object == Object::Text => Response::Text(text(event, "text")?.to_string()),
             ("ok", OperationKind::Get) => {
                 let values = event.get("values").ok_or(("values", "a get that went well returns some".to_string()))?;
                 let values = integers(values, "values")?;
                 if object == Object::Siblings {
                     numbers(values.clone(), "values")?;
                 }
-                Answer::Values(values)
+                Response::Values(values)
             }
             ("ok", OperationKind::Put | OperationKind::Delete) if event.contains_key("write") => {
                 let write = integer(event, "write")?;
-                if !begun.writes.iter().any(|held| held.id == write) {
+                if !pending.writes.iter().any(|version| version.id == write) {
                     return Err(("write", "no `write` event of the operation names it".into()));
                 }
-                Answer::Wrote(Some(write))
+                Response::Wrote(Some(write))
             }
-            ("ok", _) => Answer::Wrote(None),
-            ("mismatch", OperationKind::Whole(Call::Register(_))) => Answer::Mismatch,
+            ("ok", _) => Response::Wrote(None),
+            ("mismatch", OperationKind::FullCall(Call::Register(_))) => Response::Mismatch,
             _ => match FAILURES.into_iter().find(|known| *known == outcome) {
-                Some(known) => Answer::Failed(known),
+                Some(known) => Response::Failed(known),
                 None => return Err(("outcome", format!("`{outcome}` is no outcome of this operation"))),
             },
         };
-        begun.returned = Some((at, answer));
+        pending.returned = Some((at, response));
         Ok(())
     }
 
-    /// The largest number of a write, or value of a register, in the file.
+    /// Returns the largest write number or register value in the file.
     fn largest_number(&self) -> i64 {
-        let of_operations = self.begun.values().flat_map(|begun| {
-            let mut numbers: Vec<i64> = begun.writes.iter().filter_map(|write| write.id).collect();
-            if let OperationKind::Whole(Call::Register(RegisterCall::Cas { from, to, .. })) = &begun.kind {
+        let operation_numbers = self.pending.values().flat_map(|pending| {
+            let mut numbers: Vec<i64> = pending.writes.iter().filter_map(|write| write.id).collect();
+            if let OperationKind::FullCall(Call::Register(RegisterCall::Cas { from, to, .. })) = &pending.kind {
                 numbers.extend(from.iter().chain(to));
             }
-            if let Some((_, Answer::Values(values))) = &begun.returned {
+            if let Some((_, Response::Values(values))) = &pending.returned {
                 numbers.extend(values);
             }
             numbers
         });
-        of_operations.chain(self.first.iter().map(|(_, _, write, _)| *write)).fold(0, i64::max)
+        operation_numbers.chain(self.initial_values.iter().map(|(_, _, write, _)| *write)).fold(0, i64::max)
     }
 
     fn finish(self, problems: &mut Problems) -> History {
         let object = self.object.unwrap_or(Object::Siblings);
         // A read of a deleted key returns nothing, whether or not the tombstones still exist.
-        let deletes = self.begun.values().filter(|begun| begun.kind == OperationKind::Delete);
+        let deletes = self.pending.values().filter(|pending| pending.kind == OperationKind::Delete);
         let deleted: BTreeSet<i64> =
-            deletes.flat_map(|begun| begun.writes.iter().filter_map(|write| write.id)).collect();
+            deletes.flat_map(|pending| pending.writes.iter().filter_map(|write| write.id)).collect();
         let mut unused = self.largest_number();
         let mut operations = Vec::new();
         let mut void = Vec::new();
-        for (line, key, write, instant) in self.first {
+        for (line, key, write, instant) in self.initial_values {
             let call = match object {
                 Object::Siblings => {
                     Call::Siblings(MultiValueCall::Write { id: write as u64, replaces: Vec::new(), deletes: false })
@@ -346,24 +350,24 @@ impl Reader {
                 failure: None,
             });
         }
-        for begun in self.begun.into_values() {
-            if begun.is_void() {
-                void.push(begun.into_void(object, &mut unused));
+        for pending in self.pending.into_values() {
+            if pending.is_void() {
+                void.push(pending.into_void(object, &mut unused));
             } else {
-                begun.become_operations(object, &deleted, &mut operations, problems);
+                pending.push_records(object, &deleted, &mut operations, problems);
             }
         }
-        operations.sort_by_key(|recorded| recorded.operation.invoked);
-        let notices = self.has_renumbered.then(|| RENUMBERED.to_string()).into_iter().collect();
+        operations.sort_by_key(|record| record.operation.invoked);
+        let notices = self.has_renumbered.then(|| RENUMBERING_NOTICE.to_string()).into_iter().collect();
         History { object, operations, void, notices, texts: Vec::new() }
     }
 }
 
 impl PendingOperation {
-    /// Whether the operation is a read without a result, or a write for which no coordinator made a version.
+    /// Returns whether the operation is a read without a result, or a write for which no coordinator made a version.
     fn is_void(&self) -> bool {
-        let has_failed = matches!(self.returned, None | Some((_, Answer::Failed(_))));
-        has_failed && self.writes.is_empty() && !matches!(self.kind, OperationKind::Whole(_))
+        let has_failed = matches!(self.returned, None | Some((_, Response::Failed(_))));
+        has_failed && self.writes.is_empty() && !matches!(self.kind, OperationKind::FullCall(_))
     }
 
     /// Converts an operation that had no effect into a record. A write without a version has no number, so it takes the
@@ -386,7 +390,7 @@ impl PendingOperation {
         // A client cannot know that a write which timed out did not happen. The delete of a register is the exception:
         // it writes nil, so a checker could use it to excuse a read that found nothing.
         let is_harmless_write = !call.is_read() && call != Call::Register(RegisterCall::Write(None));
-        let is_timeout = matches!(self.returned, Some((_, Answer::Failed(TIMEOUT))));
+        let is_timeout = matches!(self.returned, Some((_, Response::Failed(TIMEOUT))));
         let effect = if is_timeout && is_harmless_write { Effect::Unknown } else { Effect::None };
         OperationRecord {
             failure: self.failure(effect),
@@ -398,15 +402,15 @@ impl PendingOperation {
         }
     }
 
-    /// The failure to record for a call that did not return. If the operation succeeded, that call is a duplicate
-    /// version which was never acknowledged to the client.
+    /// Returns the failure to record for a call that did not return. If the operation succeeded, that call is a
+    /// duplicate version which was never acknowledged to the client.
     fn failure(&self, effect: Effect) -> Option<Failure> {
-        let (end, answer) = self.returned.as_ref()?;
-        let error = if let Answer::Failed(outcome) = answer { outcome } else { "duplicate" };
+        let (end, response) = self.returned.as_ref()?;
+        let error = if let Response::Failed(outcome) = response { outcome } else { "duplicate" };
         Some(Failure { instant: end.instant, at_ns: end.ns, effect, error: Some(error) })
     }
 
-    fn become_operations(
+    fn push_records(
         self,
         object: Object,
         deleted: &BTreeSet<i64>,
@@ -415,7 +419,7 @@ impl PendingOperation {
     ) {
         let failure = self.failure(Effect::Unknown);
         let PendingOperation { at, client, key, kind, writes, returned } = self;
-        let (returned, answer) = returned.unzip();
+        let (returned, response) = returned.unzip();
         let mut push = |call: Call, returned: Option<EventPosition>| {
             operations.push(OperationRecord {
                 key: key.clone(),
@@ -426,8 +430,8 @@ impl PendingOperation {
                 failure: if returned.is_none() { failure.clone() } else { None },
             });
         };
-        match (kind, answer) {
-            (OperationKind::Get, Some(Answer::Values(mut seen))) => {
+        match (kind, response) {
+            (OperationKind::Get, Some(Response::Values(mut seen))) => {
                 seen.retain(|id| !deleted.contains(id));
                 seen.sort_unstable();
                 seen.dedup();
@@ -445,16 +449,16 @@ impl PendingOperation {
                     (_, seen) => push(Call::Register(RegisterCall::Read(seen.first().copied())), returned),
                 }
             }
-            (OperationKind::Get, Some(Answer::Text(text))) => push(Call::Text(TextCall::Get(text)), returned),
+            (OperationKind::Get, Some(Response::Text(text))) => push(Call::Text(TextCall::Get(text)), returned),
             (OperationKind::Get, _) => {}
-            (OperationKind::Whole(Call::Register(RegisterCall::Cas { from, to, .. })), Some(Answer::Mismatch)) => {
+            (OperationKind::FullCall(Call::Register(RegisterCall::Cas { from, to, .. })), Some(Response::Mismatch)) => {
                 push(Call::Register(RegisterCall::Cas { from, to, done: false }), returned);
             }
-            (OperationKind::Whole(call), Some(Answer::Wrote(_))) => push(call, returned),
-            (OperationKind::Whole(call), _) => push(call, None),
-            (kind @ (OperationKind::Put | OperationKind::Delete), answer) => {
+            (OperationKind::FullCall(call), Some(Response::Wrote(_))) => push(call, returned),
+            (OperationKind::FullCall(call), _) => push(call, None),
+            (kind @ (OperationKind::Put | OperationKind::Delete), response) => {
                 let deletes = kind == OperationKind::Delete;
-                for Written { id, context: mut replaces } in writes {
+                for WrittenVersion { id, context: mut replaces } in writes {
                     let call = match (object, id) {
                         (Object::Siblings, Some(id)) => {
                             replaces.sort_unstable();
@@ -463,7 +467,7 @@ impl PendingOperation {
                         _ if deletes => Call::Register(RegisterCall::Write(None)),
                         (_, id) => Call::Register(RegisterCall::Write(id)),
                     };
-                    push(call, if answer == Some(Answer::Wrote(Some(id))) { returned } else { None });
+                    push(call, if response == Some(Response::Wrote(Some(id))) { returned } else { None });
                 }
             }
         }
@@ -483,7 +487,7 @@ fn unsigned(event: &Map<String, Json>, field: &'static str) -> Result<u64, Field
     value.as_u64().ok_or((field, format!("`{value}` is no whole number from 0 on")))
 }
 
-/// A whole number, or `None` for null.
+/// Reads an integer field. Returns `None` for null.
 fn integer(event: &Map<String, Json>, field: &'static str) -> Result<Option<i64>, FieldError> {
     match event.get(field) {
         None => Err((field, "is missing".into())),
@@ -493,9 +497,9 @@ fn integer(event: &Map<String, Json>, field: &'static str) -> Result<Option<i64>
 }
 
 fn integers(list: &Json, field: &'static str) -> Result<Vec<i64>, FieldError> {
-    let wrong = || (field, format!("`{list}` is no list of whole numbers"));
-    let list = list.as_array().ok_or_else(wrong)?;
-    list.iter().map(Json::as_i64).collect::<Option<_>>().ok_or_else(wrong)
+    let error = || (field, format!("`{list}` is no list of whole numbers"));
+    let list = list.as_array().ok_or_else(error)?;
+    list.iter().map(Json::as_i64).collect::<Option<_>>().ok_or_else(error)
 }
 
 /// Converts write numbers to unsigned integers, and rejects negative ones.

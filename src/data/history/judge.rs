@@ -20,18 +20,18 @@ pub struct KeyReport {
     pub verdict: HistoryVerdict,
     /// The initial value that would make the register linearizable, if it is not linearizable when it starts empty.
     pub begins_with: Option<i64>,
-    /// Whether the key behaves as a regular register. `None` if the values do not decide that, or the object is not a
+    /// Whether the key behaves as a regular register. `None` if the values are inconclusive or the object is not a
     /// register.
     pub regular: Option<bool>,
-    /// By how many nanoseconds reads would have to begin earlier for the register to be atomic. `None` if the file has
-    /// no times or the values do not decide that.
+    /// How many nanoseconds earlier reads would have to begin for the register to be atomic. `None` if the file has no
+    /// times or the values are inconclusive.
     pub widening_ns: Option<u64>,
 }
 
 /// Checks each key of a history for linearizability. Registers start with `initial`, and the search visits at most
 /// `budget` states for each key.
 pub fn judge(history: &History, initial: Option<i64>, budget: u64) -> Vec<KeyReport> {
-    keys(history).into_iter().map(|(key, indices)| judge_key(history, key, indices, initial, budget)).collect()
+    keys(history).into_iter().map(|(key, indices)| check_key(history, key, indices, initial, budget)).collect()
 }
 
 /// Checks each key like [`judge`], but each register starts with whichever value explains most of its operations.
@@ -40,7 +40,7 @@ pub fn judge_from_any_value(history: &History, budget: u64) -> Vec<KeyReport> {
         let mut reports = Vec::new();
         for initial in possible_initial_values(history, &key, &indices) {
             let report =
-                KeyReport { begins_with: None, ..judge_key(history, key.clone(), indices.clone(), initial, budget) };
+                KeyReport { begins_with: None, ..check_key(history, key.clone(), indices.clone(), initial, budget) };
             if report.verdict.is_legal() {
                 return report;
             }
@@ -61,47 +61,51 @@ fn first_illegal_index(report: &KeyReport) -> usize {
 /// Each key with the indices of its operations.
 fn keys(history: &History) -> Vec<(String, Vec<usize>)> {
     let keyed: Vec<Operation<&str>> =
-        history.operations.iter().map(|record| with(&record.operation, &*record.key)).collect();
+        history.operations.iter().map(|record| with_input(&record.operation, &*record.key)).collect();
     let indices = |part: Vec<(usize, _)>| part.into_iter().map(|(index, _)| index).collect();
     by_key(&keyed, |key| key.to_string()).into_iter().map(|(key, part)| (key, indices(part))).collect()
 }
 
-/// The initial values worth trying for a register: nil, and each value observed by a call that began before any read or
-/// write had returned. No call observes any other initial value, so one such value represents them all.
+/// Returns the initial values worth trying for a register: nil, and each value observed by a call that began before any
+/// read or write had returned. No call observes any other initial value, so one such value represents them all.
 fn possible_initial_values(history: &History, key: &str, indices: &[usize]) -> BTreeSet<Option<i64>> {
     let calls = || indices.iter().map(|&index| &history.operations[index].operation);
-    let first_return = calls().filter(tells_the_value).filter_map(|call| call.returned).min().unwrap_or(u64::MAX);
+    let first_return = calls().filter(determines_value).filter_map(|call| call.returned).min().unwrap_or(u64::MAX);
     let mut values = BTreeSet::from([None]);
     for call in calls().filter(|call| call.invoked <= first_return) {
         let Call::Register(input) = call.input else { continue };
         let is_initial =
             |value: &i64| last_failed_write(history, key, *value, call.returned.unwrap_or(u64::MAX)).is_none();
         values.insert(observed_value(input).filter(is_initial));
-        if !tells_the_value(&call) {
+        if !determines_value(&call) {
             values.insert(Some(i64::MIN));
         }
     }
     values
 }
 
-/// A failed compare-and-set only says what the value was not.
-fn tells_the_value(call: &&Operation<Call>) -> bool {
+/// Returns whether a call determines the register's value. A failed compare-and-set only rules one value out.
+fn determines_value(call: &&Operation<Call>) -> bool {
     !matches!(call.input, Call::Register(RegisterCall::Cas { done: false, .. }))
 }
 
-fn judge_key(history: &History, key: String, indices: Vec<usize>, initial: Option<i64>, budget: u64) -> KeyReport {
+fn check_key(history: &History, key: String, indices: Vec<usize>, initial: Option<i64>, budget: u64) -> KeyReport {
     let count = indices.len();
-    let indices = without_unseen_writes(history, indices);
+    let indices = without_unobserved_writes(history, indices);
     let operations = indices.iter().map(|&index| &history.operations[index].operation);
-    let calls: Vec<Operation<&Call>> = operations.map(|operation| with(operation, &operation.input)).collect();
+    let calls: Vec<Operation<&Call>> = operations.map(|operation| with_input(operation, &operation.input)).collect();
     let verdict = match history.object {
-        Object::Register => check(&Register { initial }, &each(&calls, register), budget),
-        Object::Text => check(&Text, &each(&calls, text), budget),
-        Object::Siblings => check(&MultiValueRegister::default(), &each(&calls, siblings), budget),
+        Object::Register => check(&Register { initial }, &convert_calls(&calls, register), budget),
+        Object::Text => check(&Text, &convert_calls(&calls, text), budget),
+        Object::Siblings => check(&MultiValueRegister::default(), &convert_calls(&calls, siblings), budget),
     };
     let is_illegal = matches!(verdict, HistoryVerdict::Illegal { .. });
-    let is_open = is_illegal && initial.is_none() && history.object == Object::Register;
-    let begins_with = if is_open { infer_initial_value(history, &key, &each(&calls, register), budget) } else { None };
+    let can_infer_initial = is_illegal && initial.is_none() && history.object == Object::Register;
+    let begins_with = if can_infer_initial {
+        infer_initial_value(history, &key, &convert_calls(&calls, register), budget)
+    } else {
+        None
+    };
     let verdict = match verdict {
         HistoryVerdict::Illegal { witness, involved } => HistoryVerdict::Illegal {
             witness: indices[witness],
@@ -110,14 +114,14 @@ fn judge_key(history: &History, key: String, indices: Vec<usize>, initial: Optio
         verdict => verdict,
     };
     let is_register = history.object == Object::Register;
-    let regular = if is_register { is_regular(initial, &each(&calls, register)) } else { None };
+    let regular = if is_register { is_regular(initial, &convert_calls(&calls, register)) } else { None };
     let widening_ns = if is_register { widening(history, &indices, initial) } else { None };
     KeyReport { key, operations: count, verdict, begins_with, regular, widening_ns }
 }
 
-/// Leaves out writes of unknown outcome that cannot explain any answer: nobody read their value, and they remove no
-/// sibling. The verdict is the same without them, and each could double the search.
-fn without_unseen_writes(history: &History, mut indices: Vec<usize>) -> Vec<usize> {
+/// Drops writes of unknown outcome that cannot explain any response: their value is never read, and they replace no
+/// sibling. This preserves the verdict, and each such write could double the search space.
+fn without_unobserved_writes(history: &History, mut indices: Vec<usize>) -> Vec<usize> {
     let mut values = BTreeSet::new();
     let mut siblings = BTreeSet::new();
     for &index in &indices {
@@ -131,12 +135,12 @@ fn without_unseen_writes(history: &History, mut indices: Vec<usize>) -> Vec<usiz
     }
     indices.retain(|&index| {
         let operation = &history.operations[index].operation;
-        let is_unseen = match &operation.input {
+        let is_unobserved = match &operation.input {
             Call::Register(RegisterCall::Write(value)) => !values.contains(value),
             Call::Siblings(MultiValueCall::Write { id, replaces, .. }) => replaces.is_empty() && !siblings.contains(id),
             _ => false,
         };
-        operation.returned.is_some() || !is_unseen
+        operation.returned.is_some() || !is_unobserved
     });
     indices
 }
@@ -146,12 +150,12 @@ fn without_unseen_writes(history: &History, mut indices: Vec<usize>) -> Vec<usiz
 fn infer_initial_value(history: &History, key: &str, calls: &[Operation<RegisterCall>], budget: u64) -> Option<i64> {
     let written: BTreeSet<i64> = calls.iter().filter_map(|call| written_value(call.input)).collect();
     let observed_value = calls.iter().filter_map(|call| Some((call.returned?, observed_value(call.input)?)));
-    let (at, value) = observed_value.filter(|(_, value)| !written.contains(value)).min()?;
-    let is_initial = last_failed_write(history, key, value, at).is_none();
+    let (returned_at, value) = observed_value.filter(|(_, value)| !written.contains(value)).min()?;
+    let is_initial = last_failed_write(history, key, value, returned_at).is_none();
     if is_initial && check(&Register { initial: Some(value) }, calls, budget).is_legal() { Some(value) } else { None }
 }
 
-/// The value that a call wrote to its register, or may have.
+/// Returns the value that a call wrote to its register, or may have.
 pub(super) fn written_value(call: RegisterCall) -> Option<i64> {
     match call {
         RegisterCall::Write(value) | RegisterCall::Cas { to: value, done: true, .. } => value,
@@ -159,7 +163,7 @@ pub(super) fn written_value(call: RegisterCall) -> Option<i64> {
     }
 }
 
-/// The value that a call observed in its register.
+/// Returns the value that a call observed in its register.
 pub(super) fn observed_value(call: RegisterCall) -> Option<i64> {
     match call {
         RegisterCall::Read(value) | RegisterCall::Cas { from: value, done: true, .. } => value,
@@ -167,12 +171,13 @@ pub(super) fn observed_value(call: RegisterCall) -> Option<i64> {
     }
 }
 
-/// The last write or compare-and-set of `value` that began before the instant `by` and is known to have had no effect.
+/// Returns the last write or compare-and-set of `value` that began before the instant `before` and is known to have had
+/// no effect.
 pub(super) fn last_failed_write<'a>(
     history: &'a History,
     key: &str,
     value: i64,
-    by: u64,
+    before: u64,
 ) -> Option<&'a OperationRecord> {
     let is_mismatch = |record: &&OperationRecord| {
         matches!(record.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }))
@@ -180,7 +185,7 @@ pub(super) fn last_failed_write<'a>(
     let failed = history.void.iter().chain(history.operations.iter().filter(is_mismatch));
     let earlier = failed
         .filter(|record| tries_to_write(value, record))
-        .filter(|record| record.operation.invoked < by && record.key == key);
+        .filter(|record| record.operation.invoked < before && record.key == key);
     earlier.max_by_key(|record| record.operation.invoked)
 }
 
@@ -191,22 +196,24 @@ fn tries_to_write(value: i64, record: &OperationRecord) -> bool {
     }
 }
 
-fn with<I, J>(operation: &Operation<I>, input: J) -> Operation<J> {
+fn with_input<I, J>(operation: &Operation<I>, input: J) -> Operation<J> {
     Operation { invoked: operation.invoked, returned: operation.returned, input }
 }
 
-fn each<J>(calls: &[Operation<&Call>], convert: impl Fn(&Call) -> Option<J>) -> Vec<Operation<J>> {
-    let convert = |o: &Operation<&Call>| with(o, convert(o.input).expect("a history is of one object"));
+fn convert_calls<J>(calls: &[Operation<&Call>], convert: impl Fn(&Call) -> Option<J>) -> Vec<Operation<J>> {
+    let convert = |call: &Operation<&Call>| {
+        with_input(call, convert(call.input).expect("all calls in a history have the same object type"))
+    };
     calls.iter().map(convert).collect()
 }
 
 fn widening(history: &History, indices: &[usize], initial: Option<i64>) -> Option<u64> {
     let timed = |&index: &usize| {
-        let recorded = &history.operations[index];
-        let (invoked, returned) = recorded.at_ns?;
+        let record = &history.operations[index];
+        let (invoked, returned) = record.at_ns?;
         // An operation whose completion has no timestamp cannot be placed in time.
-        let returned = if recorded.operation.returned.is_some() { Some(returned?) } else { None };
-        Some(Operation { invoked, returned, input: register(&recorded.operation.input)? })
+        let returned = if record.operation.returned.is_some() { Some(returned?) } else { None };
+        Some(Operation { invoked, returned, input: register(&record.operation.input)? })
     };
     let timed: Vec<_> = indices.iter().map(timed).collect::<Option<_>>()?;
     match least_widening(initial, &timed) {

@@ -18,7 +18,7 @@ use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 use crate::text::{check_line_count, escape_control_chars, normalize_text};
 
-/// The largest history that is read, in bytes and in lines.
+/// The maximum size of a history, in bytes and in lines.
 pub const MAX_BYTES: usize = 1 << 30;
 const MAX_LINES: usize = 1 << 23;
 
@@ -45,7 +45,7 @@ pub enum Object {
 }
 
 impl Object {
-    /// The name of the data type in history files.
+    /// Returns the name of the data type in history files.
     pub const fn name(self) -> &'static str {
         match self {
             Object::Register => "register",
@@ -69,7 +69,7 @@ pub enum Call {
 }
 
 impl Call {
-    /// Whether the call only reads. A read with an unknown outcome puts no constraint on the history.
+    /// Returns whether the call only reads. A read with an unknown outcome puts no constraint on the history.
     pub fn is_read(&self) -> bool {
         use Call::{Register, Siblings, Text};
         matches!(self, Register(RegisterCall::Read(_)) | Text(TextCall::Get(_)) | Siblings(MultiValueCall::Read(_)))
@@ -121,7 +121,7 @@ pub struct History {
     pub operations: Vec<OperationRecord>,
     /// Operations that no verdict depends on: reads without a result, and writes that did not happen. Exports keep them.
     pub void: Vec<OperationRecord>,
-    /// The notices that arose in reading the file.
+    /// Notices produced while parsing the file.
     pub notices: Vec<String>,
     /// The values of registers as the file writes them, if they are not all numbers: the value `i` in a call stands for
     /// `texts[i]`.
@@ -129,72 +129,76 @@ pub struct History {
 }
 
 impl History {
-    /// Whether any operation has returned a result. Without one, every history is linearizable, which says nothing.
+    /// Returns whether any operation returned a result. Otherwise the history is vacuously linearizable.
     pub fn has_answers(&self) -> bool {
         self.operations.iter().any(|record| record.operation.returned.is_some())
     }
 
-    /// Why it says nothing if this history is linearizable.
+    /// Returns the reason why a linearizable verdict would be vacuous for this history, if any.
     pub fn lack_of_evidence(&self) -> Option<&'static str> {
         if !self.has_answers() {
             return Some("no operation succeeded");
         }
         let has_reads = self.void.iter().chain(&self.operations).any(|record| record.operation.input.is_read());
-        if has_reads && !self.operations.iter().any(has_observed_a_value) { Some("no read succeeded") } else { None }
+        if has_reads && !self.operations.iter().any(observed_a_value) { Some("no read succeeded") } else { None }
     }
 
-    /// A value of a register as the file writes it.
+    /// Formats a register value as the file spells it.
     pub fn written(&self, value: i64) -> String {
-        usize::try_from(value).ok().and_then(|at| self.texts.get(at)).map_or_else(|| value.to_string(), String::clone)
+        usize::try_from(value)
+            .ok()
+            .and_then(|index| self.texts.get(index))
+            .map_or_else(|| value.to_string(), String::clone)
     }
 
-    /// The integer that stands for a register value given by the user. `None` if the history's values are integers and
-    /// `value` is not.
+    /// Returns the integer that stands for a register value given by the user. `None` if the history's values are
+    /// integers and `value` is not.
     pub fn number(&self, value: &str) -> Option<i64> {
         if self.texts.is_empty() {
             return value.parse().ok();
         }
-        let is_it =
+        let matches_value =
             |text: &String| text.trim_matches('"') == value || text.strip_prefix(':') == Some(value) || text == value;
         // A value that never occurs in the history gets an unused number.
-        Some(self.texts.iter().position(is_it).unwrap_or(self.texts.len()) as i64)
+        Some(self.texts.iter().position(matches_value).unwrap_or(self.texts.len()) as i64)
     }
 }
 
-fn has_observed_a_value(record: &OperationRecord) -> bool {
+fn observed_a_value(record: &OperationRecord) -> bool {
     let call = &record.operation.input;
     let is_swap = matches!(call, Call::Register(RegisterCall::Cas { done: true, .. }));
     record.operation.returned.is_some() && (call.is_read() || is_swap)
 }
 
-/// A field, and what is wrong with it.
+/// A field name and its error message.
 pub(crate) type FieldError = (&'static str, String);
 
 /// The largest number of problems that are listed. Further problems are only counted.
-const SHOWN_AT_MOST: usize = 20;
+const MAX_LISTED_PROBLEMS: usize = 20;
 
-/// Everything that is wrong with a file.
+/// The errors found in a history file.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[doc(alias = "ParseErrors")]
 pub struct Problems {
     /// The listed problems, each with its line number, its field if any, and its message.
     list: Vec<String>,
-    more: usize,
+    omitted: usize,
 }
 
 impl Problems {
     /// Records a problem. `line` counts from 1, and `field` is empty if the problem concerns the whole line.
     pub(crate) fn add(&mut self, line: u32, field: &'static str, message: impl Into<String>) {
         let field = if field.is_empty() { String::new() } else { format!("{field}: ") };
-        if self.list.len() < SHOWN_AT_MOST {
+        if self.list.len() < MAX_LISTED_PROBLEMS {
             // A message may quote a value of megabytes.
             let message: String = message.into().chars().take(400).collect();
             self.list.push(format!("{line}: {field}{}", escape_control_chars(&message)));
         } else {
-            self.more += 1;
+            self.omitted += 1;
         }
     }
 
-    /// Whether no problem was found.
+    /// Returns whether no problem was found.
     pub fn is_empty(&self) -> bool {
         self.list.is_empty()
     }
@@ -202,14 +206,14 @@ impl Problems {
     /// Formats the problems one per line, each prefixed with the file's name.
     pub fn text(&self, file: &str) -> String {
         let mut text: String = self.list.iter().map(|problem| format!("{file}:{problem}\n")).collect();
-        if self.more > 0 {
-            text.push_str(&format!("{file}: and {} more\n", self.more));
+        if self.omitted > 0 {
+            text.push_str(&format!("{file}: and {} more\n", self.omitted));
         }
         text
     }
 }
 
-/// Whether a line is blank, commented out in any usual way, or the fence of a code block.
+/// Returns whether a line is blank, commented out in any usual way, or the fence of a code block.
 fn is_remark(line: &str) -> bool {
     let line = line.trim_start();
     line.is_empty() || ["#", ";", "//", "```"].iter().any(|marker| line.starts_with(marker))

@@ -12,9 +12,9 @@ use crate::measure::humanize::pluralize;
 use crate::text::escape_control_chars;
 
 /// Up to this number of keys, each key is listed even if it is linearizable.
-const KEYS_SHOWN: usize = 20;
+const MAX_LISTED_KEYS: usize = 20;
 
-/// What an operation did, in a few words.
+/// Describes a call in a few words.
 fn describe(history: &History, call: &Call) -> String {
     let value = |value: Option<i64>| value.map_or("nothing".into(), |value| history.written(value));
     match call {
@@ -24,9 +24,9 @@ fn describe(history: &History, call: &Call) -> String {
         Call::Register(RegisterCall::Cas { from, .. }) => {
             format!("compared with {} and found another value", value(*from))
         }
-        Call::Text(TextCall::Get(text)) => format!("read {}", shortened(text)),
-        Call::Text(TextCall::Put(text)) => format!("wrote {}", shortened(text)),
-        Call::Text(TextCall::Append(text)) => format!("appended {}", shortened(text)),
+        Call::Text(TextCall::Get(text)) => format!("read {}", truncate_start(text)),
+        Call::Text(TextCall::Put(text)) => format!("wrote {}", truncate_start(text)),
+        Call::Text(TextCall::Append(text)) => format!("appended {}", truncate_start(text)),
         Call::Siblings(MultiValueCall::Read(ids)) => format!("read {}", id_list(ids)),
         Call::Siblings(MultiValueCall::Write { replaces, deletes: true, .. }) => {
             format!("deleted {}", id_list(replaces))
@@ -43,50 +43,49 @@ fn id_list(ids: &[u64]) -> String {
 }
 
 /// Shortens a long string to its end, which is where appends differ.
-fn shortened(text: &str) -> String {
-    const KEPT: usize = 40;
+fn truncate_start(text: &str) -> String {
+    const MAX_CHARS: usize = 40;
     let count = text.chars().count();
-    if count <= KEPT {
+    if count <= MAX_CHARS {
         return format!("{text:?}");
     }
-    let end: String = text.chars().skip(count - KEPT).collect();
+    let end: String = text.chars().skip(count - MAX_CHARS).collect();
     format!("…{end:?}")
 }
 
-fn sentence(history: &History, index: usize) -> String {
-    let recorded = &history.operations[index];
-    let end = recorded.lines.1.map_or("never returned".into(), |end| format!("returned in line {end}"));
-    let client = &recorded.client;
-    let who = if client.parse::<i64>().is_ok() { format!("process {client}") } else { client.clone() };
-    let did = describe(history, &recorded.operation.input);
-    escape_control_chars(&format!("line {}, {end}: {who} {did}", recorded.lines.0)).into_owned()
+fn describe_operation(history: &History, index: usize) -> String {
+    let record = &history.operations[index];
+    let end = record.lines.1.map_or("never returned".into(), |end| format!("returned in line {end}"));
+    let client = &record.client;
+    let actor = if client.parse::<i64>().is_ok() { format!("process {client}") } else { client.clone() };
+    let description = describe(history, &record.operation.input);
+    escape_control_chars(&format!("line {}, {end}: {actor} {description}", record.lines.0)).into_owned()
 }
 
-/// A hint that may explain why a register operation cannot be linearized.
-fn remark(history: &History, witness: usize) -> Option<String> {
-    let recorded = &history.operations[witness];
-    let Call::Register(call) = recorded.operation.input else { return None };
-    // Jepsen's processes are numbers, and our sessions have names.
-    if call == RegisterCall::Read(None) && recorded.client.parse::<i64>().is_ok() {
+/// Returns a hint that may explain why a register operation cannot be linearized.
+fn hint(history: &History, witness: usize) -> Option<String> {
+    let record = &history.operations[witness];
+    let Call::Register(call) = record.operation.input else { return None };
+    // Jepsen's processes are numbered, whereas simulated sessions are named.
+    if call == RegisterCall::Read(None) && record.client.parse::<i64>().is_ok() {
         return Some("Knossos, Jepsen's checker, lets a read of nil match any value, so it accepts this read".into());
     }
     let value = observed_value(call)?;
-    let returned = recorded.operation.returned?;
+    let returned = record.operation.returned?;
     let written = history.written(value);
-    let is_earlier = |record: &OperationRecord| {
-        record.key == recorded.key && record.operation.returned.is_some_and(|at| at < returned)
-    };
+    let is_earlier =
+        |other: &OperationRecord| other.key == record.key && other.operation.returned.is_some_and(|at| at < returned);
     let may_be_source = |other: &OperationRecord| {
         let has_value = matches!(other.operation.input, Call::Register(call) if written_value(call) == Some(value));
-        has_value && other.key == recorded.key && other.operation.invoked < returned && other != recorded
+        has_value && other.key == record.key && other.operation.invoked < returned && other != record
     };
-    let remark = match last_failed_write(history, &recorded.key, value, returned) {
+    let hint = match last_failed_write(history, &record.key, value, returned) {
         Some(_) if history.operations.iter().any(may_be_source) => return None,
         Some(failed) => format!("the write of {written} in line {} failed, so it must not be read", failed.lines.0),
         None if history.operations.iter().any(is_earlier) => return None,
         None => format!("if the register began with {written}, use `--initial any`"),
     };
-    Some(escape_control_chars(&remark).into_owned())
+    Some(escape_control_chars(&hint).into_owned())
 }
 
 /// Formats the verdicts on a file as text.
@@ -102,16 +101,16 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
     let keys = reports.len();
     let object = history.object.name();
     let mut out = format!("{file}: {object}, {} on {}\n", pluralize(count, "operation"), pluralize(keys, "key"));
-    if let Some(lack) = history.lack_of_evidence()
+    if let Some(reason) = history.lack_of_evidence()
         && !reports.iter().any(|report| matches!(report.verdict, HistoryVerdict::Illegal { .. }))
     {
-        return format!("{out}  inconclusive: {lack}\n");
+        return format!("{out}  inconclusive: {reason}\n");
     }
-    let mut well = 0;
+    let mut legal_count = 0;
     let is_one_value_enough = share_initial_value(history, reports);
     for report in reports {
-        if report.verdict.is_legal() && reports.len() > KEYS_SHOWN {
-            well += 1;
+        if report.verdict.is_legal() && reports.len() > MAX_LISTED_KEYS {
+            legal_count += 1;
             continue;
         }
         let key =
@@ -143,23 +142,23 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
         }
         out.push('\n');
         if let HistoryVerdict::Illegal { witness, involved } = &report.verdict {
-            let _ = writeln!(out, "    cannot be ordered: {}", sentence(history, *witness));
+            let _ = writeln!(out, "    cannot be ordered: {}", describe_operation(history, *witness));
             for index in involved {
-                let _ = writeln!(out, "    related:           {}", sentence(history, *index));
+                let _ = writeln!(out, "    related:           {}", describe_operation(history, *index));
             }
-            if let Some(remark) = remark(history, *witness) {
-                let _ = writeln!(out, "    note:              {remark}");
+            if let Some(hint) = hint(history, *witness) {
+                let _ = writeln!(out, "    note:              {hint}");
             }
         }
     }
-    if well > 0 {
-        let _ = writeln!(out, "  {} linearizable", pluralize(well, "key"));
+    if legal_count > 0 {
+        let _ = writeln!(out, "  {} linearizable", pluralize(legal_count, "key"));
     }
     out
 }
 
-/// Whether one initial value suits all registers: all that need a value need the same one, and none may have to begin
-/// empty.
+/// Returns whether one initial value suits all registers: all that need a value need the same one, and none may have to
+/// begin empty.
 fn share_initial_value(history: &History, reports: &[KeyReport]) -> bool {
     let mut values = reports.iter().filter_map(|report| report.begins_with);
     let finds_nothing =
@@ -197,7 +196,7 @@ fn key_json(history: &History, report: &KeyReport, has_evidence: bool) -> Json {
             key["verdict"] = json!("not_linearizable");
             key["witness"] = operation_json(history, *witness);
             key["beside"] = json!(involved.iter().map(|index| operation_json(history, *index)).collect::<Vec<_>>());
-            key["note"] = json!(remark(history, *witness));
+            key["note"] = json!(hint(history, *witness));
         }
         HistoryVerdict::Undecided { states } => {
             key["verdict"] = json!("undecided");
@@ -210,9 +209,9 @@ fn key_json(history: &History, report: &KeyReport, has_evidence: bool) -> Json {
 }
 
 fn operation_json(history: &History, index: usize) -> Json {
-    let recorded = &history.operations[index];
+    let record = &history.operations[index];
     json!({
-        "line": recorded.lines.0, "returned_line": recorded.lines.1, "client": recorded.client,
-        "did": describe(history, &recorded.operation.input),
+        "line": record.lines.0, "returned_line": record.lines.1, "client": record.client,
+        "did": describe(history, &record.operation.input),
     })
 }

@@ -19,14 +19,14 @@ use crate::protocol::operation::{Outcome, operation_of};
 use crate::version::{Scheme, Value, Version};
 
 /// The maximum number of items that a list names. Further items are only counted.
-const NAMED: usize = 6;
+const MAX_LISTED: usize = 6;
 
-/// An instant in milliseconds, down to the microsecond.
+/// Formats an instant in milliseconds, with microsecond precision.
 pub fn format_instant(at: SimTime) -> String {
     format!("{}.{:03}", at.0 / 1_000_000, at.0 / 1_000 % 1_000)
 }
 
-/// A line of a trace: the instant, cells with their widths, and the text.
+/// Formats a trace line: the time, two cells padded to their widths, and the text.
 pub fn format_trace_line(at: SimTime, cells: [(&str, usize); 2], text: &str) -> String {
     let mut line = String::with_capacity(80 + text.len());
     let _ = write!(line, "{:>7}.{:03} ms  ", at.0 / 1_000_000, at.0 / 1_000 % 1_000);
@@ -39,7 +39,7 @@ pub fn format_trace_line(at: SimTime, cells: [(&str, usize); 2], text: &str) -> 
     line
 }
 
-/// A length of time in milliseconds, down to the microsecond.
+/// Formats a duration in milliseconds, with microsecond precision.
 pub fn format_duration(span: Span) -> String {
     let ns = span.0 % 1_000_000;
     if ns == 0 {
@@ -50,29 +50,29 @@ pub fn format_duration(span: Span) -> String {
 
 pub fn join_truncated(items: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
     let count = items.len();
-    let mut text = items.take(NAMED).collect::<Vec<_>>().join(separator);
-    if count > NAMED {
-        text.push_str(&format!("{separator}… {} more", count - NAMED));
+    let mut text = items.take(MAX_LISTED).collect::<Vec<_>>().join(separator);
+    if count > MAX_LISTED {
+        text.push_str(&format!("{separator}… {} more", count - MAX_LISTED));
     }
     text
 }
 
-/// How an operation ended.
+/// Formats an operation's outcome.
 pub fn format_outcome(outcome: Outcome) -> String {
     outcome.word().replace('_', " ")
 }
 
-/// Why a message was dropped, as text for people.
-pub fn drop_reason_label(why: DropReason) -> &'static str {
-    match why {
+/// Returns a human-readable label for why a message was dropped.
+pub fn drop_reason_label(reason: DropReason) -> &'static str {
+    match reason {
         DropReason::Chance => "random loss",
-        DropReason::Cut | DropReason::Script => drop_reason_keyword(why),
+        DropReason::Cut | DropReason::Script => drop_reason_keyword(reason),
     }
 }
 
-/// Why a message was dropped, as a keyword for programs.
-pub fn drop_reason_keyword(cause: DropReason) -> &'static str {
-    match cause {
+/// Returns a machine-readable keyword for why a message was dropped.
+pub fn drop_reason_keyword(reason: DropReason) -> &'static str {
+    match reason {
         DropReason::Chance => "chance",
         DropReason::Cut => "cut",
         DropReason::Script => "script",
@@ -84,12 +84,12 @@ fn is_initial(value: &Value) -> bool {
 }
 
 impl TraceFormatter<'_> {
-    /// A value in the data fields of JSON and CSV, which keep the spelling that programs compare with.
+    /// Formats a value for JSON and CSV data fields, whose spelling is stable because programs compare it.
     pub fn export_value(&self, value: &Value) -> String {
         if is_initial(value) { "first value".into() } else { self.value(value) }
     }
 
-    /// A version in the data fields of JSON and CSV.
+    /// Formats a version for JSON and CSV data fields.
     pub fn export_version(&self, version: &Version) -> String {
         format!("{} {}", self.export_value(version.value()), self.clock(version))
     }
@@ -104,15 +104,15 @@ impl TraceFormatter<'_> {
             Value::Set(_) => {
                 let mut list = String::with_capacity(80);
                 list.push('[');
-                for (nth, item) in (0..NAMED).map_while(|nth| value.nth_item(nth)).enumerate() {
+                for (nth, item) in (0..MAX_LISTED).map_while(|nth| value.nth_item(nth)).enumerate() {
                     list.push_str(if nth == 0 { "" } else { ", " });
                     match text(item) {
                         Some(text) => list.push_str(&quote_if_needed(text)),
                         None => _ = write!(list, "#{item}"),
                     }
                 }
-                if value.count() > NAMED {
-                    let _ = write!(list, ", … {} more", value.count() - NAMED);
+                if value.count() > MAX_LISTED {
+                    let _ = write!(list, ", … {} more", value.count() - MAX_LISTED);
                 }
                 list + "]"
             }
@@ -120,7 +120,7 @@ impl TraceFormatter<'_> {
         }
     }
 
-    /// A node in one of its epochs: `A`, and `A'1` after it has lost its disk.
+    /// Formats a node and its epoch: `A`, or `A'1` after it has lost its disk.
     pub fn actor(&self, actor: ActorId) -> String {
         match actor.epoch() {
             0 => self.node(actor.node()),
@@ -185,15 +185,15 @@ impl TraceFormatter<'_> {
         join_truncated(versions.iter().map(|version| self.version(version)), " | ")
     }
 
-    /// Formats the causal context of a write after the word `begins`. Empty if there is no context, or under last write
-    /// wins, which ignores it.
-    pub fn context(&self, context: &[Version], begins: &str) -> String {
+    /// Formats the causal context of a write, introduced by `prefix`. Empty if there is no context, or under
+    /// last-write-wins, which ignores it.
+    pub fn context(&self, context: &[Version], prefix: &str) -> String {
         match (self.config.node.versioning.scheme, context) {
             (Scheme::LastWriteWins, _) => String::new(),
             (_, []) => String::new(),
             _ => {
                 let clocks = context.iter().map(|version| self.clock(version));
-                format!(", {begins} {}", join_truncated(clocks, " | "))
+                format!(", {prefix} {}", join_truncated(clocks, " | "))
             }
         }
     }
@@ -202,14 +202,14 @@ impl TraceFormatter<'_> {
         join_truncated(keys.map(|key| self.key(key)), ", ")
     }
 
-    fn is_version(&self, key: KeyId, version: &Version) -> String {
+    fn key_and_version(&self, key: KeyId, version: &Version) -> String {
         [&self.key(key), " = ", &self.version(version)].concat()
     }
 
     /// Describes a message. `key` is the key of its operation, for responses that do not carry one.
     pub fn message(&self, message: &Message, key: Option<KeyId>) -> String {
         let name = |key: KeyId| self.key(key);
-        let of = key.map_or(String::new(), |key| [" ", &name(key)].concat());
+        let key_suffix = key.map_or(String::new(), |key| [" ", &name(key)].concat());
         match message {
             Message::Get { key, .. } => format!("get {}", name(*key)),
             Message::Put { key, put, forwarded, .. } => {
@@ -217,8 +217,8 @@ impl TraceFormatter<'_> {
                     Value::Tombstone => format!("delete {}", name(*key)),
                     value => format!("put {} = {}", name(*key), self.value(value)),
                 };
-                let passes = if *forwarded == crate::protocol::operation::RequestId::NONE { "" } else { "forwards: " };
-                format!("{passes}{what}{}", self.context(&put.context, "context"))
+                let prefix = if *forwarded == crate::protocol::operation::RequestId::NONE { "" } else { "forwards: " };
+                format!("{prefix}{what}{}", self.context(&put.context, "context"))
             }
             Message::Poll { .. } => "poll for a coordinator".into(),
             Message::PollAck { .. } => "can coordinate".into(),
@@ -231,8 +231,8 @@ impl TraceFormatter<'_> {
                 let version = version.as_ref().map_or(String::new(), |version| format!(", {}", self.version(version)));
                 format!("response: ok{version}")
             }
-            Message::GetReply { outcome: how, .. } | Message::PutReply { outcome: how, .. } => {
-                format!("response: {}", format_outcome(*how))
+            Message::GetReply { outcome, .. } | Message::PutReply { outcome, .. } => {
+                format!("response: {}", format_outcome(*outcome))
             }
             Message::Read { key, part: ReadPart::Data, .. } => format!("read request {}", name(*key)),
             Message::Read { key, part: ReadPart::Digest, .. } => format!("digest request {}", name(*key)),
@@ -240,7 +240,7 @@ impl TraceFormatter<'_> {
                 format!("read request {}, second round", name(*key))
             }
             Message::ReadReply { siblings: Some(siblings), part: ReadPart::Digest, .. } => {
-                format!("digest response{of}: the hash of {}", self.versions(siblings))
+                format!("digest response{key_suffix}: the hash of {}", self.versions(siblings))
             }
             Message::Relay(relay) => self.relay(relay),
             Message::Reap { key, .. } => format!("all owners have the tombstone of {}", name(*key)),
@@ -248,25 +248,27 @@ impl TraceFormatter<'_> {
             Message::Closed => "connection closed".into(),
             Message::ShuttingDown { .. } => "is shutting down".into(),
             Message::ReadReply { siblings: Some(siblings), .. } => {
-                format!("read response{of}: {}", self.versions(siblings))
+                format!("read response{key_suffix}: {}", self.versions(siblings))
             }
-            Message::ReadReply { siblings: None, .. } => format!("read response{of}: {}", self.storage_error()),
+            Message::ReadReply { siblings: None, .. } => format!("read response{key_suffix}: {}", self.storage_error()),
             Message::Write { key, owner, durable, version, .. } => {
                 let owner = owner.map_or(String::new(), |owner| format!(", as a hint for {}", self.node(owner)));
                 let durable = if *durable { ", written through to disk" } else { "" };
-                format!("write request {}{owner}{durable}", self.is_version(*key, version))
+                format!("write request {}{owner}{durable}", self.key_and_version(*key, version))
             }
-            Message::WriteAck { stored: true, .. } => format!("write ack{of}"),
-            Message::WriteAck { stored: false, .. } => format!("write ack{of}: not stored, {}", self.storage_error()),
-            Message::NotOwner { .. } => format!("redirect{of}: has given up this range"),
+            Message::WriteAck { stored: true, .. } => format!("write ack{key_suffix}"),
+            Message::WriteAck { stored: false, .. } => {
+                format!("write ack{key_suffix}: not stored, {}", self.storage_error())
+            }
+            Message::NotOwner { .. } => format!("redirect{key_suffix}: has given up this range"),
             Message::Repair { key, owner, .. } => {
                 let owner = owner.map_or(String::new(), |owner| format!(", as a hint for {}", self.node(owner)));
                 format!("read repair {} = {}{owner}", name(*key), self.versions(message.repaired()))
             }
-            Message::RepairAck { .. } => format!("read repair ack{of}"),
+            Message::RepairAck { .. } => format!("read repair ack{key_suffix}"),
             Message::Hints { hints, .. } | Message::HintsOffer { hints, .. } => {
                 let verb = if matches!(message, Message::Hints { .. }) { "delivers" } else { "offers" };
-                let each = hints.iter().map(|(key, version)| self.is_version(*key, version));
+                let each = hints.iter().map(|(key, version)| self.key_and_version(*key, version));
                 format!("{verb} {}: {}", pluralize(hints.len(), "hint"), join_truncated(each, ", "))
             }
             Message::HintsWanted { wanted, .. } => format!("requests {}", pluralize(wanted.len(), "hint")),
@@ -286,7 +288,7 @@ impl TraceFormatter<'_> {
         }
     }
 
-    /// The possible causes of a storage failure, since a response does not say which one applied.
+    /// Returns the possible causes of a storage failure, since a response does not say which one applied.
     fn storage_error(&self) -> &'static str {
         if self.config.node.storage.queue.limit.is_some() { "full queue or disk error" } else { "disk error" }
     }
@@ -296,7 +298,7 @@ impl TraceFormatter<'_> {
         let others = if relay.recipients.len() > 1 { format!(", for {nodes}") } else { String::new() };
         format!(
             "write request {} of {}{others}",
-            self.is_version(relay.key, &relay.version),
+            self.key_and_version(relay.key, &relay.version),
             self.node(relay.coordinator)
         )
     }
@@ -331,12 +333,12 @@ impl TraceFormatter<'_> {
                 format!("{} in progress", pluralize(segments.len(), "range"))
             }
             TransferMessage::Batch { keys, done, .. } => {
-                let whole = if done.is_empty() {
+                let completed = if done.is_empty() {
                     String::new()
                 } else {
                     format!(", completing {}", pluralize(done.len(), "range"))
                 };
-                format!("sends {}{whole}", pluralize(keys.len(), "key"))
+                format!("sends {}{completed}", pluralize(keys.len(), "key"))
             }
             TransferMessage::Ack { .. } => "ack".into(),
             TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
@@ -395,7 +397,7 @@ impl TraceFormatter<'_> {
     }
 
     fn fault(&self, fault: &Fault) -> String {
-        let all = |nodes: &[NodeId]| join_truncated(nodes.iter().map(|node| self.node(*node)), ", ");
+        let node_list = |nodes: &[NodeId]| join_truncated(nodes.iter().map(|node| self.node(*node)), ", ");
         match fault {
             Fault::Crash { nodes, disk, announced, silent } => {
                 let disk = match disk {
@@ -410,7 +412,7 @@ impl TraceFormatter<'_> {
                 } else {
                     "crash"
                 };
-                format!("{what} of {}{disk}", all(nodes))
+                format!("{what} of {}{disk}", node_list(nodes))
             }
             Fault::Wipe { nodes, what } => {
                 let what = match what {
@@ -418,11 +420,11 @@ impl TraceFormatter<'_> {
                     WipeWhat::Fraction(share) => format!("{}% of the keys", share * 100.0),
                     WipeWhat::All => "all data".into(),
                 };
-                format!("{} {} {what}", all(nodes), if nodes.len() == 1 { "loses" } else { "lose" })
+                format!("{} {} {what}", node_list(nodes), if nodes.len() == 1 { "loses" } else { "lose" })
             }
-            Fault::Pause { nodes } => format!("pause of {}", all(nodes)),
+            Fault::Pause { nodes } => format!("pause of {}", node_list(nodes)),
             Fault::Slow { nodes, storage, network } => {
-                format!("{} slow{}{}", all(nodes), slowdown("storage", *storage), slowdown("network", *network))
+                format!("{} slow{}{}", node_list(nodes), slowdown("storage", *storage), slowdown("network", *network))
             }
             Fault::DiskError { nodes, on, chance } => {
                 let on = match on {
@@ -432,7 +434,7 @@ impl TraceFormatter<'_> {
                 };
                 format!(
                     "disk of {} fails {}% of {on}",
-                    all(nodes),
+                    node_list(nodes),
                     crate::measure::humanize::round_significant(chance * 100.0, 10)
                 )
             }
@@ -440,31 +442,31 @@ impl TraceFormatter<'_> {
                 let groups: Vec<&String> =
                     self.config.groups.iter().map(|group| &group.name).chain(&self.config.scripted).collect();
                 let clients = clients.iter().map(|group| groups[group.index()].clone());
-                let whose: Vec<String> = nodes.iter().map(|node| self.node(*node)).chain(clients).collect();
+                let targets: Vec<String> = nodes.iter().map(|node| self.node(*node)).chain(clients).collect();
                 let ahead = if *by < 0 { "behind" } else { "ahead" };
                 format!(
                     "clock of {} {} {ahead}",
-                    join_truncated(whose.into_iter(), ", "),
+                    join_truncated(targets.into_iter(), ", "),
                     format_duration(Span(by.unsigned_abs()))
                 )
             }
             Fault::Cut(cuts) => {
-                let each = cuts.iter().map(|cut| format!("cut {}", self.ends(cut)));
+                let each = cuts.iter().map(|cut| format!("cut {}", self.cut_endpoints(cut)));
                 join_truncated(each, " and ")
             }
             Fault::Link { ends, degrade } => {
-                let mut how = Vec::new();
+                let mut effects = Vec::new();
                 if degrade.loss > 0.0 {
-                    how.push(format!("loses {}%", degrade.loss * 100.0));
+                    effects.push(format!("loses {}%", degrade.loss * 100.0));
                 }
                 if degrade.duplicate > 0.0 {
-                    how.push(format!("duplicates {}%", degrade.duplicate * 100.0));
+                    effects.push(format!("duplicates {}%", degrade.duplicate * 100.0));
                 }
                 if degrade.slower != 1.0 {
-                    how.push(format!("{} times slower", degrade.slower));
+                    effects.push(format!("{} times slower", degrade.slower));
                 }
-                let how = if how.is_empty() { "slower".into() } else { how.join(", ") };
-                format!("link {}: {how}", self.ends(ends))
+                let effects = if effects.is_empty() { "slower".into() } else { effects.join(", ") };
+                format!("link {}: {effects}", self.cut_endpoints(ends))
             }
             Fault::Load(load) => {
                 format!("load times {}, {}% of it on one key", load.factor, load.hot_key_fraction * 100.0)
@@ -472,7 +474,7 @@ impl TraceFormatter<'_> {
         }
     }
 
-    fn ends(&self, cut: &CutSpec) -> String {
+    fn cut_endpoints(&self, cut: &CutSpec) -> String {
         match cut {
             CutSpec::Between(sets) => {
                 let sets = sets.iter().map(|set| self.set(set)).collect::<Vec<_>>();
@@ -484,7 +486,7 @@ impl TraceFormatter<'_> {
 
     fn set(&self, set: &EndpointSet) -> String {
         let groups: Vec<&str> = super::names::group_names(self.config).collect();
-        let regions = set.regions.iter().filter_map(|at| self.config.region_names.get(*at as usize).cloned());
+        let regions = set.regions.iter().filter_map(|region| self.config.region_names.get(*region as usize).cloned());
         let clients = set.groups.iter().filter_map(|group| groups.get(group.index()).map(|name| name.to_string()));
         let nodes = set.nodes.iter().map(|node| self.node(*node));
         let all: Vec<String> = regions.chain(nodes).chain(clients).collect();

@@ -1,7 +1,7 @@
-//! Keeps the events of other keys away from an observer.
+//! Filters the events that an observer receives by key.
 //!
-//! Tracers and recorders are not optimised, and remember something of each key. Behind this filter, their time and
-//! memory depend on the keys that were asked for.
+//! Tracers and recorders are built without optimisation and keep per-key state. This filter makes their time and memory
+//! depend only on the requested keys.
 
 use std::collections::BTreeSet;
 
@@ -11,12 +11,12 @@ use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::SimTime;
 use crate::protocol::node_event::NodeEvent;
 
-/// Passes on all that may concern some keys. Rare events pass whatever they concern.
+/// An observer that forwards the events that may concern the selected keys. Rare events are always forwarded.
 pub struct KeyFilter<'a> {
     observer: &'a mut dyn Observer,
-    /// `None` lets everything pass.
+    /// The selected keys, or `None` to forward everything.
     keys: Option<BTreeSet<KeyId>>,
-    /// The operations that have passed, since most messages name no key.
+    /// The operations on selected keys, tracked because most messages do not name a key.
     operations: BTreeSet<OpId>,
 }
 
@@ -25,7 +25,7 @@ impl<'a> KeyFilter<'a> {
         KeyFilter { observer, keys, operations: BTreeSet::new() }
     }
 
-    fn passes(&mut self, observation: &Observation<'_>) -> bool {
+    fn should_forward(&mut self, observation: &Observation<'_>) -> bool {
         let Some(keys) = &self.keys else { return true };
         let op = match observation {
             Observation::Started { op, key, .. } => {
@@ -64,7 +64,7 @@ impl Observer for KeyFilter<'_> {
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
-        if self.passes(observation) {
+        if self.should_forward(observation) {
             self.observer.observe(now, observation);
         }
     }

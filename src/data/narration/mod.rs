@@ -1,5 +1,5 @@
-//! What the nodes, clients, values and steps of a run are called in traces, histories and summaries, and which keys a
-//! trace needs to watch.
+//! Names and formats a run's nodes, clients, values and steps for traces, histories and summaries, and selects the keys
+//! to trace.
 
 pub mod formatting;
 pub mod key_filter;

@@ -20,8 +20,8 @@ pub enum OpSelector {
     Op(OpId),
 }
 
-/// The ID of the operation that a request belongs to. The get and the put of an update have IDs that differ in the
-/// lowest bit.
+/// Returns the ID of the operation that a request belongs to. The get and the put of an update have IDs that differ in
+/// the lowest bit.
 pub fn parent_op(op: OpId) -> OpId {
     OpId(op.0 & !1)
 }
@@ -34,12 +34,12 @@ pub fn quote_if_needed(text: &str) -> String {
     format!("{text:?}")
 }
 
-/// Names of all client groups, scripted clients after the others.
+/// Returns the names of all client groups, with scripted clients last.
 pub fn group_names(config: &RunConfig) -> impl Iterator<Item = &str> {
     config.groups.iter().map(|group| group.name.as_str()).chain(config.scripted.iter().map(String::as_str))
 }
 
-/// The name of a step in results: its own name, or else `step-` and its index.
+/// Returns the name of a step in results: its own name, or else `step-` and its index.
 pub fn step_name(config: &RunConfig, step: u32) -> String {
     let named = config.steps.get(step as usize).and_then(|step| step.name.clone());
     let first = config.steps.get(step as usize).and_then(|step| step.turn).map_or(step, |turn| turn.first_step);
@@ -47,26 +47,29 @@ pub fn step_name(config: &RunConfig, step: u32) -> String {
 }
 
 impl TraceFormatter<'_> {
-    /// The name of a node. A coordinator embedded in the clients (client-driven routing) is named after their group.
+    /// Returns the name of a node. A coordinator embedded in the clients (client-driven routing) is named after their
+    /// group.
     pub fn node(&self, node: NodeId) -> String {
         if let Some(name) = self.config.node_names.get(node.index()) {
             return name.clone();
         }
-        let carries = |routing: &Routing| matches!(routing, Routing::ClientDriven { .. });
-        let mut hidden = self.config.groups.iter().filter(|group| carries(&group.routing));
-        hidden.nth(node.index() - self.config.node_names.len()).map_or(node.to_string(), |group| group.name.clone())
+        let is_client_driven = |routing: &Routing| matches!(routing, Routing::ClientDriven { .. });
+        let mut client_driven = self.config.groups.iter().filter(|group| is_client_driven(&group.routing));
+        client_driven
+            .nth(node.index() - self.config.node_names.len())
+            .map_or(node.to_string(), |group| group.name.clone())
     }
 
     pub fn nodes(&self, nodes: &[NodeId]) -> String {
         nodes.iter().map(|node| self.node(*node)).collect::<Vec<_>>().join(", ")
     }
 
-    /// The name of a session: `users/2` is the second session of the group `users`. A scripted client has only one
-    /// session, and goes by its own name.
+    /// Returns the name of a session: `users/2` is the second session of the group `users`. A scripted client has only
+    /// one session, and goes by its own name.
     pub fn session(&self, session: SessionId) -> String {
         let groups = &self.config.groups;
         let after = groups.partition_point(|group| group.first_session <= session);
-        if let Some(group) = after.checked_sub(1).map(|at| &groups[at])
+        if let Some(group) = after.checked_sub(1).map(|index| &groups[index])
             && session.0 < group.first_session.0 + group.sessions
         {
             return [&group.name, "/", &(session.0 - group.first_session.0 + 1).to_string()].concat();
@@ -87,12 +90,12 @@ impl TraceFormatter<'_> {
         }
     }
 
-    /// The name of a key, escaped for printing on one line.
+    /// Returns the name of a key, escaped for printing on one line.
     pub fn key(&self, key: KeyId) -> String {
         quote_if_needed(&self.raw_key(key))
     }
 
-    /// The unescaped name of a key. Keys that clients create during the run are named by their number.
+    /// Returns the unescaped name of a key. Keys that clients create during the run are named by their number.
     pub fn raw_key(&self, key: KeyId) -> String {
         self.config.keys.name(key)
     }
@@ -101,7 +104,7 @@ impl TraceFormatter<'_> {
         step_name(self.config, step)
     }
 
-    /// The name of an operation, such as `users/2#17`, or the name of its step if it is scripted.
+    /// Returns the name of an operation, such as `users/2#17`, or the name of its step if it is scripted.
     pub fn op(&self, op: OpId, step: Option<u32>) -> String {
         match step {
             Some(step) => self.step(step),
@@ -109,7 +112,7 @@ impl TraceFormatter<'_> {
         }
     }
 
-    /// The column widths needed for the longest name of a client, of a node and of an operation.
+    /// Returns the column widths needed for the longest name of a client, of a node and of an operation.
     pub fn column_widths(&self) -> [usize; 3] {
         let config = self.config;
         let longest = |names: &mut dyn Iterator<Item = usize>| names.max().unwrap_or(0);
@@ -128,8 +131,8 @@ impl TraceFormatter<'_> {
         if let Some(key) = keys.id(name) {
             return Ok(key);
         }
-        let made = name.strip_prefix("new-").and_then(|digits| u32::from_str_radix(digits, 16).ok());
-        match made {
+        let generated = name.strip_prefix("new-").and_then(|digits| u32::from_str_radix(digits, 16).ok());
+        match generated {
             Some(number) if number >= keys.count() => Ok(KeyId(number)),
             _ => {
                 // Limit the candidates for a spelling suggestion, since there may be a million keys.
@@ -141,8 +144,9 @@ impl TraceFormatter<'_> {
 
     pub fn parse_node(&self, name: &str) -> Result<NodeId, InputError> {
         let names = &self.config.node_names;
-        let at = names.iter().position(|node| node == name);
-        at.map(|at| NodeId(at as u32))
+        let index = names.iter().position(|node| node == name);
+        index
+            .map(|index| NodeId(index as u32))
             .ok_or_else(|| InputError::unknown("node", name, names.iter().map(String::as_str)))
     }
 
@@ -169,8 +173,8 @@ impl TraceFormatter<'_> {
                     2 * number,
                 )));
             }
-            if let Some(at) = config.scripted.iter().position(|scripted| scripted == client) {
-                return Ok(OpSelector::Op(OpId::scripted(SessionId(self.first_scripted() + at as u32), 2 * number)));
+            if let Some(index) = config.scripted.iter().position(|scripted| scripted == client) {
+                return Ok(OpSelector::Op(OpId::scripted(SessionId(self.first_scripted() + index as u32), 2 * number)));
             }
             let clients = config.groups.iter().map(|group| &group.name).chain(&config.scripted).map(String::as_str);
             return Err(InputError::unknown("client", client, clients));

@@ -19,36 +19,42 @@ pub struct NotableCriteria {
     pub stale: bool,
     pub failed: bool,
     pub slowest_count: usize,
-    /// A stale read or a failure counts if it ends in this time, and a slow operation if it begins in it.
+    /// The time range in which a stale read or failure must end, or a slow operation must begin.
     pub time_range: RangeInclusive<SimTime>,
 }
 
 /// Simulates a run, and returns the keys of its notable operations.
-pub fn find_notable_keys(config: &RunConfig, wanted: NotableCriteria) -> BTreeSet<KeyId> {
-    let mut search = Search { wanted, begun: 0, open: Map::default(), slowest: BTreeSet::new(), keys: BTreeSet::new() };
-    crate::cluster::run(config, &mut [&mut search]);
-    for (_, _, key) in search.slowest {
-        search.keys.insert(key);
+pub fn find_notable_keys(config: &RunConfig, criteria: NotableCriteria) -> BTreeSet<KeyId> {
+    let mut finder = NotableKeyFinder {
+        criteria,
+        started_count: 0,
+        in_flight: Map::default(),
+        slowest: BTreeSet::new(),
+        keys: BTreeSet::new(),
+    };
+    crate::cluster::run(config, &mut [&mut finder]);
+    for (_, _, key) in finder.slowest {
+        finder.keys.insert(key);
     }
-    search.keys
+    finder.keys
 }
 
-struct Search {
-    wanted: NotableCriteria,
-    begun: u64,
-    /// The number and the intended start of each candidate for the slowest that is in progress.
-    open: Map<OpId, (u64, SimTime)>,
-    /// The fastest first. Of two that took equally long, the one with the lower number counts as slower.
+struct NotableKeyFinder {
+    criteria: NotableCriteria,
+    started_count: u64,
+    /// The sequence number and intended start of each in-flight candidate for the slowest operations.
+    in_flight: Map<OpId, (u64, SimTime)>,
+    /// The slowest operations so far, fastest first. On a tie, the lower sequence number counts as slower.
     slowest: BTreeSet<(Span, Reverse<u64>, KeyId)>,
     keys: BTreeSet<KeyId>,
 }
 
-impl Search {
+impl NotableKeyFinder {
     fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
         let has_failed = finished.outcome != Outcome::Ok;
         let is_stale = finished.verdict.is_some_and(|verdict| verdict.is_stale());
-        let is_wanted = (self.wanted.stale && is_stale) || (self.wanted.failed && has_failed);
-        if is_wanted && self.wanted.time_range.contains(&now) {
+        let is_wanted = (self.criteria.stale && is_stale) || (self.criteria.failed && has_failed);
+        if is_wanted && self.criteria.time_range.contains(&now) {
             self.keys.insert(finished.key);
         }
         if finished.part {
@@ -56,17 +62,17 @@ impl Search {
         }
 
         let op = if finished.kind == OpKind::Update { parent_op(finished.op) } else { finished.op };
-        let Some((number, intended_at)) = self.open.remove(&op) else { return };
+        let Some((number, intended_at)) = self.in_flight.remove(&op) else { return };
         if !has_failed {
             self.slowest.insert((now.since(intended_at), Reverse(number), finished.key));
         }
-        if self.slowest.len() > self.wanted.slowest_count {
+        if self.slowest.len() > self.criteria.slowest_count {
             self.slowest.pop_first();
         }
     }
 }
 
-impl Observer for Search {
+impl Observer for NotableKeyFinder {
     fn interest(&self) -> Interest {
         Interest { operations: true, ..Interest::default() }
     }
@@ -77,9 +83,9 @@ impl Observer for Search {
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
-            Observation::Started { op, intended_at, part: false, .. } if self.wanted.time_range.contains(&now) => {
-                self.open.insert(op, (self.begun, intended_at));
-                self.begun += 1;
+            Observation::Started { op, intended_at, part: false, .. } if self.criteria.time_range.contains(&now) => {
+                self.in_flight.insert(op, (self.started_count, intended_at));
+                self.started_count += 1;
             }
             Observation::Finished(finished) => self.on_finished(now, finished),
             _ => {}

@@ -1,7 +1,7 @@
-//! The one reader of numbers with units, for scenarios, options and tables.
+//! Parses numbers with units, for scenarios, options and tables.
 //!
-//! Every spelling with one meaning is read. One with two meanings is refused with both, and a message never suggests
-//! another quantity. Arithmetic is decimal, so nothing is rounded on the way.
+//! Any unambiguous spelling is accepted. An ambiguous one is rejected with both interpretations, and an error never
+//! suggests a different quantity. Arithmetic is decimal, so there is no intermediate rounding.
 
 mod numeral;
 mod units;
@@ -21,13 +21,13 @@ pub const SIZE_SYNTAX: &str = "a decimal and a unit B kB MB GB TB KiB MiB GiB Ti
 pub const THROUGHPUT_SYNTAX: &str = "a size per second, like \"10MB/s\" or \"1Gbit/s\"";
 
 /// Words that a rate may use for the events that it counts.
-const EVENTS: [&str; 11] =
+const EVENT_WORDS: [&str; 11] =
     ["", "op", "ops", "operations", "req", "reqs", "requests", "queries", "events", "reads", "writes"];
 
-/// Why a text is not a quantity.
+/// An error from parsing a quantity.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum QuantityError {
-    /// The text has these two readings.
+    /// The text has these two possible interpretations.
     Ambiguous([String; 2]),
     /// The text is a number without a unit.
     MissingUnit,
@@ -37,20 +37,20 @@ pub enum QuantityError {
 }
 
 impl QuantityError {
-    /// The error for a text that should be a `kind`, such as a duration.
+    /// Builds the user-facing error for text that should be a `kind`, such as a duration.
     pub fn to_input_error(&self, text: &str, kind: &str, allowed: &str) -> InputError {
-        let what = match self {
+        let reason = match self {
             QuantityError::Ambiguous(readings) => return InputError::ambiguous(excerpt(text), readings.clone()),
             QuantityError::MissingUnit => format!("a {kind} needs a unit"),
             QuantityError::UnknownUnit => "unknown unit".into(),
             QuantityError::Negative => format!("a {kind} has no sign"),
             QuantityError::NotANumber => format!("not a {kind}"),
         };
-        InputError::new(what).got(excerpt(text)).allowed(allowed)
+        InputError::new(reason).got(excerpt(text)).allowed(allowed)
     }
 }
 
-/// The information from around a text, such as a column heading, that is needed to parse it.
+/// The context needed to parse a quantity, such as the unit from a column heading.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ParseContext {
     pub decimal_mark: DecimalMark,
@@ -68,34 +68,34 @@ pub enum Dimension {
 }
 
 impl Dimension {
-    /// The amount in nanoseconds or bytes.
+    /// Parses a quantity into nanoseconds or bytes.
     pub fn parse(self, text: &str, context: ParseContext) -> Result<Decimal, QuantityError> {
         let text = normalize_ascii(text);
         match self {
-            Dimension::Time => duration(&text, context),
-            Dimension::Size => with_unit(&text, context, |word| parse_size_unit(word, LowercaseB::Ambiguous)),
+            Dimension::Time => parse_duration(&text, context),
+            Dimension::Size => parse_with_unit(&text, context, |word| parse_size_unit(word, LowercaseB::Ambiguous)),
         }
     }
 
-    /// The error for a text that [`Dimension::read`] has refused.
-    pub fn to_input_error(self, refusal: &QuantityError, text: &str) -> InputError {
+    /// Builds the user-facing error for text that [`Dimension::parse`] rejected.
+    pub fn to_input_error(self, error: &QuantityError, text: &str) -> InputError {
         match self {
-            Dimension::Time => refusal.to_input_error(text, "duration", DURATION_SYNTAX),
-            Dimension::Size => refusal.to_input_error(text, "size", SIZE_SYNTAX),
+            Dimension::Time => error.to_input_error(text, "duration", DURATION_SYNTAX),
+            Dimension::Size => error.to_input_error(text, "size", SIZE_SYNTAX),
         }
     }
 }
 
-/// The trimmed text with plain characters in place of typographic and full-width ones.
+/// Trims the text, and replaces typographic and full-width characters with their ASCII equivalents.
 pub fn normalize_ascii(text: &str) -> Cow<'_, str> {
     let text = text.trim();
     if text.is_ascii() {
         return text.into();
     }
-    text.chars().map(plain_character).collect::<String>().into()
+    text.chars().map(normalize_char).collect::<String>().into()
 }
 
-fn plain_character(c: char) -> char {
+fn normalize_char(c: char) -> char {
     match c {
         '\u{ff01}'..='\u{ff5e}' => char::from((u32::from(c) - 0xfee0) as u8),
         // The micro sign, and the Greek mu in both cases.
@@ -107,8 +107,8 @@ fn plain_character(c: char) -> char {
     }
 }
 
-/// The leading number of a text, and the rest.
-fn leading(text: &str, context: ParseContext) -> Result<(Decimal, &str), QuantityError> {
+/// Parses the leading number, and returns it with the remaining text.
+fn parse_leading_number(text: &str, context: ParseContext) -> Result<(Decimal, &str), QuantityError> {
     let (numeral, rest) = Numeral::parse_prefix(text).ok_or(QuantityError::NotANumber)?;
     let value = if context.is_measured {
         numeral.shortest_value(context.decimal_mark)
@@ -122,18 +122,18 @@ fn leading(text: &str, context: ParseContext) -> Result<(Decimal, &str), Quantit
     Ok((value, rest))
 }
 
-/// A number without a unit, or a percentage.
+/// Parses a unitless number or a percentage.
 pub fn parse_number(text: &str, context: ParseContext) -> Result<Decimal, QuantityError> {
-    match leading(&normalize_ascii(text), context)? {
+    match parse_leading_number(&normalize_ascii(text), context)? {
         (number, "") => Ok(number),
         (number, "%") => Ok(number.shifted(-2)),
         _ => Err(QuantityError::NotANumber),
     }
 }
 
-/// A whole number in any spelling: `1000000`, `1e6`, `1_000_000`, `20.0`. The mark decides what `1,000` and `1.000` mean.
+/// Parses an integer in any notation: `1000000`, `1e6`, `1_000_000`, `20.0`. `mark` disambiguates `1,000` and `1.000`.
 pub fn parse_count<T: TryFrom<u128>>(text: &str, mark: DecimalMark) -> Result<T, QuantityError> {
-    // Traces have millions of plain ones.
+    // Fast path: traces contain millions of plain integers.
     let whole = match text.parse::<u64>() {
         Ok(plain) => Some(plain.into()),
         Err(_) => {
@@ -144,13 +144,17 @@ pub fn parse_count<T: TryFrom<u128>>(text: &str, mark: DecimalMark) -> Result<T,
     whole.and_then(|whole| T::try_from(whole).ok()).ok_or(QuantityError::NotANumber)
 }
 
-/// A count in a file that does not show its decimal mark, so `1.000` is none.
+/// Parses an integer when the decimal mark is unknown, so `1.000` is rejected.
 pub fn parse_unambiguous_count<T: TryFrom<u128>>(text: &str) -> Option<T> {
     parse_count(text, DecimalMark::Mixed).ok()
 }
 
-fn with_unit(text: &str, context: ParseContext, unit: impl Fn(&str) -> ParsedUnit) -> Result<Decimal, QuantityError> {
-    let (number, word) = leading(text, context)?;
+fn parse_with_unit(
+    text: &str,
+    context: ParseContext,
+    unit: impl Fn(&str) -> ParsedUnit,
+) -> Result<Decimal, QuantityError> {
+    let (number, word) = parse_leading_number(text, context)?;
     if word.is_empty() {
         // Zero is the same in every unit.
         return context
@@ -169,35 +173,35 @@ fn with_unit(text: &str, context: ParseContext, unit: impl Fn(&str) -> ParsedUni
     }
 }
 
-/// One number with its unit, or several parts: `1h 30min`, `1m30s`, `00:01:30`, `2 days 00:01:30`.
-fn duration(text: &str, context: ParseContext) -> Result<Decimal, QuantityError> {
-    with_unit(text, context, parse_time_unit).or_else(|refusal| match refusal {
-        QuantityError::UnknownUnit => compound(text).unwrap_or(Err(refusal)),
-        refusal => Err(refusal),
+/// Parses a simple or compound duration: `1h 30min`, `1m30s`, `00:01:30`, `2 days 00:01:30`.
+fn parse_duration(text: &str, context: ParseContext) -> Result<Decimal, QuantityError> {
+    parse_with_unit(text, context, parse_time_unit).or_else(|error| match error {
+        QuantityError::UnknownUnit => parse_compound_duration(text).unwrap_or(Err(error)),
+        error => Err(error),
     })
 }
 
-fn compound(mut text: &str) -> Option<Result<Decimal, QuantityError>> {
+fn parse_compound_duration(mut text: &str) -> Option<Result<Decimal, QuantityError>> {
     if let Some((first, second)) = text.split_once(':')
         && [first, second].iter().all(|part| part.parse::<u8>().is_ok())
     {
         return Some(Err(QuantityError::Ambiguous([format!("{first}h{second}min"), format!("{first}min{second}s")])));
     }
     let mut sum = Decimal::whole(0);
-    let mut larger = u128::MAX;
+    let mut previous_unit = u128::MAX;
     while !text.is_empty() {
         if let Some(clock) = clock(text)
-            && larger >= TIME_UNITS[6].0
+            && previous_unit >= TIME_UNITS[6].0
         {
             return Some(Ok(sum.sum(clock)));
         }
-        let (number, rest) = leading(text, ParseContext::default()).ok()?;
+        let (number, rest) = parse_leading_number(text, ParseContext::default()).ok()?;
         let (word, rest) = rest.split_at(rest.bytes().take_while(u8::is_ascii_alphabetic).count());
         // Next to other units, `m` can only be minutes.
         let ParsedUnit::Known(unit) = parse_time_unit(if word == "m" { "min" } else { word }) else { return None };
-        (unit.digits < larger).then_some(())?;
+        (unit.digits < previous_unit).then_some(())?;
         sum = sum.sum(number.product(unit));
-        larger = unit.digits;
+        previous_unit = unit.digits;
         text = rest.trim_start_matches([' ', ',']);
         if !text.chars().next().is_none_or(|next| next.is_ascii_digit()) {
             return None;
@@ -206,14 +210,14 @@ fn compound(mut text: &str) -> Option<Result<Decimal, QuantityError>> {
     Some(Ok(sum))
 }
 
-/// `h:mm:ss`, with a fraction of a second or without.
+/// Parses `h:mm:ss`, with optional fractional seconds, into nanoseconds.
 fn clock(text: &str) -> Option<Decimal> {
     let (hours, rest) = text.split_once(':')?;
     let (minutes, seconds) = rest.split_once(':')?;
     let minutes =
         u128::from(hours.parse::<u32>().ok()?) * 60 + u128::from(minutes.parse::<u8>().ok().filter(|m| *m < 60)?);
     let mark = if seconds.contains(',') { DecimalMark::Comma } else { DecimalMark::Point };
-    let (seconds, _) = leading(seconds, ParseContext { decimal_mark: mark, ..ParseContext::default() })
+    let (seconds, _) = parse_leading_number(seconds, ParseContext { decimal_mark: mark, ..ParseContext::default() })
         .ok()
         .filter(|(_, rest)| rest.is_empty())?;
     if seconds.floor() >= 60 {
@@ -223,7 +227,7 @@ fn clock(text: &str) -> Option<Decimal> {
 }
 
 /// Splits `10MB/s` and `10 MB per second` into the amount and the unit of time in nanoseconds.
-fn per_time(text: &str) -> Result<(&str, u128), QuantityError> {
+fn split_per_time(text: &str) -> Result<(&str, u128), QuantityError> {
     let (amount, time) = text.split_once('/').or_else(|| text.split_once(" per ")).ok_or(QuantityError::NotANumber)?;
     match parse_time_unit(time.trim()) {
         ParsedUnit::Known(unit) => Ok((amount.trim_end(), unit.digits)),
@@ -233,10 +237,10 @@ fn per_time(text: &str) -> Result<(&str, u128), QuantityError> {
 }
 
 /// Returns a function that appends `rest` to both readings of an ambiguous amount.
-fn followed_by(rest: &str) -> impl Fn(QuantityError) -> QuantityError {
-    move |refusal| match refusal {
+fn append_to_readings(rest: &str) -> impl Fn(QuantityError) -> QuantityError {
+    move |error| match error {
         QuantityError::Ambiguous(readings) => QuantityError::Ambiguous(readings.map(|reading| reading + rest)),
-        refusal => refusal,
+        error => error,
     }
 }
 
@@ -245,15 +249,16 @@ pub fn parse_rate(text: &str) -> Result<(Decimal, u128), QuantityError> {
     let text = normalize_ascii(text);
     let lower = text.to_ascii_lowercase();
     let abbreviated = ["rps", "qps", "tps", "iops", "hz"].iter().find_map(|unit| lower.strip_suffix(unit));
-    let (amount, per) =
-        abbreviated.map_or_else(|| per_time(&text), |amount| Ok((&text[..amount.len()], TIME_UNITS[3].0)))?;
-    let (number, word) = leading(amount, ParseContext::default()).map_err(followed_by(&text[amount.len()..]))?;
+    let (amount, period) =
+        abbreviated.map_or_else(|| split_per_time(&text), |amount| Ok((&text[..amount.len()], TIME_UNITS[3].0)))?;
+    let (number, word) =
+        parse_leading_number(amount, ParseContext::default()).map_err(append_to_readings(&text[amount.len()..]))?;
     let prefixed = [('k', 3), ('K', 3), ('M', 6)]
         .into_iter()
         .find_map(|(prefix, power)| Some((word.strip_prefix(prefix)?, power)));
     let (counted, power) = prefixed.unwrap_or((word, 0));
-    let is_known = EVENTS.iter().any(|known| known.eq_ignore_ascii_case(counted.trim())) && per > 1;
-    if is_known { Ok((number.shifted(power), per)) } else { Err(QuantityError::UnknownUnit) }
+    let is_known = EVENT_WORDS.iter().any(|known| known.eq_ignore_ascii_case(counted.trim())) && period > 1;
+    if is_known { Ok((number.shifted(power), period)) } else { Err(QuantityError::UnknownUnit) }
 }
 
 /// Parses a throughput into a number of bytes and the period in nanoseconds.
@@ -265,9 +270,9 @@ pub fn parse_throughput(text: &str) -> Result<(Decimal, u128), QuantityError> {
         .find_map(|(short, long)| Some(text.strip_suffix(short)?.to_string() + long));
     let text =
         spelled_out.or_else(|| Some(text.strip_suffix("BPS")?.to_ascii_lowercase() + "b/s")).map_or(text, Cow::Owned);
-    let (amount, per) = per_time(&text)?;
-    let bytes = with_unit(amount, ParseContext::default(), |word| parse_size_unit(word, LowercaseB::Bits));
-    Ok((bytes.map_err(followed_by(&text[amount.len()..]))?, per))
+    let (amount, period) = split_per_time(&text)?;
+    let bytes = parse_with_unit(amount, ParseContext::default(), |word| parse_size_unit(word, LowercaseB::Bits));
+    Ok((bytes.map_err(append_to_readings(&text[amount.len()..]))?, period))
 }
 
 #[cfg(test)]
@@ -275,7 +280,7 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn all_are(spellings: &str, expected: u128, read: impl Fn(&str) -> Result<Decimal, QuantityError>) {
+    fn assert_all_parse_to(spellings: &str, expected: u128, read: impl Fn(&str) -> Result<Decimal, QuantityError>) {
         for text in spellings.split('|') {
             assert_eq!(read(text).map(|amount| amount.times(1)), Ok(Ok(expected)), "{text}");
         }
@@ -292,28 +297,36 @@ mod tests {
     fn per_second(
         read: fn(&str) -> Result<(Decimal, u128), QuantityError>,
     ) -> impl Fn(&str) -> Result<Decimal, QuantityError> {
-        move |text| read(text).map(|(amount, per)| Decimal::whole(amount.shifted(9).floor() / per))
+        move |text| read(text).map(|(amount, period)| Decimal::whole(amount.shifted(9).floor() / period))
     }
 
     #[test]
-    fn every_spelling_of_a_quantity_has_the_same_value() {
-        all_are("500us|500µs|500 μs|500\u{a0}US|0,5ms|.5 msec|5e-4s|５００ｕｓ|500 microseconds", 500_000, time);
-        all_are("90s|1.5min|1m30s|1 min 30 sec|0:01:30|0 days 00:01:30.000|90 Seconds", 90_000_000_000, time);
-        all_are("0|0.0|0s", 0, time);
-        all_are("2kB|2KB|2 kB|2000B|2000 bytes|2e3B|16kbit|2 kilobytes|0.002MB", 2_000, size);
-        all_are("2KiB|2kib|2Ki|2 kibibytes", 2_048, size);
-        all_are("1TB|1000GB", 1_000_000_000_000, size);
-        all_are(
+    fn equivalent_spellings_parse_equally() {
+        assert_all_parse_to(
+            "500us|500µs|500 μs|500\u{a0}US|0,5ms|.5 msec|5e-4s|５００ｕｓ|500 microseconds",
+            500_000,
+            time,
+        );
+        assert_all_parse_to(
+            "90s|1.5min|1m30s|1 min 30 sec|0:01:30|0 days 00:01:30.000|90 Seconds",
+            90_000_000_000,
+            time,
+        );
+        assert_all_parse_to("0|0.0|0s", 0, time);
+        assert_all_parse_to("2kB|2KB|2 kB|2000B|2000 bytes|2e3B|16kbit|2 kilobytes|0.002MB", 2_000, size);
+        assert_all_parse_to("2KiB|2kib|2Ki|2 kibibytes", 2_048, size);
+        assert_all_parse_to("1TB|1000GB", 1_000_000_000_000, size);
+        assert_all_parse_to(
             "2000/s|2e3/s|2000 / sec|2k/s|2/ms|2000 ops/s|2000rps|2 kHz|120000 per minute",
             2_000,
             per_second(parse_rate),
         );
         let link = "12.5MB/s|100Mb/s|100 Mbit/s|100Mbps|100mbps|0.1Gb/s|12.5MBps|750MB/min";
-        all_are(link, 12_500_000, per_second(parse_throughput));
+        assert_all_parse_to(link, 12_500_000, per_second(parse_throughput));
     }
 
     #[test]
-    fn a_spelling_with_two_readings_is_refused_with_both() {
+    fn ambiguous_input_reports_both_interpretations() {
         let both = |left: &str, right: &str| Some(QuantityError::Ambiguous([left.into(), right.into()]));
         assert_eq!(time("5m").err(), both("5ms", "5min"));
         assert_eq!(time("1,500 ms").err(), both("1500ms", "1.5ms"));
@@ -329,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_count_is_a_whole_number_in_any_spelling() {
+    fn parses_counts_in_any_notation() {
         for text in "20000000|2.0E7|2e+07|20000000.00|20_000_000|20,000,000|20.000.000| 20 000 000".split('|') {
             assert_eq!(parse_unambiguous_count(text), Some(20_000_000_u32), "{text}");
         }
@@ -339,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_quantity_is_refused() {
+    fn rejects_invalid_quantities() {
         for text in ["5ps", "5y", "5s5s", "1s 5min", "1min 5", "1min-5s", "0:61:00", "5kB", "5 ms ms"] {
             assert_eq!(time(text), Err(QuantityError::UnknownUnit), "{text}");
         }

@@ -1,9 +1,10 @@
-//! Numbers as people and programs write them: with a decimal point or comma, groups of thousands, and an exponent.
+//! Parses numerals with a decimal point or comma, thousands separators and an exponent.
 
 use crate::decimal::Decimal;
 
-/// Significant digits that are kept of a fraction. Times the nanoseconds of a day, they still fit 128 bits.
-const DIGITS_KEPT: u128 = 10u128.pow(23);
+/// Bounds the significant digits kept in a fraction, so that multiplying by the nanoseconds in a day still fits in 128
+/// bits.
+const DIGITS_LIMIT: u128 = 10u128.pow(23);
 
 /// The decimal mark that neighbouring numbers use. It decides what `1,500` and `1.500` mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,7 +40,7 @@ enum Shape {
     Either(char),
 }
 
-/// A number as it is written.
+/// A number as written, before its decimal mark is resolved.
 #[derive(Clone, Copy, Debug)]
 pub struct Numeral<'a> {
     pub is_negative: bool,
@@ -61,7 +62,7 @@ impl<'a> Numeral<'a> {
         Some((Numeral { is_negative: text.starts_with('-'), mantissa, exponent, shape }, rest.trim_start()))
     }
 
-    /// The decimal mark that this numeral proves.
+    /// Returns the decimal mark that this numeral implies.
     pub fn decimal_mark(&self) -> DecimalMark {
         match self.shape {
             Shape::Decimal('.') => DecimalMark::Point,
@@ -70,12 +71,12 @@ impl<'a> Numeral<'a> {
         }
     }
 
-    /// Whether the numeral's value under this decimal mark differs from its value under an unknown mark.
+    /// Returns whether the numeral's value under this decimal mark differs from its value under an unknown mark.
     pub fn depends_on_mark(&self, mark: DecimalMark) -> bool {
         self.shape == Shape::Either(',') || self.shape == Shape::Either('.') && mark == DecimalMark::Comma
     }
 
-    /// Its value without the sign, or its two readings.
+    /// Returns the absolute value, or both interpretations if the numeral is ambiguous.
     pub fn value(&self, mark: DecimalMark) -> Result<Decimal, [String; 2]> {
         let decimal_mark = match (self.shape, mark) {
             (Shape::Decimal(known), _) => known,
@@ -92,15 +93,15 @@ impl<'a> Numeral<'a> {
         let push = |digits: u128, digit: u8| digits.saturating_mul(10).saturating_add(u128::from(digit - b'0'));
         number.digits = whole.bytes().filter(u8::is_ascii_digit).fold(0, push);
         for digit in fraction.trim_end_matches('0').bytes().filter(u8::is_ascii_digit) {
-            if number.digits < DIGITS_KEPT {
+            if number.digits < DIGITS_LIMIT {
                 number = Decimal { digits: push(number.digits, digit), scale: number.scale + 1 };
             }
         }
         Ok(number.shifted(self.exponent.unwrap_or(0)))
     }
 
-    /// The unsigned value rounded to its shortest form, for a number that a program may have printed from a float:
-    /// NumPy writes 0.3 as `2.999999999999999889e-01`.
+    /// Returns the unsigned value rounded to its shortest form, for a number that a program may have printed from a
+    /// float: NumPy writes 0.3 as `2.999999999999999889e-01`.
     pub fn shortest_value(&self, mark: DecimalMark) -> Result<Decimal, [String; 2]> {
         let exact = self.value(mark)?;
         if self.exponent.is_none() || exact.digits < 10u128.pow(15) {
@@ -111,7 +112,7 @@ impl<'a> Numeral<'a> {
     }
 }
 
-/// The length of the leading digits, with the marks and separators between them.
+/// Returns the length of the leading digits, with the marks and separators between them.
 fn mantissa_length(bytes: &[u8]) -> usize {
     let digits = |from: usize| bytes[from..].iter().take_while(|byte| byte.is_ascii_digit()).count();
     let mut length = digits(0);
@@ -146,7 +147,7 @@ fn split_exponent(text: &str) -> Option<(i32, &str)> {
     Some((if signed.starts_with('-') { -size } else { size }, rest))
 }
 
-/// `None` for what only looks like a number, such as a date or an address.
+/// Classifies the points and commas in a mantissa. Returns `None` for non-numbers such as dates and IP addresses.
 fn shape(mantissa: &str) -> Option<Shape> {
     let Some(last) = mantissa.bytes().rposition(|byte| matches!(byte, b'.' | b',')) else {
         return (!mantissa.is_empty()).then_some(Shape::Plain);
@@ -164,13 +165,14 @@ fn shape(mantissa: &str) -> Option<Shape> {
     }
 }
 
-/// Whether the digits are in groups of thousands. Indian lakhs have inner groups of two.
+/// Returns whether the digits are in groups of thousands. Indian lakhs have inner groups of two.
 fn is_grouped(digits: &str, separator: char) -> bool {
     let mut groups = digits.split(separator);
-    let has = |group: &str, least| (least..=3).contains(&group.len()) && group.bytes().all(|b| b.is_ascii_digit());
-    groups.next().is_some_and(|first| has(first, 1) && !first.starts_with('0'))
-        && groups.next_back().is_some_and(|last| has(last, 3))
-        && groups.all(|inner| has(inner, 2))
+    let is_group =
+        |group: &str, min_len| (min_len..=3).contains(&group.len()) && group.bytes().all(|b| b.is_ascii_digit());
+    groups.next().is_some_and(|first| is_group(first, 1) && !first.starts_with('0'))
+        && groups.next_back().is_some_and(|last| is_group(last, 3))
+        && groups.all(|inner| is_group(inner, 2))
 }
 
 #[cfg(test)]
@@ -183,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_has_many_spellings() {
+    fn parses_common_number_formats() {
         let spellings = "1234.5|1234,5|1,234.5|1.234,5|1 234,5|1'234.50|1_234.5|+1.2345e3|1,2345E+03|12345e-1|01234.5";
         for text in spellings.split('|') {
             assert_eq!(value(text, DecimalMark::Unknown), Some(Ok(1234.5)), "{text}");
@@ -197,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn three_digits_after_a_mark_depend_on_the_other_numbers() {
+    fn decimal_mark_resolves_three_digit_ambiguity() {
         let both = Some(Err(["1500".to_string(), "1.5".to_string()]));
         assert_eq!(
             [DecimalMark::Unknown, DecimalMark::Mixed].map(|mark| value("1,500", mark)),
@@ -215,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn dates_and_addresses_are_not_numbers() {
+    fn rejects_dates_and_addresses() {
         for text in ["", "-", ".", "e5", "1.2.3", "01.05.2026", "10.0.0.1", "1,2,3", "1,23.5", "1 23", "0 500", "1e"] {
             assert_eq!(value(text, DecimalMark::Unknown), None, "{text}");
         }

@@ -1,10 +1,10 @@
-//! The names of units of time and size.
+//! Parses the names of time and size units.
 
 use crate::decimal::Decimal;
 
 const SECOND: u128 = 1_000_000_000;
 
-/// Nanoseconds of each unit of time, with its names. The first is the one that files are written with.
+/// Each time unit's length in nanoseconds, and its names. The first name is used for output.
 pub const TIME_UNITS: [(u128, &[&str]); 7] = [
     (1, &["ns", "nsec", "nsecs", "nanos", "nanosecond", "nanoseconds"]),
     (1_000, &["us", "usec", "usecs", "micros", "microsecond", "microseconds"]),
@@ -15,7 +15,7 @@ pub const TIME_UNITS: [(u128, &[&str]); 7] = [
     (86_400 * SECOND, &["d", "day", "days"]),
 ];
 
-/// Symbol, decimal name and binary name of the prefixes of sizes, from 10^3 and 2^10 on.
+/// The symbol, decimal name and binary name of each size prefix, starting at 10^3 and 2^10.
 const PREFIXES: [(&str, &str, &str); 5] =
     [("k", "kilo", "kibi"), ("M", "mega", "mebi"), ("G", "giga", "gibi"), ("T", "tera", "tebi"), ("P", "peta", "pebi")];
 
@@ -29,18 +29,18 @@ pub enum ParsedUnit {
     Unknown,
 }
 
-/// What a small `b` means, as in `Mb`.
+/// How to interpret a lower-case `b`, as in `Mb`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LowercaseB {
-    /// In a size, people write it for bytes although the standard says bits.
+    /// In a size, `b` is often written for bytes, although the standard says bits.
     Ambiguous,
-    /// In a throughput it is bits, if the prefix is a capital and so shows that case was meant.
+    /// In a throughput, `b` means bits if an upper-case prefix shows that the case is deliberate.
     Bits,
     /// In a column name, letter case carries no meaning, so `b` means bytes.
     Bytes,
 }
 
-/// A unit of time, in any letter case.
+/// Parses a time unit, ignoring case.
 pub fn parse_time_unit(word: &str) -> ParsedUnit {
     let word = word.strip_suffix('.').unwrap_or(word);
     if word.eq_ignore_ascii_case("m") {
@@ -50,19 +50,19 @@ pub fn parse_time_unit(word: &str) -> ParsedUnit {
     found.map_or(ParsedUnit::Unknown, |(ns, _)| ParsedUnit::Known(Decimal::whole(*ns)))
 }
 
-/// A unit of size. `KB` is 1 000 bytes.
-pub fn parse_size_unit(word: &str, small_b: LowercaseB) -> ParsedUnit {
+/// Parses a size unit. `KB` is 1 000 bytes.
+pub fn parse_size_unit(word: &str, lowercase_b: LowercaseB) -> ParsedUnit {
     let lower = word.to_ascii_lowercase();
     let prefixed = PREFIXES.iter().zip(1..).find_map(|((symbol, decimal, binary), power)| {
-        let of_ten = 1000u128.pow(power);
-        let of_two = 1 << (10 * power);
+        let decimal_factor = 1000u128.pow(power);
+        let binary_factor = 1 << (10 * power);
         let letter = symbol.to_ascii_lowercase();
         let capital = symbol.to_ascii_uppercase();
         let spellings = [
-            (decimal.to_string(), of_ten, symbol.to_string()),
-            (binary.to_string(), of_two, format!("{capital}i")),
-            (format!("{letter}i"), of_two, format!("{capital}i")),
-            (letter, of_ten, symbol.to_string()),
+            (decimal.to_string(), decimal_factor, symbol.to_string()),
+            (binary.to_string(), binary_factor, format!("{capital}i")),
+            (format!("{letter}i"), binary_factor, format!("{capital}i")),
+            (letter, decimal_factor, symbol.to_string()),
         ];
         spellings.into_iter().find_map(|(start, factor, symbol)| Some((factor, symbol, lower.strip_prefix(&start)?)))
     });
@@ -73,8 +73,8 @@ pub fn parse_size_unit(word: &str, small_b: LowercaseB) -> ParsedUnit {
     match rest {
         "byte" | "bytes" => bytes,
         "bit" | "bits" => bits,
-        "b" if word.ends_with('B') || small_b == LowercaseB::Bytes => bytes,
-        "b" if has_capital && small_b == LowercaseB::Bits => bits,
+        "b" if word.ends_with('B') || lowercase_b == LowercaseB::Bytes => bytes,
+        "b" if has_capital && lowercase_b == LowercaseB::Bits => bits,
         // Nobody writes `mib` for mebibits.
         "b" if !has_capital && prefix.ends_with('i') => bytes,
         "b" => ParsedUnit::Ambiguous([format!("{prefix}B"), format!("{prefix}bit")]),

@@ -1,4 +1,5 @@
-//! Latencies in a table: samples, quantiles if a column has fractions, or percentiles that have a column each.
+//! Reads latency series from a table. The table may hold raw samples, one quantile per row, or one percentile per
+//! column.
 
 mod detection;
 mod ignored_errors;
@@ -39,29 +40,29 @@ pub struct RawSeries {
     pub mean: Option<Span>,
     pub resolution: Resolution,
     pub count: Option<u64>,
-    /// A limit on the requests behind each quantile, if their `count` is not known.
+    /// An upper bound on the number of requests behind each quantile, used if `count` is unknown.
     pub max_count: Option<u64>,
-    /// The share of the requests that failed, whether or not the quantiles cover them.
+    /// The fraction of requests that failed, whether or not the quantiles include them.
     pub failure_rate: f64,
-    /// Whether the latencies are known to be only those of the successes.
+    /// Whether the latencies are known to cover only successful requests.
     pub omits_failures: bool,
-    /// The share of the requests that may have failed or waited behind failed ones, where the tool cannot tell.
+    /// The fraction of requests that may have failed or queued behind failures, if the tool cannot distinguish them.
     pub possible_failure_rate: f64,
     /// Warnings that requests may have failed.
     pub failure_warnings: Vec<String>,
-    /// The latencies of the failed requests beside `samples`; `Span::MAX` where none is given.
+    /// The latencies of failed requests, which `samples` excludes. `Span::MAX` marks a missing latency.
     pub failed_samples: Vec<Span>,
     /// Whether the tool has added samples for requests that it never sent.
     pub has_synthetic_samples: bool,
 }
 
-/// What the label of a file says about its table.
+/// The options from a file's label that select and interpret its data.
 #[derive(Clone, Copy)]
 pub struct TableSelection<'a> {
     pub kind: Option<OpKind>,
     pub unit: Option<Span>,
     pub column: Option<&'a str>,
-    /// Only the rows that have this cell count.
+    /// Selects only the rows that contain this cell.
     pub tag: Option<&'a str>,
 }
 
@@ -78,7 +79,7 @@ pub struct QuantileRow {
     pub line: u32,
 }
 
-/// Rows with equal keys belong to one series.
+/// The key that groups rows into series.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct SeriesKey {
     client: Option<String>,
@@ -87,7 +88,7 @@ struct SeriesKey {
     operation: Option<&'static str>,
 }
 
-type AllCells = BTreeMap<SeriesKey, RawSeries>;
+type SeriesMap = BTreeMap<SeriesKey, RawSeries>;
 
 /// The role of each column of a latency table.
 #[derive(Default)]
@@ -97,19 +98,19 @@ struct Columns {
     quantile: Option<usize>,
     is_percent: bool,
     op: Option<usize>,
-    /// Whether the column of operations has free text.
+    /// Whether the operation column contains free text.
     op_is_label: bool,
-    /// The name or URL of a request, if the column of operations has its method.
+    /// The column with the request's name or URL, if the operation column holds an HTTP method.
     request: Option<usize>,
     /// The operation of all rows, if the user has selected and named them.
     kind: Option<OpKind>,
     /// Whether no selected row names an operation, so that none is skipped for lacking one.
     has_no_operations: bool,
-    /// The cell that a row must have in each of these columns.
+    /// Row filters, each a column and the value that it must contain.
     required: Vec<(usize, String)>,
-    /// JMeter's column of labels, and the labels of parts of requests.
+    /// JMeter's label column, and the labels that denote sub-results.
     sub_results: Option<(usize, BTreeSet<String>)>,
-    /// The number or share of failed requests, beside percentiles.
+    /// The column with the failure count or rate, in a table of percentiles.
     failures: Option<usize>,
     client: Option<usize>,
     level: Option<usize>,
@@ -124,17 +125,17 @@ struct Columns {
     /// The time column of a dashboard export, which has percentiles for each interval.
     time: Option<usize>,
     values: Vec<(QuantityColumn, ColumnRole)>,
-    /// The columns of means beside those of percentiles.
+    /// The mean columns that accompany the percentile columns.
     means: Vec<(QuantityColumn, ColumnRole)>,
 }
 
-/// The series of a table; `None` if the text has no column of latencies.
+/// Reads all series from a table. Returns `None` if the text has no latency column.
 pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<Vec<RawSeries>>>, FileErrors> {
-    const SKIPPED_MAX: usize = 8;
+    const MAX_SKIP_REASONS: usize = 8;
     let text = load_generators::join_multiline_rows(text);
     let Some(mut sheet) = load_generators::parse_vegeta_csv(&text).or_else(|| sheet(&text)) else { return Ok(None) };
     let Some(columns) = Columns::new(&mut sheet, selection)? else { return Ok(None) };
-    let mut all = AllCells::new();
+    let mut series_map = SeriesMap::new();
     let mut errors = FileErrors::default();
     let mut skipped = BTreeMap::new();
     let mut failures = BTreeMap::new();
@@ -142,19 +143,19 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
         if let Some(label) = columns.skip_reason(&row, &sheet.headings) {
             columns.add_failure(&row, &sheet.headings, &mut failures);
             let label =
-                if skipped.len() < SKIPPED_MAX || skipped.contains_key(&label) { label } else { "others".into() };
+                if skipped.len() < MAX_SKIP_REASONS || skipped.contains_key(&label) { label } else { "others".into() };
             skipped.entry(label).or_insert((row.line, 0)).1 += 1;
         } else if let Err(reason) =
-            sheet.check_width(&row, columns.width, columns.width).and_then(|()| columns.add(&row, &mut all))
+            sheet.check_width(&row, columns.width, columns.width).and_then(|()| columns.add(&row, &mut series_map))
         {
             errors.add(row.line, reason);
         }
     }
-    for (key, cells) in all.iter_mut().filter(|(_, cells)| !cells.samples.is_empty()) {
-        cells.failed_samples = failures.remove(key).unwrap_or_default();
+    for (key, series) in series_map.iter_mut().filter(|(_, series)| !series.samples.is_empty()) {
+        series.failed_samples = failures.remove(key).unwrap_or_default();
     }
-    columns.add_means(&sheet, &mut all);
-    columns.warn_of_ignored_errors(&sheet, &mut all);
+    columns.add_means(&sheet, &mut series_map);
+    columns.warn_of_ignored_errors(&sheet, &mut series_map);
     let skipped = skipped.iter().map(|(label, (line, count))| {
         format!("skipped: {} with {label}, from line {line} on", pluralize(count, "row"))
     });
@@ -162,17 +163,17 @@ pub fn read(text: &str, selection: TableSelection<'_>) -> Result<Option<Parsed<V
     notices.extend(columns.replication_notice(&sheet));
     notices.extend(sheet.notices);
     if columns.time.is_some() || sheet.headings.iter().any(|heading| ycsb_name_in_heading(&heading.text).is_some()) {
-        all.values_mut().for_each(medians);
+        series_map.values_mut().for_each(reduce_to_medians);
         notices.push(
             "each percentile is the median of its rows; over the whole time it is higher if it has spikes".into(),
         );
     }
     if let Some(failed) = text.lines().take(sheet.line as usize - 1).find_map(rows::failure_rate_from_title) {
-        for cells in all.values_mut() {
-            cells.failure_rate = cells.failure_rate.max(failed);
+        for series in series_map.values_mut() {
+            series.failure_rate = series.failure_rate.max(failed);
         }
     }
-    errors.into_result(Some(Parsed { value: all.into_values().collect(), notices }))
+    errors.into_result(Some(Parsed { value: series_map.into_values().collect(), notices }))
 }
 
 fn sheet(text: &str) -> Option<Sheet<'_>> {
@@ -193,22 +194,22 @@ fn is_percentile(heading: &&Heading) -> bool {
     matches!(ColumnRole::from_heading(heading).content, ColumnContent::Percentile(_))
 }
 
-/// Replaces the values of each percentile over time by their median. An interval without requests has zeros.
-fn medians(cells: &mut RawSeries) {
-    cells.quantiles.retain(|row| row.value.0 > 0);
-    sort::by(&mut cells.quantiles, |left, right| {
+/// Reduces each percentile's time series to its median, ignoring the zeros of intervals without requests.
+fn reduce_to_medians(series: &mut RawSeries) {
+    series.quantiles.retain(|row| row.value.0 > 0);
+    sort::by(&mut series.quantiles, |left, right| {
         left.fraction.total_cmp(&right.fraction).then(left.value.cmp(&right.value))
     });
-    cells.quantiles = cells
+    series.quantiles = series
         .quantiles
         .chunk_by(|left, right| left.fraction == right.fraction)
         .map(|rows| rows[rows.len() / 2])
         .collect();
-    cells.count = None;
+    series.count = None;
 }
 
-/// The first column with one of these names.
-fn called(headings: &[Heading], names: &str) -> Option<usize> {
+/// Returns the first column whose name is in the space-separated list `names`.
+fn find_column(headings: &[Heading], names: &str) -> Option<usize> {
     headings.iter().position(|heading| is_one_of(&heading.name, names))
 }
 
@@ -216,8 +217,8 @@ fn cell<'a>(row: &'a TableLine<'_>, column: Option<usize>) -> Option<&'a str> {
     column.map(|column| row.cell(column)).filter(|cell| !cell.is_empty())
 }
 
-/// Whether most of a column's first cells name operations. Ignoring such a column would mix reads with writes, so its
-/// heading does not matter.
+/// Returns whether most of a column's first cells name operations. Ignoring such a column would mix reads with writes,
+/// so its heading does not matter.
 fn names_operations(sheet: &Sheet<'_>, column: usize) -> bool {
     let rows = || sheet.rows().take(100);
     sheet.headings[column].name != "client"
@@ -230,20 +231,20 @@ impl Columns {
         let Some(first) = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))) else {
             return Ok(None);
         };
-        let mut columns = Columns::labels(sheet, &first);
-        if called(&sheet.headings, "total_median_response_time").is_some() && name.is_none() {
+        let mut columns = Columns::with_label_columns(sheet, &first);
+        if find_column(&sheet.headings, "total_median_response_time").is_some() && name.is_none() {
             let error = InputError::new("the rows of Locust's history overlap").hint("give its file NAME_stats.csv");
             return Err(error.on_line(sheet.line).into());
         }
-        let of_tool = columns.tool.and_then(LoadGenerator::default_unit);
+        let tool_unit = columns.tool.and_then(LoadGenerator::default_unit);
         let has_fixed_unit =
             columns.tool == Some(LoadGenerator::Hey) || columns.tool == Some(LoadGenerator::K6) && tag.is_none();
-        if let Some((given, fixed)) = unit.zip(of_tool).filter(|(given, fixed)| has_fixed_unit && given != fixed) {
+        if let Some((given, fixed)) = unit.zip(tool_unit).filter(|(given, fixed)| has_fixed_unit && given != fixed) {
             let error =
                 InputError::new(format!("this load generator writes units of {fixed}, and the label says {given}"));
             return Err(error.hint("leave `unit` out").on_line(sheet.line).into());
         }
-        let unit = unit.or(of_tool);
+        let unit = unit.or(tool_unit);
         let selected = name.and_then(|name| detection::find_column_by_name(&sheet.headings, name).ok());
         columns.find_quorums(sheet, selected.map(|(column, _)| column));
         let chosen = match name.or(columns.tool.and_then(LoadGenerator::latency_column)) {
@@ -253,38 +254,38 @@ impl Columns {
         let mut chosen = chosen.map_err(|error| error.on_line(sheet.line))?;
         // If one column names the requested operation, columns that name no operation measure something else, such as
         // scans.
-        if wanted.is_some() && chosen.iter().any(|(_, meaning)| meaning.kind == wanted) {
-            chosen.retain(|(_, meaning)| meaning.kind.is_some());
+        if wanted.is_some() && chosen.iter().any(|(_, role)| role.kind == wanted) {
+            chosen.retain(|(_, role)| role.kind.is_some());
         }
         if chosen.is_empty() {
             return Ok(None);
         }
-        let is_across = matches!(chosen[0].1.content, ColumnContent::Percentile(_));
-        columns.has_samples = columns.quantile.is_none() && !is_across;
+        let has_percentile_columns = matches!(chosen[0].1.content, ColumnContent::Percentile(_));
+        columns.has_samples = columns.quantile.is_none() && !has_percentile_columns;
         if columns.has_samples && columns.count.is_some() {
             return Err(FileErrors::for_line(
                 sheet.line,
                 "with a count, rows are not single samples; give samples or quantiles",
             ));
         }
-        if is_across {
+        if has_percentile_columns {
             columns.find_failures(&sheet.headings, &first);
         } else {
             columns.time = None;
         }
         columns.select_rows(sheet, selection, chosen[0].0).map_err(|error| error.on_line(sheet.line))?;
         let mark = sheet
-            .detect_decimal_mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
-        for (number, meaning) in chosen {
-            let mut column = sheet.column(number, Dimension::Time, mark)?;
-            let of_label =
+            .detect_decimal_mark(&chosen.iter().map(|(index, _)| *index).chain(columns.quantile).collect::<Vec<_>>());
+        for (index, role) in chosen {
+            let mut column = sheet.column(index, Dimension::Time, mark)?;
+            let label_unit =
                 unit.and_then(|unit| quantity::parse_number(&unit.0.to_string(), ParseContext::default()).ok());
-            column.context.default_unit = column.context.default_unit.or(of_label);
+            column.context.default_unit = column.context.default_unit.or(label_unit);
             sheet.inherit_unit(&mut column);
             let lacks_unit = |row: TableLine<'_>| {
-                Dimension::Time.parse(row.cell(number), column.context) == Err(QuantityError::MissingUnit)
+                Dimension::Time.parse(row.cell(index), column.context) == Err(QuantityError::MissingUnit)
             };
-            if let Some(heading) = sheet.headings.get(number)
+            if let Some(heading) = sheet.headings.get(index)
                 && sheet.rows().filter(|row| columns.is_included(row, &sheet.headings)).take(1).any(lacks_unit)
             {
                 let error = InputError::new(format!("the column {} has no unit", excerpt(&heading.text)));
@@ -293,9 +294,9 @@ impl Columns {
                     .on_line(sheet.line)
                     .into());
             }
-            columns.values.push((column, meaning));
+            columns.values.push((column, role));
         }
-        if is_across {
+        if has_percentile_columns {
             columns.find_mean_columns(&sheet.headings);
         }
         let context = ParseContext { default_unit: None, ..columns.values[0].0.context };
@@ -307,64 +308,65 @@ impl Columns {
         Ok(Some(columns))
     }
 
-    /// Finds the columns that count the requests and the failures behind a row of percentiles.
+    /// Finds the request and failure count columns in a table of percentiles.
     fn find_failures(&mut self, headings: &[Heading], first: &TableLine<'_>) {
-        let of_tool = if self.tool == Some(LoadGenerator::BashoBench) { called(headings, "n") } else { None };
-        self.count = self.count.or(called(headings, "request_count requests reqs")).or(of_tool);
-        self.failures = called(headings, "failure_count failures fails errors error_count error failed").filter(|at| {
-            is_numeric(first.cell(*at))
-                && (self.count.is_some() && headings[*at].unit.is_none() || first.cell(*at).ends_with('%'))
-        });
-        self.error = self.error.filter(|at| Some(*at) != self.failures);
+        let tool_count = if self.tool == Some(LoadGenerator::BashoBench) { find_column(headings, "n") } else { None };
+        self.count = self.count.or(find_column(headings, "request_count requests reqs")).or(tool_count);
+        self.failures =
+            find_column(headings, "failure_count failures fails errors error_count error failed").filter(|column| {
+                is_numeric(first.cell(*column))
+                    && (self.count.is_some() && headings[*column].unit.is_none() || first.cell(*column).ends_with('%'))
+            });
+        self.error = self.error.filter(|column| Some(*column) != self.failures);
     }
 
     /// Finds the columns that classify a row, such as its operation, client and consistency level.
-    fn labels(sheet: &Sheet<'_>, first: &TableLine<'_>) -> Columns {
+    fn with_label_columns(sheet: &Sheet<'_>, first: &TableLine<'_>) -> Columns {
         let headings = &sheet.headings;
         let width = if headings.is_empty() { first.width() } else { headings.len() };
-        let called = |names: &str| called(headings, names);
+        let find_column = |names: &str| find_column(headings, names);
         // Some headings are ambiguous, so the column's content is checked too.
-        let having = |names: &str, is_right: &dyn Fn(&str) -> bool| {
-            called(names).filter(|at| sheet.rows().take(100).any(|row| is_right(row.cell(*at))))
+        let find_matching = |names: &str, accepts: &dyn Fn(&str) -> bool| {
+            find_column(names).filter(|column| sheet.rows().take(100).any(|row| accepts(row.cell(*column))))
         };
-        let label = having("label", &|cell| load_generators::parse_operation(None, true, cell).is_some());
-        let op = called("op operation")
-            .or(having("type op_type optype command kind request request_type method name", &|cell| {
+        let label = find_matching("label", &|cell| load_generators::parse_operation(None, true, cell).is_some());
+        let op = find_column("op operation")
+            .or(find_matching("type op_type optype command kind request request_type method name", &|cell| {
                 parse_op_kind(cell).is_some()
             }))
-            .or_else(|| (0..headings.len()).find(|at| names_operations(sheet, *at)))
+            .or_else(|| (0..headings.len()).find(|column| names_operations(sheet, *column)))
             .or(label);
         let tool = LoadGenerator::detect(headings);
         let method = match tool {
-            Some(LoadGenerator::Locust | LoadGenerator::K6) => called("type method"),
-            _ => having("method", &|cell| is_one_of(cell, "get put post patch delete"))
-                .filter(|at| op.is_none_or(|op| op == *at)),
+            Some(LoadGenerator::Locust | LoadGenerator::K6) => find_column("type method"),
+            _ => find_matching("method", &|cell| is_one_of(cell, "get put post patch delete"))
+                .filter(|column| op.is_none_or(|op| op == *column)),
         };
-        let jmeter_label = if tool == Some(LoadGenerator::JMeter) { called("label") } else { None };
+        let jmeter_label = if tool == Some(LoadGenerator::JMeter) { find_column("label") } else { None };
         Columns {
             tool,
             width,
             op: method.or(op),
-            request: method.and(called("name url").or(method)),
-            sub_results: jmeter_label.map(|at| (at, load_generators::sub_result_labels(sheet, at))),
-            // Beside `READ`, a name such as `READ_REPAIR` is something else.
+            request: method.and(find_column("name url").or(method)),
+            sub_results: jmeter_label.map(|column| (column, load_generators::sub_result_labels(sheet, column))),
+            // In a column that also contains `READ`, a name such as `READ_REPAIR` is not a read.
             op_is_label: op
-                .is_some_and(|at| op == label || sheet.rows().all(|row| parse_op_kind(row.cell(at)).is_none())),
-            quantile: called(&QUANTILE_HEADINGS.join(" "))
-                .or(called("percentage_served"))
+                .is_some_and(|column| op == label || sheet.rows().all(|row| parse_op_kind(row.cell(column)).is_none())),
+            quantile: find_column(&QUANTILE_HEADINGS.join(" "))
+                .or(find_column("percentage_served"))
                 .or((headings.is_empty() && width == 2).then_some(0)),
-            client: called("client"),
-            level: called("level consistency consistency_level cl").filter(|at| {
-                sheet.rows().any(|row| levels::is_level(row.cell(*at)) || levels::is_serial(row.cell(*at)))
+            client: find_column("client"),
+            level: find_column("level consistency consistency_level cl").filter(|column| {
+                sheet.rows().any(|row| levels::is_level(row.cell(*column)) || levels::is_serial(row.cell(*column)))
             }),
-            outcome: called("expected_response outcome status result return success ok")
-                .or(having("response_code response_status status_code http_status http_code code", &is_status)),
-            http_status: called(
+            outcome: find_column("expected_response outcome status result return success ok")
+                .or(find_matching("response_code response_status status_code http_status http_code code", &is_status)),
+            http_status: find_column(
                 "status responsecode response_code response_status status_code http_status http_code code",
             ),
-            error: called("error failed"),
-            count: called("samples count counts frequency freq"),
-            time: called("time timestamp date datetime ts t at"),
+            error: find_column("error failed"),
+            count: find_column("samples count counts frequency freq"),
+            time: find_column("time timestamp date datetime ts t at"),
             ..Columns::default()
         }
     }
@@ -376,7 +378,7 @@ impl Columns {
         })
     }
 
-    /// The series of a row's cell, in a column that may name the operation.
+    /// Returns the series key for a row. `kind` is the operation named by the column heading, if any.
     fn series_key(&self, row: &TableLine<'_>, kind: Option<OpKind>) -> SeriesKey {
         SeriesKey {
             client: cell(row, self.client).map(String::from),
@@ -386,84 +388,84 @@ impl Columns {
         }
     }
 
-    fn used(&self) -> impl Iterator<Item = usize> {
+    fn metadata_columns(&self) -> impl Iterator<Item = usize> {
         [self.quantile, self.op, self.client, self.level, self.outcome, self.error, self.count, self.failures]
             .into_iter()
             .chain([self.read_quorum, self.write_quorum])
             .flatten()
     }
 
-    /// A notice that lists the columns that are used and those that are ignored.
+    /// Returns a notice that lists the columns that are used and those that are ignored.
     fn column_notice(&self, headings: &[Heading]) -> Option<String> {
-        let mut taken = Vec::new();
-        let mut others = Vec::new();
+        let mut selected = Vec::new();
+        let mut ignored = Vec::new();
         for (index, heading) in headings.iter().enumerate().filter(|(_, heading)| !heading.text.is_empty()) {
             if self.values.iter().chain(&self.means).any(|(column, _)| column.index == index) {
-                taken.push(excerpt(&heading.text));
-            } else if self.used().chain(self.time).all(|used| used != index) {
-                others.push(excerpt(&heading.text));
+                selected.push(excerpt(&heading.text));
+            } else if self.metadata_columns().chain(self.time).all(|used| used != index) {
+                ignored.push(excerpt(&heading.text));
             }
         }
-        let [taken, others] = [taken, others].map(|names| truncated_list(names.iter().map(String::as_str), 12));
+        let [selected, ignored] = [selected, ignored].map(|names| truncated_list(names.iter().map(String::as_str), 12));
 
         // The other columns of k6 are tags.
-        let is_complete = others.is_empty() || self.tool == Some(LoadGenerator::K6);
-        let left_out = if is_complete { String::new() } else { format!("; left out: {others}") };
+        let is_complete = ignored.is_empty() || self.tool == Some(LoadGenerator::K6);
+        let ignored_suffix = if is_complete { String::new() } else { format!("; left out: {ignored}") };
         let cells = Vec::from_iter(self.required.iter().map(|(_, cell)| excerpt(cell))).join(" and ");
         let rows = if cells.is_empty() { cells } else { format!(" in the rows with {cells}") };
-        if taken.is_empty() {
+        if selected.is_empty() {
             return None;
         }
-        Some(format!("the latencies are those of {taken}{rows}{left_out}"))
+        Some(format!("the latencies are those of {selected}{rows}{ignored_suffix}"))
     }
 
-    fn add(&self, row: &TableLine<'_>, all: &mut AllCells) -> Result<(), InputError> {
+    fn add(&self, row: &TableLine<'_>, series_map: &mut SeriesMap) -> Result<(), InputError> {
         if let Some(invalid) = cell(row, self.level).filter(|cell| normalize_level(cell).is_none()) {
             return Err(InputError::new("not a level").got(excerpt(invalid)));
         }
-        for (column, meaning) in &self.values {
+        for (column, role) in &self.values {
             let Some(value) = column.parse_amount(row).map_err(|error| error.field("latency"))? else { continue };
             let is_rounded = self.tool == Some(LoadGenerator::Locust)
                 && column.context.default_unit.is_some_and(|ns| ns.floor() == 1_000_000);
-            let cells = all.entry(self.series_key(row, meaning.kind)).or_insert_with_key(|key| RawSeries {
-                kind: meaning.kind.or(self.operation(row)),
+            let series = series_map.entry(self.series_key(row, role.kind)).or_insert_with_key(|key| RawSeries {
+                kind: role.kind.or(self.operation(row)),
                 client: key.client.clone(),
                 level: key.level.clone(),
                 quorums: key.quorums.clone(),
                 resolution: if is_rounded { Resolution::TwoDigits } else { Resolution::Exact },
                 ..RawSeries::default()
             });
-            let earlier = cells.quantiles.first().filter(|first| first.line != row.line);
+            let earlier = series.quantiles.first().filter(|first| first.line != row.line);
             if let (Some(LoadGenerator::Locust), Some(QuantileRow { line, .. })) = (self.tool, earlier) {
                 let reason = format!("line {line} has the same kind of request, and percentiles cannot be added up");
                 return Err(InputError::new(reason)
                     .hint("keep one row of reads and one of writes, or choose one, as in `get,tag:NAME=FILE`"));
             }
-            let fraction = match (meaning.content, self.quantile) {
+            let fraction = match (role.content, self.quantile) {
                 (ColumnContent::Percentile(fraction), _) => fraction,
                 (_, Some(quantile)) => {
-                    let at = parse_quantile(
+                    let parsed = parse_quantile(
                         row.cell(quantile),
                         ParseContext { default_unit: None, ..column.context },
                         self.is_percent,
                     );
-                    at.map_err(|error| error.field("quantile"))?
+                    parsed.map_err(|error| error.field("quantile"))?
                 }
                 (_, None) => {
-                    cells.samples.push(Span(value));
+                    series.samples.push(Span(value));
                     continue;
                 }
             };
-            cells.quantiles.push(QuantileRow { fraction, value: Span(value), line: row.line });
+            series.quantiles.push(QuantileRow { fraction, value: Span(value), line: row.line });
             let mark =
                 if column.context.decimal_mark == DecimalMark::Comma { DecimalMark::Comma } else { DecimalMark::Point };
-            cells.count = cell(row, self.count).and_then(|count| quantity::parse_count(count, mark).ok());
+            series.count = cell(row, self.count).and_then(|count| quantity::parse_count(count, mark).ok());
             let failures = cell(row, self.failures).filter(|cell| !is_missing(cell));
-            let failed = failures.map_or(Ok(0.0), |cell| rows::parse_failure_rate(cell, cells.count, mark));
+            let failed = failures.map_or(Ok(0.0), |cell| rows::parse_failure_rate(cell, series.count, mark));
             // An interval may have more errors than requests that it has timed.
             let failed = if self.time.is_some() { failed.unwrap_or(1.0) } else { failed? };
-            cells.failure_rate += (failed - cells.failure_rate) / cells.quantiles.len() as f64;
-            cells.max_count = cells.max_count.max(cells.count);
+            series.failure_rate += (failed - series.failure_rate) / series.quantiles.len() as f64;
+            series.max_count = series.max_count.max(series.count);
         }
         Ok(())
     }

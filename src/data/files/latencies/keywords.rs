@@ -1,4 +1,4 @@
-//! The words of load generators for operations and levels.
+//! Parses the names that load generators use for operations and consistency levels.
 
 use crate::quantity::parse_unambiguous_count;
 use crate::workload::OpKind;
@@ -13,7 +13,7 @@ pub fn normalize_level(word: &str) -> Option<String> {
     Some(word.to_lowercase().replace("localq", "local_q").replace("localo", "local_o").replace("eachq", "each_q"))
 }
 
-/// The name of an operation in results.
+/// Returns the name of an operation in results.
 pub const fn op_kind_name(kind: OpKind) -> &'static str {
     match kind {
         OpKind::Get => "get",
@@ -33,7 +33,7 @@ pub fn parse_op_kind(word: &str) -> Option<OpKind> {
     }
 }
 
-/// YCSB's UPDATE is a plain write.
+/// Parses a YCSB operation name. YCSB's UPDATE is a plain write.
 pub fn ycsb_operation(name: &str) -> Option<OpKind> {
     match name.to_uppercase().trim_start_matches("INTENDED-") {
         "UPDATE" => Some(OpKind::Put),
@@ -42,7 +42,8 @@ pub fn ycsb_operation(name: &str) -> Option<OpKind> {
     }
 }
 
-/// The name in a heading such as `[READ] 99thPercentileLatency(us)`, of a table with a row for each run.
+/// Extracts the operation name from a heading such as `[READ] 99thPercentileLatency(us)`, in a table with one row per
+/// run.
 pub fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
     let (name, metric) = heading.strip_prefix('[')?.split_once(']')?;
     let metric = metric.to_ascii_lowercase();
@@ -52,12 +53,12 @@ pub fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
     Some(name)
 }
 
-/// The operation whose failures YCSB or go-ycsb time under this name.
+/// Strips the suffix that YCSB or go-ycsb appends to the name of a failed operation.
 pub fn strip_failure_suffix(name: &str) -> Option<&str> {
     name.strip_suffix("-FAILED").or(name.strip_suffix("_ERROR"))
 }
 
-/// Whether an HTTP status is that of an answer. "Not modified" and "not found" are answers of a store.
+/// Returns whether an HTTP status counts as success. "Not modified" and "not found" are valid responses from a store.
 pub fn is_success_status(status: &str) -> bool {
     matches!(parse_unambiguous_count(status), Some(200..300_u16 | 304 | 404))
 }

@@ -1,4 +1,4 @@
-//! Load generators whose tables mean something that their headings do not say.
+//! Recognises the output of specific load generators, whose conventions cannot be inferred from the headings.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -15,11 +15,11 @@ use crate::workload::OpKind;
 pub(super) enum LoadGenerator {
     /// `elapsed` is the whole request. `Latency` ends at the first byte, and is 0 for many samplers.
     JMeter,
-    /// Its raw output, whose operations are YCSB's.
+    /// The raw output of go-ycsb, which uses YCSB's operation names.
     GoYcsb,
     /// `elapsed` is the clock, and a row has the percentiles of an interval.
     BashoBench,
-    /// Its statistics, in milliseconds.
+    /// Locust's statistics, in milliseconds.
     Locust,
     /// A row has one value of one metric, so a request has several rows.
     K6,
@@ -27,12 +27,12 @@ pub(super) enum LoadGenerator {
     Hey,
 }
 
-/// The metric of k6 that times whole requests.
+/// The k6 metric for end-to-end request latency.
 pub const K6_METRIC: &str = "http_req_duration";
 
 impl LoadGenerator {
     pub fn detect(headings: &[Heading]) -> Option<LoadGenerator> {
-        const SIGNS: [(LoadGenerator, [&str; 3]); 7] = [
+        const SIGNATURES: [(LoadGenerator, [&str; 3]); 7] = [
             (LoadGenerator::JMeter, ["timeStamp", "elapsed", "label"]),
             (LoadGenerator::GoYcsb, ["operation", "timestamp_us", "latency_us"]),
             (LoadGenerator::BashoBench, ["elapsed", "window", "n"]),
@@ -42,10 +42,10 @@ impl LoadGenerator {
             (LoadGenerator::Hey, ["response-time", "Response-delay", "Response-read"]),
         ];
         let has = |name: &&str| headings.iter().any(|heading| heading.text.eq_ignore_ascii_case(name));
-        SIGNS.into_iter().find(|(_, names)| names.iter().all(has)).map(|(tool, _)| tool)
+        SIGNATURES.into_iter().find(|(_, names)| names.iter().all(has)).map(|(tool, _)| tool)
     }
 
-    /// The unit of the tool's latencies, for headings that state none.
+    /// Returns the unit of the tool's latencies, for headings that state none.
     pub fn default_unit(self) -> Option<Span> {
         match self {
             LoadGenerator::Hey => Some(Span::from_secs(1)),
@@ -55,7 +55,7 @@ impl LoadGenerator {
         }
     }
 
-    /// The column that times whole requests, where others have parts of them.
+    /// Returns the end-to-end latency column, for tools that also report request phases.
     pub fn latency_column(self) -> Option<&'static str> {
         match self {
             LoadGenerator::JMeter => Some("elapsed"),
@@ -66,10 +66,11 @@ impl LoadGenerator {
     }
 }
 
-/// The output of `vegeta encode --to csv`, which has no header.
+/// Parses the output of `vegeta encode --to csv`, which has no header.
 pub(super) fn parse_vegeta_csv(text: &str) -> Option<Sheet<'_>> {
     const NAMES: &str = "timestamp status latency_ns out_bytes in_bytes error body attack seq method url headers";
-    let is_row = |row: &TableLine<'_>| (0..5).all(|at| is_numeric(row.cell(at))) && row.cell(10).contains("://");
+    let is_row =
+        |row: &TableLine<'_>| (0..5).all(|column| is_numeric(row.cell(column))) && row.cell(10).contains("://");
     Sheet::parse_headerless(text, &Vec::from_iter(NAMES.split(' ')), is_row)
 }
 
@@ -92,12 +93,12 @@ pub(super) fn join_multiline_rows(text: &str) -> Cow<'_, str> {
     if is_quoted { text.into() } else { rows.into() }
 }
 
-/// Whether a row is a JMeter transaction, which sums up the requests before it (`TransactionController`).
+/// Returns whether a row is a JMeter transaction, which sums up the requests before it (`TransactionController`).
 pub(super) fn is_transaction(row: &TableLine<'_>) -> bool {
     row.cells.iter().any(|cell| cell.starts_with("Number of samples in transaction"))
 }
 
-/// The labels of JMeter's sub-results, such as the steps of a redirect. It numbers those of `Get` from `Get-0` on.
+/// Returns the labels of JMeter's sub-results, such as redirect steps. Sub-results of `Get` are numbered from `Get-0`.
 pub(super) fn sub_result_labels(sheet: &Sheet<'_>, label: usize) -> BTreeSet<String> {
     let mut labels = BTreeSet::new();
     labels.extend(sheet.rows().filter(|row| !is_transaction(row)).map(|row| row.cell(label).to_string()));
@@ -105,12 +106,13 @@ pub(super) fn sub_result_labels(sheet: &Sheet<'_>, label: usize) -> BTreeSet<Str
 }
 
 fn is_sub_result(labels: &BTreeSet<String>, label: &str) -> bool {
-    label.rsplit_once('-').is_some_and(|(whole, number)| {
-        number.parse::<u32>().is_ok() && labels.contains(whole) && labels.contains(&format!("{whole}-0"))
+    label.rsplit_once('-').is_some_and(|(parent, number)| {
+        number.parse::<u32>().is_ok() && labels.contains(parent) && labels.contains(&format!("{parent}-0"))
     })
 }
 
-/// The operation of a request with a method and a name. Some stores take all requests by POST, as in `POST /GetItem`.
+/// Infers the operation from an HTTP method and a request name. Some stores use POST for everything, as in
+/// `POST /GetItem`.
 pub(super) fn http_operation(method: &str, name: &str) -> Option<OpKind> {
     let path = name.split_once("://").map_or(name, |(_, rest)| rest.split_once('/').map_or("", |(_, path)| path));
     if let Some(kind) = parse_op_kind(method) {
@@ -126,16 +128,16 @@ pub(super) fn http_operation(method: &str, name: &str) -> Option<OpKind> {
     }
 }
 
-/// The operation that a cell names. A label is free text, such as "Read user", and must name only one.
+/// Parses the operation in a cell. A label is free text, such as "Read user", and must name only one operation.
 pub(super) fn parse_operation(tool: Option<LoadGenerator>, is_label: bool, cell: &str) -> Option<OpKind> {
     if tool == Some(LoadGenerator::GoYcsb) {
         return ycsb_operation(&cell.replace('_', "-"));
     }
-    let within = || {
+    let parse_label = || {
         let words = Some(split_words(cell))
             .filter(|words| tool.is_some() || !words.iter().any(|word| is_one_of(word, "repair failed error")))?;
         let mut kinds = words.into_iter().filter_map(|word| parse_op_kind(&word));
         kinds.next().filter(|first| kinds.all(|other| other == *first))
     };
-    parse_op_kind(cell).or_else(|| is_label.then(within)?)
+    parse_op_kind(cell).or_else(|| is_label.then(parse_label)?)
 }

@@ -1,4 +1,4 @@
-//! Measured latencies of whole requests, and the tables that hold them.
+//! Measured end-to-end latencies, and the parsers for tables that contain them.
 
 mod column_role;
 pub mod columns;

@@ -1,4 +1,4 @@
-//! Measured quantiles, and how exact they are.
+//! Measured latency quantiles and their resolution.
 
 use crate::kernel::math::{ln, sqrt};
 use crate::kernel::time::Span;
@@ -28,10 +28,10 @@ impl MeasurementSetup {
     }
 }
 
-/// The ratio of the edges of a bucket of Cassandra's histograms.
-const BUCKET: f64 = 1.2;
+/// The ratio between consecutive bucket bounds in Cassandra's histograms.
+const BUCKET_RATIO: f64 = 1.2;
 
-/// Where requests are timed.
+/// The point at which request latency is measured.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MeasurementPoint {
     /// From the intended start to the response.
@@ -54,7 +54,7 @@ pub enum Resolution {
 }
 
 impl Resolution {
-    /// The step of the clock that has timed these samples, if it is a millisecond or a tenth of one.
+    /// Infers the clock resolution from the samples. Detects steps of 1 ms and 0.1 ms.
     pub fn from_samples(samples: &[Span]) -> Resolution {
         let divides_all = |step: &Span| samples.iter().all(|sample| sample.0.is_multiple_of(step.0));
         [1_000, 100].map(Span::from_us).into_iter().find(divides_all).map_or(Resolution::Exact, Resolution::Step)
@@ -63,9 +63,10 @@ impl Resolution {
     /// Returns `Buckets` if all values are edges of Cassandra's histogram buckets, which begin at a nanosecond or a
     /// microsecond. ScyllaDB prints other values.
     pub fn from_nodetool(points: &[(f64, Span)]) -> Resolution {
-        let edges =
-            || std::iter::successors(Some(1.0), |last: &f64| Some((last * BUCKET).round().max(last + 1.0))).take(170);
-        // Hundredths of a microsecond are printed.
+        let edges = || {
+            std::iter::successors(Some(1.0), |last: &f64| Some((last * BUCKET_RATIO).round().max(last + 1.0))).take(170)
+        };
+        // `nodetool` prints values to a hundredth of a microsecond.
         let are_edges =
             |unit: f64| points.iter().all(|(_, value)| edges().any(|edge| (edge * unit - value.0 as f64).abs() <= 5.0));
         if are_edges(1.0) || are_edges(1e3) { Resolution::Buckets } else { Resolution::Exact }
@@ -83,7 +84,7 @@ pub struct LatencySeries {
     pub client: Option<String>,
     pub setup: MeasurementSetup,
     pub measured_at: MeasurementPoint,
-    /// Fractions with their latencies as they are printed, ascending; at least one.
+    /// Pairs of quantile and reported latency, in ascending order. Never empty.
     pub points: Vec<(f64, Span)>,
     pub mean: Option<Span>,
     pub resolution: Resolution,
@@ -91,7 +92,7 @@ pub struct LatencySeries {
     pub max: Option<Span>,
     /// The number of requests, if it is known.
     pub count: Option<u64>,
-    /// The share of the requests that failed or were held up by failed ones, if percentiles were left out for that.
+    /// The fraction of requests that failed or were delayed by failures, if that caused percentiles to be dropped.
     pub failure_rate: Option<f64>,
     /// Further warnings about failures in the file.
     pub failure_warnings: Vec<String>,
@@ -100,33 +101,33 @@ pub struct LatencySeries {
 }
 
 impl LatencySeries {
-    /// The best estimate, in nanoseconds, of the true latency behind a printed one.
+    /// Returns the best estimate, in nanoseconds, of the true latency behind a printed one.
     pub fn midpoint_ns(&self, printed: Span) -> f64 {
-        printed.0 as f64 / if self.resolution == Resolution::Buckets { sqrt(BUCKET) } else { 1.0 }
+        printed.0 as f64 / if self.resolution == Resolution::Buckets { sqrt(BUCKET_RATIO) } else { 1.0 }
     }
 
     pub fn bucket_bounds_ms(&self, printed: Span) -> Option<(f64, f64)> {
         let ms = printed.as_ms();
         match self.resolution {
             Resolution::Exact | Resolution::Step(_) => None,
-            Resolution::Buckets => Some((ms / BUCKET, ms)),
+            Resolution::Buckets => Some((ms / BUCKET_RATIO, ms)),
             Resolution::TwoDigits => Some((ms - step_ms(ms - 1.0) / 2.0, ms + step_ms(ms) / 2.0)),
         }
     }
 
-    /// The standard deviation of the logarithm of the true latency, which lies anywhere in its interval.
+    /// Returns the standard deviation of the logarithm of the true latency, which lies anywhere in its interval.
     pub fn rounding_error(&self, printed: Span) -> f64 {
         let width = match self.resolution {
             Resolution::Exact => 0.0,
             Resolution::Step(step) => step.0 as f64 / printed.0 as f64,
-            Resolution::Buckets => ln(BUCKET),
+            Resolution::Buckets => ln(BUCKET_RATIO),
             Resolution::TwoDigits => step_ms(printed.as_ms()) / printed.as_ms(),
         };
         width / sqrt(12.0)
     }
 }
 
-/// The step of [`Resolution::TwoDigits`] at a latency.
+/// Returns the rounding step of [`Resolution::TwoDigits`] at the given latency.
 fn step_ms(ms: f64) -> f64 {
     [1.0, 10.0, 100.0].into_iter().find(|step| ms < 100.0 * step).unwrap_or(1_000.0)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::rows::is_zero;
-use super::{AllCells, Columns};
+use super::{Columns, SeriesMap};
 use crate::files::heading::Heading;
 use crate::files::latencies::column_role::{ColumnRole, is_one_of, split_words};
 use crate::files::sheet::{Sheet, is_numeric};
@@ -12,7 +12,7 @@ use crate::text::excerpt;
 
 impl Columns {
     /// Adds a warning to each series that has a row with errors in a column that is otherwise ignored.
-    pub(super) fn warn_of_ignored_errors(&self, sheet: &Sheet<'_>, all: &mut AllCells) {
+    pub(super) fn warn_of_ignored_errors(&self, sheet: &Sheet<'_>, series_map: &mut SeriesMap) {
         for (column, heading) in sheet.headings.iter().enumerate() {
             if !self.is_ignored_error_column(column, heading) {
                 continue;
@@ -24,12 +24,12 @@ impl Columns {
                 if !is_numeric(errors) || is_zero(errors) {
                     continue;
                 }
-                for (_, meaning) in &self.values {
-                    let key = self.series_key(&row, meaning.kind);
-                    let Some(cells) = all.get_mut(&key) else { continue };
-                    let is_other_operation = kind.is_some() && cells.kind.is_some() && kind != cells.kind;
+                for (_, role) in &self.values {
+                    let key = self.series_key(&row, role.kind);
+                    let Some(series) = series_map.get_mut(&key) else { continue };
+                    let is_other_operation = kind.is_some() && series.kind.is_some() && kind != series.kind;
                     if !is_other_operation && warned.insert(key) {
-                        cells.failure_warnings.push(format!(
+                        series.failure_warnings.push(format!(
                             "the column {} is ignored, but has {} in line {}, so failures may distort these latencies; \
                              beside percentiles, the columns `requests` and `errors` give the failure rate",
                             excerpt(&heading.text),
@@ -44,17 +44,20 @@ impl Columns {
 
     fn is_ignored_error_column(&self, column: usize, heading: &Heading) -> bool {
         let has_latencies = self.values.iter().any(|(values, _)| values.index == column);
-        if has_latencies || self.used().any(|used| used == column) || heading.suggests_dimension(Dimension::Time) {
+        if has_latencies
+            || self.metadata_columns().any(|used| used == column)
+            || heading.suggests_dimension(Dimension::Time)
+        {
             return false;
         }
 
         let words = split_words(&heading.text);
-        let has = |known: &str| words.iter().any(|word| is_one_of(word, known));
+        let has = |word_list: &str| words.iter().any(|word| is_one_of(word, word_list));
         // On their own, `timeout` and `error` may be a setting and a standard error.
         let is_count = has("count rate ratio pct percent % num total return");
         let counts_timeouts = has("timeouts") || has("timeout") && is_count;
         let counts_errors = has("errors errs failures fails failed") || has("error err failure fail") && is_count;
-        // Beside the column of failures that is used, another such column restates it, as `Failures/s` does.
+        // If a failure column is already in use, another such column, like `Failures/s`, only restates it.
         counts_timeouts || counts_errors && self.failures.is_none()
     }
 }

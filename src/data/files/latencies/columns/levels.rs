@@ -1,4 +1,4 @@
-//! The columns that give the consistency levels of a row.
+//! Detects and parses the consistency level columns of a latency table.
 
 use super::{Columns, cell};
 use crate::files::heading::Heading;
@@ -13,7 +13,7 @@ const READ_HEADINGS: &str = "r read_quorum read_level read_cl read_consistency r
 const WRITE_HEADINGS: &str = "w write_quorum write_level write_cl write_consistency write_consistency_level";
 
 /// A column with larger numbers counts something other than replicas.
-const REPLICAS_MAX: u32 = 15;
+const MAX_REPLICAS: u32 = 15;
 
 /// The levels that a row gives separately for reads and for writes, each a name or a number of replicas.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,9 +23,9 @@ pub struct Quorums {
 }
 
 impl Columns {
-    /// Finds the columns of R and W. The column that the user has `selected` holds latencies, whatever its heading.
+    /// Finds the R and W columns. The user's `selected` column holds latencies, whatever its heading.
     pub(super) fn find_quorums(&mut self, sheet: &Sheet<'_>, selected: Option<usize>) {
-        // Without another column of latencies, `r` and `w` may be those of reads and writes.
+        // Without another latency column, `r` and `w` may be read and write latencies.
         if selected.is_none() && !sheet.headings.iter().any(may_hold_latencies) {
             return;
         }
@@ -35,8 +35,8 @@ impl Columns {
 
     pub(super) fn quorums(&self, row: &TableLine<'_>) -> Quorums {
         Quorums {
-            read: cell(row, self.read_quorum).and_then(quorum),
-            write: cell(row, self.write_quorum).and_then(quorum),
+            read: cell(row, self.read_quorum).and_then(parse_quorum),
+            write: cell(row, self.write_quorum).and_then(parse_quorum),
         }
     }
 
@@ -46,7 +46,7 @@ impl Columns {
             return Some(serial);
         }
         let mut cells = [self.read_quorum, self.write_quorum].into_iter().filter_map(|column| cell(row, column));
-        cells.find(|cell| !is_missing(cell) && quorum(cell).is_none())
+        cells.find(|cell| !is_missing(cell) && parse_quorum(cell).is_none())
     }
 
     /// Returns a notice if the rows have several replication factors, since only R and W are applied to the scenario.
@@ -64,7 +64,7 @@ impl Columns {
     }
 }
 
-/// Whether a cell names a consistency level that can be simulated.
+/// Returns whether a cell names a consistency level that can be simulated.
 pub(super) fn is_level(cell: &str) -> bool {
     is_one_of(cell.rsplit('_').next().unwrap_or(cell), "one two three quorum all any")
 }
@@ -78,12 +78,12 @@ fn may_hold_latencies(heading: &Heading) -> bool {
     heading.is_quantity() || matches!(ColumnRole::from_heading(heading).content, ColumnContent::Percentile(_))
 }
 
-/// Finds a column with one of these names that has levels, and no number that cannot be a count of replicas.
+/// Finds a column with one of these names that contains levels and no implausible replica count.
 fn quorum_column(sheet: &Sheet<'_>, names: &str) -> Option<usize> {
     let column = sheet.headings.iter().position(|heading| heading.unit.is_none() && is_one_of(&heading.name, names))?;
     let mut has_levels = false;
     for row in sheet.rows() {
-        if quorum(row.cell(column)).is_some() || is_serial(row.cell(column)) {
+        if parse_quorum(row.cell(column)).is_some() || is_serial(row.cell(column)) {
             has_levels = true;
         } else if is_numeric(row.cell(column)) {
             return None;
@@ -93,9 +93,9 @@ fn quorum_column(sheet: &Sheet<'_>, names: &str) -> Option<usize> {
 }
 
 /// Parses a number of replicas or the name of a level, and returns it in the spelling of scenarios.
-fn quorum(cell: &str) -> Option<String> {
+fn parse_quorum(cell: &str) -> Option<String> {
     match parse_unambiguous_count::<u32>(cell) {
-        Some(replicas @ 1..=REPLICAS_MAX) => Some(replicas.to_string()),
+        Some(replicas @ 1..=MAX_REPLICAS) => Some(replicas.to_string()),
         Some(_) => None,
         None => normalize_level(cell).filter(|name| is_level(name)),
     }

@@ -1,8 +1,8 @@
-//! The means in a table of percentiles.
+//! Reads the mean latencies that accompany a table of percentiles.
 
 use std::collections::BTreeMap;
 
-use super::{AllCells, Columns, SeriesKey};
+use super::{Columns, SeriesKey, SeriesMap};
 use crate::files::heading::{Heading, is_unit};
 use crate::files::latencies::column_role::{ColumnContent, ColumnRole, is_one_of, split_words};
 use crate::files::sheet::{QuantityColumn, Sheet};
@@ -10,35 +10,36 @@ use crate::files::table::TableLine;
 use crate::kernel::time::Span;
 use crate::quantity::{Dimension, ParsedUnit};
 
-const MEANS: &str = "mean avg average";
+const MEAN_WORDS: &str = "mean avg average";
 
 impl Columns {
-    /// Finds the means of the same thing as the percentiles: `read_avg_ms` beside `read_p99_ms`, but not `avg_gc_ms`.
+    /// Finds the mean columns that match a percentile column: `read_avg_ms` matches `read_p99_ms`, but `avg_gc_ms` does
+    /// not.
     pub(super) fn find_mean_columns(&mut self, headings: &[Heading]) {
-        for (number, heading) in headings.iter().enumerate() {
-            let meaning = ColumnRole::from_heading(heading);
-            let Some((percentile, _)) = self.values.iter().find(|(_, other)| other.kind == meaning.kind) else {
+        for (index, heading) in headings.iter().enumerate() {
+            let role = ColumnRole::from_heading(heading);
+            let Some((percentile, _)) = self.values.iter().find(|(_, other)| other.kind == role.kind) else {
                 continue;
             };
-            if meaning.content != ColumnContent::Summary || !is_mean_beside(heading, &headings[percentile.index]) {
+            if role.content != ColumnContent::Summary || !is_matching_mean(heading, &headings[percentile.index]) {
                 continue;
             }
-            let mut column = QuantityColumn { index: number, ..*percentile };
+            let mut column = QuantityColumn { index, ..*percentile };
             match heading.parse_unit(Dimension::Time) {
                 ParsedUnit::Known(unit) => column.context.default_unit = Some(unit),
                 _ if heading.unit == headings[percentile.index].unit => {}
                 _ => continue,
             }
-            self.means.push((column, meaning));
+            self.means.push((column, role));
         }
     }
 
     pub(super) fn is_mean_row(&self, row: &TableLine<'_>) -> bool {
-        self.quantile.is_some_and(|column| is_one_of(row.cell(column), MEANS))
+        self.quantile.is_some_and(|column| is_one_of(row.cell(column), MEAN_WORDS))
     }
 
-    /// Of several rows the median counts, as it does for percentiles.
-    pub(super) fn add_means(&self, sheet: &Sheet<'_>, series: &mut AllCells) {
+    /// Sets the mean of each series. With several rows, uses the median of their means, as for percentiles.
+    pub(super) fn add_means(&self, sheet: &Sheet<'_>, series_map: &mut SeriesMap) {
         if self.means.is_empty() && self.quantile.is_none() {
             return;
         }
@@ -51,24 +52,24 @@ impl Columns {
             } else {
                 continue;
             };
-            for (column, meaning) in columns {
+            for (column, role) in columns {
                 if let Ok(Some(mean @ 1..)) = column.parse_amount(&row) {
-                    means.entry(self.series_key(&row, meaning.kind)).or_default().push(mean);
+                    means.entry(self.series_key(&row, role.kind)).or_default().push(mean);
                 }
             }
         }
         for (key, mut values) in means {
             values.sort_unstable();
-            if let Some(cells) = series.get_mut(&key) {
-                cells.mean = Some(Span(values[values.len() / 2]));
+            if let Some(series) = series_map.get_mut(&key) {
+                series.mean = Some(Span(values[values.len() / 2]));
             }
         }
     }
 }
 
-fn is_mean_beside(heading: &Heading, percentile: &Heading) -> bool {
+fn is_matching_mean(heading: &Heading, percentile: &Heading) -> bool {
     let shared = split_words(&percentile.text);
     let mut rest = split_words(&heading.text);
     rest.retain(|word| !shared.contains(word) && !is_unit(word) && !is_one_of(word, "latency response time"));
-    matches!(&rest[..], [word] if is_one_of(word, MEANS))
+    matches!(&rest[..], [word] if is_one_of(word, MEAN_WORDS))
 }

@@ -1,8 +1,8 @@
-//! Which rows of a table time a whole request that has succeeded.
+//! Selects the rows of a latency table that measure complete, successful requests.
 
 use std::collections::BTreeMap;
 
-use super::{Columns, SeriesKey, TableSelection, called, cell};
+use super::{Columns, SeriesKey, TableSelection, cell, find_column};
 use crate::files::heading::Heading;
 use crate::files::latencies::column_role::is_one_of;
 use crate::files::latencies::keywords::{is_success_status, parse_op_kind, strip_failure_suffix};
@@ -17,7 +17,8 @@ use crate::quantity::{self, DecimalMark, ParseContext, parse_unambiguous_count};
 use crate::text::excerpt;
 
 impl Columns {
-    /// Selects the rows of a tag, or of a tool's own metric, and refuses to pool the `values` of several metrics.
+    /// Selects the rows that match the tag or the tool's latency metric. Fails if the `values` column mixes several
+    /// metrics.
     pub(super) fn select_rows(
         &mut self,
         sheet: &Sheet<'_>,
@@ -25,7 +26,8 @@ impl Columns {
         values: usize,
     ) -> Result<(), InputError> {
         if let Some(tag) = selection.tag {
-            // A tag such as `2` may also occur among the measurements, which stand to the right of what names a row.
+            // A tag such as `2` may also occur as a measurement, so take the leftmost match: labels precede
+            // measurements.
             let Some(column) = sheet.rows().filter_map(|row| row.cells.iter().position(|cell| cell == tag)).min()
             else {
                 let error = InputError::new(format!("no row has the tag {}", excerpt(tag)));
@@ -33,16 +35,18 @@ impl Columns {
             };
             self.required.push((column, tag.into()));
         }
-        if let Some(at) = called(&sheet.headings, "metric_name")
+        if let Some(column) = find_column(&sheet.headings, "metric_name")
             && self.tool == Some(LoadGenerator::K6)
-            && self.required.iter().all(|(other, _)| *other != at)
-            && sheet.rows().any(|row| row.cell(at) == K6_METRIC)
+            && self.required.iter().all(|(other, _)| *other != column)
+            && sheet.rows().any(|row| row.cell(column) == K6_METRIC)
         {
-            self.required.push((at, K6_METRIC.into()));
+            self.required.push((column, K6_METRIC.into()));
         }
-        self.op = self.op.filter(|at| sheet.rows().any(|row| self.is_selected(&row) && !row.cell(*at).is_empty()));
+        self.op =
+            self.op.filter(|column| sheet.rows().any(|row| self.is_selected(&row) && !row.cell(*column).is_empty()));
         if selection.tag.is_some() || self.request.is_some() {
-            // The label names the operation of a tag, or of a method such as POST, unless there are several to choose from.
+            // The file's label sets the operation for a tag or a method such as POST, unless the rows have several
+            // operations.
             let mut kinds = Vec::new();
             let mut has_plain_method = false;
             for row in sheet.rows().filter(|row| self.is_selected(row) && cell(row, self.op).is_some()) {
@@ -56,8 +60,13 @@ impl Columns {
                 if kinds.len() == 1 && (selection.tag.is_some() || !has_plain_method) { selection.kind } else { None };
             self.has_no_operations = kinds == [None];
         }
-        let counts = |row: &TableLine<'_>| self.is_included(row, &sheet.headings);
-        match mixed_metrics_warning(sheet, values, &Vec::from_iter(self.used().chain(self.request)), &counts) {
+        let is_included = |row: &TableLine<'_>| self.is_included(row, &sheet.headings);
+        match mixed_metrics_warning(
+            sheet,
+            values,
+            &Vec::from_iter(self.metadata_columns().chain(self.request)),
+            &is_included,
+        ) {
             Some(reason) => Err(InputError::new(reason).hint("choose the rows of one, as in `tag:NAME=FILE`")),
             None => Ok(()),
         }
@@ -68,7 +77,7 @@ impl Columns {
     }
 
     pub(super) fn is_selected(&self, row: &TableLine<'_>) -> bool {
-        self.required.iter().all(|(at, cell)| row.cell(*at) == cell)
+        self.required.iter().all(|(column, cell)| row.cell(*column) == cell)
     }
 
     /// Returns the cell that marks a row as a total, a failure, another operation or an unsupported level.
@@ -76,11 +85,11 @@ impl Columns {
         if self.tool == Some(LoadGenerator::JMeter) && load_generators::is_transaction(row) {
             return Some("the total of a transaction".into());
         }
-        if self.sub_results.as_ref().is_some_and(|(at, labels)| labels.contains(row.cell(*at))) {
+        if self.sub_results.as_ref().is_some_and(|(column, labels)| labels.contains(row.cell(*column))) {
             return Some("a sub-result of a request".into());
         }
-        // Among rows that name their operations, one without is a total, as Locust's `Aggregated`.
-        if self.op.is_some_and(|at| row.cell(at).is_empty()) {
+        // If rows name their operations, a row without one is a total, like Locust's `Aggregated`.
+        if self.op.is_some_and(|column| row.cell(column).is_empty()) {
             return Some(cell(row, self.request).map_or("no operation".into(), excerpt));
         }
         let is_total =
@@ -91,17 +100,18 @@ impl Columns {
         if let (None, Some(level)) = (reason, self.unsupported_level(row)) {
             return Some(format!("the unsupported level {}", excerpt(level)));
         }
-        reason.or(self.sign_of_failure(row, headings)).map(excerpt)
+        reason.or(self.failure_marker(row, headings)).map(excerpt)
     }
 
-    /// The cell that says that a row's request has failed.
-    fn sign_of_failure<'a>(&self, row: &'a TableLine<'_>, headings: &[Heading]) -> Option<&'a str> {
-        // Load generators call an absent key a failure.
+    /// Returns the cell that marks the row's request as failed, if any.
+    fn failure_marker<'a>(&self, row: &'a TableLine<'_>, headings: &[Heading]) -> Option<&'a str> {
+        // Load generators report a missing key as a failure.
         if cell(row, self.http_status) == Some("404") {
             return None;
         }
-        // Unlike samples, the percentiles of such requests cannot be pooled with those of the other answers.
-        if self.has_samples && [self.outcome, self.error].into_iter().any(|at| cell(row, at).is_some_and(is_not_found))
+        // Not-found samples can be pooled with the other responses, but their percentiles cannot.
+        if self.has_samples
+            && [self.outcome, self.error].into_iter().any(|column| cell(row, column).is_some_and(is_not_found))
         {
             return None;
         }
@@ -109,7 +119,7 @@ impl Columns {
         if let Some(outcome) = cell(row, self.outcome)
             && !is_success(outcome)
         {
-            let is_flag = self.outcome.is_some_and(|at| is_one_of(&headings[at].name, "success ok"));
+            let is_flag = self.outcome.is_some_and(|column| is_one_of(&headings[column].name, "success ok"));
             if !is_flag || parse_unambiguous_count(outcome) != Some(1) {
                 return Some(outcome);
             }
@@ -117,31 +127,30 @@ impl Columns {
         cell(row, self.error).filter(|error| !is_missing(error) && !is_one_of(error, "false no") && !is_zero(error))
     }
 
-    /// Keeps the latency of a skipped row under its series, if it is that of a failed request.
+    /// Records a skipped row's latency under its series if the row is a failed request.
     pub(super) fn add_failure(
         &self,
         row: &TableLine<'_>,
         headings: &[Heading],
-        all: &mut BTreeMap<SeriesKey, Vec<Span>>,
+        failures: &mut BTreeMap<SeriesKey, Vec<Span>>,
     ) {
         let named_as_failed = cell(row, self.op)
             .and_then(strip_failure_suffix)
             .and_then(|name| load_generators::parse_operation(self.tool, self.op_is_label, name));
-        let sign = self.sign_of_failure(row, headings).map(excerpt);
-        if named_as_failed.is_none() && (sign.is_none() || sign != self.skip_reason(row, headings)) {
+        let marker = self.failure_marker(row, headings).map(excerpt);
+        if named_as_failed.is_none() && (marker.is_none() || marker != self.skip_reason(row, headings)) {
             return;
         }
-        let latencies =
-            self.values.iter().map(|(column, meaning)| (meaning.kind, column.parse_amount(row).ok().flatten()));
-        // Among the columns of several operations, only a latency tells whose failure it is.
+        let latencies = self.values.iter().map(|(column, role)| (role.kind, column.parse_amount(row).ok().flatten()));
+        // With one column per operation, only a non-empty latency identifies the operation that failed.
         for (kind, latency) in latencies.filter(|(_, latency)| latency.is_some() || self.values.len() == 1) {
             let key = self.series_key(row, kind.or(named_as_failed));
-            all.entry(key).or_default().push(latency.map_or(Span::MAX, Span));
+            failures.entry(key).or_default().push(latency.map_or(Span::MAX, Span));
         }
     }
 }
 
-/// Whether a cell is a word for success, or a successful HTTP status.
+/// Returns whether a cell is a word for success, or a successful HTTP status.
 pub(super) fn is_success(cell: &str) -> bool {
     is_one_of(cell, "ok success successful succeeded completed true yes") || is_success_status(cell)
 }
@@ -154,23 +163,23 @@ pub(super) fn is_zero(cell: &str) -> bool {
     quantity::parse_number(cell, ParseContext::default()).is_ok_and(|number| number.digits == 0)
 }
 
-/// The share of failed requests, from a percentage or from their number among `all`.
-pub(super) fn parse_failure_rate(cell: &str, all: Option<u64>, mark: DecimalMark) -> Result<f64, InputError> {
-    let share = if cell.ends_with('%') || is_zero(cell) {
+/// Parses a failure rate, given as a percentage or as a count out of `total`.
+pub(super) fn parse_failure_rate(cell: &str, total: Option<u64>, mark: DecimalMark) -> Result<f64, InputError> {
+    let rate = if cell.ends_with('%') || is_zero(cell) {
         quantity::parse_number(cell, ParseContext { decimal_mark: mark, ..ParseContext::default() })
             .ok()
-            .map(|share| share.to_f64())
+            .map(|rate| rate.to_f64())
     } else {
-        quantity::parse_count::<u64>(cell, mark).ok().zip(all).map(|(failed, all)| failed as f64 / all as f64)
+        quantity::parse_count::<u64>(cell, mark).ok().zip(total).map(|(failed, total)| failed as f64 / total as f64)
     };
-    share.filter(|share| *share <= 1.0).ok_or_else(|| {
+    rate.filter(|rate| *rate <= 1.0).ok_or_else(|| {
         InputError::new("not a number of failures")
             .got(excerpt(cell))
             .allowed("a percentage, or a count up to that of the requests")
     })
 }
 
-/// The share of failures that a title states, as in `Samples count: 940, 14.89% failures`.
+/// Extracts the failure rate from a title such as `Samples count: 940, 14.89% failures`.
 pub(super) fn failure_rate_from_title(title: &str) -> Option<f64> {
     let words = Vec::from_iter(title.split_whitespace().map(|word| word.trim_matches([',', '.', '(', ')'])));
     let pair = words.windows(2).find(|pair| pair[0].ends_with('%') && is_one_of(pair[1], "failures failed errors"))?;

@@ -31,7 +31,7 @@ pub enum Task {
 }
 
 impl Admin {
-    /// The change of the membership that the command announces.
+    /// Returns the membership change that the command announces.
     pub(crate) fn change(self) -> ChangeKind {
         match self {
             Admin::Join(node) => ChangeKind::Join(node),

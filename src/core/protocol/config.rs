@@ -72,13 +72,13 @@ impl Config {
     /// Changes the replication factor. Classes of operations that used the cluster's old N take the new one, and an R
     /// or W that comes from a consistency level is recomputed.
     pub(crate) fn set_replication_factor(&mut self, n: u8, per_region: &[u32]) {
-        let before = std::mem::replace(&mut self.n, n);
+        let old_n = std::mem::replace(&mut self.n, n);
         self.per_region = per_region.to_vec();
-        for profile in self.profiles.iter_mut().filter(|profile| profile.n == before) {
-            let answers = |level: Level| level.min_responses(ReplicaCounts { n: n.into(), per_region }).min(255) as u8;
+        for profile in self.profiles.iter_mut().filter(|profile| profile.n == old_n) {
+            let required = |level: Level| level.min_responses(ReplicaCounts { n: n.into(), per_region }).min(255) as u8;
             profile.n = n;
-            profile.r = profile.read_level.map_or(profile.r, answers);
-            profile.w = profile.write_level.map_or(profile.w, answers);
+            profile.r = profile.read_level.map_or(profile.r, required);
+            profile.w = profile.write_level.map_or(profile.w, required);
         }
     }
 

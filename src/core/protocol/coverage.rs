@@ -1,8 +1,8 @@
 //! Coverage points: rare states that random runs should reach at least sometimes. If a coverage point is never reached,
-//! the runs have too few faults, or a change has made the state unreachable. Reaching one is no error.
+//! the runs have too few faults, or a change has made the state unreachable. Reaching one is not an error.
 //!
-//! A node reports the coverage points that only it can see ([`crate::node::outputs::Outputs::reach`]); `check::coverage`
-//! derives the others from observations and from the totals in [`crate::protocol::stats::Stats`].
+//! A node reports the coverage points that only it can see ([`crate::node::outputs::Outputs::reach`]);
+//! `check::coverage` derives the others from observations and from the totals in [`crate::protocol::stats::Stats`].
 
 #[doc(hidden)]
 pub use crate::released::coverage::*;
@@ -214,13 +214,13 @@ impl Default for Coverage {
 
 impl Coverage {
     /// Records that a coverage point was reached `times` more times.
-    pub fn add(&mut self, mark: CoveragePoint, times: u64) {
-        self.0[mark as usize] += times;
+    pub fn add(&mut self, point: CoveragePoint, times: u64) {
+        self.0[point as usize] += times;
     }
 
     /// How often a coverage point was reached.
-    pub fn count(&self, mark: CoveragePoint) -> u64 {
-        self.0[mark as usize]
+    pub fn count(&self, point: CoveragePoint) -> u64 {
+        self.0[point as usize]
     }
 }
 
@@ -232,12 +232,12 @@ mod tests {
 
     #[test]
     fn each_coverage_point_has_a_unique_name_and_a_description() {
-        let names: BTreeSet<&str> = CoveragePoint::ALL.iter().map(|mark| mark.name()).collect();
-        assert_eq!(names.len(), CoveragePoint::ALL.len(), "no two marks have one name");
-        for (place, mark) in CoveragePoint::ALL.iter().enumerate() {
-            assert_eq!((*mark as usize, CoveragePoint::from_name(mark.name())), (place, Some(*mark)));
-            let name = mark.name().bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
-            assert!(name && mark.about().ends_with('.'), "{}", mark.name());
+        let names: BTreeSet<&str> = CoveragePoint::ALL.iter().map(|point| point.name()).collect();
+        assert_eq!(names.len(), CoveragePoint::ALL.len(), "coverage point names are unique");
+        for (index, point) in CoveragePoint::ALL.iter().enumerate() {
+            assert_eq!((*point as usize, CoveragePoint::from_name(point.name())), (index, Some(*point)));
+            let name = point.name().bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
+            assert!(name && point.about().ends_with('.'), "{}", point.name());
         }
         assert_eq!(CoveragePoint::from_name("hint_store"), None);
     }

@@ -27,7 +27,7 @@ pub enum Scope {
     EachRegion,
     /// Only replies from the key's owners count, and not those from stand-ins.
     Owners,
-    /// A hint is as good as a copy, and the write never fails: Cassandra's `ANY`.
+    /// A hint counts as a replica, and the write never fails: Cassandra's `ANY`.
     HintsToo,
 }
 
@@ -51,7 +51,7 @@ pub struct ReplicaCounts<'a> {
 }
 
 /// A requirement of a consistency level, resolved for one coordinator: `count` replies from nodes that match `region`
-/// and `of`.
+/// and `scope`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Quota {
     pub count: u32,
@@ -80,12 +80,12 @@ impl Level {
     pub fn new(needs: &[Need]) -> Option<Level> {
         (1..=Level::MAX_REQUIREMENTS)
             .contains(&needs.len())
-            .then(|| Level(std::array::from_fn(|at| needs.get(at).copied())))
+            .then(|| Level(std::array::from_fn(|index| needs.get(index).copied())))
     }
 
     /// Creates a level with a single requirement.
     pub fn single(count: Count, of: Scope) -> Level {
-        Level(std::array::from_fn(|at| (at == 0).then_some(Need { count, of })))
+        Level(std::array::from_fn(|index| (index == 0).then_some(Need { count, of })))
     }
 
     pub fn requirements(&self) -> impl Iterator<Item = Need> + '_ {
@@ -120,8 +120,8 @@ impl Level {
     /// The fewest replies that can meet this level, over all coordinators whose region has replicas.
     pub fn min_responses(&self, copies: ReplicaCounts<'_>) -> u32 {
         let regions = copies.per_region.iter().zip(0..).filter(|(copies, _)| **copies > 0).map(|(_, region)| region);
-        let answers = |local| required_responses(&self.quotas(copies, local));
-        regions.map(answers).min().unwrap_or_else(|| answers(0))
+        let responses = |local| required_responses(&self.quotas(copies, local));
+        regions.map(responses).min().unwrap_or_else(|| responses(0))
     }
 }
 
@@ -132,8 +132,8 @@ pub fn required_in_region(quotas: &[Quota], region: u32) -> u32 {
 
 /// The fewest replies that meet all `quotas`. One reply may count towards several quotas.
 pub fn required_responses(quotas: &[Quota]) -> u32 {
-    let is_first = |at: usize| quotas[..at].iter().all(|earlier| earlier.region != quotas[at].region);
-    let regions = (0..quotas.len()).filter(|&at| is_first(at)).filter_map(|at| quotas[at].region);
+    let is_first = |index: usize| quotas[..index].iter().all(|earlier| earlier.region != quotas[index].region);
+    let regions = (0..quotas.len()).filter(|&index| is_first(index)).filter_map(|index| quotas[index].region);
     let by_region = regions.map(|region| required_in_region(quotas, region)).sum();
     quotas.iter().map(|quota| quota.count).fold(by_region, u32::max)
 }
@@ -149,19 +149,19 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_is_of_the_copies_in_its_scope() {
+    fn quorum_is_majority_of_replicas_in_scope() {
         assert_eq!(counts(Level::single(Count::Quorum, Scope::Any), 0), [(5, None)]);
         assert_eq!(counts(Level::single(Count::Quorum, Scope::Local), 2), [(3, Some(2))]);
         assert_eq!(counts(Level::single(Count::Quorum, Scope::EachRegion), 1), [(2, Some(0)), (3, Some(2))]);
     }
 
     #[test]
-    fn a_region_without_copies_cannot_meet_a_local_need() {
+    fn region_without_replicas_cannot_meet_local_level() {
         assert_eq!(counts(Level::single(Count::All, Scope::Local), 1), [(1, Some(1))]);
     }
 
     #[test]
-    fn one_answer_serves_several_needs() {
+    fn one_response_counts_towards_several_requirements() {
         let (local, each) = (Need { count: Count::All, of: Scope::Local }, Count::Number(1));
         let level = Level::new(&[local, Need { count: each, of: Scope::EachRegion }]).unwrap();
         assert_eq!(required_responses(&level.quotas(UNEVEN, 2)), 6);

@@ -1,13 +1,13 @@
 //! The vocabulary of the protocol: its configuration, commands to nodes, and what nodes report. Plain values without
-//! behaviour, so that the modules that measure or judge a run do not depend on `node`.
+//! behaviour, so that the modules that measure or check a run do not depend on `node`.
 //!
-//! | file | what |
+//! | file | content |
 //! |---|---|
 //! | `config` | the configuration of the protocol |
 //! | `policy`, `plugin` | the traits that users may implement, and how a run holds their code |
 //! | `admin`, `disk` | commands to a node, and faults of its disk |
 //! | `operation` | ids of requests and writes, and outcomes of operations |
-//! | `node_event`, `marks`, `stats` | reports to observers: node events, coverage points, running totals |
+//! | `node_event`, `coverage`, `stats` | reports to observers: node events, coverage points, running totals |
 
 pub mod admin;
 pub mod config;

@@ -28,7 +28,7 @@ pub enum NodeEvent {
         version: Version,
         /// The number of older hints for this owner and key that the new hint replaced.
         replaced: u32,
-        /// Whether read repair has brought the version, and not a write.
+        /// Whether the version came from read repair rather than a write.
         by_read_repair: bool,
     },
     /// A stand-in sends a batch of hints.
@@ -114,7 +114,7 @@ pub enum NodeEvent {
     ExchangeOver { with: NodeId, op: OpId },
     /// An anti-entropy repair that a script ordered has ended. `missed` lists the peers with which it did not complete.
     RepairOver { order: u32, missed: Vec<NodeId> },
-    /// An access has failed, for which the node shuts down.
+    /// A disk access has failed, so the node shuts down.
     DiskFailed,
     /// The node has deleted a key that others own now.
     Removed { key: KeyId },
@@ -170,44 +170,44 @@ pub enum NodeEvent {
     RangeArrived { keys: u32, bytes: u64 },
     /// The node has reached a coverage point.
     Reached(CoveragePoint),
-    /// A request has not found a free place at its coordinator at once.
+    /// A coordinator could not admit a request immediately.
     Admission { op: OpId, key: KeyId, step: AdmissionEvent },
-    /// Work that metrics count, and that no message shows.
+    /// Work that metrics count but that is not visible in any message.
     QuietWork(TraceDetail),
 }
 
-/// A step of a mechanism that only a trace reports.
+/// An internal protocol step that is reported only in traces.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum TraceDetail {
     /// A coordinator asks a stand-in in the place of an owner.
     StandInAsked { op: OpId, key: KeyId, stand_in: NodeId, owner: NodeId, is_write: bool },
-    /// A round of anti-entropy was due, and began no exchange.
+    /// A round of anti-entropy was due but started no exchange.
     RoundSkipped,
     /// The node has compared one level of its Merkle trees with a peer's.
     HashesCompared { with: NodeId, hashes: u64 },
-    /// Anti-entropy has brought a key whose versions the node had already.
+    /// Anti-entropy delivered a key whose versions the node already had.
     KeyAlreadyInSync { key: KeyId },
 }
 
-/// What happens to a request that a coordinator cannot admit at once.
+/// An event for a request that a coordinator cannot admit immediately.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum AdmissionEvent {
-    /// It joins the queue behind so many others.
+    /// The request is queued behind `ahead` others.
     Queued {
         ahead: u32,
     },
     Admitted {
         waited: Span,
     },
-    /// It is refused, because the queue is full.
+    /// The request is refused because the queue is full.
     QueueFull,
-    /// It is refused, because its time has run out in the queue.
+    /// The request is refused because it timed out in the queue.
     Expired {
         waited: Span,
     },
-    /// It is refused, because the node is shutting down.
+    /// The request is refused because the node is shutting down.
     Stopping,
 }
 
@@ -252,13 +252,13 @@ pub struct Interest {
     pub marks: bool,
     /// Node events that show which replicas served each read.
     pub reads: bool,
-    /// Node events for the replies that replicas send and coordinators count, and for [`QuietWork`].
+    /// Node events for the replies that replicas send and coordinators count, and for [`TraceDetail`].
     pub answers: bool,
     /// Each merge of sibling sets that a client performs.
     pub merges: bool,
     /// Every step of every node, with its input and outputs, and the rings that clients fetch. Only observers that set
     /// this flag receive these observations.
     pub steps: bool,
-    /// The levels of nodes and views at the ends of windows and buckets.
+    /// The gauges of nodes and views at the ends of windows and buckets.
     pub levels: bool,
 }

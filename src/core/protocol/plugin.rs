@@ -11,7 +11,7 @@ use crate::kernel::rng::Stream;
 use crate::kernel::time::SimTime;
 
 /// The prefix of every error message that blames a policy.
-const FAILURE: &str = "policy `";
+const FAILURE_PREFIX: &str = "policy `";
 
 /// A user's policy with its parameters, from which runs make instances.
 pub struct Plugin<T: ?Sized> {
@@ -27,13 +27,13 @@ impl<T: ?Sized> Plugin<T> {
         Plugin { name: name.into(), parameters: parameters.into(), make: Arc::new(make) }
     }
 
-    /// Calls `question` on a temporary instance of the policy, to read one of its properties before the run.
-    pub fn inspect<R>(&self, question: impl FnOnce(&T) -> R) -> R {
-        guarded(&self.name, || question(&(self.make)()))
+    /// Calls `query` on a temporary instance of the policy, to read one of its properties before the run.
+    pub fn inspect<R>(&self, query: impl FnOnce(&T) -> R) -> R {
+        run_guarded(&self.name, || query(&(self.make)()))
     }
 
     pub(crate) fn instantiate(&self, draws: Stream) -> PolicyInstance<T> {
-        PolicyInstance::new(&self.name, guarded(&self.name, || (self.make)()), draws)
+        PolicyInstance::new(&self.name, run_guarded(&self.name, || (self.make)()), draws)
     }
 }
 
@@ -55,9 +55,9 @@ impl<T: ?Sized> PolicyInstance<T> {
             .unwrap_or_else(|message| self.end(&message))
     }
 
-    /// Ends the run because the policy has returned an invalid result, which `what` describes.
-    pub fn fail(&self, what: &str) -> ! {
-        self.end(&failure_message(&self.name, what))
+    /// Ends the run because the policy has returned an invalid result, which `reason` describes.
+    pub fn fail(&self, reason: &str) -> ! {
+        self.end(&failure_message(&self.name, reason))
     }
 
     #[cold]
@@ -70,19 +70,19 @@ impl<T: ?Sized> PolicyInstance<T> {
 struct Reason(String);
 
 /// Ends the run from within a policy or its constructor, as a panic does, but prints nothing. In the error message,
-/// `what` follows the name of the policy, so it should read like "has no model for this key".
-pub fn fail_policy(what: &str) -> ! {
-    resume_unwind(Box::new(Reason(what.into())))
+/// `reason` follows the name of the policy, so it should read like "has no model for this key".
+pub fn fail_policy(reason: &str) -> ! {
+    resume_unwind(Box::new(Reason(reason.into())))
 }
 
-/// Formats an error message that blames the policy `name` for `what`.
-pub fn failure_message(name: &str, what: &str) -> String {
-    format!("{FAILURE}{name}` {what}")
+/// Formats an error message that blames the policy `name` for `reason`.
+pub fn failure_message(name: &str, reason: &str) -> String {
+    format!("{FAILURE_PREFIX}{name}` {reason}")
 }
 
 /// Whether the message of a panic blames a policy, and not the simulator.
 pub fn is_policy_failure(message: &str) -> bool {
-    message.starts_with(FAILURE)
+    message.starts_with(FAILURE_PREFIX)
 }
 
 /// Runs `work`, which calls the policy `name`, and catches any panic.
@@ -92,12 +92,12 @@ pub fn is_policy_failure(message: &str) -> bool {
 pub fn catch_policy_panic<R>(name: &str, work: impl FnOnce() -> R) -> Result<R, String> {
     // Asserting unwind safety is sound, because an instance is never used again after it has panicked.
     catch_unwind(AssertUnwindSafe(work)).map_err(|payload| match payload.downcast_ref() {
-        Some(Reason(what)) => failure_message(name, what),
+        Some(Reason(reason)) => failure_message(name, reason),
         None => failure_message(name, &format!("panicked: {}", message(&*payload))),
     })
 }
 
-fn guarded<R>(name: &str, work: impl FnOnce() -> R) -> R {
+fn run_guarded<R>(name: &str, work: impl FnOnce() -> R) -> R {
     // The panic hook has already reported the policy's panic with its location. `resume_unwind` skips the hook.
     catch_policy_panic(name, work).unwrap_or_else(|message| resume_unwind(Box::new(message)))
 }

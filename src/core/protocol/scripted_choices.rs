@@ -1,23 +1,23 @@
-//! What a script prescribes for an operation where its coordinator would leave a choice to chance.
+//! Scripted overrides for the random choices that a coordinator makes during an operation.
 
 use crate::kernel::ids::NodeId;
 
-/// The outcomes of a coordinator's random choices. They change nothing that the configuration decides.
+/// The outcomes of a coordinator's random choices. They never override the configuration.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct ScriptedChoices {
-    /// The replicas that a read prefers, the first most, if their order is random or follows their speed.
+    /// The replicas that a read prefers, best first, if the read order is random or latency-based.
     pub read_order: Vec<NodeId>,
-    /// Likewise the nodes that a write is forwarded to, as its coordinator or as the relay of a region.
+    /// The preferred nodes to forward a write to, as its coordinator or as a region's relay.
     pub forward_order: Vec<NodeId>,
-    /// Whether a read repairs, if that has a chance between 0 and 1.
+    /// Whether a read triggers read repair, if the probability is strictly between 0 and 1.
     pub read_repair: Option<bool>,
 }
 
 impl ScriptedChoices {
-    /// The node among `able` that a write is forwarded to, if the script names one of them.
+    /// Returns the first node of `forward_order` that is among `candidates`.
     #[cold]
-    pub(crate) fn forward_target(&self, able: &[NodeId]) -> Option<NodeId> {
-        self.forward_order.iter().copied().find(|node| able.contains(node))
+    pub(crate) fn forward_target(&self, candidates: &[NodeId]) -> Option<NodeId> {
+        self.forward_order.iter().copied().find(|node| candidates.contains(node))
     }
 }

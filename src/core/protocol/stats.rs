@@ -161,27 +161,27 @@ stats! {
     admission_waited: Sum,
     /// Requests that have left the admission queue.
     admission_dequeued: Sum,
-    /// The time that these had waited, in microseconds.
+    /// The total queueing time of dequeued requests, in microseconds.
     admission_wait: Sum,
     /// Requests that were refused because the admission queue was full, or because their time ran out in it.
     admission_refused: Sum,
     /// The time from admission to reply of all requests together, in microseconds. It is counted only under a limit.
     admission_busy: Sum,
-    /// The longest time that one batch of a transfer has taken of its throttle, in nanoseconds.
+    /// The longest time that one batch of a transfer was charged by its throttle, in nanoseconds.
     transfer_charge_max: Maximum,
-    /// The longest time that one batch of hints has taken of its throttle, in nanoseconds.
+    /// The longest time that one batch of hints was charged by its throttle, in nanoseconds.
     hints_charge_max: Maximum,
-    /// The longest time that one batch of anti-entropy has taken of its throttle, in nanoseconds.
+    /// The longest time that one batch of anti-entropy was charged by its throttle, in nanoseconds.
     exchange_charge_max: Maximum,
-    /// The part of `storage_busy` that falls on the workers for reads. It is counted only with stages.
+    /// The part of `storage_busy` spent by read workers. Counted only with stages.
     read_stage_busy: Sum,
-    /// The part that falls on the workers for writes.
+    /// The part of `storage_busy` spent by write workers.
     write_stage_busy: Sum,
     /// Gets that failed, and were not sent again, because this node's crash closed their connection.
     gets_closed: Sum,
-    /// Puts that failed so.
+    /// Puts that failed because a crash closed their connection.
     puts_closed: Sum,
-    /// The highest levels since an observer last asked for them.
+    /// The peak queue length since an observer last read the peaks.
     queue_length_peak: Maximum,
     hints_held_peak: Maximum,
     hints_bytes_peak: Maximum,
@@ -189,11 +189,11 @@ stats! {
     tree_bytes: Sum,
     /// Coordinated gets and puts that asked a stand-in.
     sloppy_requests: Sum,
-    /// The part of `hints_created` that read repair brought.
+    /// The part of `hints_created` caused by read repair.
     hints_by_read_repair: Sum,
-    /// Rounds of anti-entropy that were due, and began no exchange.
+    /// Rounds of anti-entropy that were due but started no exchange.
     rounds_skipped: Sum,
-    /// The work of all coordinators within clients. They are no nodes, so the totals of the first node carry it.
+    /// Requests of client-side coordinators. These are not nodes, so the first node's totals include them.
     client_requests: Sum,
     client_sloppy_requests: Sum,
     client_repairs_sent: Sum,
@@ -203,10 +203,10 @@ stats! {
     stand_in_repairs: Sum,
     /// Keys received through anti-entropy that did not change this node.
     exchange_unneeded: Sum,
-    /// Gets that were still unanswered at a peer timeout, and then asked another node. The first node also carries
-    /// those of coordinators within clients.
+    /// Gets that were still unanswered at a peer timeout, and then asked another node. The first node's total includes
+    /// client-side coordinators.
     reads_past_peer_timeout: Sum,
-    /// Puts and deletes that did so, including those that were forwarded to a silent node.
+    /// Puts and deletes that asked another node after a peer timeout, including those forwarded to a silent node.
     writes_past_peer_timeout: Sum,
 }
 
@@ -235,7 +235,7 @@ impl Stats {
         }
     }
 
-    /// To be called before hints are removed, with the time at which the oldest was stored.
+    /// Updates the maximum hint age from the oldest hint's creation time. Call this before removing hints.
     pub(crate) fn record_hint_age(&mut self, oldest_at: Option<SimTime>, now: SimTime) {
         self.hints_age_max = self.hints_age_max.max(oldest_at.map_or(0, |at| now.since(at).0));
     }
@@ -251,7 +251,7 @@ impl Stats {
         }
     }
 }
-/// The highest levels of a node in some time.
+/// The peak values of a node's gauges over an interval.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Peaks {
     pub queue_length: u64,

@@ -1,10 +1,10 @@
 //! Admission of requests at a coordinator, and their deadlines.
 //!
-//! A request holds a place from when it asks its replicas until the reply to its client, as a thread would. Late
-//! answers, read repair and forwarding hold none. So slow requests delay all others at the node, and the queues of
+//! A request holds a permit, like a thread, from contacting its replicas until replying to its client. Late responses,
+//! read repair and forwarding need no permit. Slow requests therefore delay all others at the node, and the queues of
 //! replicas stay bounded.
 //!
-//! A waiting request needs no timer. All admitted requests arrived before it, so they end before its own time is up.
+//! A queued request needs no timer: all admitted requests arrived earlier, so they end before its deadline.
 
 use std::collections::VecDeque;
 
@@ -23,20 +23,20 @@ use crate::protocol::operation::{Outcome, RequestId};
 #[derive(Debug)]
 pub(in crate::node) enum IncomingRequest {
     Get(RequestHeader),
-    /// With its sender: the client, or the node that forwarded it.
+    /// A put and its sender: the client, or the node that forwarded it.
     Put(Endpoint, IncomingPut),
 }
 
-/// The places of a coordinator, and the requests that wait for one. Without a limit it stays empty.
+/// A coordinator's admission permits and wait queue. Unused if no limit is configured.
 #[derive(Debug, Default)]
 pub(crate) struct Admission {
-    /// Whether a new request must wait: all places are taken, or others wait already.
+    /// Whether a new request must wait: all permits are taken, or the queue is not empty.
     pub is_closed: bool,
-    /// Whether the process waits for its requests to end, and refuses new ones.
+    /// Whether the process is draining its requests and refusing new ones.
     pub is_stopping: bool,
     is_timer_set: bool,
     admitted: u32,
-    /// With their arrival times, oldest first.
+    /// The queued requests and their arrival times, oldest first.
     waiting: VecDeque<(SimTime, IncomingRequest)>,
 }
 
@@ -45,14 +45,15 @@ impl Admission {
         self.waiting.len()
     }
 
-    /// The request that is admitted next, with its arrival time.
+    /// Returns the arrival time and header of the next request to admit.
     pub fn oldest_waiting(&self) -> Option<(SimTime, RequestHeader)> {
         let (arrived_at, IncomingRequest::Get(header) | IncomingRequest::Put(_, IncomingPut { header, .. })) =
             self.waiting.front()?;
         Some((*arrived_at, *header))
     }
 
-    /// The waiting requests that came straight from a client. The node that has forwarded a put still answers for it.
+    /// Returns the queued requests that came directly from a client. A forwarded put remains the forwarder's
+    /// responsibility.
     pub fn queued_client_requests(&self) -> impl Iterator<Item = RequestHeader> {
         self.waiting.iter().filter_map(|(_, incoming)| match incoming {
             IncomingRequest::Get(header) => Some(*header),
@@ -60,7 +61,7 @@ impl Admission {
         })
     }
 
-    /// For how many microseconds the requests that hold a place have held it, together.
+    /// Returns the total time, in microseconds, for which the current permits have been held.
     pub fn total_in_flight_micros(&self, requests: &Requests, now: SimTime) -> u64 {
         let holders = requests.unanswered().filter(|request| !matches!(request.state, RequestState::Forward { .. }));
         holders.take(self.admitted as usize).map(|request| microseconds(now.since(request.started_at))).sum()
@@ -71,17 +72,18 @@ fn microseconds(time: Span) -> u64 {
     (time.0 + 500) / 1_000
 }
 
-/// A coordinator inside a client stands for the libraries of all its sessions, and has no limits.
+/// Returns the admission limits. A client-side coordinator has none, because it represents the client libraries of all
+/// its sessions.
 fn limits(cx: &Context) -> RequestAdmission {
     if cx.is_client_coordinator() { RequestAdmission::default() } else { cx.shared.config.coordination.admission }
 }
 
-/// How long a put may take from its arrival, by the shorter of its own timeout and that of admission.
+/// Returns how long a put may take from its arrival: the shorter of the put timeout and the admission timeout.
 #[inline(always)]
 pub(super) fn put_time_budget(cx: &Context, header: RequestHeader) -> Option<Span> {
     let timeout = profile(cx, header.profile).put_timeout;
     match cx.shared.config.coordination.admission.timeout {
-        Some(longest) => Some(timeout.map_or(longest, |timeout| timeout.min(longest))),
+        Some(admission_timeout) => Some(timeout.map_or(admission_timeout, |timeout| timeout.min(admission_timeout))),
         None => timeout,
     }
 }
@@ -92,9 +94,9 @@ impl IncomingRequest {
         cx.out.report(|| NodeEvent::Admission { op: header.op, key: header.key, step });
     }
 
-    fn refuse(self, cx: &mut Context, why: AdmissionEvent) {
-        cx.stats.admission_refused += u64::from(why != AdmissionEvent::Stopping);
-        self.report(cx, why);
+    fn refuse(self, cx: &mut Context, reason: AdmissionEvent) {
+        cx.stats.admission_refused += u64::from(reason != AdmissionEvent::Stopping);
+        self.report(cx, reason);
         match self {
             IncomingRequest::Get(header) => {
                 cx.out.reply_to_client(header, get::error_reply(cx, Outcome::NoCoordinator))
@@ -111,8 +113,8 @@ impl IncomingRequest {
         }
         let RequestAdmission { limit, queue, .. } = limits(cx);
         let admission = &cx.memory.admission;
-        let present = u64::from(admission.admitted) + admission.waiting.len() as u64;
-        if limit.zip(queue).is_some_and(|(limit, queue)| present >= u64::from(limit) + u64::from(queue)) {
+        let occupancy = u64::from(admission.admitted) + admission.waiting.len() as u64;
+        if limit.zip(queue).is_some_and(|(limit, queue)| occupancy >= u64::from(limit) + u64::from(queue)) {
             return self.refuse(cx, AdmissionEvent::QueueFull);
         }
         self.report(cx, AdmissionEvent::Queued { ahead: admission.waiting.len() as u32 });
@@ -121,10 +123,10 @@ impl IncomingRequest {
     }
 }
 
-/// Calls the next request if a place is free. It begins in a step of its own, because the request that has left the
-/// place is still being handled.
+/// Schedules admission of the next request if a permit is free. Admission runs in a separate step, because the request
+/// that released the permit is still being handled.
 #[inline(always)]
-fn call_next(cx: &mut Context, limit: u32) {
+fn schedule_next_admission(cx: &mut Context, limit: u32) {
     let admission = &mut cx.memory.admission;
     let is_full = admission.admitted >= limit;
     let has_waiting = !admission.waiting.is_empty();
@@ -134,27 +136,31 @@ fn call_next(cx: &mut Context, limit: u32) {
     }
 }
 
-/// Replies to the client of an admitted request, which frees its place.
+/// Replies to the client of an admitted request, and releases its permit.
 #[inline(always)]
 pub(super) fn reply(cx: &mut Context, request: &Request, reply: Message) {
     cx.out.reply_to_client(request.header, reply);
     if cx.memory.admission.admitted > 0 {
-        free_place(cx, request.started_at);
+        release_permit(cx, request.started_at);
     }
 }
 
 #[inline(never)]
-fn free_place(cx: &mut Context, admitted_at: SimTime) {
+fn release_permit(cx: &mut Context, admitted_at: SimTime) {
     cx.memory.admission.admitted -= 1;
     cx.stats.admission_busy += microseconds(cx.now.since(admitted_at));
-    call_next(cx, cx.shared.config.coordination.admission.limit.expect("places are counted only under a limit"));
+    schedule_next_admission(
+        cx,
+        cx.shared.config.coordination.admission.limit.expect("permits are counted only under a limit"),
+    );
 }
 
 impl Requests {
-    /// Takes the oldest request out of the queue, and begins it unless its time is up.
+    /// Dequeues the oldest request, and starts it unless it has expired.
     pub(in crate::node) fn admit_next(&mut self, cx: &mut Context) {
         let RequestAdmission { limit, timeout, .. } = limits(cx);
-        let (arrived_at, next) = cx.memory.admission.waiting.pop_front().expect("the timer was set for it");
+        let (arrived_at, next) =
+            cx.memory.admission.waiting.pop_front().expect("the timer is set only if a request is queued");
         let waited = cx.now.since(arrived_at);
         cx.stats.admission_dequeued += 1;
         cx.stats.admission_wait += microseconds(waited);
@@ -168,10 +174,10 @@ impl Requests {
             }
         }
         cx.memory.admission.is_timer_set = false;
-        call_next(cx, limit.expect("requests wait only under a limit"));
+        schedule_next_admission(cx, limit.expect("requests wait only under a limit"));
     }
 
-    /// Gives a request that has just been opened its place and its deadline.
+    /// Assigns a permit and a deadline to a newly opened request.
     #[inline(always)]
     pub(super) fn admit(&mut self, cx: &mut Context, id: RequestId, arrived_at: SimTime) {
         if cx.shared.limits_requests {
@@ -187,10 +193,12 @@ impl Requests {
             admission.admitted += 1;
             admission.is_closed |= admission.admitted >= limit;
         }
-        let request = self.open.get_mut(id).expect("it has just begun");
+        let request = self.open.get_mut(id).expect("the request was just opened");
         let mut deadline = timeout_of(cx, request).map_or(Message::NO_DEADLINE, |timeout| cx.now + timeout);
-        if let Some(earlier) = timeout.map(|timeout| arrived_at + timeout).filter(|at| *at < deadline) {
-            deadline = earlier;
+        if let Some(admission_deadline) =
+            timeout.map(|timeout| arrived_at + timeout).filter(|expires_at| *expires_at < deadline)
+        {
+            deadline = admission_deadline;
             cx.out.set_background_timer(deadline.since(cx.now), BackgroundTimer::Deadline(id));
         }
         if cx.shared.config.coordination.propagates_deadline {

@@ -33,10 +33,10 @@ pub(in crate::node) struct IncomingPut {
     pub put: Rc<Put>,
 }
 
-/// Builds the reply to a rejected put. If an earlier try may still succeed on another node (`again`), the outcome is
-/// unknown, so the client gets a timeout instead of a definite failure.
-fn failure_reply(outcome: Outcome, again: bool) -> Message {
-    Message::PutReply { outcome: if again { Outcome::Timeout } else { outcome }, version: None }
+/// Builds the reply to a rejected put. If an earlier try may still succeed on another node (`maybe_duplicate`), the
+/// outcome is unknown, so the client gets a timeout instead of a definite failure.
+fn failure_reply(outcome: Outcome, maybe_duplicate: bool) -> Message {
+    Message::PutReply { outcome: if maybe_duplicate { Outcome::Timeout } else { outcome }, version: None }
 }
 
 /// Rejects a put with `outcome`. The answer goes to the sender: the client, or the node that forwarded the put.
@@ -52,9 +52,9 @@ pub(super) fn refuse(cx: &mut Context, from: Endpoint, arrival: &IncomingPut, ou
     }
 }
 
-/// The nodes that may coordinate a put: the first N healthy nodes of the preference list. A strict quorum has no
-/// stand-ins, so it allows only the healthy nodes among the first N.
-fn able_to_coordinate(
+/// Returns the nodes that may coordinate a put: the first N healthy nodes of the preference list. A strict quorum has
+/// no stand-ins, so it allows only the healthy nodes among the first N.
+fn eligible_coordinators(
     list: &[NodeId],
     profile: QuorumSettings,
     is_healthy: impl Fn(NodeId) -> bool,
@@ -67,23 +67,24 @@ fn able_to_coordinate(
     list.iter().copied().filter(move |&node| is_healthy(node)).take(n)
 }
 
-/// The distinct nodes that may coordinate a put on a ring like Riak's, where one node may hold several of the N
+/// Returns the distinct nodes that may coordinate a put on a ring like Riak's, where one node may hold several of the N
 /// replicas.
 #[inline(never)]
-fn able_vnodes(
+fn eligible_vnode_coordinators(
     ring: &Ring,
     segment: SegmentId,
     profile: QuorumSettings,
     is_healthy: &dyn Fn(NodeId) -> bool,
 ) -> SmallVec<[NodeId; 8]> {
-    let mut able = SmallVec::new();
-    for node in able_to_coordinate(&vnodes::preference_list(ring, segment, profile.n, is_healthy), profile, is_healthy)
+    let mut eligible = SmallVec::new();
+    for node in
+        eligible_coordinators(&vnodes::preference_list(ring, segment, profile.n, is_healthy), profile, is_healthy)
     {
-        if !able.contains(&node) {
-            able.push(node);
+        if !eligible.contains(&node) {
+            eligible.push(node);
         }
     }
-    able
+    eligible
 }
 
 /// Whether this node may coordinate a write of the key.
@@ -94,80 +95,81 @@ fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: QuorumSet
     let ring = &placement.ring;
     let segment = cx.shared.keys.segment(key);
     let list = if ring.has_vnodes() {
-        &able_vnodes(ring, segment, profile(cx, id), &|node| cx.trusts(node))[..]
+        &eligible_vnode_coordinators(ring, segment, profile(cx, id), &|node| cx.trusts(node))[..]
     } else {
         ring.list(segment)
     };
-    let mut able = able_to_coordinate(list, profile_on(cx, placement, id), |node| cx.trusts(node));
+    let mut eligible = eligible_coordinators(list, profile_on(cx, placement, id), |node| cx.trusts(node));
     match cx.shared.config.coordination.write_coordinator {
         WriteCoordinator::Contacted => true,
-        WriteCoordinator::First => able.next() == Some(cx.id),
+        WriteCoordinator::First => eligible.next() == Some(cx.id),
         WriteCoordinator::AnyOfList | WriteCoordinator::Polled | WriteCoordinator::FastestReader => {
-            able.any(|node| node == cx.id)
+            eligible.any(|node| node == cx.id)
         }
     }
 }
 
-/// The nodes that a put can be forwarded to, without the nodes in `tried`. Suspects are candidates only if no healthy
-/// node is left.
+/// Returns the nodes that a put can be forwarded to, excluding the nodes in `tried`. Suspects are candidates only if no
+/// healthy node is left.
 #[inline(never)]
 fn candidates(cx: &Context, placement: &Placement, header: RequestHeader, tried: &[NodeId]) -> SmallVec<[NodeId; 8]> {
     let ring = &placement.ring;
     let segment = cx.shared.keys.segment(header.key);
-    let among = |passes: &dyn Fn(NodeId) -> bool| -> SmallVec<[NodeId; 8]> {
-        let passes = |node| passes(node) && !tried.contains(&node);
+    let candidates_where = |is_allowed: &dyn Fn(NodeId) -> bool| -> SmallVec<[NodeId; 8]> {
+        let is_allowed = |node| is_allowed(node) && !tried.contains(&node);
         if ring.has_vnodes() {
-            return able_vnodes(ring, segment, profile(cx, header.profile), &passes);
+            return eligible_vnode_coordinators(ring, segment, profile(cx, header.profile), &is_allowed);
         }
-        able_to_coordinate(ring.list(segment), profile_on(cx, placement, header.profile), passes).collect()
+        eligible_coordinators(ring.list(segment), profile_on(cx, placement, header.profile), is_allowed).collect()
     };
-    let healthy = among(&|node| cx.trusts(node));
+    let healthy = candidates_where(&|node| cx.trusts(node));
     let tries_suspects = !cx.shared.certain && cx.shared.config.coordination.unavailable == Unavailable::Tried;
-    if healthy.is_empty() && tries_suspects { among(&|_| true) } else { healthy }
+    if healthy.is_empty() && tries_suspects { candidates_where(&|_| true) } else { healthy }
 }
 
 /// Chooses the node to forward a put to, by the configured rule and without the nodes in `tried`.
 #[inline(always)]
 fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &IncomingPut, tried: &[NodeId]) -> Option<NodeId> {
     let RequestHeader { op, attempt, key, .. } = arrival.header;
-    let able = if tried.is_empty() && cx.memory.detector.is_quiescent() {
+    let eligible = if tried.is_empty() && cx.memory.detector.is_quiescent() {
         placement.ring.replicas_of(cx.shared.keys.segment(key), profile(cx, arrival.header.profile).n.into())
     } else {
         &candidates(cx, placement, arrival.header, tried)[..]
     };
     match cx.shared.config.coordination.write_coordinator {
-        _ if able.is_empty() => None,
-        WriteCoordinator::First => Some(able[0]),
-        WriteCoordinator::FastestReader if arrival.put.preferred.is_some_and(|node| able.contains(&node)) => {
+        _ if eligible.is_empty() => None,
+        WriteCoordinator::First => Some(eligible[0]),
+        WriteCoordinator::FastestReader if arrival.put.preferred.is_some_and(|node| eligible.contains(&node)) => {
             arrival.put.preferred
         }
         WriteCoordinator::AnyOfList
         | WriteCoordinator::FastestReader
         | WriteCoordinator::Polled
         | WriteCoordinator::Contacted => {
-            if let Some(picked) = cx.shared.scripted_choices(op).and_then(|picks| picks.forward_target(able)) {
-                return Some(picked);
+            if let Some(scripted) = cx.shared.scripted_choices(op).and_then(|choices| choices.forward_target(eligible))
+            {
+                return Some(scripted);
             }
             let bits = cx.shared.draws.bits(Purpose::Coordinator, cx.shared.draw_key(op), tag(0, 0, attempt));
-            Some(able[((u128::from(bits) * able.len() as u128) >> 64) as usize])
+            Some(eligible[((u128::from(bits) * eligible.len() as u128) >> 64) as usize])
         }
     }
 }
 
-/// How long a put that arrived at `began_at` may still wait for a coordinator.
-fn time_left(cx: &Context, header: RequestHeader, began_at: SimTime) -> Option<Span> {
-    put_time_budget(cx, header).map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(began_at).0)))
+/// Returns how much longer a put may still wait for a coordinator.
+fn time_left(cx: &Context, header: RequestHeader, arrived_at: SimTime) -> Option<Span> {
+    put_time_budget(cx, header).map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(arrived_at).0)))
 }
 
-/// Sets the timer of a forwarded put: to the time that its coordinator has for an answer, or to what is left of the
+/// Sets the timer of a forwarded put: to the forwarding timeout or the remainder of the
 /// overall `timeout`, whichever is shorter.
 #[inline(always)]
-fn set_forward_timer(cx: &mut Context, id: RequestId, began_at: SimTime, timeout: Option<Span>) {
+fn set_forward_timer(cx: &mut Context, id: RequestId, arrived_at: SimTime, timeout: Option<Span>) {
     let Some(wait) = cx.shared.config.coordination.forward_timeout().or(timeout) else { return };
-    match timeout.map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(began_at).0))) {
-        Some(left) if left < wait && began_at == cx.now => cx.out.set_timer(left, Timer::Deadline(id)),
+    match timeout.map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(arrived_at).0))) {
+        Some(remaining) if remaining < wait && arrived_at == cx.now => cx.out.set_timer(remaining, Timer::Deadline(id)),
         // Request timers have one queue for each duration, so an arbitrary duration needs a background timer.
-        Some(left) if left < wait => cx.out.set_background_timer(left, BackgroundTimer::Deadline(id)),
+        Some(remaining) if remaining < wait => cx.out.set_background_timer(remaining, BackgroundTimer::Deadline(id)),
         _ => cx.out.set_timer(wait, Timer::Peer(id)),
     }
 }
@@ -197,45 +199,40 @@ impl Requests {
     /// Polls all nodes that may coordinate a put. The first node to answer becomes the coordinator.
     #[inline(never)]
     fn poll(&mut self, cx: &mut Context, placement: &Placement, arrival: IncomingPut, tried: SmallVec<[NodeId; 3]>) {
-        let IncomingPut { header, arrived_at: began_at, put, .. } = arrival;
+        let IncomingPut { header, arrived_at, put, .. } = arrival;
         let polled = candidates(cx, placement, header, &tried);
         let request = self.open.insert(Request::new(
             header,
             1,
-            began_at,
+            arrived_at,
             (SmallVec::new(), 0),
             RequestState::Forward { put, tried },
         ));
         for node in polled {
             cx.out.send(Endpoint::node(node), header.op, header.attempt, Message::Poll { request });
         }
-        match time_left(cx, header, began_at).filter(|left| *left <= Coordination::POLL_TIMEOUT) {
-            Some(left) => cx.out.set_background_timer(left, BackgroundTimer::Deadline(request)),
+        match time_left(cx, header, arrived_at).filter(|remaining| *remaining <= Coordination::POLL_TIMEOUT) {
+            Some(remaining) => cx.out.set_background_timer(remaining, BackgroundTimer::Deadline(request)),
             None => cx.out.set_timer(Coordination::POLL_TIMEOUT, Timer::Late(request)),
         }
     }
 
-    /// Forwards a put to the node that answered the poll `first`, or to a random candidate if the poll timed out.
-    pub(in crate::node) fn end_poll(&mut self, cx: &mut Context, id: RequestId, first: Option<NodeId>) {
+    /// Forwards a put to `first_responder`, or to a random candidate if the poll timed out.
+    pub(in crate::node) fn end_poll(&mut self, cx: &mut Context, id: RequestId, first_responder: Option<NodeId>) {
         // The first answer or the timeout ends the poll, so later answers find no request.
-        let Some(Request { header, started_at: began_at, state: work, .. }) = self.open.remove(id) else { return };
-        let RequestState::Forward { put, tried } = work else {
+        let Some(Request { header, started_at, state, .. }) = self.open.remove(id) else { return };
+        let RequestState::Forward { put, tried } = state else {
             return unreachable_with_unique_ids("only a forward polls");
         };
         // A paused process may get here after the deadline.
-        if time_left(cx, header, began_at) == Some(Span::ZERO) {
+        if time_left(cx, header, started_at) == Some(Span::ZERO) {
             return cx.out.reply_to_client(header, failure_reply(Outcome::Timeout, true));
         }
         let placement = cx.placement();
-        let again = !tried.is_empty();
-        let arrival = IncomingPut {
-            header,
-            forwarder_request: RequestId::NONE,
-            arrived_at: began_at,
-            maybe_duplicate: again,
-            put,
-        };
-        let chosen = first.or_else(|| choose_coordinator(cx, &placement, &arrival, &tried));
+        let maybe_duplicate = !tried.is_empty();
+        let arrival =
+            IncomingPut { header, forwarder_request: RequestId::NONE, arrived_at: started_at, maybe_duplicate, put };
+        let chosen = first_responder.or_else(|| choose_coordinator(cx, &placement, &arrival, &tried));
         self.forward_to(cx, chosen, arrival, tried);
     }
 
@@ -247,28 +244,28 @@ impl Requests {
         arrival: IncomingPut,
         mut tried: SmallVec<[NodeId; 3]>,
     ) {
-        let IncomingPut { header, arrived_at: began_at, maybe_duplicate: again, put, .. } = arrival;
+        let IncomingPut { header, arrived_at, maybe_duplicate: again, put, .. } = arrival;
         let Some(to) = chosen else {
             cx.out.reply_to_client(header, failure_reply(Outcome::NoCoordinator, again));
             return;
         };
         cx.stats.forwarded += 1;
         tried.push(to);
-        let work = RequestState::Forward { put: Rc::clone(&put), tried };
-        let id = self.open.insert(Request::new(header, 1, began_at, (SmallVec::new(), 0), work));
+        let state = RequestState::Forward { put: Rc::clone(&put), tried };
+        let id = self.open.insert(Request::new(header, 1, arrived_at, (SmallVec::new(), 0), state));
         let RequestHeader { op, attempt, key, profile: profile_id, .. } = header;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };
         cx.out.send(Endpoint::node(to), op, attempt, message);
-        set_forward_timer(cx, id, began_at, put_time_budget(cx, header));
+        set_forward_timer(cx, id, arrived_at, put_time_budget(cx, header));
     }
 
     /// Ends a forwarded put that the coordinator has accepted or refused. A refusal is passed on to the client.
     pub(in crate::node) fn on_forward_ack(&mut self, cx: &mut Context, id: RequestId, refused: Option<Outcome>) {
         // A late or duplicate answer finds no request.
         if let Some(outcome) = refused
-            && let Some(Request { header, state: work, .. }) = self.open.get_mut(id)
+            && let Some(Request { header, state, .. }) = self.open.get_mut(id)
         {
-            match work {
+            match state {
                 RequestState::Forward { tried, .. } => {
                     cx.out.reply_to_client(*header, failure_reply(outcome, tried.len() > 1))
                 }
@@ -284,27 +281,26 @@ impl Requests {
     /// another.
     pub(super) fn on_forward_timeout(&mut self, cx: &mut Context, id: RequestId) {
         let Some(Request { state: RequestState::Forward { tried, .. }, .. }) = self.open.get_mut(id) else {
-            unreachable!("only a forward waits like this")
+            unreachable!("only a forwarded put has this timeout")
         };
         cx.out.reach(CoveragePoint::ForwardSilent);
         if tried.len() == 1 && cx.shared.config.coordination.peer_timeout.is_some() {
             super::instrumentation::waited_for_peer(cx, false);
         }
-        heartbeat::on_peer_timeout(cx, *tried.last().expect("it went to somebody"));
+        heartbeat::on_peer_timeout(cx, *tried.last().expect("the put was forwarded at least once"));
         self.retry_forward(cx, id);
     }
 
     /// Forwards a put to another node, or fails it if its overall timeout has passed.
     pub(super) fn retry_forward(&mut self, cx: &mut Context, id: RequestId) {
-        let Request { header, started_at: began_at, state: work, .. } =
-            self.open.remove(id).expect("the caller found it");
-        let RequestState::Forward { put, tried } = work else { unreachable!("only a forward is passed on") };
-        if time_left(cx, header, began_at) != Some(Span::ZERO) {
+        let Request { header, started_at, state, .. } = self.open.remove(id).expect("the request is open");
+        let RequestState::Forward { put, tried } = state else { unreachable!("only a forwarded put is retried") };
+        if time_left(cx, header, started_at) != Some(Span::ZERO) {
             let placement = cx.placement();
             let arrival = IncomingPut {
                 header,
                 forwarder_request: RequestId::NONE,
-                arrived_at: began_at,
+                arrived_at: started_at,
                 maybe_duplicate: true,
                 put,
             };
@@ -320,13 +316,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_healthy_nodes_of_the_list_may_coordinate_a_write() {
+    fn first_n_healthy_nodes_are_eligible_coordinators() {
         let list: Vec<NodeId> = (0..5).map(NodeId).collect();
-        let able = |quorum| {
+        let eligible = |quorum| {
             let profile = QuorumSettings::new((3, 2, 2), quorum, None);
-            able_to_coordinate(&list, profile, |node| node != NodeId(1)).map(|node| node.0).collect::<Vec<_>>()
+            eligible_coordinators(&list, profile, |node| node != NodeId(1)).map(|node| node.0).collect::<Vec<_>>()
         };
-        assert_eq!(able(Quorum::Sloppy), [0, 2, 3]);
-        assert_eq!(able(Quorum::Strict), [0, 2], "a strict quorum knows no stand-ins");
+        assert_eq!(eligible(Quorum::Sloppy), [0, 2, 3]);
+        assert_eq!(eligible(Quorum::Strict), [0, 2], "a strict quorum has no stand-ins");
     }
 }

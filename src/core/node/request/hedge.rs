@@ -15,11 +15,11 @@ const BUCKETS: usize = 128;
 /// exceeds it by at least 1.
 const EDGES: [u64; BUCKETS] = {
     let mut edges = [1; BUCKETS];
-    let mut at = 1;
-    while at < BUCKETS {
-        let next = (edges[at - 1] * 12 + 5) / 10;
-        edges[at] = if next == edges[at - 1] { next + 1 } else { next };
-        at += 1;
+    let mut index = 1;
+    while index < BUCKETS {
+        let next = (edges[index - 1] * 12 + 5) / 10;
+        edges[index] = if next == edges[index - 1] { next + 1 } else { next };
+        index += 1;
     }
     edges
 };
@@ -48,7 +48,7 @@ impl BucketResolution {
     }
 }
 
-/// A decaying histogram of read latencies, and the delay of speculative retries that follows from it.
+/// A decaying histogram of read latencies, and the delay of speculative retries derived from it.
 #[derive(Debug)]
 pub struct HedgeDelay {
     rules: HedgePercentile,
@@ -57,21 +57,22 @@ pub struct HedgeDelay {
     weights: BTreeMap<Span, f64>,
     /// The delay before it is clamped to the configured limits. `None` while there is neither a sample nor a timeout.
     delay: Option<Span>,
-    renews_at: SimTime,
-    /// How long before each multiple of the period the delay is renewed.
+    next_update_at: SimTime,
+    /// How long before each multiple of the period the delay is recomputed.
     phase: Span,
     warm_start: Option<WarmStart>,
 }
 
-/// The beginning of a run, in which estimates stand for the reads that a running cluster would have measured.
+/// The initial phase of a run, in which estimates substitute for the latencies that a running cluster would have
+/// measured.
 #[derive(Debug)]
 struct WarmStart {
     /// The estimated latencies of the reads so far, in ascending order, each with its count.
     estimates: Vec<(Span, u64)>,
-    /// The delay that follows from them.
+    /// The delay derived from `estimates`.
     delay: Span,
-    /// A renewal from this time on ends the warm start. An earlier one may only raise the delay, since the first few
-    /// reads say little about a percentile, but do show a queue.
+    /// An update at or after this time ends the warm start. An earlier update may only raise the delay, since the first
+    /// few reads say little about a percentile, but do show a queue.
     until: SimTime,
 }
 
@@ -93,43 +94,52 @@ impl HedgeDelay {
                 Some(rules.at_least)
             }
         };
-        let renews_at = next_multiple(now, rules.every);
-        HedgeDelay { rules, buckets, weights: BTreeMap::new(), delay, renews_at, phase: Span::ZERO, warm_start: None }
+        let next_update_at = next_multiple(now, rules.every);
+        HedgeDelay {
+            rules,
+            buckets,
+            weights: BTreeMap::new(),
+            delay,
+            next_update_at,
+            phase: Span::ZERO,
+            warm_start: None,
+        }
     }
 
-    /// Shifts the renewals, so that nodes are in step neither with each other nor with a fault at a round time.
+    /// Offsets the periodic updates, so that nodes are not synchronised with each other or with faults scheduled at
+    /// round times.
     pub fn with_phase(mut self, phase: Span, now: SimTime) -> HedgeDelay {
         self.phase = phase;
-        self.renews_at = self.next_renewal(now);
+        self.next_update_at = self.next_update(now);
         self
     }
 
-    fn next_renewal(&self, now: SimTime) -> SimTime {
+    fn next_update(&self, now: SimTime) -> SimTime {
         SimTime(next_multiple(now + self.phase, self.rules.every).0 - self.phase.0)
     }
 
-    /// Begins a warm start that lasts for at least a period. If it is `for_good`, measurements never count.
-    pub fn with_warm_start(self, for_good: bool) -> HedgeDelay {
+    /// Begins a warm start that lasts for at least a period. If `is_permanent` is set, measurements are never used.
+    pub fn with_warm_start(self, is_permanent: bool) -> HedgeDelay {
         let warm_start =
-            WarmStart { estimates: Vec::new(), delay: Span::ZERO, until: self.next_renewal(self.renews_at) };
-        let renews_at = if for_good { SimTime::MAX } else { self.renews_at };
-        HedgeDelay { warm_start: Some(warm_start), delay: Some(Span::ZERO), renews_at, ..self }
+            WarmStart { estimates: Vec::new(), delay: Span::ZERO, until: self.next_update(self.next_update_at) };
+        let next_update_at = if is_permanent { SimTime::MAX } else { self.next_update_at };
+        HedgeDelay { warm_start: Some(warm_start), delay: Some(Span::ZERO), next_update_at, ..self }
     }
 
-    /// During a warm start, counts the estimated latency of a read that begins.
+    /// Records the estimated latency of a new read during a warm start.
     pub fn record_estimate(&mut self, estimate: impl FnOnce() -> Span) {
         let Some(WarmStart { estimates, delay, .. }) = &mut self.warm_start else { return };
         let estimate = estimate();
-        match estimates.binary_search_by_key(&estimate, |(known, _)| *known) {
-            Ok(place) => estimates[place].1 += 1,
-            Err(place) => estimates.insert(place, (estimate, 1)),
+        match estimates.binary_search_by_key(&estimate, |(latency, _)| *latency) {
+            Ok(index) => estimates[index].1 += 1,
+            Err(index) => estimates.insert(index, (estimate, 1)),
         }
         let mut above = (1.0 - self.rules.percentile) * estimates.iter().map(|(_, count)| count).sum::<u64>() as f64;
-        let reaches = |(_, count): &&(Span, u64)| {
+        let reaches_percentile = |(_, count): &&(Span, u64)| {
             above -= *count as f64;
             above < 0.0
         };
-        let (latency, _) = estimates.iter().rev().find(reaches).unwrap_or(&estimates[0]);
+        let (latency, _) = estimates.iter().rev().find(reaches_percentile).unwrap_or(&estimates[0]);
         *delay = self.buckets.upper_edge(*latency);
     }
 
@@ -139,28 +149,28 @@ impl HedgeDelay {
         *self.weights.entry(self.buckets.upper_edge(latency)).or_default() += 1.0;
     }
 
-    /// The delay of the speculative retry for a read that begins at `now`.
+    /// Returns the speculative retry delay for a read that begins at `now`.
     pub fn delay_at(&mut self, now: SimTime) -> Option<Span> {
         self.advance(now);
-        let least = self.warm_start.as_ref().map_or(Span::ZERO, |warm| warm.delay).max(self.rules.at_least);
-        let delay = self.delay.map(|delay| delay.max(least));
+        let min_delay = self.warm_start.as_ref().map_or(Span::ZERO, |warm| warm.delay).max(self.rules.at_least);
+        let delay = self.delay.map(|delay| delay.max(min_delay));
         delay.into_iter().chain(self.rules.at_most).min()
     }
 
     /// Recomputes the delay and decays the counts, once in each period.
     fn advance(&mut self, now: SimTime) {
-        if now < self.renews_at {
+        if now < self.next_update_at {
             return;
         }
-        let next = self.next_renewal(now);
+        let next = self.next_update(now);
         match self.rules.of {
-            HedgeSamples::Reads => self.renew_from_reads(now, next.since(self.renews_at)),
-            HedgeSamples::Replies => self.renew_from_replies(now),
+            HedgeSamples::Reads => self.update_from_reads(now, next.since(self.next_update_at)),
+            HedgeSamples::Replies => self.update_from_replies(now),
         }
-        self.renews_at = next;
+        self.next_update_at = next;
     }
 
-    fn renew_from_reads(&mut self, now: SimTime, elapsed: Span) {
+    fn update_from_reads(&mut self, now: SimTime, elapsed: Span) {
         let total: f64 = self.weights.values().sum();
         if let Some(edge) = self.edge_at_rank(self.rules.percentile * total) {
             self.delay = Some(edge);
@@ -173,8 +183,8 @@ impl HedgeDelay {
     }
 
     /// Follows ScyllaDB's `table::get_coordinator_read_latency_percentile`, which rounds the rank, the delay and the
-    /// decayed counts down. A bucket with one sample is empty after one renewal, so low rates lead to earlier hedges.
-    fn renew_from_replies(&mut self, now: SimTime) {
+    /// decayed counts down. A bucket with one sample is empty after one update, so low rates lead to earlier hedges.
+    fn update_from_replies(&mut self, now: SimTime) {
         let total: f64 = self.weights.values().sum();
         match self.edge_at_rank((self.rules.percentile * total).floor()) {
             Some(edge) => {
@@ -183,7 +193,7 @@ impl HedgeDelay {
             }
             None => self.delay = Some(self.rules.at_least),
         }
-        // Reads trigger the renewals, so periods without reads cause no decay.
+        // Reads trigger the updates, so periods without reads cause no decay.
         let factor = self.decay_factor(self.rules.every);
         for weight in self.weights.values_mut() {
             *weight = (*weight * factor).floor();
@@ -237,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn the_delay_is_half_the_timeout_and_then_the_upper_edge_of_the_percentile() {
+    fn delay_starts_at_half_timeout_then_tracks_percentile() {
         assert!(EDGES.windows(3).any(|edges| edges == [924, 1109, 1331]));
         let mut delay = after_reads(RULES);
         assert_eq!(delay.delay_at(at(4)), Some(Span::from_ms(2_500)));
@@ -246,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_warm_start_ignores_a_kind_of_read_that_is_rarer_than_the_tail() {
+    fn warm_start_ignores_estimates_beyond_percentile() {
         let mut delay = HedgeDelay::new(RULES, BucketResolution::Coarse, None, at(0)).with_warm_start(false);
         let mut after = |reads: u32, us: u64| {
             for _ in 0..reads {
@@ -260,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_renewal_of_a_warm_start_may_only_raise_the_delay() {
+    fn first_update_after_warm_start_only_raises_delay() {
         let delays = |measured_us: u64| {
             let mut delay = HedgeDelay::new(RULES, BucketResolution::Coarse, None, at(0)).with_warm_start(false);
             delay.record_estimate(|| Span::from_us(1_000));
@@ -272,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delay_from_round_trips_has_whole_milliseconds_and_is_at_most_half_the_timeout() {
+    fn round_trip_delay_is_whole_ms_and_capped_at_half_timeout() {
         let rules = HedgePercentile { of: HedgeSamples::Replies, ..RULES };
         for (trip_us, delay_ms) in [(2_500, 2), (4_000_000, 2_500)] {
             let mut delay = HedgeDelay::new(rules, BucketResolution::Coarse, Some(Span::from_secs(5)), at(0));
@@ -281,8 +291,8 @@ mod tests {
         }
     }
 
-    /// Of 10 samples, the P99 has rank floor(9.9) = 9. One renewal later, the counts 8 and 2 have decayed to 7 and 1, and
-    /// the rank is floor(7.92) = 7.
+    /// Of 10 samples, the P99 has rank floor(9.9) = 9. One update later, the counts 8 and 2 have decayed to 7 and 1,
+    /// and the rank is floor(7.92) = 7.
     #[test]
     fn round_trip_counts_decay_in_integers() {
         let (every, half_life) = (Span::from_secs(1), Span::from_ms(6_600));
@@ -295,14 +305,14 @@ mod tests {
     }
 
     #[test]
-    fn old_samples_fade() {
+    fn old_samples_decay() {
         let mut delay = after_reads(RULES);
         delay.record(at(600), Span::from_us(1_200));
         assert_eq!(delay.delay_at(at(605)), Some(Span::from_us(1_331)));
     }
 
     #[test]
-    fn the_delay_keeps_to_its_limits() {
+    fn delay_is_clamped_to_limits() {
         let (at_least, at_most) = (Span::from_ms(2), Some(Span::from_ms(50)));
         let mut delay = after_reads(HedgePercentile { at_least, at_most, ..RULES });
         assert_eq!((delay.delay_at(at(4)), delay.delay_at(at(5))), (at_most, Some(at_least)));

@@ -16,16 +16,16 @@ use crate::version::{self, Scheme, Siblings, Version};
 /// Reports the coverage points of a new version: its timestamp is older than one that it should supersede, or the
 /// coordinator has issued counters that its stored versions do not show.
 #[inline(always)]
-pub(super) fn version_created(cx: &mut Context, key: KeyId, local: &Siblings, put: &Put, made: &Version) {
+pub(super) fn version_created(cx: &mut Context, key: KeyId, local: &Siblings, put: &Put, new_version: &Version) {
     match cx.disk.scheme {
         _ if !cx.out.interest.marks => {}
-        Scheme::LastWriteWins if made.stamp() < version::max_timestamp(local, &put.context) => {
+        Scheme::LastWriteWins if new_version.stamp() < version::max_timestamp(local, &put.context) => {
             cx.out.reach(CoveragePoint::StampBehind);
         }
         Scheme::LastWriteWins => {}
         Scheme::VectorClock { .. } | Scheme::Dotted => {
-            let shown = version::max_counter(local, cx.disk.actor);
-            if cx.disk.issued_counters.get(&key).is_some_and(|&issued| issued > shown) {
+            let max_stored = version::max_counter(local, cx.disk.actor);
+            if cx.disk.issued_counters.get(&key).is_some_and(|&issued| issued > max_stored) {
                 cx.out.reach(CoveragePoint::DotBeyondStored);
             }
         }
@@ -45,7 +45,7 @@ pub(super) fn put_coordinated(cx: &mut Context, header: RequestHeader, put: &Put
     }
 }
 
-/// A seeded bug: acknowledges a put when its copies are sent, before they are stored.
+/// Injects a seeded bug that acknowledges a put when its copies are sent, before they are stored.
 #[inline(always)]
 pub(super) fn writes_sent(
     requests: &mut Requests,
@@ -62,7 +62,7 @@ pub(super) fn writes_sent(
     }
 }
 
-/// A seeded bug: counts the coordinator's own copy twice towards W.
+/// Injects a seeded bug that counts the coordinator's own copy twice towards W.
 #[inline(always)]
 pub(super) fn write_counted(cx: &Context, request: &mut Request, from: NodeId, stored: bool) {
     if mutant::is(Mutant::OWN_COPY_COUNTS_TWICE) && stored && from == cx.id {
@@ -98,16 +98,16 @@ pub(super) fn read_counted(cx: &mut Context, target: &Target, siblings: Option<&
     if mutant::is(Mutant::STAND_IN_ANSWERS_FOR_OWNER) && target.owner.is_some() {
         *counted += 1;
     }
-    if target.owner.is_some() && siblings.is_some_and(|held| !held.is_empty()) {
+    if target.owner.is_some() && siblings.is_some_and(|versions| !versions.is_empty()) {
         cx.out.reach(CoveragePoint::ReadByStandIn);
     }
 }
 
-/// Notes that the target at index `place` is being asked.
+/// Records that the target at `index` is being contacted.
 #[inline(always)]
-pub(super) fn target_contacted(cx: &mut Context, request: &mut Request, place: usize) {
-    if let Some(owner) = request.targets[place].owner {
-        stand_in_asked(cx, request, request.targets[place].node, owner);
+pub(super) fn target_contacted(cx: &mut Context, request: &mut Request, index: usize) {
+    if let Some(owner) = request.targets[index].owner {
+        stand_in_asked(cx, request, request.targets[index].node, owner);
     }
 }
 
@@ -122,7 +122,7 @@ fn stand_in_asked(cx: &mut Context, request: &mut Request, stand_in: NodeId, own
     cx.out.record_trace_detail(TraceDetail::StandInAsked { op, key, stand_in, owner, is_write });
 }
 
-/// Keeps a put from being counted twice: its forwarding node has already waited for another coordinator.
+/// Prevents double counting of a put's peer timeout: the forwarding node has already waited for another coordinator.
 #[cold]
 pub(super) fn forward_retried(requests: &mut Requests, id: RequestId) {
     requests.open.get_mut(id).expect("the caller has just opened it").is_wait_counted = true;

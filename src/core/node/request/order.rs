@@ -48,21 +48,22 @@ impl Requests {
             };
             let scores = self.scores.get_or_insert_with(|| Box::new(LatencyScores::new(rules, cx.now)));
             scores.advance(cx.now);
-            let trusted = replicas.partition_point(|replica| cx.trusts(replica.node));
-            if snitch::sort_if_badness_exceeded(&mut replicas[..trusted], badness, |replica| scores.score(replica.node))
-            {
+            let trusted_count = replicas.partition_point(|replica| cx.trusts(replica.node));
+            if snitch::sort_if_badness_exceeded(&mut replicas[..trusted_count], badness, |replica| {
+                scores.score(replica.node)
+            }) {
                 cx.out.reach(CoveragePoint::OrderedByLatency);
             }
         } else if let Some(selector) = self.selector(cx, header) {
-            let trusted = replicas.partition_point(|replica| cx.trusts(replica.node));
-            if trusted > 0 {
-                selector.rank(cx.now, &mut replicas[..trusted]);
+            let trusted_count = replicas.partition_point(|replica| cx.trusts(replica.node));
+            if trusted_count > 0 {
+                selector.rank(cx.now, &mut replicas[..trusted_count]);
             }
         }
-        if let Some(picks) = cx.shared.scripted_choices(op)
+        if let Some(choices) = cx.shared.scripted_choices(op)
             && order.is_unpredictable()
         {
-            let rank = |node| picks.read_order.iter().position(|asked| *asked == node).unwrap_or(usize::MAX);
+            let rank = |node| choices.read_order.iter().position(|preferred| *preferred == node).unwrap_or(usize::MAX);
             sort::insertion_sort_by_key(replicas, |replica| (!cx.trusts(replica.node), rank(replica.node)));
         }
     }
@@ -72,15 +73,17 @@ impl Requests {
     fn selector(&mut self, cx: &Context, header: RequestHeader) -> Option<&mut Selector> {
         if self.selector.is_none() {
             let config = &cx.shared.config;
-            let draws = || {
+            let new_stream = || {
                 Stream::new(config.seed, Purpose::Selection, u64::from(cx.disk.incarnation) << 32 | u64::from(cx.id.0))
             };
             let policy: PolicyInstance<dyn ReplicaSelection> = match config.reads.order {
                 ReadOrder::LeastOutstanding => {
-                    PolicyInstance::new("least_outstanding", Box::new(LeastOutstanding), draws())
+                    PolicyInstance::new("least_outstanding", Box::new(LeastOutstanding), new_stream())
                 }
-                ReadOrder::TwoChoices => PolicyInstance::new("two_choices", Box::new(TwoChoices), draws()),
-                ReadOrder::Policy => config.selection.as_ref().expect("the order has its policy").instantiate(draws()),
+                ReadOrder::TwoChoices => PolicyInstance::new("two_choices", Box::new(TwoChoices), new_stream()),
+                ReadOrder::Policy => {
+                    config.selection.as_ref().expect("the order has its policy").instantiate(new_stream())
+                }
                 ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random | ReadOrder::Latency { .. } => return None,
             };
             let timeout = profile(cx, header.profile).timeout.unwrap_or(FALLBACK_TIMEOUT);

@@ -30,7 +30,7 @@ impl QuotaSet {
         self.quotas.iter().any(|quota| quota.scope == scope)
     }
 
-    fn is_in(&self, quota: &Quota, node: NodeId) -> bool {
+    fn is_in_region(&self, quota: &Quota, node: NodeId) -> bool {
         quota.region.is_none_or(|region| self.regions[node.index()] == region)
     }
 
@@ -40,7 +40,7 @@ impl QuotaSet {
             Scope::Owners => target.counts_toward_quorum && target.owner.is_none(),
             Scope::Any | Scope::Local | Scope::EachRegion => {
                 target.counts_toward_quorum
-                    && (self.is_in(quota, target.node) || mutant::is(Mutant::LOCAL_LEVEL_COUNTS_REMOTE))
+                    && (self.is_in_region(quota, target.node) || mutant::is(Mutant::LOCAL_LEVEL_COUNTS_REMOTE))
             }
         }
     }
@@ -78,16 +78,16 @@ impl QuotaSet {
 
     /// Whether `node` can replace `other`: every quota whose region includes `other` must also include `node`.
     pub fn can_replace(&self, node: NodeId, other: NodeId) -> bool {
-        self.quotas.iter().all(|quota| self.is_in(quota, node) || !self.is_in(quota, other))
+        self.quotas.iter().all(|quota| self.is_in_region(quota, node) || !self.is_in_region(quota, other))
     }
 
     /// Requires one more acknowledgement because of the pending replica `node`, in each quota that covers its region.
     /// `raises` selects the kinds of consistency level to which this applies.
     pub fn add_pending(&mut self, node: NodeId, raises: impl Fn(Scope) -> bool) {
-        for at in 0..self.quotas.len() {
-            let quota = self.quotas[at];
-            self.quotas[at].count += u32::from(
-                raises(quota.scope) && self.is_in(&quota, node) && !mutant::is(Mutant::PENDING_DOES_NOT_RAISE_W),
+        for index in 0..self.quotas.len() {
+            let quota = self.quotas[index];
+            self.quotas[index].count += u32::from(
+                raises(quota.scope) && self.is_in_region(&quota, node) && !mutant::is(Mutant::PENDING_DOES_NOT_RAISE_W),
             );
         }
     }

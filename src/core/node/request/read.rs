@@ -1,5 +1,4 @@
-//! The answers that one get has collected, and the decision what to do next. This file knows no messages and no clock;
-//! `get` sends and waits.
+//! Collects the responses to a get and decides its next step. Messages and timers are left to `get`.
 
 use smallvec::SmallVec;
 
@@ -35,7 +34,7 @@ pub struct ReadState {
     pub is_second_round: bool,
 }
 
-/// What an undecided read does next.
+/// The next step of an undecided read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ReadAction {
     Wait,
@@ -49,18 +48,18 @@ pub enum ReadAction {
     Fail,
 }
 
-fn is_value(target: &Target) -> bool {
+fn requests_full_value(target: &Target) -> bool {
     target.part != ReadPart::Digest
 }
 
 impl ReadState {
     #[inline(always)]
-    pub fn new(repairs: bool) -> ReadState {
+    pub fn new(repair_enabled: bool) -> ReadState {
         ReadState {
             replies: SmallVec::new(),
             stand_ins: Vec::new(),
             blocking_repair: None,
-            repair_enabled: repairs,
+            repair_enabled,
             is_second_round: false,
         }
     }
@@ -72,34 +71,34 @@ impl ReadState {
     }
 
     pub fn merged(&self, scheme: Scheme) -> Siblings {
-        Siblings::merged(scheme, self.replies.iter().map(|(_, held)| held))
+        Siblings::merged(scheme, self.replies.iter().map(|(_, versions)| versions))
     }
 
     /// Records the versions that `target` has answered with.
     #[inline(always)]
-    pub fn add_reply(&mut self, target: &Target, held: Siblings) {
+    pub fn add_reply(&mut self, target: &Target, versions: Siblings) {
         if let Some(owner) = target.owner {
             self.stand_ins.push((self.replies.len(), owner));
         }
-        self.replies.push((target.node, held));
+        self.replies.push((target.node, versions));
     }
 
-    /// Takes an answer that may be a digest, or a "not found" that does not count. `is_decided` says that the get already
-    /// has its quorum.
+    /// Records a response that may be a digest, or a "not found" that does not count. `is_decided` says that the get
+    /// already has its quorum.
     #[inline(always)]
     pub fn record_response(
         &mut self,
         target: &mut Target,
-        held: Siblings,
+        versions: Siblings,
         not_found: NotFoundPolicy,
         is_decided: bool,
     ) {
-        if not_found != NotFoundPolicy::Counts && held.is_empty() {
+        if not_found != NotFoundPolicy::Counts && versions.is_empty() {
             target.reply_state = ReplyState::NotFound;
         }
         // A late digest is of no use to read repair, because it does not show which version is newer.
-        if !is_decided || is_value(target) {
-            self.add_reply(target, held);
+        if !is_decided || requests_full_value(target) {
+            self.add_reply(target, versions);
         }
     }
 
@@ -107,13 +106,15 @@ impl ReadState {
     #[inline(always)]
     pub fn next_with_quorum(&self, targets: &[Target]) -> ReadAction {
         let answered = || targets.iter().filter(|target| target.reply_state == ReplyState::Answered);
-        if answered().all(is_value) {
+        if answered().all(requests_full_value) {
             return ReadAction::Reply;
         }
-        let has_value = answered().any(is_value);
+        let has_value = answered().any(requests_full_value);
         if has_value && (self.replies_agree() || mutant::is(Mutant::IGNORES_DIGEST_MISMATCH)) {
             ReadAction::Reply
-        } else if !has_value && targets.iter().any(|target| is_value(target) && target.reply_state.is_outstanding()) {
+        } else if !has_value
+            && targets.iter().any(|target| requests_full_value(target) && target.reply_state.is_outstanding())
+        {
             ReadAction::Wait
         } else {
             ReadAction::StartSecondRound
@@ -151,15 +152,15 @@ impl ReadState {
         self.is_second_round = true;
         self.replies.clear();
         self.stand_ins.clear();
-        let mut places = SmallVec::new();
-        for (place, target) in targets.iter_mut().enumerate() {
+        let mut indices = SmallVec::new();
+        for (index, target) in targets.iter_mut().enumerate() {
             if !matches!(target.reply_state, ReplyState::Failed | ReplyState::Replaced) {
                 target.reply_state = ReplyState::Waiting;
                 target.part = ReadPart::DataAfterMismatch;
-                places.push(place);
+                indices.push(index);
             }
         }
-        places
+        indices
     }
 }
 
@@ -175,7 +176,7 @@ mod tests {
     use crate::version::Value;
     use ReadPart::{Data, DataAfterMismatch, Digest};
 
-    /// What a replica answers.
+    /// A replica's response.
     #[derive(Clone, Copy)]
     enum Answer {
         Old,
@@ -211,15 +212,15 @@ mod tests {
             Request::new(header, 2, SimTime::ZERO, (targets, 0), RequestState::Get(ReadState::new(false)));
         let (mut read, mut steps) = (ReadState::new(false), Vec::new());
         for &(node, answer) in answers {
-            let held = match answer {
+            let versions = match answer {
                 Old => Some(Siblings::one(old.clone())),
                 New => Some(Siblings::one(new.clone())),
                 Nothing => Some(Siblings::new()),
                 Error => None,
             };
-            let place = request.record_response((NodeId(node), 0), held.is_some()).expect("it was asked");
-            if let Some(held) = held {
-                read.record_response(&mut request.targets[place], held, not_found, false);
+            let index = request.record_response((NodeId(node), 0), versions.is_some()).expect("it was asked");
+            if let Some(versions) = versions {
+                read.record_response(&mut request.targets[index], versions, not_found, false);
             }
             request.counted =
                 request.targets.iter().filter(|target| target.reply_state == ReplyState::Answered).count() as u8;
@@ -233,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_differ_are_an_answer_and_digests_that_differ_are_not() {
+    fn only_digest_mismatch_starts_second_round() {
         let next = |parts: &[ReadPart], answers: &[(u32, Answer)]| steps(parts, NotFoundPolicy::Counts, answers).0;
         assert_eq!(next(&[Data, Data], &[(0, Old), (1, New)]), [ReadAction::Wait, ReadAction::Reply]);
         assert_eq!(next(&[Data, Digest], &[(0, New), (1, New)]), [ReadAction::Wait, ReadAction::Reply]);
@@ -241,13 +242,13 @@ mod tests {
     }
 
     #[test]
-    fn digests_alone_wait_for_the_value_while_it_can_come() {
+    fn digest_only_quorum_waits_for_outstanding_value() {
         let (next, ..) = steps(&[Data, Digest, Digest], NotFoundPolicy::Counts, &[(1, New), (2, New), (0, Error)]);
         assert_eq!(next, [ReadAction::Wait, ReadAction::Wait, ReadAction::StartSecondRound]);
     }
 
     #[test]
-    fn the_second_round_forgets_the_first_and_leaves_out_who_has_failed() {
+    fn second_round_clears_replies_and_skips_failed_targets() {
         let (_, mut read, mut targets) =
             steps(&[Data, Digest, Digest], NotFoundPolicy::Counts, &[(1, Error), (0, Old)]);
         assert_eq!(read.start_second_round(&mut targets)[..], [0, 2]);
@@ -259,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_ends_as_soon_as_too_few_are_left() {
+    fn read_ends_once_quorum_is_unreachable() {
         let last = |not_found, answers: &[(u32, Answer)]| steps(&[Data; 3], not_found, answers).0[answers.len() - 1];
         assert_eq!(last(NotFoundPolicy::Counts, &[(0, Error)]), ReadAction::Wait);
         assert_eq!(last(NotFoundPolicy::Counts, &[(0, Error), (1, Error)]), ReadAction::Fail);

@@ -41,8 +41,8 @@ pub(super) fn request_reap_if_all_agree(
     }
     let placement = cx.placement();
     let owners = placement.ring.replicas_of(cx.shared.keys.segment(key), placement.ring.replicas());
-    let has_them = |owner: &NodeId| replies.iter().any(|(node, held)| node == owner && held.same(first));
-    if !owners.iter().skip(usize::from(mutant::is(Mutant::REAPS_TOMBSTONE_EARLY))).all(has_them) {
+    let has_tombstones = |owner: &NodeId| replies.iter().any(|(node, versions)| node == owner && versions.same(first));
+    if !owners.iter().skip(usize::from(mutant::is(Mutant::REAPS_TOMBSTONE_EARLY))).all(has_tombstones) {
         return;
     }
     cx.out.reach(CoveragePoint::ReapingOrdered);
@@ -50,8 +50,8 @@ pub(super) fn request_reap_if_all_agree(
         if owner == cx.id {
             tombstones::on_reap_request(cx, key, first.clone());
         } else {
-            let order = Message::Reap { key, tombstones: Box::new(first.clone()) };
-            cx.out.send(Endpoint::node(owner), op, attempt, order);
+            let message = Message::Reap { key, tombstones: Box::new(first.clone()) };
+            cx.out.send(Endpoint::node(owner), op, attempt, message);
         }
     }
 }
@@ -76,14 +76,14 @@ impl Requests {
         let targets = owners
             .iter()
             .map(|&owner| quorum::make_target(target_rules(cx, owners, profile, Access::Read), owner, None));
-        let work = RequestState::Get(ReadState::new(false));
-        let read = Request::new(header, owners.len() as u8, cx.now, (targets.collect(), 0), work);
+        let state = RequestState::Get(ReadState::new(false));
+        let read = Request::new(header, owners.len() as u8, cx.now, (targets.collect(), 0), state);
         // No client waits for this get.
         let id = self.open.insert(read.already_answered());
         cx.out.set_timer(profile.timeout.unwrap_or(FALLBACK_TIMEOUT), Timer::Late(id));
-        for (place, &owner) in owners.iter().enumerate() {
+        for (index, &owner) in owners.iter().enumerate() {
             let read = self.open.get_mut(id).expect("an answered get stays open while it has owners to ask");
-            let message = replica_message(id, read, &read.targets[place], false);
+            let message = replica_message(id, read, &read.targets[index], false);
             self.send(cx, owner, (header.op, header.attempt), message);
         }
     }

@@ -29,8 +29,8 @@ impl Requests {
         let placement = cx.shared.placement(view);
         let profile = profile(cx, request.header.profile);
         let owners = placement.ring.replicas_of(cx.shared.keys.segment(key), profile.n.into());
-        let is_pending = request.level_state.as_ref().is_some_and(|level_state| !level_state.pending.is_empty());
-        if access == Access::Write && (owners.contains(&from) || is_pending || mutant::is(Mutant::COUNTS_FORMER_OWNER))
+        let has_pending = request.level_state.as_ref().is_some_and(|level_state| !level_state.pending.is_empty());
+        if access == Access::Write && (owners.contains(&from) || has_pending || mutant::is(Mutant::COUNTS_FORMER_OWNER))
         {
             // The former owner has stored the write, and counts in two cases. An operation with a larger N of its own
             // is meant to reach beyond the owners. And pending replicas have already raised W to make up for the node
@@ -43,9 +43,8 @@ impl Requests {
         let new_owner = owners.iter().find(|&&node| {
             let may_answer = cx.trusts(node) || !cx.shared.certain;
             let counts = access == Access::Write || quorum::make_target(rules, node, None).counts_toward_quorum;
-            let serves_the_level =
-                request.level_state.as_ref().is_none_or(|level| level.quotas.can_replace(node, from));
-            is_needed && !request.has_tried(node) && may_answer && counts && serves_the_level
+            let satisfies_level = request.level_state.as_ref().is_none_or(|level| level.quotas.can_replace(node, from));
+            is_needed && !request.has_tried(node) && may_answer && counts && satisfies_level
         });
         let Some(&new_owner) = new_owner else {
             return match access {

@@ -22,45 +22,39 @@ impl Requests {
     /// Sends a put to its targets from index `first` on: directly, or through one node of each remote region if remote
     /// writes are relayed.
     pub(super) fn send_writes_by_region(&mut self, cx: &mut Context, id: RequestId, first: usize) {
-        let request = self.open.get_mut(id).expect("it has just begun");
+        let request = self.open.get_mut(id).expect("the request was just opened");
         let RequestHeader { op, attempt, key, .. } = request.header;
         let RequestState::Put { version } = &request.state else { unreachable!("only a put has copies to send") };
         let geography = &cx.shared.geography;
-        let region_at = |place: usize| geography.regions[request.targets[place].node.index()];
-        let local = geography.region_of(cx.id, op);
+        let region_at = |index: usize| geography.regions[request.targets[index].node.index()];
+        let local_region = geography.region_of(cx.id, op);
         let relays = cx.shared.config.coordination.remote_writes == RemoteWriteMode::Relayed;
         let (mut remote, direct): (SmallVec<[usize; 8]>, SmallVec<[usize; 8]>) =
-            (first..request.targets.len()).partition(|&place| relays && region_at(place) != local);
-        remote.sort_by_key(|&place| region_at(place));
-        for places in remote.chunk_by(|&left, &right| region_at(left) == region_at(right)) {
-            let mut copies = Vec::with_capacity(places.len());
-            for &place in places {
-                let Target { node, vnode, owner, .. } = request.targets[place];
-                copies.push(RelayedCopy { node, vnode, owner, durable: is_durable(cx, place) });
+            (first..request.targets.len()).partition(|&index| relays && region_at(index) != local_region);
+        remote.sort_by_key(|&index| region_at(index));
+        for indices in remote.chunk_by(|&left, &right| region_at(left) == region_at(right)) {
+            let mut recipients = Vec::with_capacity(indices.len());
+            for &index in indices {
+                let Target { node, vnode, owner, .. } = request.targets[index];
+                recipients.push(RelayedCopy { node, vnode, owner, durable: is_durable(cx, index) });
             }
 
             // A suspect is chosen as the relay only if all targets of its region are suspects.
-            let mut able: SmallVec<[NodeId; 4]> = copies.iter().map(|copy| copy.node).collect();
-            if able.iter().any(|&node| cx.trusts(node)) {
-                able.retain(|node| cx.trusts(*node));
+            let mut candidates: SmallVec<[NodeId; 4]> = recipients.iter().map(|copy| copy.node).collect();
+            if candidates.iter().any(|&node| cx.trusts(node)) {
+                candidates.retain(|node| cx.trusts(*node));
             }
             let bits =
-                cx.shared.draws.bits(Purpose::Relay, cx.shared.draw_key(op), tag(0, region_at(places[0]), attempt));
-            let picked = cx.shared.scripted_choices(op).and_then(|picks| picks.forward_target(&able));
-            let to = picked.unwrap_or(able[((u128::from(bits) * able.len() as u128) >> 64) as usize]);
+                cx.shared.draws.bits(Purpose::Relay, cx.shared.draw_key(op), tag(0, region_at(indices[0]), attempt));
+            let scripted = cx.shared.scripted_choices(op).and_then(|choices| choices.forward_target(&candidates));
+            let to = scripted.unwrap_or(candidates[((u128::from(bits) * candidates.len() as u128) >> 64) as usize]);
             let deadline = request.propagated_deadline;
-            let relay = RelayedWrite {
-                coordinator: cx.id,
-                request: id,
-                key,
-                version: version.clone(),
-                recipients: copies,
-                deadline,
-            };
+            let relay =
+                RelayedWrite { coordinator: cx.id, request: id, key, version: version.clone(), recipients, deadline };
             cx.out.send(Endpoint::node(to), op, attempt, Message::Relay(Box::new(relay)));
         }
-        for place in remote {
-            instrumentation::target_contacted(cx, request, place);
+        for index in remote {
+            instrumentation::target_contacted(cx, request, index);
         }
         self.send_writes(cx, id, direct.into_iter());
     }
@@ -72,10 +66,10 @@ impl Requests {
         if relay.coordinator != cx.id {
             return;
         }
-        let is_left_out = |node: NodeId| node != from && relay.recipients.iter().any(|copy| copy.node == node);
-        let places: SmallVec<[usize; 4]> =
-            (0..request.targets.len()).filter(|&place| is_left_out(request.targets[place].node)).collect();
-        self.send_writes(cx, relay.request, places.into_iter());
+        let missed_write = |node: NodeId| node != from && relay.recipients.iter().any(|copy| copy.node == node);
+        let indices: SmallVec<[usize; 4]> =
+            (0..request.targets.len()).filter(|&index| missed_write(request.targets[index].node)).collect();
+        self.send_writes(cx, relay.request, indices.into_iter());
         for copy in relay.recipients.iter().filter(|copy| copy.node == from) {
             self.on_write_ack(cx, (from, copy.vnode), relay.request, false);
         }
@@ -84,16 +78,17 @@ impl Requests {
 
 /// Handles a relayed write: forwards the copies for other nodes of the region first, and then stores this node's copy.
 pub(in crate::node) fn on_relay(cx: &mut Context, (op, attempt): (OpId, u16), relay: RelayedWrite) {
-    let RelayedWrite { coordinator, request, key, version, recipients: copies, deadline } = relay;
+    let RelayedWrite { coordinator, request, key, version, recipients, deadline } = relay;
     let me = cx.id;
-    for &copy in copies.iter().filter(|copy| copy.node != me).skip(usize::from(mutant::is(Mutant::RELAY_SKIPS_REPLICA)))
+    for &copy in
+        recipients.iter().filter(|copy| copy.node != me).skip(usize::from(mutant::is(Mutant::RELAY_SKIPS_REPLICA)))
     {
         cx.out.reach(CoveragePoint::WriteRelayed);
         let forwarded =
             RelayedWrite { coordinator, request, key, version: version.clone(), recipients: vec![copy], deadline };
         cx.out.send(Endpoint::node(copy.node), op, attempt, Message::Relay(Box::new(forwarded)));
     }
-    for &RelayedCopy { vnode, owner, durable, .. } in copies.iter().filter(|copy| copy.node == me) {
+    for &RelayedCopy { vnode, owner, durable, .. } in recipients.iter().filter(|copy| copy.node == me) {
         let work = JobWork::Request(Message::Write {
             request,
             vnode,

@@ -25,37 +25,41 @@ struct Repair {
     lacking: Siblings,
 }
 
-/// Draws whether this get performs read repair, with the configured probability.
+/// Decides at random whether this get performs read repair, with the configured probability.
 #[inline(always)]
 pub(super) fn should_repair(cx: &Context, RequestHeader { op, attempt, .. }: RequestHeader) -> bool {
     cx.shared.config.read_repair.is_some_and(|repair| {
         let bits = || cx.shared.draws.bits(Purpose::ReadRepair, cx.shared.draw_key(op), tag(0, 0, attempt));
-        let picked = || if repair.chance > 0.0 { cx.shared.scripted_choices(op)?.read_repair } else { None };
-        repair.chance >= 1.0 || picked().unwrap_or_else(|| unit(bits()) < repair.chance)
+        let scripted = || if repair.chance > 0.0 { cx.shared.scripted_choices(op)?.read_repair } else { None };
+        repair.chance >= 1.0 || scripted().unwrap_or_else(|| unit(bits()) < repair.chance)
     })
 }
 
-/// How long a get waits for late answers after its reply, so that read repair covers those replicas too.
+/// Returns how long a get waits for late answers after its reply, so that read repair covers those replicas too.
 pub(super) fn late_response_timeout(cx: &Context) -> Span {
     cx.shared.config.read_repair.map_or(Span::ZERO, |repair| repair.wait)
 }
 
-/// Works out which replica lacks which versions. A stand-in's answer helps to find the newest versions, even if
+/// Determines which replica lacks which versions. A stand-in's answer helps to find the newest versions, even if
 /// stand-ins are not repaired.
-fn plan_repairs(cx: &mut Context, ReadState { replies: held, stand_ins, .. }: &ReadState) -> Vec<Repair> {
-    let passes_over = cx.shared.config.read_repair.is_some_and(|repair| repair.stand_ins == StandIns::PassedOver);
+fn plan_repairs(cx: &mut Context, ReadState { replies, stand_ins, .. }: &ReadState) -> Vec<Repair> {
+    let skips_stand_ins = cx.shared.config.read_repair.is_some_and(|repair| repair.stand_ins == StandIns::PassedOver);
     let mut plan = Vec::new();
-    for (place, lacking) in version::read_repair_plan(cx.shared.config.versioning.scheme, held) {
-        let to = held[place].0;
-        let owner = stand_ins.iter().find(|(at, _)| *at == place).map(|(_, owner)| *owner);
-        if held.iter().any(|(node, _)| Some(*node) == owner) {
+    for (index, lacking) in version::read_repair_plan(cx.shared.config.versioning.scheme, replies) {
+        let to = replies[index].0;
+        let owner = stand_ins.iter().find(|(reply_index, _)| *reply_index == index).map(|(_, owner)| *owner);
+        if replies.iter().any(|(node, _)| Some(*node) == owner) {
             // The owner has answered after all and is repaired directly. It needs no hint.
             continue;
         }
         if owner.is_some() {
-            cx.out.reach(if passes_over { CoveragePoint::StandInNotRepaired } else { CoveragePoint::StandInRepaired });
+            cx.out.reach(if skips_stand_ins {
+                CoveragePoint::StandInNotRepaired
+            } else {
+                CoveragePoint::StandInRepaired
+            });
         }
-        if owner.is_none() || !passes_over {
+        if owner.is_none() || !skips_stand_ins {
             plan.push(Repair { to, owner, lacking });
             if mutant::is(Mutant::REPAIRS_ONE_REPLICA) {
                 break;
@@ -65,13 +69,13 @@ fn plan_repairs(cx: &mut Context, ReadState { replies: held, stand_ins, .. }: &R
     plan
 }
 
-/// A seeded bug: turns each version of a repair plan into a new write that this node coordinates.
-fn under_new_dots(cx: &mut Context, header: RequestHeader, mut plan: Vec<Repair>) -> Vec<Repair> {
+/// Injects a seeded bug that turns each version of a repair plan into a new write that this node coordinates.
+fn reissue_with_new_dots(cx: &mut Context, header: RequestHeader, mut plan: Vec<Repair>) -> Vec<Repair> {
     let key = header.key;
-    let mut again: Vec<(Version, Version)> = Vec::new();
+    let mut reissued: Vec<(Version, Version)> = Vec::new();
     for Repair { lacking, .. } in &mut plan {
         for version in lacking.clone().iter() {
-            if !again.iter().any(|(old, _)| old == version) {
+            if !reissued.iter().any(|(old, _)| old == version) {
                 let value = version.value().clone();
                 let context = Siblings::one(version.clone());
                 let put = Put { value, size: version.size(), context, client_stamp: version.stamp(), preferred: None };
@@ -83,11 +87,11 @@ fn under_new_dots(cx: &mut Context, header: RequestHeader, mut plan: Vec<Repair>
                     write_id(header.op, header.attempt),
                 );
                 cx.disk.issued_counters.insert(key, new.dot().counter);
-                again.push((version.clone(), new));
+                reissued.push((version.clone(), new));
             }
         }
         let new: Vec<Version> =
-            again.iter().filter(|(old, _)| lacking.contains(old)).map(|(_, new)| new.clone()).collect();
+            reissued.iter().filter(|(old, _)| lacking.contains(old)).map(|(_, new)| new.clone()).collect();
         *lacking = Siblings::from(&new[..]);
     }
     plan
@@ -98,21 +102,21 @@ impl Requests {
     #[inline(always)]
     pub(super) fn after_reply(&mut self, cx: &mut Context, id: RequestId) {
         spares::record_read_latency(self, cx, id);
-        let request = self.open.get_mut(id).expect("the caller found it");
+        let request = self.open.get_mut(id).expect("the request is open");
         request.replied = true;
         if matches!(request.state, RequestState::Get(ReadState { repair_enabled: true, .. })) && request.is_waiting() {
             // Usually the peer timeout fires within the wait. `on_peer_timeout` then schedules the rest of the wait,
             // and no timer is needed here.
-            let began_at = request.started_at;
+            let started_at = request.started_at;
             let wait = late_response_timeout(cx);
             let timeout = profile(cx, request.header.profile).timeout;
-            let is_first = |peer: Span| {
+            let fires_during_wait = |peer: Span| {
                 timeout.is_none_or(|timeout| peer < timeout)
-                    && began_at + peer > cx.now
-                    && began_at + peer <= cx.now + wait
+                    && started_at + peer > cx.now
+                    && started_at + peer <= cx.now + wait
             };
             request.replied_at = cx.now;
-            if !cx.shared.config.coordination.peer_timeout.is_some_and(is_first) {
+            if !cx.shared.config.coordination.peer_timeout.is_some_and(fires_during_wait) {
                 cx.out.set_timer(wait, Timer::Late(id));
             }
         }
@@ -131,12 +135,12 @@ impl Requests {
             self.open.discard(id);
             return;
         }
-        let request = self.open.remove(id).expect("it was there just now");
-        let RequestState::Get(read) = request.state else { unreachable!("it was a get just now") };
-        if let [(_, first), (_, two), (_, three), ..] = &read.replies[..]
-            && !first.same(two)
-            && !two.same(three)
-            && !first.same(three)
+        let request = self.open.remove(id).expect("the request is open");
+        let RequestState::Get(read) = request.state else { unreachable!("the request is a get") };
+        if let [(_, first), (_, second), (_, third), ..] = &read.replies[..]
+            && !first.same(second)
+            && !second.same(third)
+            && !first.same(third)
         {
             cx.out.reach(CoveragePoint::ThreeAnswersDiffer);
         }
@@ -151,11 +155,12 @@ impl Requests {
         if plan.len() > 1 {
             cx.out.reach(CoveragePoint::SeveralRepaired);
         }
-        let plan = if mutant::is(Mutant::REPAIR_MAKES_NEW_DOT) { under_new_dots(cx, header, plan) } else { plan };
+        let plan =
+            if mutant::is(Mutant::REPAIR_MAKES_NEW_DOT) { reissue_with_new_dots(cx, header, plan) } else { plan };
         if let Some(request) = self.open.get_mut(request)
-            && let RequestState::Get(ReadState { blocking_repair: Some(repairing), .. }) = &mut request.state
+            && let RequestState::Get(ReadState { blocking_repair: Some(repair_state), .. }) = &mut request.state
         {
-            repairing.unacked = plan.iter().map(|repair| (repair.to, repair.lacking[0].clone())).collect();
+            repair_state.unacked = plan.iter().map(|repair| (repair.to, repair.lacking[0].clone())).collect();
         }
         for Repair { to, owner, lacking } in plan {
             cx.stats.repairs_sent += 1;
@@ -172,7 +177,7 @@ impl Requests {
     /// Replies to a get that has its quorum. If read repair is blocking and replicas are stale, sends the repairs
     /// instead, and the reply follows their acknowledgements.
     pub(super) fn repair_or_reply(&mut self, cx: &mut Context, id: RequestId) {
-        let request = self.open.get_mut(id).expect("the caller found it");
+        let request = self.open.get_mut(id).expect("the request is open");
         let RequestState::Get(read) = &mut request.state else { unreachable!("only a get repairs replicas") };
         let is_blocking = read.repair_enabled
             && cx.shared.config.read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
@@ -194,22 +199,25 @@ impl Requests {
     pub(in crate::node) fn on_repair_ack(&mut self, cx: &mut Context, from: NodeId, id: RequestId, version: &Version) {
         // Only a blocking get waits for its repairs, and even that get may have timed out.
         let Some(request) = self.open.get_mut(id).filter(|request| !request.replied) else { return };
-        let RequestState::Get(ReadState { replies, blocking_repair: Some(repairing), .. }) = &mut request.state else {
+        let RequestState::Get(ReadState { replies, blocking_repair: Some(repair_state), .. }) = &mut request.state
+        else {
             return unreachable_with_unique_ids("only a blocking get sends repairs before its reply");
         };
-        // A duplicate acknowledgement is no longer in `due`, and is ignored.
-        let Some(at) = repairing.unacked.iter().position(|(node, due)| *node == from && due == version) else { return };
-        repairing.unacked.swap_remove(at);
-        if !repairing.unacked.is_empty() && !mutant::is(Mutant::BLOCKING_REPAIR_ENDS_EARLY) {
+        // A duplicate acknowledgement is no longer in `unacked`, and is ignored.
+        let Some(index) = repair_state.unacked.iter().position(|(node, sent)| *node == from && sent == version) else {
+            return;
+        };
+        repair_state.unacked.swap_remove(index);
+        if !repair_state.unacked.is_empty() && !mutant::is(Mutant::BLOCKING_REPAIR_ENDS_EARLY) {
             return;
         }
         // The replicas that had answered before the repair now agree, so the client gets its reply. A replica that has
         // answered since may be newer or older, and is handled after the reply like any late answer.
         let scheme = cx.shared.config.versioning.scheme;
-        let repaired = repairing.reply_count;
-        let merged = Siblings::merged(scheme, replies[..repaired].iter().map(|(_, held)| held));
-        for (_, held) in &mut replies[..repaired] {
-            *held = merged.clone();
+        let repaired = repair_state.reply_count;
+        let merged = Siblings::merged(scheme, replies[..repaired].iter().map(|(_, versions)| versions));
+        for (_, versions) in &mut replies[..repaired] {
+            *versions = merged.clone();
         }
         self.reply_to_get(cx, id, repaired);
     }
@@ -243,20 +251,20 @@ mod tests {
         (world, key, owners, other)
     }
 
-    fn read(world: &mut TestCluster, at: u32, key: KeyId) {
-        world.send_request(at, Message::Get { key, profile: QuorumSettingsId(0) });
+    fn read(world: &mut TestCluster, coordinator: u32, key: KeyId) {
+        world.send_request(coordinator, Message::Get { key, profile: QuorumSettingsId(0) });
     }
 
     /// The time and the versions of the only reply that the client got.
     fn reply(world: &TestCluster) -> (SimTime, Vec<Version>) {
-        let [(at, _, Message::GetReply { outcome: Outcome::Ok, siblings, .. })] = &world.replies[..] else {
+        let [(replied_at, _, Message::GetReply { outcome: Outcome::Ok, siblings, .. })] = &world.replies[..] else {
             panic!("one good reply, not {:?}", world.replies)
         };
-        (*at, siblings.iter().cloned().collect())
+        (*replied_at, siblings.iter().cloned().collect())
     }
 
     #[test]
-    fn an_answer_that_comes_during_a_repair_is_not_taken_for_repaired() {
+    fn response_during_blocking_repair_is_treated_as_late() {
         for newer in [true, false] {
             let (mut world, key, owners, other) = world();
             let first = world.version(owners[0], &[], Value::Blob(1));
@@ -281,9 +289,9 @@ mod tests {
     fn a_duplicate_repair_ack_counts_once() {
         let (mut world, key, owners, other) = world();
         let first = world.version(owners[0], &[], Value::Blob(1));
-        let two = world.version(owners[1], &[], Value::Blob(2));
+        let second = world.version(owners[1], &[], Value::Blob(2));
         world.preload(owners[0], key, &first);
-        world.preload(owners[1], key, &two);
+        world.preload(owners[1], key, &second);
         // Messages 0 to 2 are reads, 3 to 5 their answers, 6 and 7 repairs. The second repair is delayed, and the
         // acknowledgement of the first is duplicated.
         world.faults = [
@@ -296,9 +304,9 @@ mod tests {
         world.run_for(Span::from_ms(40));
         assert!(world.replies.is_empty(), "one replica has not been repaired yet");
         world.run_for(Span::from_ms(40));
-        let (at, mut siblings) = reply(&world);
-        assert_eq!(at, SimTime::ZERO + Span::from_ms(54));
+        let (replied_at, mut siblings) = reply(&world);
+        assert_eq!(replied_at, SimTime::ZERO + Span::from_ms(54));
         siblings.sort_by_key(Version::write);
-        assert_eq!(siblings, [first, two]);
+        assert_eq!(siblings, [first, second]);
     }
 }

@@ -1,6 +1,6 @@
 //! Latency samples for speculative retries, taken as in ScyllaDB. The sample of a get is the longest round trip to a
-//! replica that answered before the get succeeded, timed from when that replica was asked (`storage_proxy.cc`). The sample
-//! excludes the wait before a retry, so a long retry delay cannot lengthen itself.
+//! replica that answered before the get succeeded, timed from when that replica was asked (`storage_proxy.cc`). The
+//! sample excludes the wait before a retry, so a long retry delay cannot lengthen itself.
 
 use std::collections::VecDeque;
 
@@ -24,18 +24,18 @@ pub(super) struct RoundTrips {
     timeout: Span,
     reads: Map<u64, Trips>,
     /// The start time and id of each get, in order, beginning with the oldest get that is tracked.
-    begun: VecDeque<(SimTime, u64)>,
+    started: VecDeque<(SimTime, u64)>,
 }
 
 impl RoundTrips {
     pub fn new(timeout: Span) -> RoundTrips {
-        RoundTrips { timeout, reads: Map::default(), begun: VecDeque::new() }
+        RoundTrips { timeout, reads: Map::default(), started: VecDeque::new() }
     }
 
     pub fn on_sent(&mut self, now: SimTime, read: RequestId, to: NodeId) {
         if self.reads.get(&read.0).is_none() {
-            self.forget_overdue(now);
-            self.begun.push_back((now, read.0));
+            self.evict_overdue(now);
+            self.started.push_back((now, read.0));
         }
         self.reads.entry(read.0).or_default().open.push((to, now));
     }
@@ -55,12 +55,13 @@ impl RoundTrips {
         self.reads.remove(&read.0)?.longest
     }
 
-    /// A get that asks a replica after its reply is tracked anew, and never ends.
-    fn forget_overdue(&mut self, now: SimTime) {
-        while let Some(&(began_at, read)) = self.begun.front()
-            && (now.since(began_at) > self.timeout || self.reads.get(&read).is_none())
+    /// Evicts gets older than the timeout. A get that contacts a replica after replying is tracked again, and would
+    /// otherwise leak.
+    fn evict_overdue(&mut self, now: SimTime) {
+        while let Some(&(started_at, read)) = self.started.front()
+            && (now.since(started_at) > self.timeout || self.reads.get(&read).is_none())
         {
-            self.begun.pop_front();
+            self.started.pop_front();
             self.reads.remove(&read);
         }
     }
@@ -71,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sample_is_the_longest_trip_and_never_the_wait_before_a_hedge() {
+    fn sample_is_longest_round_trip_excluding_hedge_delay() {
         let at = |ms| SimTime::ZERO + Span::from_ms(ms);
         let (mut trips, [a, b, c]) = (RoundTrips::new(Span::from_ms(100)), [0, 1, 2].map(NodeId));
         let read = RequestId(1);

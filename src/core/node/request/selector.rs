@@ -33,8 +33,8 @@ pub(super) struct TwoChoices;
 
 impl ReplicaSelection for TwoChoices {
     fn rank(&mut self, cx: &mut PolicyContext, replicas: &mut [Replica]) {
-        for place in 1..replicas.len() {
-            let rest = &mut replicas[place - 1..];
+        for position in 1..replicas.len() {
+            let rest = &mut replicas[position - 1..];
             rest.swap(0, cx.below(rest.len()));
             rest.swap(1, 1 + cx.below(rest.len() - 1));
             if rest[1].outstanding < rest[0].outstanding {
@@ -82,11 +82,11 @@ impl Selector {
         let mut replicas: SmallVec<[Replica; 8]> =
             targets.iter().map(|&Target { node, .. }| Replica { node, outstanding: outstanding(node) }).collect();
         self.policy.call(now, |policy, cx| policy.rank(cx, &mut replicas));
-        for (place, replica) in replicas.iter().enumerate() {
-            let Some(found) = targets[place..].iter().position(|target| target.node == replica.node) else {
+        for (position, replica) in replicas.iter().enumerate() {
+            let Some(offset) = targets[position..].iter().position(|target| target.node == replica.node) else {
                 self.policy.fail("ranked a replica twice, or one that it was not given")
             };
-            targets.swap(place, place + found);
+            targets.swap(position, position + offset);
         }
     }
 
@@ -103,7 +103,7 @@ impl Selector {
         // A read is no longer open if it has been answered before, or reported as a timeout.
         if let Some(sent_at) = self.open.remove(&read) {
             let latency = Duration::from_nanos(now.since(sent_at).0);
-            self.end(now, Response { node: read.node, latency, load, timed_out: false });
+            self.complete(now, Response { node: read.node, latency, load, timed_out: false });
         }
     }
 
@@ -115,12 +115,12 @@ impl Selector {
             self.sent.pop_front();
             if self.open.remove(&read).is_some() {
                 let latency = Duration::from_nanos(self.timeout.0);
-                self.end(now, Response { node: read.node, latency, load: None, timed_out: true });
+                self.complete(now, Response { node: read.node, latency, load: None, timed_out: true });
             }
         }
     }
 
-    fn end(&mut self, now: SimTime, response: Response) {
+    fn complete(&mut self, now: SimTime, response: Response) {
         *self.outstanding.get_mut(&response.node).expect("it was asked") -= 1;
         self.policy.call(now, |policy, cx| policy.on_response(cx, response));
     }

@@ -65,11 +65,11 @@ impl<T> Slots<T> {
         if self.free as usize >= self.slots.len() {
             self.grow();
         }
-        let Slot { id, next_free, value: place } = &mut self.slots[self.free as usize];
+        let Slot { id, next_free, value: entry } = &mut self.slots[self.free as usize];
         self.free = *next_free;
         self.len += 1;
         // A free slot has nothing to drop.
-        std::mem::forget(place.replace(value));
+        std::mem::forget(entry.replace(value));
         *id
     }
 
@@ -91,7 +91,7 @@ impl<T> Slots<T> {
         self.slots.get(slot_of(id)).is_some_and(|slot| slot.id == id && slot.value.is_some())
     }
 
-    /// The coverage point for an answer to an unknown id: its request has either ended or was lost in a crash.
+    /// Returns the coverage point for a response to an unknown id: its request has either ended or was lost in a crash.
     pub(super) fn stale_id_coverage_point(&self, id: RequestId) -> CoveragePoint {
         let incarnation = |upper: u32, generation: u32| upper >> SLOT_BITS << 10 | generation >> 22;
         if incarnation(id.0 as u32, (id.0 >> 32) as u32) < incarnation(self.upper, self.base) {
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_is_never_used_twice() {
+    fn ids_are_never_reused() {
         let mut slots = Slots::new(3);
         let first = slots.insert('a');
         assert_eq!(slots.remove(first), Some('a'));

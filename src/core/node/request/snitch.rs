@@ -16,7 +16,7 @@ const SAMPLES: usize = 100;
 /// The decay rate of samples: a sample has the weight e^(-DECAY × its age in seconds).
 const DECAY: f64 = 0.75;
 
-/// How often scores are recomputed (`update_interval`) and cleared (`reset_interval`), and the unit in which latency is measured (`resolution`).
+/// How often scores are recomputed and cleared, and the resolution of latency samples.
 #[derive(Clone, Copy, Debug)]
 pub struct SnitchConfig {
     pub update_interval: Span,
@@ -34,7 +34,7 @@ const EXPONENT_MAX: f64 = 200.0;
 #[derive(Debug, Default)]
 struct Samples {
     /// The latency in ticks and the weight of each sample, oldest first.
-    last: VecDeque<(u64, f64)>,
+    recent: VecDeque<(u64, f64)>,
     /// The samples grouped by latency, ascending: the latency, the number of samples, and their total weight.
     sums: Vec<(u64, u32, f64)>,
     /// The reference time of the weights: a sample taken at this time has weight 1.
@@ -43,20 +43,20 @@ struct Samples {
 
 impl Samples {
     fn add(&mut self, at: SimTime, ticks: u64) {
-        if self.last.len() == SAMPLES {
-            let (ticks, weight) = self.last.pop_front().expect("there are samples");
-            let place = self.sums.partition_point(|sum| sum.0 < ticks);
-            self.sums[place].1 -= 1;
-            self.sums[place].2 -= weight;
-            if self.sums[place].1 == 0 {
-                self.sums.remove(place);
+        if self.recent.len() == SAMPLES {
+            let (ticks, weight) = self.recent.pop_front().expect("there are samples");
+            let index = self.sums.partition_point(|sum| sum.0 < ticks);
+            self.sums[index].1 -= 1;
+            self.sums[index].2 -= weight;
+            if self.sums[index].1 == 0 {
+                self.sums.remove(index);
             }
         }
         let landmark = *self.landmark.get_or_insert(at);
         let mut exponent = DECAY * (at.0 as i64 - landmark.0 as i64) as f64 / 1e9;
         if exponent > EXPONENT_MAX {
             let factor = exp(-exponent);
-            for sample in &mut self.last {
+            for sample in &mut self.recent {
                 sample.1 *= factor;
             }
             for sum in &mut self.sums {
@@ -66,19 +66,19 @@ impl Samples {
             exponent = 0.0;
         }
         let weight = exp(exponent);
-        let place = self.sums.partition_point(|sum| sum.0 < ticks);
-        self.last.push_back((ticks, weight));
-        match self.sums.get_mut(place).filter(|sum| sum.0 == ticks) {
+        let index = self.sums.partition_point(|sum| sum.0 < ticks);
+        self.recent.push_back((ticks, weight));
+        match self.sums.get_mut(index).filter(|sum| sum.0 == ticks) {
             Some((_, count, sum)) => (*count, *sum) = (*count + 1, *sum + weight),
-            None => self.sums.insert(place, (ticks, 1, weight)),
+            None => self.sums.insert(index, (ticks, 1, weight)),
         }
     }
 
     fn median(&self) -> u64 {
-        let mut left = self.sums.iter().map(|sum| sum.2).sum::<f64>() / 2.0;
+        let mut remaining = self.sums.iter().map(|sum| sum.2).sum::<f64>() / 2.0;
         let is_middle = |sum: &&(u64, u32, f64)| {
-            left -= sum.2;
-            left < 0.0
+            remaining -= sum.2;
+            remaining < 0.0
         };
         self.sums.iter().find(is_middle).map_or(0, |sum| sum.0)
     }
@@ -95,17 +95,17 @@ struct Replica {
 pub struct LatencyScores {
     rules: SnitchConfig,
     replicas: Map<NodeId, Replica>,
-    /// The replicas that have got samples since the scores were last recomputed.
+    /// The replicas that have received samples since the scores were last recomputed.
     with_new_samples: Vec<NodeId>,
     /// The time at which each unanswered read was sent, and the earlier wait that counts towards its latency.
     open: Map<(RequestId, NodeId), (SimTime, Span)>,
     /// The reads that have not been checked for a timeout yet, oldest first.
     sent: VecDeque<(SimTime, RequestId, NodeId)>,
-    renews_at: SimTime,
-    resets_at: SimTime,
+    next_update_at: SimTime,
+    next_reset_at: SimTime,
 }
 
-/// The first multiple of `period` after `now`.
+/// Returns the first multiple of `period` after `now`.
 pub fn next_multiple(now: SimTime, period: Span) -> SimTime {
     SimTime((now.0 / period.0 + 1).saturating_mul(period.0))
 }
@@ -113,9 +113,9 @@ pub fn next_multiple(now: SimTime, period: Span) -> SimTime {
 impl LatencyScores {
     pub fn new(rules: SnitchConfig, now: SimTime) -> LatencyScores {
         let (replicas, with_new_samples, open, sent) = Default::default();
-        let renews_at = next_multiple(now, rules.update_interval);
-        let resets_at = next_multiple(now, rules.reset_interval);
-        LatencyScores { rules, replicas, with_new_samples, open, sent, renews_at, resets_at }
+        let next_update_at = next_multiple(now, rules.update_interval);
+        let next_reset_at = next_multiple(now, rules.reset_interval);
+        LatencyScores { rules, replicas, with_new_samples, open, sent, next_update_at, next_reset_at }
     }
 
     pub fn on_sent(&mut self, now: SimTime, request: RequestId, to: NodeId, waited: Span) {
@@ -123,7 +123,7 @@ impl LatencyScores {
         self.sent.push_back((now, request, to));
     }
 
-    /// Records the latency of a replica's answer, even if the get has ended. An error is no sample, because it says
+    /// Records the latency of a replica's answer, even if the get has ended. An error is not sampled, because it says
     /// nothing about the replica's speed.
     pub fn on_response(&mut self, now: SimTime, request: RequestId, from: NodeId, is_error: bool) {
         self.advance(now);
@@ -146,16 +146,16 @@ impl LatencyScores {
     /// Recomputes the scores if their periodic update is due.
     #[inline(always)]
     pub fn advance(&mut self, now: SimTime) {
-        if now >= self.renews_at {
-            self.renew(now);
+        if now >= self.next_update_at {
+            self.update_scores(now);
         }
     }
 
     #[inline(never)]
-    fn renew(&mut self, now: SimTime) {
-        self.renews_at = next_multiple(now, self.rules.update_interval);
-        if now >= self.resets_at {
-            self.resets_at = next_multiple(now, self.rules.reset_interval);
+    fn update_scores(&mut self, now: SimTime) {
+        self.next_update_at = next_multiple(now, self.rules.update_interval);
+        if now >= self.next_reset_at {
+            self.next_reset_at = next_multiple(now, self.rules.reset_interval);
             self.replicas.clear();
             self.with_new_samples.clear();
         }
@@ -174,7 +174,7 @@ impl LatencyScores {
         }
     }
 
-    /// The score of `node`: its median latency in ticks, or 0 without samples. Lower is better.
+    /// Returns the score of `node`: its median latency in ticks, or 0 without samples. Lower is better.
     pub fn score(&self, node: NodeId) -> u64 {
         self.replicas.get(&node).map_or(0, |replica| replica.score)
     }
@@ -227,19 +227,19 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_replica_goes_behind_and_one_without_samples_first() {
+    fn slow_replica_sorts_last_and_unsampled_replica_first() {
         assert_eq!(order(&[Some(10_000), Some(70_000), Some(20_000)], 0.1), [1, 3, 2]);
         assert_eq!(order(&[Some(10_000), Some(70_000), None], 0.1), [3, 1, 2]);
     }
 
     #[test]
-    fn the_order_stays_until_a_replica_is_worse_than_the_badness_allows() {
+    fn order_is_kept_within_badness_threshold() {
         assert_eq!(order(&[Some(20_000), Some(10_000), Some(10_000)], 1.0), [1, 2, 3]);
         assert_eq!(order(&[Some(21_000), Some(10_000), Some(10_000)], 1.0), [2, 3, 1]);
     }
 
     #[test]
-    fn differences_below_a_tick_are_not_seen() {
+    fn differences_below_resolution_are_ignored() {
         assert_eq!(order(&[Some(900), Some(200), Some(200)], 1.0), [1, 2, 3]);
     }
 
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn young_samples_outweigh_more_old_ones() {
+    fn recent_samples_outweigh_older_ones() {
         // Three samples of age t have 3 e^(-0.75 t) times the weight of a new sample, so they break even at t = 1.46 s.
         // That must also hold after an idle day.
         for start in [0, 86_400_000] {

@@ -1,29 +1,30 @@
-//! Estimates of how long a slow read takes without faults and queues, from which a warm start takes its hedge delay.
+//! Estimates tail read latency without faults or queueing, to seed the hedge delay in a warm start.
 //!
-//! Each estimate goes by the replicas that its read asks. So clients that have not read yet change nothing.
+//! Each estimate depends on the replicas that the read contacts, so clients that have not read yet have no effect.
 
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::geography::Geography;
 
-/// Times in nanoseconds, each at the percentile of hedges. Their sum is an upper estimate.
+/// Latency components in nanoseconds, each at the hedge percentile. Their sum is an upper estimate.
 #[derive(Debug)]
 pub(crate) struct TailLatencyEstimates {
     /// The round trip between two nodes of a rack, by region.
     pub rack_rtt: Vec<u64>,
     /// Other round trips between nodes, by the regions of coordinator and replica.
     pub node_rtt: Vec<Vec<u64>>,
-    /// Those of clients that coordinate. The last row is for clients in no region.
+    /// Round trips from client-side coordinators. The last row is for clients in no region.
     pub client_rtt: Vec<Vec<u64>>,
     pub storage: u64,
-    /// For each group of clients, its start and the time that a disk takes for the bytes of its values.
+    /// For each group of clients, its start time and the disk transfer time of its values.
     pub transfers: Vec<(SimTime, u64)>,
-    /// Whether estimates take the place of measurements for the whole run, because a sample has too few reads.
+    /// Whether estimates replace measurements for the whole run, because a sample has too few reads.
     pub replace_measurements: bool,
 }
 
 impl TailLatencyEstimates {
-    /// The estimate for a read that `coordinator` begins `now`. `is_client` says that it runs inside a client.
+    /// Estimates the latency of a read that `coordinator` begins `now`. `is_client` is set if the coordinator runs
+    /// inside a client.
     pub fn estimate(
         &self,
         geography: &Geography,
@@ -32,11 +33,11 @@ impl TailLatencyEstimates {
         replicas: impl Iterator<Item = NodeId>,
     ) -> Span {
         let rows = if is_client { &self.client_rtt } else { &self.node_rtt };
-        let here = (geography.region_of(coordinator, op) as usize).min(rows.len() - 1);
+        let region = (geography.region_of(coordinator, op) as usize).min(rows.len() - 1);
         let round_trip = |replica: NodeId| match geography.proximity_key(coordinator, op, replica).0 {
             0 => 0,
-            1 if !is_client => self.rack_rtt[here],
-            _ => rows[here][geography.regions[replica.index()] as usize],
+            1 if !is_client => self.rack_rtt[region],
+            _ => rows[region][geography.regions[replica.index()] as usize],
         };
         let transfer = self.transfers.iter().filter(|(start, _)| *start <= now).map(|(_, time)| *time).max();
         Span(replicas.map(round_trip).max().unwrap_or(0)) + Span(self.storage) + Span(transfer.unwrap_or(0))

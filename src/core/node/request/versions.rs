@@ -8,18 +8,18 @@ use crate::node::message::Put;
 use crate::protocol::config::{Deletes, StampClock, TombstoneTtlStart};
 use crate::version::{self, ClockScope, NextCounter, Scheme, Siblings, Version, Write, WriteId};
 
-/// The coordinator's local versions of `key`, from which the clock of a new write is derived. With merged clocks they
-/// include writes that still wait for storage: such a clock covers every event of its coordinator, and must say which
-/// of them it does not supersede.
+/// Returns the coordinator's local versions of `key`, from which the clock of a new write is derived. With merged
+/// clocks they include writes that still wait for storage: such a clock covers every event of its coordinator, and must
+/// say which of them it does not supersede.
 #[inline(always)]
 pub(super) fn local_versions(cx: &Context, key: KeyId) -> Siblings {
-    let mut held = cx.disk.local_versions(key);
+    let mut versions = cx.disk.local_versions(key);
     if matches!(cx.disk.scheme, Scheme::VectorClock { next: NextCounter::Merged, .. }) {
         for version in cx.memory.storage.pending_writes(key) {
-            held.apply(version, cx.disk.scheme, ClockScope::Write);
+            versions.apply(version, cx.disk.scheme, ClockScope::Write);
         }
     }
-    held
+    versions
 }
 
 /// Creates the version for `put` from the client's context and the coordinator's `local` versions.
@@ -38,7 +38,7 @@ pub(super) fn create_version(cx: &mut Context, key: KeyId, local: &Siblings, put
         StampClock::Lamport => version::max_timestamp(local, &put.context).max(cx.disk.last_stamp) + 1,
     };
     cx.disk.last_stamp = stamp;
-    let made = version::coordinate(
+    let new_version = version::coordinate(
         versioning.scheme,
         local,
         &put.context,
@@ -52,31 +52,31 @@ pub(super) fn create_version(cx: &mut Context, key: KeyId, local: &Siblings, put
             issued: cx.disk.issued_counters.get(&key).copied().unwrap_or(0),
         },
     );
-    cx.stats.clock_truncated += made.evicted().len() as u64;
+    cx.stats.clock_truncated += new_version.evicted().len() as u64;
     if cx.hardware.skew != 0 {
-        cx.hardware.skewed_stamps += u64::from(is_affected_by_skew(cx, &made));
+        cx.hardware.skewed_stamps += u64::from(is_affected_by_skew(cx, &new_version));
     }
-    if made.is_tombstone() { made.deleted(SimTime(clock)) } else { made }
+    if new_version.is_tombstone() { new_version.deleted(SimTime(clock)) } else { new_version }
 }
 
 /// Records the clock counter of a new version, so that the next put of the key cannot get the same counter.
 #[inline(always)]
 pub(super) fn remember_counter(cx: &mut Context, key: KeyId, version: &Version, is_owner: bool) {
     if cx.disk.scheme != Scheme::LastWriteWins && !(is_owner && cx.has_instant_storage()) {
-        // The table will not show that this counter is used: either the coordinator is no owner, or its copy waits
+        // The table will not show that this counter is used: either the coordinator is not an owner, or its copy waits
         // for storage and may be overtaken by the next write, by a crash or by a disk error.
         cx.disk.issued_counters.insert(key, version.dot().counter);
     }
 }
 
-/// Whether this node's clock skew can affect the version `made`: through its timestamp, its expiry as a tombstone, or
+/// Whether this node's clock skew can affect `new_version`: through its timestamp, its expiry as a tombstone, or
 /// the truncation of its vector clock.
-fn is_affected_by_skew(cx: &Context, made: &Version) -> bool {
+fn is_affected_by_skew(cx: &Context, new_version: &Version) -> bool {
     let config = &cx.shared.config;
     let tick = cx.shared.config.versioning.tick;
     let is_stamped = matches!(config.versioning.stamp, StampClock::Node | StampClock::Wall)
         && cx.local_clock_ns() / tick != cx.now.0 / tick;
-    let expires = made.is_tombstone()
+    let expires = new_version.is_tombstone()
         && matches!(config.deletes, Deletes::Tombstone { keep: Some(_), from: TombstoneTtlStart::Delete });
-    is_stamped && cx.shared.stamps_decide || expires || !made.evicted().is_empty()
+    is_stamped && cx.shared.stamps_decide || expires || !new_version.evicted().is_empty()
 }

@@ -7,13 +7,13 @@ use crate::kernel::ids::{NodeId, SegmentId};
 use crate::node::request::tally::Target;
 use crate::ring::Ring;
 
-/// The preference list with one entry per vnode, so that nodes may repeat. The list ends once `n` entries pass
-/// `is_able`, which provides a stand-in for each owner that does not.
+/// Returns the preference list with one entry per vnode, so that nodes may repeat. The list ends once `n` entries pass
+/// `is_available`, which provides a stand-in for each owner that does not.
 pub(super) fn preference_list(
     ring: &Ring,
     segment: SegmentId,
     n: u8,
-    is_able: impl Fn(NodeId) -> bool,
+    is_available: impl Fn(NodeId) -> bool,
 ) -> SmallVec<[NodeId; 8]> {
     let mut list = SmallVec::new();
     let mut missing = n;
@@ -21,7 +21,7 @@ pub(super) fn preference_list(
         if missing == 0 {
             break;
         }
-        missing -= u8::from(is_able(node));
+        missing -= u8::from(is_available(node));
         list.push(node);
     }
     list
@@ -29,8 +29,8 @@ pub(super) fn preference_list(
 
 /// Numbers the targets on each node from 0, so that their answers can be distinguished. Owners get the lower numbers.
 pub(super) fn assign_indices(targets: &mut [Target]) {
-    for at in 1..targets.len() {
-        targets[at].vnode = targets[..at].iter().filter(|other| other.node == targets[at].node).count() as u8;
+    for index in 1..targets.len() {
+        targets[index].vnode = targets[..index].iter().filter(|other| other.node == targets[index].node).count() as u8;
     }
 }
 

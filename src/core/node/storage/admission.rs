@@ -15,8 +15,8 @@ use crate::protocol::config::Background;
 
 /// How often the admission controller checks read latency and adjusts the slices.
 pub(crate) const POLL_INTERVAL: Span = Span::from_secs(1);
-/// Latencies below 2^LOWEST ns share the first bucket.
-const LOWEST: u32 = 13;
+/// Latencies below 2^MIN_OCTAVE ns share the first bucket.
+const MIN_OCTAVE: u32 = 13;
 /// Each doubling of latency is split into 2^PER_OCTAVE_BITS buckets, so a bucket's width is at most an eighth of its
 /// lower bound.
 const PER_OCTAVE_BITS: u32 = 3;
@@ -33,15 +33,15 @@ impl Histogram {
     const EMPTY: Histogram = Histogram([0; BUCKETS]);
 
     fn bucket(latency: Span) -> usize {
-        let value = latency.0.max(1 << LOWEST);
+        let value = latency.0.max(1 << MIN_OCTAVE);
         let octave = 63 - value.leading_zeros();
         let within = (value >> (octave - PER_OCTAVE_BITS)) & ((1 << PER_OCTAVE_BITS) - 1);
-        (((octave - LOWEST) << PER_OCTAVE_BITS) as usize + within as usize).min(BUCKETS - 1)
+        (((octave - MIN_OCTAVE) << PER_OCTAVE_BITS) as usize + within as usize).min(BUCKETS - 1)
     }
 
     /// The lower bound of a bucket, in nanoseconds.
     fn lower_bound(bucket: usize) -> u64 {
-        let octave = LOWEST + (bucket >> PER_OCTAVE_BITS) as u32;
+        let octave = MIN_OCTAVE + (bucket >> PER_OCTAVE_BITS) as u32;
         let within = (bucket & ((1 << PER_OCTAVE_BITS) - 1)) as u64;
         (1 << octave) + (within << (octave - PER_OCTAVE_BITS))
     }
@@ -53,20 +53,20 @@ pub struct SlidingPercentile {
     slot_length: Span,
     slots_max: u64,
     slots: VecDeque<Histogram>,
-    slot_began_at: SimTime,
+    slot_started_at: SimTime,
     total: Histogram,
     count: u64,
 }
 
 impl SlidingPercentile {
-    /// Creates an empty sliding window of length `over`.
-    pub fn new(over: Span) -> SlidingPercentile {
-        let slot_length = Span((over.0 / SLOTS_MAX).max(POLL_INTERVAL.0));
+    /// Creates an empty sliding window of length `window`.
+    pub fn new(window: Span) -> SlidingPercentile {
+        let slot_length = Span((window.0 / SLOTS_MAX).max(POLL_INTERVAL.0));
         SlidingPercentile {
             slot_length,
-            slots_max: over.0.div_ceil(slot_length.0).max(1),
+            slots_max: window.0.div_ceil(slot_length.0).max(1),
             slots: VecDeque::from([Histogram::EMPTY]),
-            slot_began_at: SimTime::ZERO,
+            slot_started_at: SimTime::ZERO,
             total: Histogram::EMPTY,
             count: 0,
         }
@@ -92,29 +92,29 @@ impl SlidingPercentile {
         for (bucket, &count) in self.total.0.iter().enumerate() {
             let up_to = below + u64::from(count);
             if up_to as f64 >= rank && count > 0 {
-                let share = ((rank - below as f64) / f64::from(count)).clamp(0.0, 1.0);
+                let fraction = ((rank - below as f64) / f64::from(count)).clamp(0.0, 1.0);
                 let low = Histogram::lower_bound(bucket);
                 let high = Histogram::lower_bound(bucket + 1);
-                return Some(Span(low + ((high - low) as f64 * share) as u64));
+                return Some(Span(low + ((high - low) as f64 * fraction) as u64));
             }
             below = up_to;
         }
-        unreachable!("the buckets hold all that was counted")
+        unreachable!("bucket counts add up to the total")
     }
 
     /// Slides the window forward to `now`, and discards the time slots that fall out of it.
     fn advance(&mut self, now: SimTime) {
-        while now.since(self.slot_began_at) >= self.slot_length {
-            let passed = now.since(self.slot_began_at).0 / self.slot_length.0;
-            if passed > self.slots_max {
+        while now.since(self.slot_started_at) >= self.slot_length {
+            let elapsed_slots = now.since(self.slot_started_at).0 / self.slot_length.0;
+            if elapsed_slots > self.slots_max {
                 // Every slot has fallen out of the window, so reset the window instead of advancing slot by slot.
                 self.slots = VecDeque::from([Histogram::EMPTY]);
                 self.total = Histogram::EMPTY;
                 self.count = 0;
-                self.slot_began_at += Span(passed * self.slot_length.0);
+                self.slot_started_at += Span(elapsed_slots * self.slot_length.0);
                 continue;
             }
-            self.slot_began_at += self.slot_length;
+            self.slot_started_at += self.slot_length;
             self.slots.push_back(Histogram::EMPTY);
             if self.slots.len() as u64 > self.slots_max {
                 let old = self.slots.pop_front().expect("a slot was added just now");
@@ -128,9 +128,9 @@ impl SlidingPercentile {
 }
 
 /// Returns the new number of slices for background tasks: half as many if reads are slow, and otherwise one more. The
-/// result is between 1 and `most`.
-fn regulate(slices: u32, is_slow: bool, most: u32) -> u32 {
-    if is_slow { slices / 2 } else { slices + 1 }.clamp(1, most.max(1))
+/// result is between 1 and `max_slices`.
+fn adjust_slices(slices: u32, is_slow: bool, max_slices: u32) -> u32 {
+    if is_slow { slices / 2 } else { slices + 1 }.clamp(1, max_slices.max(1))
 }
 
 /// Runs the admission controller once a second: compares read latency with the target, and adjusts the slices of
@@ -142,7 +142,7 @@ pub fn on_timer(cx: &mut Context) {
     cx.out.set_background_timer(POLL_INTERVAL, BackgroundTimer::Admission);
     let latencies = cx.memory.read_latencies.as_mut().expect("admission control measures reads");
     let is_slow = latencies.percentile(cx.now, percentile).is_some_and(|latency| latency > target);
-    let granted = regulate(cx.memory.storage.background_limit.unwrap_or(slices), is_slow, slices);
+    let granted = adjust_slices(cx.memory.storage.background_limit.unwrap_or(slices), is_slow, slices);
     cx.stats.slices_granted += u64::from(granted);
     cx.stats.slice_samples += 1;
     cx.memory.storage.background_limit = Some(granted);
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn slices_fall_while_reads_are_slow_and_come_back_one_by_one() {
+    fn slices_halve_under_slow_reads_and_recover_additively() {
         let mut latencies = SlidingPercentile::new(Span::from_secs(10));
         let (mut slices, mut granted) = (16, Vec::new());
         for second in 0..40 {
@@ -167,7 +167,7 @@ mod tests {
                     .record(at(second), if (5..10).contains(&second) { Span::from_ms(80) } else { Span::from_ms(4) });
             }
             let is_slow = latencies.percentile(at(second), 0.99).is_some_and(|latency| latency > Span::from_ms(50));
-            slices = regulate(slices, is_slow, 16);
+            slices = adjust_slices(slices, is_slow, 16);
             granted.push(slices);
         }
         assert_eq!(granted[..10], [16, 16, 16, 16, 16, 8, 4, 2, 1, 1]);
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_percentile_is_right_within_an_eighth() {
+    fn percentile_error_is_below_one_eighth() {
         for (percentile, expected) in [(0.5, 500.0), (0.99, 990.0), (0.999, 999.0)] {
             let mut sliding = SlidingPercentile::new(Span::from_secs(60));
             for us in 1..=1_000u64 {
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn old_latencies_leave_the_window_also_after_a_long_pause() {
+    fn old_samples_expire_even_after_long_pause() {
         let mut sliding = SlidingPercentile::new(Span::from_secs(5));
         sliding.record(at(1), Span::from_ms(100));
         assert!(sliding.percentile(at(5), 0.5).is_some());

@@ -1,4 +1,4 @@
-//! The throughput of a disk. All workers of a node share one pipe, which the bytes of their accesses pass in order.
+//! Models disk throughput. All workers of a node share one pipe, which transfers their bytes in FIFO order.
 
 use crate::kernel::time::Span;
 use crate::node::Context;
@@ -7,7 +7,7 @@ use crate::node::storage::queue::{BackgroundTask, JobWork};
 use crate::version::Version;
 
 impl Context<'_> {
-    /// Puts the bytes of the access in `slot` into the pipe, and returns the time until they have passed. `slowdown` is
+    /// Reserves bandwidth for the access in `slot`, and returns the time until its transfer completes. `slowdown` is
     /// the factor by which this disk is slower than configured.
     #[inline(never)]
     pub(super) fn reserve_bandwidth(&mut self, slot: u32, slowdown: f64) -> Span {
@@ -31,7 +31,7 @@ impl Context<'_> {
         let sum = |versions: &[Version]| versions.iter().map(|version| u64::from(version.size())).sum();
         let (job, access) = self.memory.storage.in_service(slot);
         match &job.work {
-            // A digest is computed from the whole value, so it weighs as much.
+            // A digest is computed from the whole value, so it reads as many bytes.
             JobWork::Request(Message::Read { key, .. }) => sum(&self.disk.local_versions(*key)),
             JobWork::Request(Message::Write { version, .. }) => version.size().into(),
             JobWork::Request(repair @ Message::Repair { .. }) => sum(repair.repaired()),
@@ -42,7 +42,8 @@ impl Context<'_> {
                 let (_, versions) = self.memory.buffer_writer.writing.as_ref().expect("the writer has chosen a key");
                 sum(versions)
             }
-            // Transfers and anti-entropy have throttles, and `cluster::membership::streaming_load` charges streams of real size.
+            // Transfers and anti-entropy have throttles, and `cluster::membership::streaming_load` charges streams of
+            // real size.
             JobWork::Request(_) | JobWork::Background { .. } => 0,
         }
     }

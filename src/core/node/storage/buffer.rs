@@ -23,7 +23,7 @@ pub(crate) struct BufferWriter {
     /// The key that is being written to disk, with the versions that it had when the disk write began.
     pub(super) writing: Option<(KeyId, Siblings)>,
     /// The key that the writer chose last. The writer continues with the next higher key.
-    last: Option<KeyId>,
+    last_key: Option<KeyId>,
 }
 
 /// Whether a write buffer with capacity `count` accepts a write of `key`: the key is already buffered, or there is
@@ -35,13 +35,13 @@ pub fn has_room_for(buffered: &UndoLog, key: KeyId, count: u32) -> bool {
 /// Starts writing the next dirty object to disk. If the buffer is empty, the writer goes idle.
 pub fn on_timer(cx: &mut Context) {
     let buffered = &cx.disk.buffered;
-    let last = cx.memory.buffer_writer.last;
-    let next = last.and_then(|last| buffered.range((Bound::Excluded(last), Bound::Unbounded)).next());
+    let last_key = cx.memory.buffer_writer.last_key;
+    let next = last_key.and_then(|last_key| buffered.range((Bound::Excluded(last_key), Bound::Unbounded)).next());
     let Some((&key, _)) = next.or_else(|| buffered.first_key_value()) else {
         cx.memory.buffer_writer.is_active = false;
         return;
     };
-    cx.memory.buffer_writer.last = Some(key);
+    cx.memory.buffer_writer.last_key = Some(key);
     cx.memory.buffer_writer.writing = Some((key, Siblings::from(cx.disk.table.get(key))));
     let op = cx.next_background_op();
     let work = JobWork::Background { task: BackgroundTask::BufferWriter, writes: true, objects: 1 };
@@ -49,7 +49,7 @@ pub fn on_timer(cx: &mut Context) {
     debug_assert!(done.is_none(), "storage with a buffer takes time");
 }
 
-/// A process that shuts down cleanly writes out its whole buffer.
+/// Writes out the whole buffer on a clean shutdown.
 pub fn on_shutdown(cx: &mut Context) {
     while let Some((key, _)) = cx.disk.buffered.pop_first() {
         cx.out.record_change(|| NodeEvent::WrittenOut { key });
@@ -120,8 +120,8 @@ mod tests {
     }
 
     #[test]
-    fn buffered_writes_take_no_time_and_are_lost_until_the_writer_comes_to_them() {
-        for (after_ms, safe) in [(5, 0), (15, 1), (25, 2), (35, 3)] {
+    fn buffered_writes_are_instant_but_volatile_until_written() {
+        for (after_ms, persisted) in [(5, 0), (15, 1), (25, 2), (35, 3)] {
             let (mut world, keys) = world(buffered(10, 0, Flush::BeforeAck), 3);
             for &key in &keys {
                 put(&mut world, key, 1);
@@ -130,7 +130,7 @@ mod tests {
             assert_eq!(world.replies.len(), 3, "all have been answered at once");
             world.run_for(Span::from_ms(after_ms));
             world.crash(0, DiskFate::Kept);
-            assert_eq!(world.nodes[0].table().len(), safe, "after {after_ms} ms");
+            assert_eq!(world.nodes[0].table().len(), persisted, "after {after_ms} ms");
         }
     }
 
@@ -143,7 +143,7 @@ mod tests {
         }
         assert_eq!(world.replies.len(), 2, "a full buffer takes no third object");
         put(&mut world, keys[1], 2);
-        assert_eq!(world.replies.len(), 3, "but another write of one that it holds");
+        assert_eq!(world.replies.len(), 3, "a buffered key can still be overwritten");
         world.run_for(Span::from_ms(80));
         assert_eq!(world.replies.len(), 5);
         assert!(world.replies[3].0 >= SimTime(20_000_000), "the writer was before it in the queue");
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_durable_copy_survives_the_crash_and_takes_its_time() {
+    fn durable_write_waits_for_disk_and_survives_crash() {
         let (mut world, keys) = world(buffered(10, 1, Flush::BeforeAck), 1);
         put(&mut world, keys[0], 1);
         world.run_for(Span::from_ms(9));
@@ -184,11 +184,11 @@ mod tests {
         world.run_for(Span::from_ms(7));
         assert_eq!(value(&world, keys[0]), Some(2));
         world.crash(0, DiskFate::Kept);
-        assert_eq!(value(&world, keys[0]), Some(1), "that is what the writer had begun with");
+        assert_eq!(value(&world, keys[0]), Some(1), "the disk write began with value 1");
     }
 
     #[test]
-    fn an_object_that_left_the_buffer_for_an_unflushed_disk_goes_with_the_disks_tail() {
+    fn written_but_unflushed_object_is_lost_with_disk_tail() {
         let flushes = |world: &TestCluster| {
             world.node_events.iter().filter(|(.., node_event)| matches!(node_event, NodeEvent::Flushed { .. })).count()
         };
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_writer_sleeps_when_all_is_written() {
+    fn writer_idles_when_buffer_is_empty() {
         let (mut world, keys) = world(buffered(10, 0, Flush::BeforeAck), 5);
         for &key in &keys {
             put(&mut world, key, 1);
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_a_crash_took_back_is_not_given_to_another_value() {
+    fn clock_of_write_lost_in_crash_is_not_reused() {
         let mut config = buffered(10, 0, Flush::BeforeAck);
         (config.n, config.profiles) = (2, vec![crate::protocol::config::QuorumSettings { n: 2, ..config.profiles[0] }]);
         let mut world = TestCluster::new(config, 2, 2);

@@ -58,8 +58,9 @@ impl Cache {
             self.entries.len() as u32 - 1
         } else {
             let oldest = self.oldest;
-            let leaving = self.slot_of(self.entries[oldest as usize].key).expect("what is in the list has a place");
-            self.free_slot(leaving);
+            let evicted_slot =
+                self.slot_of(self.entries[oldest as usize].key).expect("every list entry has a hash slot");
+            self.free_slot(evicted_slot);
             self.unlink(oldest);
             self.entries[oldest as usize].key = key;
             self.insert_slot(oldest);
@@ -69,7 +70,7 @@ impl Cache {
         false
     }
 
-    fn home(&self, key: KeyId) -> usize {
+    fn home_slot(&self, key: KeyId) -> usize {
         let mixed = u64::from(key.0).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         (mixed >> (64 - self.slots.len().trailing_zeros())) as usize
     }
@@ -78,22 +79,22 @@ impl Cache {
         if self.slots.is_empty() {
             return None;
         }
-        let mut at = self.home(key);
-        while self.slots[at] != 0 {
-            if self.entries[self.slots[at] as usize - 1].key == key {
-                return Some(at);
+        let mut slot = self.home_slot(key);
+        while self.slots[slot] != 0 {
+            if self.entries[self.slots[slot] as usize - 1].key == key {
+                return Some(slot);
             }
-            at = (at + 1) & (self.slots.len() - 1);
+            slot = (slot + 1) & (self.slots.len() - 1);
         }
         None
     }
 
     fn insert_slot(&mut self, entry: u32) {
-        let mut at = self.home(self.entries[entry as usize].key);
-        while self.slots[at] != 0 {
-            at = (at + 1) & (self.slots.len() - 1);
+        let mut slot = self.home_slot(self.entries[entry as usize].key);
+        while self.slots[slot] != 0 {
+            slot = (slot + 1) & (self.slots.len() - 1);
         }
-        self.slots[at] = entry + 1;
+        self.slots[slot] = entry + 1;
     }
 
     fn grow(&mut self) {
@@ -108,16 +109,16 @@ impl Cache {
     /// still find them.
     fn free_slot(&mut self, mut gap: usize) {
         let mask = self.slots.len() - 1;
-        let mut at = gap;
+        let mut slot = gap;
         loop {
-            at = (at + 1) & mask;
-            if self.slots[at] == 0 {
+            slot = (slot + 1) & mask;
+            if self.slots[slot] == 0 {
                 break;
             }
-            let home = self.home(self.entries[self.slots[at] as usize - 1].key);
-            if at.wrapping_sub(home) & mask >= at.wrapping_sub(gap) & mask {
-                self.slots[gap] = self.slots[at];
-                gap = at;
+            let home_slot = self.home_slot(self.entries[self.slots[slot] as usize - 1].key);
+            if slot.wrapping_sub(home_slot) & mask >= slot.wrapping_sub(gap) & mask {
+                self.slots[gap] = self.slots[slot];
+                gap = slot;
             }
         }
         self.slots[gap] = 0;
@@ -136,12 +137,12 @@ impl Cache {
     }
 
     fn link_newest(&mut self, entry: u32) {
-        let before = self.newest;
+        let previous_newest = self.newest;
         self.entries[entry as usize].newer = NONE;
-        self.entries[entry as usize].older = before;
-        match before {
+        self.entries[entry as usize].older = previous_newest;
+        match previous_newest {
             NONE => self.oldest = entry,
-            before => self.entries[before as usize].newer = entry,
+            previous_newest => self.entries[previous_newest as usize].newer = entry,
         }
         self.newest = entry;
     }
@@ -153,13 +154,13 @@ mod tests {
     use crate::kernel::rng::{Purpose, Stream};
 
     #[test]
-    fn the_least_recently_used_key_leaves() {
+    fn evicts_least_recently_used_key() {
         let mut cache = Cache::default();
         assert!(!cache.touch(KeyId(1), 2));
         assert!(!cache.touch(KeyId(2), 2));
         assert!(cache.touch(KeyId(1), 2));
-        assert!(!cache.touch(KeyId(3), 2), "2 has to go");
-        assert!(!cache.touch(KeyId(2), 2), "2 has gone, and now 1");
+        assert!(!cache.touch(KeyId(3), 2), "evicts 2");
+        assert!(!cache.touch(KeyId(2), 2), "2 was evicted; evicts 1");
         assert!(cache.touch(KeyId(3), 2));
     }
 
@@ -170,13 +171,13 @@ mod tests {
             let (mut cache, mut list) = (Cache::default(), Vec::new());
             for _ in 0..5_000 {
                 let key = KeyId(stream.below(150) as u32);
-                let place = list.iter().position(|&other| other == key);
-                if let Some(place) = place {
-                    list.remove(place);
+                let position = list.iter().position(|&other| other == key);
+                if let Some(position) = position {
+                    list.remove(position);
                 }
                 list.insert(0, key);
                 list.truncate(count as usize);
-                assert_eq!(cache.touch(key, count), place.is_some());
+                assert_eq!(cache.touch(key, count), position.is_some());
             }
         }
     }

@@ -19,14 +19,14 @@ const REPORT_EVERY: Span = Span::from_ms(250);
 impl StateMachines {
     /// Sends a progress report to every node that waits for a batch in this node's storage queue.
     pub(crate) fn on_progress_timer(&mut self, cx: &mut Context) {
-        let mut awaited: Vec<(NodeId, OpId)> = cx.memory.storage.awaited_batches().collect();
-        sort::ascending(&mut awaited);
-        awaited.dedup();
+        let mut batches: Vec<(NodeId, OpId)> = cx.memory.storage.awaited_batches().collect();
+        sort::ascending(&mut batches);
+        batches.dedup();
         cx.memory.progress_timer_set = false;
-        if !awaited.is_empty() {
+        if !batches.is_empty() {
             cx.start_progress_timer();
         }
-        for (peer, batch) in awaited {
+        for (peer, batch) in batches {
             if peer == cx.id {
                 self.on_progress(cx, peer, batch);
             } else {
@@ -53,7 +53,7 @@ impl StateMachines {
 impl Context<'_> {
     /// Notifies `peer` that `batch` is still in progress, and has not been lost.
     pub(crate) fn report_progress(&mut self, peer: NodeId, batch: OpId) {
-        // Message loss is drawn by operation id. Each report gets a new id, or the loss of one would repeat for all.
+        // Message loss is sampled per operation id. Each report gets a new id, or the loss of one would repeat for all.
         let op = self.next_background_op();
         self.out.send_to_node(peer, op, Message::InProgress { batch });
     }

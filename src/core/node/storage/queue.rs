@@ -69,7 +69,8 @@ impl JobWork {
         self.is_background() && !matches!(self, JobWork::Background { task: BackgroundTask::BufferWriter, .. })
     }
 
-    /// Cassandra applies hints and read repairs as writes. Streams, repairs and flushes have threads of their own.
+    /// Returns the stage that serves this work. Cassandra applies hints and read repairs as writes. Streams, repairs
+    /// and flushes have dedicated threads.
     pub(crate) fn stage(&self) -> Stage {
         match self {
             JobWork::Request(Message::Read { .. }) => Stage::Reads,
@@ -88,16 +89,16 @@ impl JobWork {
 struct Queued {
     job: Job,
     /// When the job last entered the queue: at its submission, or at the end of its previous access.
-    since: SimTime,
+    queued_at: SimTime,
     /// When the job's current access began. Meaningful only once the job has a worker.
-    served_at: SimTime,
-    /// When that access ends at the disk's present speed.
+    started_at: SimTime,
+    /// When the current access will end at the disk's current speed.
     ends_at: SimTime,
     /// The number of storage accesses that the job has completed.
     done: u32,
     /// The partition in whose queue the request waited. Unused unless partitions have separate queues.
     lane: SegmentId,
-    /// The index of the pool that serves it.
+    /// The index of the pool that serves the job.
     pool: u8,
 }
 
@@ -108,7 +109,7 @@ struct Pool {
     busy: u32,
     waiting: VecDeque<Queued>,
     /// How many of `waiting` are background jobs.
-    background_in_line: u32,
+    background_in_queue: u32,
     /// Background jobs wait here if slices limit them.
     waiting_background: VecDeque<Queued>,
 }
@@ -116,7 +117,7 @@ struct Pool {
 impl Pool {
     fn new(workers: Option<u32>) -> Pool {
         let (waiting, waiting_background) = Default::default();
-        Pool { workers: workers.unwrap_or(u32::MAX), busy: 0, waiting, background_in_line: 0, waiting_background }
+        Pool { workers: workers.unwrap_or(u32::MAX), busy: 0, waiting, background_in_queue: 0, waiting_background }
     }
 
     #[inline(always)]
@@ -141,9 +142,9 @@ pub struct Access<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AccessTimes {
     pub queued_at: SimTime,
-    /// When it got a worker.
+    /// When a worker started the access.
     pub started_at: SimTime,
-    /// When the bytes of earlier accesses had passed the disk's throughput limit.
+    /// When the transfer began, after earlier accesses had released the disk's bandwidth.
     pub transfer_started_at: SimTime,
     pub ends_at: SimTime,
 }
@@ -164,7 +165,7 @@ pub struct StorageQueue {
     /// The jobs that workers are currently serving.
     slots: Slab<Queued>,
     background_busy: u32,
-    /// Indexed by [`Stage`]. Without stages, the first serves all jobs.
+    /// The worker pools, indexed by [`Stage`]. Without stages, the first pool serves all jobs.
     pools: [Pool; 3],
     has_stages: bool,
     /// The number of jobs that wait in all pools.
@@ -175,7 +176,7 @@ pub struct StorageQueue {
     pub background_limit: Option<u32>,
     /// When the disk will have transferred the bytes of all accesses in service.
     pub(super) bandwidth_free_at: SimTime,
-    /// By slot, when the latest access entered the pipe. Kept only for observers of node steps.
+    /// The transfer start time of each slot's latest access. Kept only for observers of node steps.
     pub(super) transfer_starts: Vec<SimTime>,
 }
 
@@ -217,8 +218,8 @@ impl StorageQueue {
         Queued {
             pool: self.pool_of(&job.work),
             job,
-            since: now,
-            served_at: now,
+            queued_at: now,
+            started_at: now,
             ends_at: now,
             done: 0,
             lane: SegmentId(0),
@@ -262,7 +263,7 @@ impl StorageQueue {
         if self.background_limit.is_some() && is_background {
             pool.waiting_background.push_back(queued);
         } else {
-            pool.background_in_line += u32::from(is_background);
+            pool.background_in_queue += u32::from(is_background);
             pool.waiting.push_back(queued);
         }
     }
@@ -274,19 +275,19 @@ impl StorageQueue {
         let queued = match pools.iter_mut().find(|pool| pool.busy < pool.workers && !pool.waiting.is_empty()) {
             Some(pool) => {
                 let next = pool.waiting.pop_front().expect("the pool has a waiting job");
-                pool.background_in_line -= u32::from(next.job.work.is_background());
+                pool.background_in_queue -= u32::from(next.job.work.is_background());
                 next
             }
             None if self.background_busy < self.background_limit.unwrap_or(0) => {
                 // The pools share the slices, so the job that has waited longest gets the next one.
                 let ready = pools.iter_mut().filter(|pool| pool.busy < pool.workers && pool.len() > 0);
-                let pool = ready.min_by_key(|pool| pool.waiting_background[0].since)?;
+                let pool = ready.min_by_key(|pool| pool.waiting_background[0].queued_at)?;
                 pool.waiting_background.pop_front().expect("the pool has a waiting background job")
             }
             None => return None,
         };
         self.waiting -= 1;
-        Some(self.serve(Queued { served_at: now, ..queued }))
+        Some(self.serve(Queued { started_at: now, ..queued }))
     }
 
     /// Whether at least `limit` requests wait in the queue that `work` would join, not counting those that a free
@@ -294,17 +295,19 @@ impl StorageQueue {
     pub fn is_full(&self, work: &JobWork, limit: u32) -> bool {
         let pool = &self.pools[usize::from(self.pool_of(work))];
         let free = pool.workers - pool.busy;
-        pool.waiting.len() as u64 - u64::from(pool.background_in_line) >= u64::from(limit) + u64::from(free)
+        pool.waiting.len() as u64 - u64::from(pool.background_in_queue) >= u64::from(limit) + u64::from(free)
     }
 
     /// Removes a job from the head of its queue if it has expired, given when it began to wait. Returns the job and its
     /// waiting time.
     pub fn take_expired(&mut self, now: SimTime, has_expired: impl Fn(&Job, SimTime) -> bool) -> Option<(Job, Span)> {
-        let is_due = |pool: &&mut Pool| pool.waiting.front().is_some_and(|head| has_expired(&head.job, head.since));
-        let first = self.pools.iter_mut().find(is_due)?.waiting.pop_front().expect("the pool has an expired job");
+        let head_has_expired =
+            |pool: &&mut Pool| pool.waiting.front().is_some_and(|head| has_expired(&head.job, head.queued_at));
+        let first =
+            self.pools.iter_mut().find(head_has_expired)?.waiting.pop_front().expect("the pool has an expired job");
         self.waiting -= 1;
         self.leave_lane(&first);
-        Some((first.job, now.since(first.since)))
+        Some((first.job, now.since(first.queued_at)))
     }
 
     /// Whether a worker is free for `work` and no job waits for it. No request may skip the queue of its partition.
@@ -324,10 +327,10 @@ impl StorageQueue {
     fn serve(&mut self, queued: Queued) -> Access<'_> {
         self.background_busy += u32::from(queued.job.work.is_background());
         self.pools[usize::from(queued.pool)].busy += 1;
-        let place = self.slots.vacant_entry();
-        let slot = place.key() as u32;
-        let Queued { job, since, done, .. } = place.insert(queued);
-        Access { slot, job, index: *done, queued_at: *since }
+        let entry = self.slots.vacant_entry();
+        let slot = entry.key() as u32;
+        let Queued { job, queued_at, done, .. } = entry.insert(queued);
+        Access { slot, job, index: *done, queued_at: *queued_at }
     }
 
     /// Returns the job that is being served in `slot`, and the index of its current access.
@@ -337,14 +340,14 @@ impl StorageQueue {
     }
 
     pub(in crate::node) fn access_times(&self, slot: u32) -> AccessTimes {
-        let Queued { since, served_at, ends_at, .. } = self.slots[slot as usize];
-        // An entry that an earlier access has left in this slot is not after `served_at`.
-        let pipe_entered_at =
-            self.transfer_starts.get(slot as usize).map_or(served_at, |&at| at.clamp(served_at, ends_at));
-        AccessTimes { queued_at: since, started_at: served_at, transfer_started_at: pipe_entered_at, ends_at }
+        let Queued { queued_at, started_at, ends_at, .. } = self.slots[slot as usize];
+        // A stale entry from an earlier access in this slot is never later than `started_at`.
+        let transfer_started_at =
+            self.transfer_starts.get(slot as usize).map_or(started_at, |&at| at.clamp(started_at, ends_at));
+        AccessTimes { queued_at, started_at, transfer_started_at, ends_at }
     }
 
-    /// Records that the access in `slot` enters the pipe as soon as it is free.
+    /// Records that the transfer of the access in `slot` starts when bandwidth is next free.
     #[cold]
     pub(super) fn record_transfer_start(&mut self, slot: u32) {
         let slot = slot as usize;
@@ -360,13 +363,13 @@ impl StorageQueue {
         self.slots[slot as usize].ends_at = at;
     }
 
-    /// Lists the accesses that end after `now`, each with its slot and the time that it still takes.
+    /// Lists the accesses that end after `now`, each with its slot and its remaining time.
     pub(super) fn in_progress(&self, now: SimTime) -> impl Iterator<Item = (u32, Span)> + '_ {
         let unfinished = self.slots.iter().filter(move |(_, queued)| queued.ends_at > now);
         unfinished.map(move |(slot, queued)| (slot as u32, queued.ends_at.since(now)))
     }
 
-    /// The stage whose own workers serve the access in `slot`; `None` without stages.
+    /// Returns the stage that serves the access in `slot`, or `None` without stages.
     #[inline(always)]
     pub(super) fn separate_stage(&self, slot: u32) -> Option<Stage> {
         self.has_stages.then(|| Stage::ALL[usize::from(self.slots[slot as usize].pool)])
@@ -382,9 +385,9 @@ impl StorageQueue {
         self.leave_lane(&queued);
         queued.done += 1;
         if queued.done == queued.job.work.accesses() {
-            return Some(FinishedJob { job: queued.job, queued_at: queued.since, started_at: queued.served_at });
+            return Some(FinishedJob { job: queued.job, queued_at: queued.queued_at, started_at: queued.started_at });
         }
-        queued.since = now;
+        queued.queued_at = now;
         self.enqueue(queued);
         None
     }
@@ -430,7 +433,7 @@ impl StorageQueue {
         self.waiting + self.lanes.as_ref().map_or(0, |lanes| lanes.waiting)
     }
 
-    /// Whether a job waits that a free worker could take.
+    /// Whether any job is waiting in a worker pool.
     #[inline(always)]
     pub(super) fn has_waiting(&self) -> bool {
         self.waiting > 0
@@ -487,13 +490,13 @@ mod tests {
         }
         assert_eq!(started(&mut queue), [0, 1]);
         assert_eq!(queue.len(Stage::Reads), 2);
-        let FinishedJob { job, queued_at: since, .. } = queue.finish(SimTime(9), 1).expect("a read is one access");
-        assert_eq!((job.op.0, since), (1, SimTime(1)));
+        let FinishedJob { job, queued_at, .. } = queue.finish(SimTime(9), 1).expect("a read is one access");
+        assert_eq!((job.op.0, queued_at), (1, SimTime(1)));
         assert_eq!(started(&mut queue), [2]);
     }
 
     #[test]
-    fn without_slices_background_tasks_stand_in_the_one_queue() {
+    fn without_slices_background_jobs_share_request_queue() {
         let mut queue = StorageQueue::new(Some(1), None);
         for job in [background(0), read(1), background(2)] {
             queue.push(SimTime::ZERO, job);
@@ -505,7 +508,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_costs_an_access_for_each_item_and_lets_requests_through_in_between() {
+    fn batch_takes_one_access_per_item_and_interleaves_with_requests() {
         for slices in [None, Some(1)] {
             let mut queue = StorageQueue::new(Some(1), slices);
             queue.push(SimTime::ZERO, batch(7, 3));
@@ -550,9 +553,8 @@ mod tests {
         while served < 400_000 {
             let now = match done {
                 Some((at, slot)) if at <= next_arrival => {
-                    let FinishedJob { queued_at: since, .. } =
-                        queue.finish(SimTime(at), slot).expect("a read is one access");
-                    total += at - since.0;
+                    let FinishedJob { queued_at, .. } = queue.finish(SimTime(at), slot).expect("a read is one access");
+                    total += at - queued_at.0;
                     served += 1;
                     done = None;
                     at
@@ -573,7 +575,7 @@ mod tests {
     }
 
     #[test]
-    fn sojourn_times_are_those_of_queueing_theory() {
+    fn sojourn_times_match_queueing_theory() {
         for load in [0.5, 0.8] {
             // M/M/1: 1 / (μ − λ). M/D/1: 1 + ρ / (2 (1 − ρ)), in units of the service time.
             for (service, expected) in [

@@ -30,19 +30,19 @@ pub(super) fn should_refuse(cx: &mut Context, job: &Job, lane: Option<SegmentId>
 pub(super) fn refuse(cx: &mut Context, job: Job) -> Option<JobResult> {
     cx.stats.queue_refused += 1;
     cx.out.report(|| shed_event(&job, None));
-    let answer = match job.work {
+    let response = match job.work {
         JobWork::Request(Message::Read { request, vnode, part, .. }) => {
             Message::ReadReply { request, vnode, siblings: None, part, queue_length: 0, service: Span::ZERO }
         }
         JobWork::Request(Message::Write { request, vnode, .. }) => Message::WriteAck { request, vnode, stored: false },
         _ => return None,
     };
-    respond(cx, job.from, (job.op, job.attempt), answer)
+    respond(cx, job.from, (job.op, job.attempt), response)
 }
 
-/// The message of a job that may expire at the node `me`.
+/// Returns the message of `job`, or `None` if the job cannot expire at node `me`.
 #[inline(always)]
-fn perishable<'a>(job: &'a Job, config: &Config, me: NodeId) -> Option<&'a Message> {
+fn expirable_message<'a>(job: &'a Job, config: &Config, me: NodeId) -> Option<&'a Message> {
     match &job.work {
         // A coordinator's write to its own storage never expires, because a coordinator keeps no hint for itself.
         JobWork::Request(Message::Write { .. }) if job.from == me && config.coordinators_hint() => None,
@@ -55,16 +55,16 @@ fn perishable<'a>(job: &'a Job, config: &Config, me: NodeId) -> Option<&'a Messa
 #[inline(always)]
 pub(super) fn is_past_deadline(cx: &Context, job: &Job) -> bool {
     cx.shared.config.coordination.propagates_deadline
-        && perishable(job, &cx.shared.config, cx.id).is_some_and(|message| cx.now > message.deadline())
+        && expirable_message(job, &cx.shared.config, cx.id).is_some_and(|message| cx.now > message.deadline())
 }
 
 /// Drops the expired requests at the head of the queue.
 #[inline]
 pub(super) fn drop_expired(cx: &mut Context) {
     while cx.shared.config.requests_expire()
-        && let Some((job, waited)) = cx.memory.storage.take_expired(cx.now, |job, since| {
+        && let Some((job, waited)) = cx.memory.storage.take_expired(cx.now, |job, queued_at| {
             let config = &cx.shared.config;
-            perishable(job, config, cx.id).is_some_and(|message| message.has_expired(config, since, cx.now))
+            expirable_message(job, config, cx.id).is_some_and(|message| message.has_expired(config, queued_at, cx.now))
         })
     {
         report_expiry(cx, &job, waited);

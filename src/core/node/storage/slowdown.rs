@@ -1,14 +1,13 @@
-//! Work that is in progress at an instant: what becomes of it when the disk's speed changes, and how much of it counts
-//! as busy time so far.
+//! Accounts for in-progress work: reschedules it when the disk's speed changes, and computes the busy time so far.
 //!
-//! Storage and the CPU are charged the whole of a piece of work when it begins, and a place for a request when it is
-//! left. That is cheap for each request, and a snapshot corrects it, so that a window gets only its own part.
+//! Storage and CPU time are charged in full when work begins, and admission time when the permit is released. This is
+//! cheap per request. Snapshots correct the totals, so that each measurement window counts only its own time.
 
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Node;
 use crate::protocol::stats::Stats;
 
-/// A storage access whose end has moved.
+/// A storage access whose end time has changed.
 pub(crate) struct RescheduledAccess {
     pub slot: u32,
     pub from: SimTime,
@@ -16,17 +15,17 @@ pub(crate) struct RescheduledAccess {
 }
 
 impl Node {
-    /// Sets the factor by which faults slow the disk down. The rest of each access in progress goes at the new speed.
-    /// The caller must move the timers of the accesses that are returned.
+    /// Sets the factor by which faults slow the disk down. In-progress accesses continue at the new speed. The caller
+    /// must reschedule the timers of the returned accesses.
     pub(crate) fn set_storage_fault(&mut self, now: SimTime, factor: f64) -> Vec<RescheduledAccess> {
-        let before = self.hardware.storage_fault;
+        let old_factor = self.hardware.storage_fault;
         let storage = &mut self.memory.storage;
         self.hardware.slow_down_storage(factor, self.hardware.storage_streams);
-        if factor == before {
+        if factor == old_factor {
             return Vec::new();
         }
-        let new_end = |rest: Span| now + Span((rest.0 as f64 * factor / before) as u64).min(Span::MAX);
-        let moved = |(slot, rest)| RescheduledAccess { slot, from: now + rest, to: new_end(rest) };
+        let new_end = |remaining: Span| now + Span((remaining.0 as f64 * factor / old_factor) as u64).min(Span::MAX);
+        let moved = |(slot, remaining)| RescheduledAccess { slot, from: now + remaining, to: new_end(remaining) };
         let moved = Vec::from_iter(storage.in_progress(now).map(moved));
         for &RescheduledAccess { slot, from, to } in &moved {
             storage.set_end_time(slot, to);
@@ -46,16 +45,16 @@ impl Node {
         moved
     }
 
-    /// The node's statistics, with busy times and the age of hints up to `now`.
+    /// Returns the node's statistics, with busy times and the age of hints up to `now`.
     pub(crate) fn stats_at(&self, now: SimTime) -> Stats {
         let mut stats = self.stats;
         let storage = &self.memory.storage;
-        for (slot, rest) in storage.in_progress(now) {
-            stats.update_busy_time(storage.separate_stage(slot), |busy| busy.wrapping_sub(rest.0));
+        for (slot, remaining) in storage.in_progress(now) {
+            stats.update_busy_time(storage.separate_stage(slot), |busy| busy.wrapping_sub(remaining.0));
         }
-        let ahead = |free_at: SimTime| free_at.0.saturating_sub(now.0);
-        stats.pipe_busy = stats.pipe_busy.saturating_sub(ahead(storage.bandwidth_free_at));
-        stats.cpu_busy = stats.cpu_busy.saturating_sub(ahead(self.hardware.cpu_free_at));
+        let remaining_ns = |free_at: SimTime| free_at.0.saturating_sub(now.0);
+        stats.pipe_busy = stats.pipe_busy.saturating_sub(remaining_ns(storage.bandwidth_free_at));
+        stats.cpu_busy = stats.cpu_busy.saturating_sub(remaining_ns(self.hardware.cpu_free_at));
         stats.admission_busy += self.memory.admission.total_in_flight_micros(&self.machines.requests, now);
         stats.record_hint_age(self.disk.hints.oldest_at(), now);
         stats

@@ -15,7 +15,7 @@ use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::NodeEvent;
 use crate::version::{Siblings, Version};
 
-/// How long a tombstone is kept after its delete. Returns `None` unless tombstones expire a fixed time after the
+/// Returns how long a tombstone is kept after its delete, or `None` unless tombstones expire a fixed time after the
 /// delete.
 fn lifetime(shared: &Shared) -> Option<Span> {
     match shared.config.deletes {
@@ -42,7 +42,7 @@ impl Context<'_> {
             return;
         };
         let expires_at = SimTime((deleted_at + keep).0.saturating_add_signed(-self.hardware.skew)).max(self.now);
-        if self.memory.next_reap_at.is_none_or(|at| expires_at < at) {
+        if self.memory.next_reap_at.is_none_or(|due_at| expires_at < due_at) {
             self.memory.next_reap_at = Some(expires_at);
             self.out.set_background_timer(expires_at.since(self.now), BackgroundTimer::Reap);
         }
@@ -50,16 +50,20 @@ impl Context<'_> {
 
     /// Removes the expired tombstones of `key`. Returns whether there were any.
     pub fn reap(&mut self, key: KeyId) -> bool {
-        let held = self.disk.table.get(key);
-        let left: Vec<Version> = held.iter().filter(|held| !self.is_expired_tombstone(held)).cloned().collect();
-        let any = left.len() < held.len();
-        if any {
-            let left =
-                if mutant::is(Mutant::TOMBSTONE_TAKES_SIBLINGS) { Siblings::new() } else { Siblings::from(&left[..]) };
-            self.disk.retain_versions(self.shared, key, left);
+        let versions = self.disk.table.get(key);
+        let retained: Vec<Version> =
+            versions.iter().filter(|version| !self.is_expired_tombstone(version)).cloned().collect();
+        let has_expired = retained.len() < versions.len();
+        if has_expired {
+            let retained = if mutant::is(Mutant::TOMBSTONE_TAKES_SIBLINGS) {
+                Siblings::new()
+            } else {
+                Siblings::from(&retained[..])
+            };
+            self.disk.retain_versions(self.shared, key, retained);
             self.out.record_change(|| NodeEvent::Reaped { key });
         }
-        any
+        has_expired
     }
 }
 
@@ -74,20 +78,21 @@ pub fn on_reap_request(cx: &mut Context, key: KeyId, tombstones: Siblings) {
 
 /// Removes all expired tombstones. Called when the expiry timer fires, or when the node's clock has been set.
 pub fn on_timer(cx: &mut Context) {
-    while cx.memory.reap_queue.front().is_some_and(|(at, ..)| *at <= cx.now)
+    while cx.memory.reap_queue.front().is_some_and(|(due_at, ..)| *due_at <= cx.now)
         && let Some((_, key, tombstones)) = cx.memory.reap_queue.pop_front()
     {
-        // With `next: context`, a value may have the very clock of a tombstone.
-        let held = cx.disk.table.get(key);
-        if tombstones.same(held) && held.iter().all(Version::is_tombstone) {
+        // With `next: context`, a value may have the same clock as a tombstone.
+        let versions = cx.disk.table.get(key);
+        if tombstones.same(versions) && versions.iter().all(Version::is_tombstone) {
             cx.disk.retain_versions(cx.shared, key, Siblings::new());
             cx.out.record_change(|| NodeEvent::Reaped { key });
             cx.out.reach(CoveragePoint::TombstoneReaped);
         }
     }
     let Some(keep) = lifetime(cx.shared) else { return };
-    // A superseded timer still fires. `next_reap_at` then belongs to another timer that is still pending, and must be kept.
-    cx.memory.next_reap_at = cx.memory.next_reap_at.filter(|&at| at > cx.now);
+    // A superseded timer still fires. `next_reap_at` then belongs to another timer that is still pending, and must be
+    // kept.
+    cx.memory.next_reap_at = cx.memory.next_reap_at.filter(|&due_at| due_at > cx.now);
     while let Some(&(deleted_at, key)) = cx.disk.tombstones.first()
         && cx.local_clock_ns() >= (deleted_at + keep).0
     {
@@ -111,12 +116,13 @@ fn drop_expired_hints(cx: &mut Context, key: KeyId) {
     }
     cx.record_hint_age();
     let hints = cx.disk.hints.iter_key(key);
-    let expired =
-        hints.filter(|(_, hint)| cx.is_expired_tombstone(&hint.version)).map(|(at, hint)| (*at, hint.version.clone()));
-    for (at, version) in expired.collect::<Vec<_>>() {
-        cx.disk.hints.remove(at);
-        cx.stats.hints_expired += cx.disk.hints.weight(at.key);
-        cx.out.report(|| NodeEvent::HintDropped { owner: at.owner, key, expired: true, version });
+    let expired = hints
+        .filter(|(_, hint)| cx.is_expired_tombstone(&hint.version))
+        .map(|(hint_id, hint)| (*hint_id, hint.version.clone()));
+    for (hint_id, version) in expired.collect::<Vec<_>>() {
+        cx.disk.hints.remove(hint_id);
+        cx.stats.hints_expired += cx.disk.hints.weight(hint_id.key);
+        cx.out.report(|| NodeEvent::HintDropped { owner: hint_id.owner, key, expired: true, version });
     }
     cx.update_hint_gauges();
 }

@@ -1,9 +1,9 @@
-//! Who is in the ring: gossip, failure detectors, and the transfer of ranges.
+//! Membership configuration: gossip, failure detectors, and the transfer of ranges.
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
 
-/// The rounds of gossip after which every node knows a change, in all but one in millions of runs.
+/// The number of gossip rounds after which every node knows a change, in all but one in millions of runs.
 pub const GOSSIP_ROUNDS: u64 = 20;
 
 /// Direction of a gossip exchange.
@@ -51,7 +51,7 @@ pub enum RestartPeerState {
     Suspects,
 }
 
-/// How the heartbeats of phi accrual travel.
+/// How the phi accrual detector's heartbeats are distributed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HeartbeatMode {
     /// Each member sends heartbeats directly to every other member.
@@ -75,7 +75,7 @@ pub struct Membership {
     pub after_restart: RestartPeerState,
     /// How long after a restart a node starts to accept client requests. Until then it serves only its peers.
     pub admits_clients_after: Span,
-    /// The longest that a node which stops cleanly waits for its requests in flight.
+    /// The maximum time that a clean shutdown waits for in-flight requests.
     pub drain_timeout: Span,
     /// How long a replacement waits before it announces itself.
     pub replacement_wait: Span,
@@ -93,11 +93,11 @@ pub struct HandoffTicks {
 }
 
 impl HandoffTicks {
-    pub fn new(every: Span, partitions: u32) -> HandoffTicks {
-        HandoffTicks { interval: every, partitions }
+    pub fn new(interval: Span, partitions: u32) -> HandoffTicks {
+        HandoffTicks { interval, partitions }
     }
 
-    /// The time until so many partitions have begun.
+    /// Returns the time until `partitions` partitions have started to move.
     pub fn time_for(self, partitions: usize) -> Span {
         Span(self.interval.0.saturating_mul((partitions as u64).div_ceil(self.partitions.into()))).min(Span::MAX)
     }
@@ -145,8 +145,8 @@ pub enum Detector {
     },
     /// Every crash and restart is known at once.
     Perfect,
-    /// The user's policy in [`Config::detection`](super::Config::detection) decides which peers are suspected. `every` is the period of
-    /// heartbeats, and of probes of suspected peers.
+    /// The user's policy in [`Config::detection`](super::Config::detection) decides which peers are suspected. `every`
+    /// is the period of heartbeats, and of probes of suspected peers.
     Policy { every: Span },
 }
 
@@ -168,7 +168,7 @@ pub enum JoinMode {
     Empty,
 }
 
-/// What a node does with keys that it holds and no longer owns.
+/// How a node handles keys that it no longer owns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LeftoverPolicy {
     /// The node hands the keys over to their current owners, and deletes them once those owners have them.
@@ -206,7 +206,7 @@ pub struct Transfer {
     /// A joining node that is suspected and has been silent for this long is sent no more writes. `None` means no
     /// limit.
     pub give_up_after: Option<Span>,
-    /// Whether a join fails if a node crashes from which it still needs a range, instead of turning to another replica.
+    /// Whether a join fails when the source of an unfinished range crashes, instead of switching to another replica.
     pub source_crash_fails_join: bool,
     /// Whether all running members clean up before a leave, if a node has joined (ScyllaDB).
     pub cleanup_before_leave: bool,

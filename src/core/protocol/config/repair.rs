@@ -43,15 +43,19 @@ pub struct Idle {
 }
 
 impl Idle {
-    /// Each period of housekeeping differs from the mean by up to this share, as that of bitcask's merge check does.
+    /// Each period of housekeeping differs from the mean by up to this fraction, as in bitcask's merge check.
     pub(crate) const JITTER: f64 = 0.3;
 
     /// The longest time from the last request until a range counts as idle. Returns `None` if housekeeping can restart
     /// the inactivity timeout indefinitely.
     pub fn max_time_to_idle(self) -> Option<Span> {
-        let once = self.idle.0.saturating_mul(2);
-        let Some(period) = self.restarted_every else { return Some(Span(once)) };
-        if once as f64 <= period.0 as f64 * (1.0 - Idle::JITTER) { Some(Span(once.saturating_mul(2))) } else { None }
+        let max_idle_ns = self.idle.0.saturating_mul(2);
+        let Some(period) = self.restarted_every else { return Some(Span(max_idle_ns)) };
+        if max_idle_ns as f64 <= period.0 as f64 * (1.0 - Idle::JITTER) {
+            Some(Span(max_idle_ns.saturating_mul(2)))
+        } else {
+            None
+        }
     }
 }
 

@@ -47,10 +47,10 @@ impl QuorumSettings {
         QuorumSettings { n, r, w, quorum, timeout, put_timeout: timeout, read_level: None, write_level: None }
     }
 
-    /// Returns the consistency level of writes if `of_writes` is set, and otherwise that of reads. A plain W or R is
+    /// Returns the consistency level of writes if `is_write` is set, and otherwise that of reads. A plain W or R is
     /// converted to a level.
-    pub fn level(&self, of_writes: bool) -> Level {
-        let (level, count) = if of_writes { (self.write_level, self.w) } else { (self.read_level, self.r) };
+    pub fn level(&self, is_write: bool) -> Level {
+        let (level, count) = if is_write { (self.write_level, self.w) } else { (self.read_level, self.r) };
         level.unwrap_or_else(|| Level::single(Count::Number(count), Scope::Any))
     }
 
@@ -150,7 +150,7 @@ pub enum ReadOrder {
 }
 
 impl ReadOrder {
-    /// Whether any order of the replicas can occur, by chance or by how fast they have been.
+    /// Whether any order of the replicas can occur, at random or depending on past latencies.
     pub const fn is_unpredictable(self) -> bool {
         !matches!(self, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Policy)
     }
@@ -192,7 +192,7 @@ pub enum Hedge {
     Percentile(HedgePercentile),
 }
 
-/// What the answer "not found" means to a read.
+/// How a read treats a "not found" response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NotFoundPolicy {
     /// A "not found" reply counts towards R, as a reply with a value does.
@@ -326,21 +326,22 @@ pub struct Coordination {
     pub crashed_peers: CrashVisibility,
     pub own_copy: LocalWriteOrder,
     pub admission: RequestAdmission,
-    /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in time.
+    /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in
+    /// time.
     pub propagates_deadline: bool,
     /// Whether a put fails as soon as too many replicas have reported errors, instead of at its timeout.
     pub writes_fail_fast: bool,
-    /// A put is refused if it would leave its coordinator with more siblings.
+    /// The sibling limit. A put that would exceed it at the coordinator is refused.
     pub max_siblings: Option<u32>,
 }
 
-/// How many requests a coordinator takes on, and how long they may take in all. `None` means no limit.
+/// A coordinator's limits on concurrent requests and their total duration. `None` means no limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct RequestAdmission {
-    /// The most requests that a node has admitted and not yet replied to.
+    /// The maximum number of admitted requests that await their reply.
     pub limit: Option<u32>,
-    /// The most requests that wait for admission.
+    /// The maximum number of requests queued for admission.
     pub queue: Option<u32>,
     /// The longest time from a request's arrival to its reply.
     pub timeout: Option<Span>,

@@ -115,7 +115,7 @@ pub struct Storage {
     pub workers: Option<u32>,
     /// Whether each partition on a node has its own queue and its own `workers` workers, instead of sharing them.
     pub workers_per_partition: bool,
-    /// If reads and writes each have a queue and workers of their own. Reads then have `workers`.
+    /// Separate queues and workers for reads and writes. If set, `workers` applies to reads.
     pub stages: Option<Stages>,
     pub queue: Queue,
     /// When writes are durable.
@@ -123,9 +123,9 @@ pub struct Storage {
     pub buffer: Option<Buffer>,
     pub cache: Option<Cache>,
     pub background: Background,
-    /// The bytes per second that a node's disk reads and writes. With `None`, size takes no time.
+    /// The bytes per second that a node's disk reads and writes. With `None`, transfers take no time.
     pub throughput: Option<f64>,
-    /// Whether a node shuts down when an access fails, until the fault of its disk ends.
+    /// Whether a node shuts down when an access fails, until the disk fault ends.
     pub stops_on_error: bool,
     /// Whether a read of an absent key takes no service time, because the node knows its keys from memory.
     pub keys_in_memory: bool,
@@ -142,7 +142,7 @@ pub struct Stages {
 }
 
 impl Stages {
-    /// Stages in which writes have so many workers.
+    /// Creates stages with the given number of write workers.
     pub fn new(write_workers: Option<u32>) -> Stages {
         Stages { write_workers }
     }
@@ -152,9 +152,9 @@ impl Stages {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Stage {
     Reads,
-    /// Also read repairs and hints.
+    /// Writes, read repairs and hints.
     Writes,
-    /// Streams, anti-entropy and the writer of the buffer, which have any number of workers.
+    /// Streams, anti-entropy and the buffer writer, which have unlimited workers.
     Tasks,
 }
 
@@ -163,7 +163,7 @@ impl Stage {
 }
 
 impl Storage {
-    /// The time that an idle disk takes to transfer so many bytes.
+    /// Returns the nanoseconds that an idle disk takes to transfer `bytes`.
     pub fn transfer_ns(&self, bytes: f64) -> f64 {
         self.throughput.map_or(0.0, |throughput| bytes * 1e9 / throughput)
     }
@@ -179,13 +179,15 @@ impl Storage {
         }
     }
 
-    /// The time for which the busiest workers of a node have been busy, in nanoseconds for each of them. Workers of
-    /// partitions do not count.
+    /// Returns the busy time per worker, in nanoseconds, of a node's busiest stage. Per-partition workers are excluded.
     pub fn busiest_workers_ns(&self, stats: &crate::protocol::stats::Stats) -> f64 {
-        let each = |stage, busy: u64| self.stage_workers(stage).map_or(0.0, |workers| busy as f64 / f64::from(workers));
+        let per_worker =
+            |stage, busy: u64| self.stage_workers(stage).map_or(0.0, |workers| busy as f64 / f64::from(workers));
         match self.stages {
-            None => each(Stage::Reads, stats.storage_busy),
-            Some(_) => each(Stage::Reads, stats.read_stage_busy).max(each(Stage::Writes, stats.write_stage_busy)),
+            None => per_worker(Stage::Reads, stats.storage_busy),
+            Some(_) => {
+                per_worker(Stage::Reads, stats.read_stage_busy).max(per_worker(Stage::Writes, stats.write_stage_busy))
+            }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What later stores add to Dynamo's get: consistency levels, spares and digests. In a digest read one replica sends
+//! Extensions to Dynamo's get: consistency levels, spares and digests. In a digest read one replica sends
 //! the value and the others send its hash. If they differ, a second round asks all of them for the value.
 
 use crate::kernel::time::SimTime;
@@ -17,7 +17,7 @@ use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::Placement;
 
 impl Requests {
-    /// Begins a get that has a consistency level, or that the configuration takes off the paper's path.
+    /// Begins a get that has a consistency level, or that uses features beyond the Dynamo paper.
     #[inline(always)]
     pub(super) fn coordinate_extended_get(
         &mut self,
@@ -31,12 +31,12 @@ impl Requests {
             return cx.out.reply_to_client(header, error_reply(cx, Outcome::TooFewReplicas));
         };
         let may_hedge = spares::reserve_spares(self, cx, header, &mut plan);
-        // A read that cannot hedge still feeds the measured delay.
+        // A read that cannot hedge still contributes to the hedge delay estimate.
         let delay = spares::hedge_delay(self, cx, header.op, &plan.targets, profile.timeout);
         let hedge_after = if may_hedge { delay } else { None };
         let target_count = plan.targets.len();
-        let work = RequestState::Get(ReadState::new(should_repair(cx, header)));
-        let request = Request::new(header, profile.r, cx.now, (plan.targets, plan.next_stand_in), work);
+        let state = RequestState::Get(ReadState::new(should_repair(cx, header)));
+        let request = Request::new(header, profile.r, cx.now, (plan.targets, plan.next_stand_in), state);
         let id = self.open.insert(request.with_level(plan.level_state));
         self.admit(cx, id, arrived_at);
         self.start_get(cx, id, profile, target_count);
@@ -45,37 +45,37 @@ impl Requests {
         }
     }
 
-    /// Sends the read to the targets at the indices `places` after the get has begun. Each of them has a full peer
+    /// Sends the read to the targets at `indices` after the get has begun. Each of them has a full peer
     /// timeout for its answer.
     pub(in crate::node::request) fn send_additional_reads(
         &mut self,
         cx: &mut Context,
         id: RequestId,
-        places: &[usize],
+        indices: &[usize],
         sets_timer: bool,
     ) {
-        let request = self.open.get_mut(id).expect("the caller found it");
-        request.late_targets.extend(places.iter().map(|&place| (request.targets[place].replica(), cx.now)));
+        let request = self.open.get_mut(id).expect("the request is open");
+        request.late_targets.extend(indices.iter().map(|&index| (request.targets[index].replica(), cx.now)));
         if sets_timer {
             set_later_timer(cx, id, request);
         }
-        let is_wider = profile(cx, request.header.profile).n > cx.shared.config.n;
-        for &place in places {
-            self.ask_target(cx, id, place, is_wider);
+        let exceeds_cluster_n = profile(cx, request.header.profile).n > cx.shared.config.n;
+        for &index in indices {
+            self.ask_target(cx, id, index, exceeds_cluster_n);
         }
     }
 
     /// Begins the second round of a digest read, in which every target that has not failed is asked for the full value.
     #[cold]
     pub(super) fn start_second_round(&mut self, cx: &mut Context, id: RequestId) {
-        let request = self.open.get_mut(id).expect("the caller found it");
+        let request = self.open.get_mut(id).expect("the request is open");
         let RequestHeader { op, key, .. } = request.header;
         let RequestState::Get(read) = &mut request.state else { unreachable!("only a get has a second round") };
         cx.stats.digest_mismatches += 1;
         cx.out.reach(CoveragePoint::DigestsDiffer);
         cx.out.report(|| NodeEvent::DigestsDiffer { op, key });
         request.counted = 0;
-        let places = read.start_second_round(&mut request.targets);
-        self.send_additional_reads(cx, id, &places, true);
+        let indices = read.start_second_round(&mut request.targets);
+        self.send_additional_reads(cx, id, &indices, true);
     }
 }

@@ -38,12 +38,12 @@ impl Requests {
         }
     }
 
-    /// Records that `from` has answered that it no longer owns the key. That is no sample of its latency, but it must
+    /// Records that `from` has answered that it no longer owns the key. This response is not a latency sample, but must
     /// not count as a timeout either.
     pub(in crate::node::request) fn record_not_owner(&mut self, cx: &Context, id: RequestId, from: NodeId) {
         // The message does not say which round it answers.
         for part in [ReadPart::Data, ReadPart::DataAfterMismatch] {
-            self.measure_answer(cx, (from, 0), (id, part), None);
+            self.record_response_latency(cx, (from, 0), (id, part), None);
         }
     }
 
@@ -58,7 +58,9 @@ impl Requests {
         siblings: Option<Siblings>,
         load: (u32, Span),
     ) {
-        if cx.shared.has_plain_reads || self.measure_answer(cx, from, (id, part), siblings.is_some().then_some(load)) {
+        if cx.shared.has_plain_reads
+            || self.record_response_latency(cx, from, (id, part), siblings.is_some().then_some(load))
+        {
             self.on_read_reply(cx, from, id, siblings);
         }
     }
@@ -66,7 +68,7 @@ impl Requests {
     /// Passes an answer to the latency trackers. Returns false if the get must ignore the answer, because it belongs to
     /// the first round and the second round has begun.
     #[inline(never)]
-    fn measure_answer(
+    fn record_response_latency(
         &mut self,
         cx: &Context,
         (from, vnode): Replica,

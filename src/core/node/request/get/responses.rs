@@ -1,4 +1,4 @@
-//! How later stores count the answers to a get. A digest may differ from the value, Riak's "not found" may not count
+//! Response handling for extended gets. A digest may differ from the value, Riak's "not found" may not count
 //! towards R, an error may fail the get, and a blocking read repair holds the reply back.
 
 use super::error_reply;
@@ -13,29 +13,29 @@ use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::Siblings;
 
 impl Requests {
-    /// Acts on the answer of the target at index `place`, which has been counted. `siblings` is `None` if it failed.
+    /// Handles the already counted response of the target at `index`. `siblings` is `None` if the target failed.
     #[inline(always)]
     pub(super) fn on_extended_response(
         &mut self,
         cx: &mut Context,
         id: RequestId,
-        place: usize,
+        index: usize,
         siblings: Option<Siblings>,
     ) {
-        let request = self.open.get_mut(id).expect("the caller found it");
-        let target = &mut request.targets.as_mut_slice()[place];
+        let request = self.open.get_mut(id).expect("the request is open");
+        let target = &mut request.targets.as_mut_slice()[index];
         let RequestState::Get(read) = &mut request.state else { unreachable!("the caller found a get") };
         // A get that waits for a blocking repair has its quorum already. Answers that arrive meanwhile are compared
         // after the reply.
         let is_decided = request.replied || read.blocking_repair.is_some();
-        if let Some(held) = siblings {
+        if let Some(versions) = siblings {
             let is_plain = request.level_state.is_none();
             let not_found = if is_plain { NotFoundPolicy::Counts } else { cx.shared.config.reads.not_found };
-            read.record_response(target, held, not_found, is_decided);
+            read.record_response(target, versions, not_found, is_decided);
         }
         if target.reply_state != ReplyState::Answered {
             let reply_state = target.reply_state;
-            self.on_uncounted_answer(cx, id, reply_state);
+            self.on_uncounted_response(cx, id, reply_state);
         } else if is_decided {
             self.close(cx, id);
         } else if read.is_second_round || request.has_quorum() {
@@ -53,26 +53,26 @@ impl Requests {
             // The reply follows the acknowledgements of the blocking repair.
             return;
         }
-        let next = if request.has_quorum() {
+        let action = if request.has_quorum() {
             if cx.shared.config.reads.digests { read.next_with_quorum(&request.targets) } else { ReadAction::Reply }
         } else {
             let config = &cx.shared.config;
             let rule = (config.reads.not_found, profile(cx, request.header.profile).n);
             read.next_without_quorum(request, rule, config.versioning.scheme)
         };
-        match next {
+        match action {
             ReadAction::Wait => {}
             ReadAction::Reply => self.repair_or_reply(cx, id),
             ReadAction::StartSecondRound => self.start_second_round(cx, id),
-            ReadAction::ReplyNotFound | ReadAction::Fail => self.end_without_quorum(cx, id, next),
+            ReadAction::ReplyNotFound | ReadAction::Fail => self.end_without_quorum(cx, id, action),
         }
     }
 
     /// Handles an error, or a "not found" that does not count towards R: asks another node if the configuration allows
     /// it, and checks whether the get can still succeed.
     #[cold]
-    fn on_uncounted_answer(&mut self, cx: &mut Context, id: RequestId, reply_state: ReplyState) {
-        let request = self.open.get_mut(id).expect("the caller found it");
+    fn on_uncounted_response(&mut self, cx: &mut Context, id: RequestId, reply_state: ReplyState) {
+        let request = self.open.get_mut(id).expect("the request is open");
         if !request.replied {
             if reply_state != ReplyState::Failed || cx.shared.config.reads.on_error == ReadErrorPolicy::Another {
                 self.call_stand_ins(cx, id, reply_state);
@@ -86,13 +86,13 @@ impl Requests {
     /// Replies immediately to a get that can no longer reach its quorum. The get has changed nothing, so the client can
     /// rely on this outcome.
     #[cold]
-    fn end_without_quorum(&mut self, cx: &mut Context, id: RequestId, next: ReadAction) {
-        let request = self.open.get_mut(id).expect("the caller found it");
+    fn end_without_quorum(&mut self, cx: &mut Context, id: RequestId, action: ReadAction) {
+        let request = self.open.get_mut(id).expect("the request is open");
         let RequestState::Get(read) = &request.state else { unreachable!("only a get gives up before its timeout") };
         if request.targets.iter().any(|target| target.reply_state == ReplyState::NotFound) {
             cx.out.reach(CoveragePoint::TooManyNotFound);
         }
-        let reply = if next == ReadAction::ReplyNotFound {
+        let reply = if action == ReadAction::ReplyNotFound {
             let siblings = read.merged(cx.shared.config.versioning.scheme);
             Message::GetReply { outcome: Outcome::Ok, fastest: read.replies[0].0, siblings }
         } else if cx.shared.config.reads.on_error == ReadErrorPolicy::Fail
@@ -103,7 +103,7 @@ impl Requests {
             error_reply(cx, Outcome::TooFewReplicas)
         };
         admission::reply(cx, request, reply);
-        if next != ReadAction::ReplyNotFound {
+        if action != ReadAction::ReplyNotFound {
             spares::discard_round_trips(self, id);
         }
         // Dynamo repairs only after a read that has succeeded.

@@ -1,4 +1,4 @@
-//! What later stores add to Dynamo's put: consistency levels, hints at the coordinator, relays to remote regions, and
+//! Extensions to Dynamo's put: consistency levels, hints at the coordinator, relays to remote regions, and
 //! storing the coordinator's own copy before the others are sent.
 
 use crate::kernel::ids::{Endpoint, SegmentId};
@@ -16,7 +16,7 @@ use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::Placement;
 
 impl Requests {
-    /// Begins a put that has a consistency level, or that the configuration takes off the paper's path.
+    /// Begins a put that has a consistency level, or that uses features beyond the Dynamo paper.
     #[inline(always)]
     pub(super) fn coordinate_extended_put(
         &mut self,
@@ -32,8 +32,8 @@ impl Requests {
             return refuse(cx, from, arrival, Outcome::TooFewReplicas);
         };
         let Some(version) = accept(cx, from, arrival, &plan.targets) else { return };
-        let work = RequestState::Put { version: version.clone() };
-        let request = Request::new(header, profile.w, cx.now, (plan.targets, plan.next_stand_in), work);
+        let state = RequestState::Put { version: version.clone() };
+        let request = Request::new(header, profile.w, cx.now, (plan.targets, plan.next_stand_in), state);
         let id = self.open.insert(request.with_level(plan.level_state));
         self.admit(cx, id, arrival.arrived_at);
         if arrival.maybe_duplicate {
@@ -41,7 +41,7 @@ impl Requests {
         }
         let pending = self.uncounted_pending_replicas(cx, id, placement, segment);
         hinting::store_hints_for_skipped(self, cx, id, placement);
-        self.hold_other_copies(cx, id);
+        self.defer_remote_writes(cx, id);
         self.send_writes_by_region(cx, id, 0);
         self.ack_put_if_satisfied(cx, id);
         self.close(cx, id);
@@ -51,10 +51,11 @@ impl Requests {
     }
 
     /// If the coordinator must store its own copy first, holds the other targets back as spares.
-    fn hold_other_copies(&mut self, cx: &Context, id: RequestId) {
-        let request = self.open.get_mut(id).expect("it has just begun");
-        let is_first = cx.shared.config.coordination.own_copy == LocalWriteOrder::First && !cx.has_instant_storage();
-        if is_first && request.has_tried(cx.id) {
+    fn defer_remote_writes(&mut self, cx: &Context, id: RequestId) {
+        let request = self.open.get_mut(id).expect("the request was just opened");
+        let writes_locally_first =
+            cx.shared.config.coordination.own_copy == LocalWriteOrder::First && !cx.has_instant_storage();
+        if writes_locally_first && request.has_tried(cx.id) {
             let level_state = request.level_state.as_mut().expect("an extended put has a level");
             (request.targets, level_state.spares) =
                 request.targets.iter().copied().partition(|target| target.node == cx.id);
@@ -90,8 +91,8 @@ impl Requests {
         }
     }
 
-    /// Tells the client early that too many replicas have failed, if the store does. As after a timeout, the write may
-    /// take effect. The request stays open for its hints.
+    /// Fails a put early if too many replicas have failed and `writes_fail_fast` is set. As after a timeout, the write
+    /// may still take effect. The request stays open to store hints.
     pub(super) fn fail_put_if_unsatisfiable(&mut self, cx: &mut Context, id: RequestId) {
         if cx.shared.config.coordination.writes_fail_fast
             && let Some(request) = self.open.get_mut(id)
@@ -105,14 +106,14 @@ impl Requests {
     /// Ends an answered put whose targets have all answered or timed out. If the coordinator keeps hints, a put
     /// with silent targets stays open until its overall timeout, which stores the hints for them.
     pub(in crate::node::request) fn finish_put(&mut self, cx: &mut Context, id: RequestId) {
-        let request = self.open.get_mut(id).expect("the caller found it");
-        let is_unanswered = request.targets.iter().any(|target| target.reply_state.is_outstanding());
+        let request = self.open.get_mut(id).expect("the request is open");
+        let has_outstanding = request.targets.iter().any(|target| target.reply_state.is_outstanding());
         let has_deadline = || admission::put_time_budget(cx, request.header).is_some();
-        if is_unanswered && cx.shared.config.coordinators_hint() && has_deadline() {
+        if has_outstanding && cx.shared.config.coordinators_hint() && has_deadline() {
             return;
         }
         hinting::store_hints_for_unresponsive(self, cx, id);
-        let request = self.open.remove(id).expect("it was there just now");
+        let request = self.open.remove(id).expect("the request is open");
         if request.has_quorum() {
             self.verify_delete(cx, &request);
         }

@@ -18,8 +18,8 @@ use crate::version::Version;
 type Recipients = Option<SmallVec<[NodeId; 2]>>;
 
 impl Requests {
-    /// The pending replicas that get a copy of the put, although the coordinator does not wait for their answers.
-    /// Call this before sending to the targets, because the coordinator's own answer may end the request.
+    /// Returns the pending replicas that get a copy of the put, although the coordinator does not wait for their
+    /// answers. Call this before sending to the targets, because the coordinator's own answer may end the request.
     #[inline(always)]
     pub(super) fn uncounted_pending_replicas(
         &mut self,
@@ -28,7 +28,7 @@ impl Requests {
         placement: &Placement,
         segment: SegmentId,
     ) -> Recipients {
-        placement.gaining.get(&segment).and_then(|_| self.pending_beyond_targets(cx, id, placement, segment))
+        placement.gaining.get(&segment).and_then(|_| self.non_target_pending_replicas(cx, id, placement, segment))
     }
 
     /// Sends the new version to the pending replicas that `uncounted_pending_replicas` has chosen.
@@ -43,7 +43,7 @@ impl Requests {
     ) {
         let Some(pending) = pending else { return };
         let RequestHeader { op, attempt, key, .. } = header;
-        // Nobody waits for these copies or keeps a hint for them, so a late one is still of use.
+        // These copies are neither awaited nor hinted, so a late copy is still useful.
         let deadline = Message::NO_DEADLINE;
         for node in pending {
             cx.out.reach(CoveragePoint::WriteToFutureOwner);
@@ -61,7 +61,7 @@ impl Requests {
     }
 
     #[cold]
-    fn pending_beyond_targets(
+    fn non_target_pending_replicas(
         &mut self,
         cx: &Context,
         id: RequestId,
@@ -71,7 +71,7 @@ impl Requests {
         if cx.shared.config.pending != PendingReplicaPolicy::Ignore {
             return None;
         }
-        let request = self.open.get_mut(id).expect("it has just begun");
+        let request = self.open.get_mut(id).expect("the request was just opened");
         Some(cx.pending_replicas(placement, segment).into_iter().filter(|&node| !request.has_tried(node)).collect())
     }
 }

@@ -1,4 +1,5 @@
-//! A shortcut for speed. Usually all owners are healthy and count towards the quorum, so no stand-in is searched for.
+//! Fast path of target selection. Usually all owners are healthy and count towards the quorum, so no stand-in is
+//! needed.
 
 use crate::kernel::ids::NodeId;
 use crate::node::request::quorum::{TargetRules, make_target};
@@ -14,7 +15,7 @@ pub(super) fn applies(rules: TargetRules<'_>, n: usize, healthy: &impl Fn(NodeId
         && rules.preference_list[..n].iter().all(|&node| healthy(node))
 }
 
-/// The first `n` nodes of the preference list as targets.
+/// Returns the first `n` nodes of the preference list as targets.
 #[inline(always)]
 pub(super) fn owners(rules: TargetRules<'_>, n: usize) -> Targets {
     let mut owners = [make_target(rules, rules.preference_list[0], None); INLINE_TARGETS];

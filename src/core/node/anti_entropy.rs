@@ -7,14 +7,14 @@
 //!
 //! One such synchronisation is an *exchange*. All its messages carry one operation id, which identifies the exchange.
 //!
-//! | file | subject |
+//! | module | responsibility |
 //! |---|---|
 //! | `ranges` | the Merkle tree of a range |
 //! | `exchange` | one node's state of an exchange |
 //! | `message` | the messages and their sizes |
 //! | `keys` | the transfer of the differing keys |
 //! | `rounds` | when an exchange begins, and with which peer |
-//! | `tasks` | the cost in storage work |
+//! | `tasks` | the storage reads and writes of an exchange |
 //! | `timers` | timeouts, and the pauses of the throttle |
 //! | `repairs` | Cassandra's full repair |
 //! | `single_range` | Riak's schedule of one range per round |
@@ -54,9 +54,9 @@ pub use ownership::OwnedRanges;
 pub use ranges::merkle_tree;
 pub use repairs::RepairRequest;
 
-/// The maximum number of concurrent exchanges begun by peers. Further exchanges are declined, unless they belong to a
-/// repair.
-const ANSWERED_MAX: usize = 8;
+/// The maximum number of concurrent exchanges initiated by peers. Further exchanges are declined, unless they belong to
+/// a repair.
+const MAX_INCOMING_EXCHANGES: usize = 8;
 
 /// A node's anti-entropy exchanges in progress. A crash loses this state.
 #[derive(Debug, Default)]
@@ -70,11 +70,11 @@ pub(crate) struct Exchanges {
     /// The number of anti-entropy rounds begun since the process started.
     rounds: u32,
     /// The earliest time at which the throttle, which all exchanges of the node share, allows the next batch.
-    free_at: SimTime,
+    next_batch_at: SimTime,
     repairs: repairs::RepairQueue,
 }
 
-/// Which of the two nodes of an exchange has begun it.
+/// The node that initiated an exchange.
 #[derive(PartialEq)]
 enum Initiator {
     ThisNode,
@@ -124,13 +124,13 @@ impl Exchanges {
     /// Handles the opening message of an exchange: compares the peer's roots with this node's, and descends into the
     /// trees whose roots differ.
     fn on_roots(&mut self, cx: &mut Context, from: NodeId, op: OpId, roots: &[RangeRoot]) {
-        let answered = self.exchanges.values().filter(|exchange| !exchange.is_initiator).count();
+        let incoming = self.exchanges.values().filter(|exchange| !exchange.is_initiator).count();
         // Two nodes that begin an exchange with each other simultaneously would send everything twice, so only the
         // exchange begun by the node with the smaller id continues.
-        let has_crossed = self.has_begun_with(from) && cx.id < from;
+        let loses_tie_break = self.has_begun_with(from) && cx.id < from;
         let is_repair = roots.iter().any(|root| root.is_full_repair);
         let number = self.open_exchange(cx, op, from, Initiator::Peer, is_repair);
-        if !is_repair && (answered >= ANSWERED_MAX || has_crossed) {
+        if !is_repair && (incoming >= MAX_INCOMING_EXCHANGES || loses_tie_break) {
             self.end(cx, number);
             return;
         }
@@ -161,15 +161,15 @@ impl Exchanges {
             self.end(cx, number);
             return;
         }
-        let exchange = self.get_mut(number).expect("the caller found it");
+        let exchange = self.get_mut(number).expect("exchange must be open");
         if level < ranges::tree_depth(cx) {
             let message = exchange.descend(step, level, differing);
             exchange.send(cx, message);
             return;
         }
-        let with = (exchange.peer, exchange.op);
+        let peer_and_op = (exchange.peer, exchange.op);
         for _ in 0..exchange.read_leaves(step, differing) {
-            self.submit(cx, with, Task::ReadLeaves { number });
+            self.submit(cx, peer_and_op, Task::ReadLeaves { number });
         }
     }
 
@@ -199,7 +199,7 @@ impl Exchanges {
     fn on_leaves(&mut self, cx: &mut Context, number: u32, step: u32, leaves: &[LeafKeys]) {
         if self.exchanges[&number].is_awaiting_step(step) {
             self.build_trees(cx, number, leaves.iter().map(|leaf| leaf.range));
-            self.get_mut(number).expect("the caller found it").compare_leaves(leaves);
+            self.get_mut(number).expect("exchange must be open").compare_leaves(leaves);
             self.send_keys(cx, number);
         }
     }
@@ -209,7 +209,7 @@ impl Exchanges {
     pub fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: ExchangeMessage) {
         let found = self.find(from, op);
         if let Some(number) = found {
-            let exchange = self.get_mut(number).expect("it was found just now");
+            let exchange = self.get_mut(number).expect("exchange must be open");
             exchange.last_heard_at = cx.now;
             exchange.peer_responded = true;
         }
@@ -222,7 +222,7 @@ impl Exchanges {
             }
             (ExchangeMessage::Leaves { step, leaves }, Some(number)) => self.on_leaves(cx, number, step, &leaves),
             (ExchangeMessage::Taken { batch }, Some(number)) => {
-                let exchange = self.get_mut(number).expect("it was found just now");
+                let exchange = self.get_mut(number).expect("exchange must be open");
                 let was_in_flight = exchange.in_flight.remove(&batch);
                 if was_in_flight {
                     self.send_keys(cx, number);
@@ -236,7 +236,7 @@ impl Exchanges {
     }
 
     /// Builds the Merkle trees of `ranges` that an exchange does not have yet. The initiator builds no tree until the
-    /// peer's answer shows which ranges differ.
+    /// peer's response shows which ranges differ.
     fn build_trees(&mut self, cx: &mut Context, number: u32, ranges: impl Iterator<Item = SegmentId>) {
         let ring = cx.placement().ring.clone();
         for range in ranges {
@@ -251,7 +251,7 @@ impl Exchanges {
 
     /// Takes a snapshot of the Merkle tree of a differing range, and claims the range for the exchange.
     fn add_tree(&mut self, cx: &mut Context, ring: &Ring, number: u32, range: SegmentId) {
-        let exchange = self.get_mut(number).expect("the caller found it");
+        let exchange = self.get_mut(number).expect("exchange must be open");
         exchange.trees.insert(range, ranges::build_tree(cx, ring, range));
         exchange.ranges.insert(range);
     }
@@ -265,18 +265,18 @@ impl Exchanges {
         initiator: Initiator,
         is_repair: bool,
     ) -> u32 {
-        let is_begun_here = initiator == Initiator::ThisNode;
+        let is_initiator = initiator == Initiator::ThisNode;
         let number = self.next_number;
         self.next_number += 1;
         cx.out.set_background_timer(PEER_TIMEOUT, BackgroundTimer::Exchange(number));
-        let mut exchange = Exchange::new(op, peer, is_begun_here, cx.now, PEER_TIMEOUT);
+        let mut exchange = Exchange::new(op, peer, is_initiator, cx.now, PEER_TIMEOUT);
         exchange.is_repair = is_repair;
         self.exchanges.insert(number, exchange);
         number
     }
 
     fn send(&mut self, cx: &mut Context, number: u32, message: ExchangeMessage) {
-        self.get_mut(number).expect("the caller opened it").send(cx, message);
+        self.get_mut(number).expect("exchange must be open").send(cx, message);
     }
 
     /// Ends an exchange normally, and notifies the peer.
@@ -288,7 +288,7 @@ impl Exchanges {
 
     /// Removes an exchange. If a repair at this node began the exchange, that repair continues.
     fn remove(&mut self, cx: &mut Context, number: u32, is_complete: bool) -> Exchange {
-        let exchange = self.exchanges.remove(&number).expect("the caller found it");
+        let exchange = self.exchanges.remove(&number).expect("exchange must be open");
         if exchange.is_repair && exchange.is_initiator {
             self.repairs.on_exchange_finished(cx, exchange.peer, is_complete);
         }

@@ -1,4 +1,4 @@
-//! The causal past of a reader for one key: a clock, and events beyond its gaps (the context of Dynamo §4.4).
+//! A reader's causal context for one key (Dynamo §4.4): a clock, plus the non-contiguous dots that it cannot express.
 //!
 //! A client that has seen the second event of an actor but not the first has a past with a gap. With a plain clock, its
 //! next write would replace a value that it never saw.
@@ -20,7 +20,7 @@ impl CausalContext {
     /// The causal past of a client that has read `versions`.
     pub fn from_versions(versions: &[Version], scheme: Scheme) -> CausalContext {
         if versions.len() > 1 && scheme == Scheme::Dotted {
-            return CausalContext::of_dotted(versions);
+            return CausalContext::from_dotted_versions(versions);
         }
         let mut past = CausalContext::default();
         for version in versions {
@@ -29,14 +29,15 @@ impl CausalContext {
         past
     }
 
-    /// The causal past of several dotted versions. The clocks come first, since one of them often covers most dots of
-    /// the others.
-    fn of_dotted(versions: &[Version]) -> CausalContext {
+    /// Builds the context of several dotted versions. The clocks are merged first, since one clock often covers most
+    /// dots of the other versions.
+    fn from_dotted_versions(versions: &[Version]) -> CausalContext {
         let mut clock = merged_clock(versions);
         let dots = Vec::from_iter(versions.iter().map(Version::dot));
         let sets = versions.iter().filter_map(Version::extra_dot_set);
-        let all = sets.fold(DotSet::from_dots(&dots), |all, set| all.union(&set.compact_into(&mut clock)));
-        CausalContext { scattered: all.compact_into(&mut clock), clock }
+        let extra_dots =
+            sets.fold(DotSet::from_dots(&dots), |extra_dots, set| extra_dots.union(&set.compact_into(&mut clock)));
+        CausalContext { scattered: extra_dots.compact_into(&mut clock), clock }
     }
 
     /// The clock that covers each actor's writes up to the first missing counter.
@@ -76,8 +77,8 @@ impl CausalContext {
                 return;
             }
             let with_dot = self.scattered.union(&DotSet::from_dots(&[version.dot()]));
-            let all = version.extra_dot_set().map(|dots| dots.union(&with_dot)).unwrap_or(with_dot);
-            self.scattered = all.compact_into(&mut self.clock);
+            let extra_dots = version.extra_dot_set().map(|dots| dots.union(&with_dot)).unwrap_or(with_dot);
+            self.scattered = extra_dots.compact_into(&mut self.clock);
         }
     }
 
@@ -104,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_stays_until_it_is_filled() {
+    fn extra_dots_compact_into_clock_once_gap_is_filled() {
         let (first, second, third) = (version(1, 1, &[]), version(1, 2, &[]), version(1, 3, &[]));
         let mut past = CausalContext::from_versions(&[third.clone(), second.clone()], Scheme::Dotted);
         assert_eq!((past.clock().len(), past.extra_dots()), (0, vec![second.dot(), third.dot()]));
@@ -116,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn gaps_of_several_actors_do_not_mix() {
+    fn gaps_are_tracked_per_actor() {
         let past = CausalContext::from_versions(
             &[version(1, 2, &[]), version(2, 1, &[]), version(3, 5, &[(3, 3)])],
             Scheme::Dotted,

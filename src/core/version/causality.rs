@@ -22,7 +22,7 @@ pub fn order(a: &Version, b: &Version, scheme: Scheme) -> Order {
         // whatever its timestamp.
         Scheme::LastWriteWins if a.0.stamp < b.0.stamp && !b.is_initial() => Order::Before,
         Scheme::LastWriteWins if a.0.stamp > b.0.stamp && !a.is_initial() => Order::After,
-        _ => order_in_full(a, b, scheme),
+        _ => order_slow_path(a, b, scheme),
     }
 }
 
@@ -30,14 +30,14 @@ pub fn order(a: &Version, b: &Version, scheme: Scheme) -> Order {
 #[inline(always)]
 pub(crate) fn equals_or_supersedes(a: &Version, b: &Version, scheme: Scheme) -> bool {
     match scheme {
-        // A key can have thousands of dotted siblings, and one side of the comparison decides.
+        // A key can have thousands of dotted siblings, so only the required direction is checked.
         Scheme::Dotted => a.0.dot == b.0.dot || a.has_seen(b.0.dot),
         _ => matches!(order(a, b, scheme), Order::Equal | Order::After),
     }
 }
 
 #[inline(never)]
-fn order_in_full(a: &Version, b: &Version, scheme: Scheme) -> Order {
+fn order_slow_path(a: &Version, b: &Version, scheme: Scheme) -> Order {
     match scheme {
         Scheme::VectorClock { .. } => match a.0.clock.compare(&b.0.clock) {
             Order::Before if b.keeps(a) => Order::Concurrent,

@@ -10,11 +10,11 @@ use super::{CausalContext, Clock, Dot, Entry, NextCounter, Scheme, Version};
 use crate::kernel::ids::ActorId;
 use crate::kernel::mutant::{self, Mutant};
 
-/// Advances `new`, the clock of the client's context, by the coordinator's own state as `next` prescribes. Returns the
+/// Advances `clock`, taken from the client's context, by the coordinator's own state as `next` prescribes. Returns the
 /// dots of the stored siblings that the write must not replace, which only [`NextCounter::Merged`] has.
 #[inline(always)]
 pub(super) fn advance_clock(
-    new: &mut Clock,
+    clock: &mut Clock,
     next: NextCounter,
     local: &[Version],
     actor: ActorId,
@@ -25,19 +25,20 @@ pub(super) fn advance_clock(
     match next {
         NextCounter::Context => {}
         NextCounter::LocalMax => {
-            let mine = local.iter().map(|version| untruncated_counter(version, actor)).max().unwrap_or(0).max(issued);
-            if mine > new.get(actor) {
-                new.set(Entry { actor, counter: mine, at_ms: now_ms });
+            let local_max =
+                local.iter().map(|version| untruncated_counter(version, actor)).max().unwrap_or(0).max(issued);
+            if local_max > clock.get(actor) {
+                clock.set(Entry { actor, counter: local_max, at_ms: now_ms });
             }
         }
         NextCounter::Merged => {
             let stored = merged_clock(local);
-            if !new.descends(&stored) {
+            if !clock.descends(&stored) {
                 kept = siblings_to_keep(local);
             }
-            new.merge(&stored);
-            if issued > new.get(actor) {
-                new.set(Entry { actor, counter: issued, at_ms: now_ms });
+            clock.merge(&stored);
+            if issued > clock.get(actor) {
+                clock.set(Entry { actor, counter: issued, at_ms: now_ms });
             }
         }
     }
@@ -47,9 +48,9 @@ pub(super) fn advance_clock(
 /// Raises the coordinator's counter to its time in milliseconds. Truncation may have dropped the coordinator's latest
 /// entry, and the jump avoids the counters that it has forgotten.
 #[inline(always)]
-pub(super) fn skip_truncated_counters(new: &mut Clock, next: NextCounter, actor: ActorId, now_ms: u32) {
-    if next != NextCounter::Context && new.get(actor) < now_ms {
-        new.raise(Entry { actor, counter: now_ms, at_ms: now_ms });
+pub(super) fn skip_truncated_counters(clock: &mut Clock, next: NextCounter, actor: ActorId, now_ms: u32) {
+    if next != NextCounter::Context && clock.get(actor) < now_ms {
+        clock.raise(Entry { actor, counter: now_ms, at_ms: now_ms });
     }
 }
 
@@ -58,8 +59,8 @@ pub(super) fn skip_truncated_counters(new: &mut Clock, next: NextCounter, actor:
 #[inline(always)]
 pub(super) fn next_dotted(local: &[Version], context: &[Version], actor: ActorId, issued: u32) -> (Dot, CausalContext) {
     let mut past = CausalContext::from_versions(context, Scheme::Dotted);
-    let mine = local.iter().map(|version| greatest_dot_counter(version, actor)).max().unwrap_or(0);
-    let counter = next_counter(mine.max(past.max_counter(actor)).max(issued));
+    let local_max = local.iter().map(|version| greatest_dot_counter(version, actor)).max().unwrap_or(0);
+    let counter = next_counter(local_max.max(past.max_counter(actor)).max(issued));
     let dot = Dot { actor, counter };
     if mutant::is(Mutant::DROPS_UNSEEN_SIBLINGS) {
         for version in local {
@@ -75,8 +76,8 @@ pub(super) fn next_dotted(local: &[Version], context: &[Version], actor: ActorId
 /// Returns the dot of a write under last write wins (Cassandra), where a dot identifies the write and breaks ties.
 #[inline(always)]
 pub(super) fn next_timestamped(local: &[Version], context: &[Version], actor: ActorId, issued: u32) -> Dot {
-    let mine = local.iter().chain(context).map(|version| greatest_dot_counter(version, actor)).max().unwrap_or(0);
-    Dot { actor, counter: next_counter(mine.max(issued)) }
+    let local_max = local.iter().chain(context).map(|version| greatest_dot_counter(version, actor)).max().unwrap_or(0);
+    Dot { actor, counter: next_counter(local_max.max(issued)) }
 }
 
 /// The greatest counter of an actor in these versions.
@@ -94,7 +95,7 @@ pub fn max_timestamp(local: &[Version], context: &[Version]) -> u64 {
 }
 
 fn next_counter(counter: u32) -> u32 {
-    counter.checked_add(1).expect("an actor writes a key less than 2^32 times")
+    counter.checked_add(1).expect("an actor writes a key fewer than 2^32 times")
 }
 
 /// The counter of `actor` in a version's vector clock, including the entries that truncation dropped.
@@ -105,9 +106,9 @@ fn untruncated_counter(version: &Version, actor: ActorId) -> u32 {
 
 /// The greatest counter of `actor` in a version's own dot and causal past.
 fn greatest_dot_counter(version: &Version, actor: ActorId) -> u32 {
-    let of_dot = if version.0.dot.actor == actor { version.0.dot.counter } else { 0 };
-    let beyond = version.extra_dot_set().map_or(0, |dots| dots.max_counter(actor));
-    of_dot.max(beyond).max(version.clock().get(actor))
+    let own_counter = if version.0.dot.actor == actor { version.0.dot.counter } else { 0 };
+    let extra_dots_max = version.extra_dot_set().map_or(0, |dots| dots.max_counter(actor));
+    own_counter.max(extra_dots_max).max(version.clock().get(actor))
 }
 
 /// The sorted dots of the siblings that a write from a stale context must not replace: all stored versions, and the

@@ -1,8 +1,8 @@
 //! A persistent set of dots: a changed copy shares all unchanged parts with the original. It exists for speed and memory.
 //!
 //! A client that writes a shared key and never reads it has a dot in its context for each of its writes, and each of its
-//! versions holds that context. The set is a binary trie whose leaves are bitmaps of 64 counters, so the next version
-//! costs one path of the trie. Its shape depends on the dots alone.
+//! versions holds that context. The set is a binary trie whose leaves are bitmaps of 64 counters, so each new version
+//! copies only one path. The trie's shape depends only on its contents.
 
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -11,9 +11,9 @@ use super::vector_clock::{Clock, Dot, Entry};
 use crate::kernel::ids::ActorId;
 use crate::kernel::rng::derive;
 
-/// The keys of a leaf differ only in so many of their lowest bits.
+/// The number of low key bits that index into a leaf's bitmap.
 const LEAF_BITS: u32 = 6;
-const IN_LEAF: u64 = (1 << LEAF_BITS) - 1;
+const LEAF_MASK: u64 = (1 << LEAF_BITS) - 1;
 
 /// A sorted set of dots.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -25,35 +25,35 @@ struct Node {
     first: u64,
     last: u64,
     len: u64,
-    /// The sum of the hashes of its leaves.
+    /// The wrapping sum of the subtree's leaf hashes.
     hash: u64,
-    content: Content,
+    kind: NodeKind,
 }
 
 #[derive(PartialEq, Eq, Debug)]
-enum Content {
+enum NodeKind {
     Bitmap(u64),
-    /// Split at the highest bit in which `first` and `last` differ.
-    Halves([DotSet; 2]),
+    /// Two subtrees, split at the highest bit in which `first` and `last` differ.
+    Branch([DotSet; 2]),
 }
-use Content::{Bitmap, Halves};
+use NodeKind::{Bitmap, Branch};
 
-/// Keys sort as their dots do.
-fn key_of(dot: Dot) -> u64 {
+/// Packs a dot into a trie key, preserving order.
+fn pack_dot(dot: Dot) -> u64 {
     u64::from(dot.actor.0) << 32 | u64::from(dot.counter)
 }
 
-fn dot_of(key: u64) -> Dot {
+fn unpack_dot(key: u64) -> Dot {
     Dot { actor: ActorId((key >> 32) as u32), counter: key as u32 }
 }
 
 impl DotSet {
-    /// The set of these dots. It is built fastest if they are sorted.
+    /// Builds a set from `dots`. Sorted input is fastest.
     pub fn from_dots(dots: &[Dot]) -> DotSet {
-        let leaves = dots.chunk_by(|dot, next| key_of(*dot) >> LEAF_BITS == key_of(*next) >> LEAF_BITS);
+        let leaves = dots.chunk_by(|dot, next| pack_dot(*dot) >> LEAF_BITS == pack_dot(*next) >> LEAF_BITS);
         leaves.fold(DotSet::default(), |all, dots| {
-            let bitmap = dots.iter().fold(0, |bitmap, dot| bitmap | 1 << (key_of(*dot) & IN_LEAF));
-            all.union(&DotSet::leaf(key_of(dots[0]), bitmap))
+            let bitmap = dots.iter().fold(0, |bitmap, dot| bitmap | 1 << (pack_dot(*dot) & LEAF_MASK));
+            all.union(&DotSet::leaf(pack_dot(dots[0]), bitmap))
         })
     }
 
@@ -73,12 +73,12 @@ impl DotSet {
 
     #[inline(never)]
     pub fn contains(&self, dot: Dot) -> bool {
-        let key = key_of(dot);
+        let key = pack_dot(dot);
         let mut set = self;
         while let Some(node) = set.0.as_ref().filter(|node| node.first <= key && key <= node.last) {
-            match &node.content {
-                Bitmap(bitmap) => return bitmap >> (key & IN_LEAF) & 1 == 1,
-                Halves(halves) => set = &halves[(key >> (node.first ^ node.last).ilog2() & 1) as usize],
+            match &node.kind {
+                Bitmap(bitmap) => return bitmap >> (key & LEAF_MASK) & 1 == 1,
+                Branch(children) => set = &children[(key >> (node.first ^ node.last).ilog2() & 1) as usize],
             }
         }
         false
@@ -89,11 +89,11 @@ impl DotSet {
     pub fn max_counter(&self, actor: ActorId) -> u32 {
         let mut set = self;
         while let Some(node) = &set.0 {
-            let (first, last) = (dot_of(node.first), dot_of(node.last));
-            match &node.content {
+            let (first, last) = (unpack_dot(node.first), unpack_dot(node.last));
+            match &node.kind {
                 _ if last.actor == actor => return last.counter,
-                Halves(halves) if first.actor <= actor && actor < last.actor => {
-                    set = &halves[(actor.0 >> (first.actor.0 ^ last.actor.0).ilog2() & 1) as usize];
+                Branch(children) if first.actor <= actor && actor < last.actor => {
+                    set = &children[(actor.0 >> (first.actor.0 ^ last.actor.0).ilog2() & 1) as usize];
                 }
                 _ => break,
             }
@@ -103,22 +103,22 @@ impl DotSet {
 
     /// Visits all dots in ascending order.
     pub fn for_each(&self, mut visit: impl FnMut(Dot)) {
-        self.for_each_in(&(dot_of(0)..=dot_of(u64::MAX)), &mut visit);
+        self.for_each_in(&(unpack_dot(0)..=unpack_dot(u64::MAX)), &mut visit);
     }
 
     /// Visits the dots of a range in ascending order.
     pub fn for_each_in(&self, range: &RangeInclusive<Dot>, visit: &mut impl FnMut(Dot)) {
         let Some(node) = &self.0 else { return };
-        let first = key_of(*range.start()).max(node.first);
-        let last = key_of(*range.end()).min(node.last);
-        match &node.content {
+        let first = pack_dot(*range.start()).max(node.first);
+        let last = pack_dot(*range.end()).min(node.last);
+        match &node.kind {
             _ if first > last => {}
-            Halves(halves) => halves.iter().for_each(|half| half.for_each_in(range, visit)),
+            Branch(children) => children.iter().for_each(|half| half.for_each_in(range, visit)),
             Bitmap(bitmap) => {
-                let mut left = bitmap & u64::MAX << (first & IN_LEAF) & u64::MAX >> (!last & IN_LEAF);
-                while left != 0 {
-                    visit(dot_of(first & !IN_LEAF | u64::from(left.trailing_zeros())));
-                    left &= left - 1;
+                let mut remaining = bitmap & u64::MAX << (first & LEAF_MASK) & u64::MAX >> (!last & LEAF_MASK);
+                while remaining != 0 {
+                    visit(unpack_dot(first & !LEAF_MASK | u64::from(remaining.trailing_zeros())));
+                    remaining &= remaining - 1;
                 }
             }
         }
@@ -131,7 +131,7 @@ impl DotSet {
         dots
     }
 
-    /// The dots of both sets. Parts that they share, or in which one has no gap, cost nothing.
+    /// Returns the union. Subtrees that are shared, or that cover the whole key range without gaps, are not traversed.
     pub fn union(&self, other: &DotSet) -> DotSet {
         let (Some(mine), Some(theirs)) = (&self.0, &other.0) else {
             return if self.is_empty() { other.clone() } else { self.clone() };
@@ -142,76 +142,76 @@ impl DotSet {
         } else if theirs.len > last - first {
             return other.clone();
         }
-        let reused = |len: u64| [self, other].into_iter().find(|set| set.len() == len).cloned();
-        match (&mine.content, &theirs.content) {
-            (Bitmap(bits), Bitmap(other)) if first ^ last <= IN_LEAF => {
-                reused((bits | other).count_ones().into()).unwrap_or_else(|| DotSet::leaf(first, bits | other))
+        let reuse_operand = |len: u64| [self, other].into_iter().find(|set| set.len() == len).cloned();
+        match (&mine.kind, &theirs.kind) {
+            (Bitmap(bits), Bitmap(other)) if first ^ last <= LEAF_MASK => {
+                reuse_operand((bits | other).count_ones().into()).unwrap_or_else(|| DotSet::leaf(first, bits | other))
             }
             _ => {
                 let bit = (first ^ last).ilog2();
                 let [lower, upper] = [0, 1].map(|side| self.half(bit, side).union(other.half(bit, side)));
-                reused(lower.len() + upper.len()).unwrap_or_else(|| DotSet::joined(lower, upper))
+                reuse_operand(lower.len() + upper.len()).unwrap_or_else(|| DotSet::join(lower, upper))
             }
         }
     }
 
-    /// Advances the clock over the dots that continue it without a gap, and returns those that it then does not cover.
+    /// Advances `clock` over the dots that are contiguous with it, and returns the dots that remain uncovered.
     pub fn compact_into(&self, clock: &mut Clock) -> DotSet {
         let Some(node) = &self.0 else { return DotSet::default() };
-        let actor = dot_of(node.first).actor;
-        let covered = key_of(Dot { actor, counter: clock.get(actor) });
-        match &node.content {
+        let actor = unpack_dot(node.first).actor;
+        let covered = pack_dot(Dot { actor, counter: clock.get(actor) });
+        match &node.kind {
             _ if node.last <= covered => DotSet::default(),
-            _ if node.first > covered + 1 && dot_of(node.last).actor == actor => self.clone(),
-            Halves([lower, upper]) => {
+            _ if node.first > covered + 1 && unpack_dot(node.last).actor == actor => self.clone(),
+            Branch([lower, upper]) => {
                 let lower = lower.compact_into(clock);
                 let upper = upper.compact_into(clock);
-                if lower.len() + upper.len() == node.len { self.clone() } else { DotSet::joined(lower, upper) }
+                if lower.len() + upper.len() == node.len { self.clone() } else { DotSet::join(lower, upper) }
             }
             Bitmap(bitmap) => {
-                let next = ((covered + 1) & IN_LEAF) as u32;
-                let adjoining = (bitmap >> next).trailing_ones();
-                if adjoining > 0 {
-                    clock.set(Entry { actor, counter: dot_of(covered).counter + adjoining, at_ms: 0 });
+                let next = ((covered + 1) & LEAF_MASK) as u32;
+                let contiguous = (bitmap >> next).trailing_ones();
+                if contiguous > 0 {
+                    clock.set(Entry { actor, counter: unpack_dot(covered).counter + contiguous, at_ms: 0 });
                 }
-                DotSet::leaf(node.first, bitmap & u64::MAX.unbounded_shl(next + adjoining))
+                DotSet::leaf(node.first, bitmap & u64::MAX.unbounded_shl(next + contiguous))
             }
         }
     }
 
-    /// The keys that have the value `side` in a bit above which all keys of the set agree.
+    /// Returns the subset whose keys have the value `side` at `bit`. All keys must agree above `bit`.
     fn half(&self, bit: u32, side: u64) -> &DotSet {
         match self.0.as_deref() {
-            Some(Node { first, last, content: Halves(halves), .. }) if (first ^ last) >> bit == 1 => {
-                &halves[side as usize]
+            Some(Node { first, last, kind: Branch(children), .. }) if (first ^ last) >> bit == 1 => {
+                &children[side as usize]
             }
             Some(node) if node.first >> bit & 1 == side => self,
             _ => &DotSet(None),
         }
     }
 
-    /// The leaf into which `key` falls, with these bits.
+    /// Builds the leaf for the 64-key block of `key`, or an empty set if `bitmap` is 0.
     fn leaf(key: u64, bitmap: u64) -> DotSet {
-        let base = key & !IN_LEAF;
+        let base = key & !LEAF_MASK;
         DotSet((bitmap != 0).then(|| {
             Rc::new(Node {
                 first: base | u64::from(bitmap.trailing_zeros()),
                 last: base | u64::from(bitmap.ilog2()),
                 len: bitmap.count_ones().into(),
                 hash: derive(derive(base, 1) ^ bitmap, 1),
-                content: Bitmap(bitmap),
+                kind: Bitmap(bitmap),
             })
         }))
     }
 
     /// Joins the two sides of a split, either of which may be empty.
-    fn joined(lower: DotSet, upper: DotSet) -> DotSet {
+    fn join(lower: DotSet, upper: DotSet) -> DotSet {
         let (Some(low), Some(high)) = (&lower.0, &upper.0) else { return DotSet(lower.0.or(upper.0)) };
         let first = low.first;
         let last = high.last;
         let len = low.len + high.len;
         let hash = low.hash.wrapping_add(high.hash);
-        DotSet(Some(Rc::new(Node { first, last, len, hash, content: Halves([lower, upper]) })))
+        DotSet(Some(Rc::new(Node { first, last, len, hash, kind: Branch([lower, upper]) })))
     }
 }
 
@@ -228,8 +228,8 @@ mod tests {
         Dot { actor: ActorId(actor), counter }
     }
 
-    /// Sorted lists from full to empty, of which some end at the greatest counter.
-    fn drawn() -> Vec<Vec<Dot>> {
+    /// Returns random sorted dot lists, from dense to empty. Some reach the maximum counter.
+    fn sample_dot_lists() -> Vec<Vec<Dot>> {
         let mut draws = Stream::new(1, Purpose::Delay, 0);
         Vec::from_iter((0..60).map(|case: u32| {
             let counters = (1..case * 5).chain((u32::MAX - 70..=u32::MAX).filter(|_| case % 4 == 1));
@@ -239,8 +239,8 @@ mod tests {
     }
 
     #[test]
-    fn a_set_answers_as_a_sorted_list_does() {
-        for list in drawn() {
+    fn queries_match_sorted_list() {
+        for list in sample_dot_lists() {
             let set = DotSet::from_dots(&list);
             assert_eq!((set.to_vec(), set.len()), (list.clone(), list.len() as u64));
             for actor in ACTORS.into_iter().chain([3, 7]) {
@@ -259,8 +259,8 @@ mod tests {
     }
 
     #[test]
-    fn a_union_has_the_shape_and_the_hash_of_its_dots() {
-        let lists = drawn();
+    fn union_shape_and_hash_depend_only_on_contents() {
+        let lists = sample_dot_lists();
         for (left, right) in lists.iter().flat_map(|list| lists.iter().step_by(5).map(move |other| (list, other))) {
             let both = Vec::from_iter(BTreeSet::from_iter(left.iter().chain(right).copied()));
             let union = DotSet::from_dots(left).union(&DotSet::from_dots(right));
@@ -270,18 +270,22 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_takes_the_dots_up_to_the_first_gap() {
-        for list in drawn() {
+    fn compact_into_advances_clock_to_first_gap() {
+        for list in sample_dot_lists() {
             for counter in [0, 1, 62, 63, 64, 127, 250, u32::MAX - 71, u32::MAX] {
                 let entry = |Dot { actor, counter }| Entry { actor, counter, at_ms: 0 };
                 let mut clock = Clock::from_entries(ACTORS[1..].iter().map(|actor| entry(dot(*actor, counter))));
-                let (mut wanted, mut left) = (clock.clone(), Vec::new());
+                let (mut expected_clock, mut remaining) = (clock.clone(), Vec::new());
                 for &dot in list.iter().filter(|dot| !clock.covers(**dot)) {
-                    if dot.counter == wanted.get(dot.actor) + 1 { wanted.set(entry(dot)) } else { left.push(dot) }
+                    if dot.counter == expected_clock.get(dot.actor) + 1 {
+                        expected_clock.set(entry(dot))
+                    } else {
+                        remaining.push(dot)
+                    }
                 }
                 assert_eq!(
                     (DotSet::from_dots(&list).compact_into(&mut clock), clock),
-                    (DotSet::from_dots(&left), wanted)
+                    (DotSet::from_dots(&remaining), expected_clock)
                 );
             }
         }

@@ -1,5 +1,5 @@
-//! Weak handles, prefetching and search hints for versions. They save the simulator time and memory, and are no part of
-//! the protocol.
+//! Weak handles, prefetching and search hints for versions. They save the simulator time and memory, and are not part
+//! of the protocol.
 
 use std::rc::{Rc, Weak};
 
@@ -21,12 +21,12 @@ impl Version {
     /// verify it, because it may refer to another list.
     #[inline(always)]
     pub(crate) fn index_hint(&self) -> usize {
-        self.0.bookmark.get() as usize
+        self.0.index_hint.get() as usize
     }
 
     #[inline(always)]
-    pub(crate) fn set_index_hint(&self, at: usize) {
-        self.0.bookmark.set(at as u32);
+    pub(crate) fn set_index_hint(&self, index: usize) {
+        self.0.index_hint.set(index as u32);
     }
 }
 
@@ -41,12 +41,12 @@ impl WeakVersion {
 
     #[inline]
     pub(crate) fn prefetch(&self) {
-        prefetch(counts_of(self.0.as_ptr()));
+        prefetch(ref_counts_ptr(self.0.as_ptr()));
     }
 
     /// The address with which to prefetch the whole version, not only its reference counts.
     pub(crate) fn address(&self) -> PrefetchAddress {
-        PrefetchAddress(counts_of(self.0.as_ptr()).cast())
+        PrefetchAddress(ref_counts_ptr(self.0.as_ptr()).cast())
     }
 
     /// Returns the version if a strong reference to it still exists.
@@ -71,8 +71,8 @@ impl PrefetchAddress {
     /// prefetching an invalid address would cost a page table walk.
     #[inline(always)]
     pub fn new(version: Option<&Version>) -> PrefetchAddress {
-        static NOTHING: [u8; 256] = [0; 256];
-        PrefetchAddress(version.map_or(NOTHING.as_ptr().cast(), |version| counts_of(Rc::as_ptr(&version.0)).cast()))
+        static DUMMY: [u8; 256] = [0; 256];
+        PrefetchAddress(version.map_or(DUMMY.as_ptr().cast(), |version| ref_counts_ptr(Rc::as_ptr(&version.0)).cast()))
     }
 
     #[inline(always)]
@@ -83,6 +83,6 @@ impl PrefetchAddress {
 
 /// The address of an `Rc`'s two reference counts, which lie just before its contents.
 #[inline]
-fn counts_of(body: *const Body) -> *const usize {
+fn ref_counts_ptr(body: *const Body) -> *const usize {
     body.cast::<usize>().wrapping_sub(2)
 }

@@ -1,9 +1,9 @@
 //! A persistent set: a modified copy shares all unchanged subtrees with the original. It exists for speed and memory.
 //!
-//! Each write of a cart has a set of its own, one element larger or smaller than the last. The set is a binary trie
-//! over the bits of its elements with short sorted lists as leaves. Its shape depends on the elements alone, so two
-//! sets that grew from one are compared and merged in the time that their differences take (Okasaki and Gill, "Fast
-//! Mergeable Integer Maps", 1998).
+//! Each write to a cart creates a new set that differs from the last by one element. The set is a binary trie
+//! over the bits of its elements with short sorted lists as leaves. Its shape depends only on its contents, so two
+//! sets with a common ancestor are compared and merged in time proportional to their differences (Okasaki and Gill,
+//! "Fast Mergeable Integer Maps", 1998).
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -35,7 +35,7 @@ struct Fork {
     /// The number of distinct items in each child, ignoring tags.
     items: [u32; 2],
     first: u128,
-    halves: [Node; 2],
+    children: [Node; 2],
 }
 
 /// Extracts the item from an element that packs an item and a tag.
@@ -61,66 +61,70 @@ impl PersistentSet {
 
     /// The distinct item with the index `nth` in ascending order, counted from 0.
     pub fn nth_item(&self, mut nth: usize) -> Option<u64> {
-        let mut at = self.0.as_ref().filter(|root| nth < root.items())?;
-        while let Branch(fork) = at
+        let mut node = self.0.as_ref().filter(|root| nth < root.items())?;
+        while let Branch(fork) = node
             && fork.bit >= 64
         {
             let before = fork.items[0] as usize;
-            at = &fork.halves[usize::from(nth >= before)];
+            node = &fork.children[usize::from(nth >= before)];
             nth -= if nth >= before { before } else { 0 };
         }
-        match at {
+        match node {
             Leaf(leaf) => leaf
                 .chunk_by(|element, next| unpack_item(*element) == unpack_item(*next))
                 .nth(nth)
-                .map(|same| unpack_item(same[0])),
+                .map(|group| unpack_item(group[0])),
             Branch(fork) => Some(unpack_item(fork.first)),
         }
     }
 
     /// Whether the set contains `element`.
     pub fn contains(&self, element: u128) -> bool {
-        let Some(mut at) = self.0.as_ref() else { return false };
+        let Some(mut node) = self.0.as_ref() else { return false };
         loop {
-            match at {
+            match node {
                 Leaf(leaf) => return leaf.contains(&element),
-                Branch(fork) => at = &fork.halves[half(element, fork.bit)],
+                Branch(fork) => node = &fork.children[child_index(element, fork.bit)],
             }
         }
     }
 
     /// The smallest element of the set that is at least `element`.
     pub fn lower_bound(&self, element: u128) -> Option<u128> {
-        let mut at = self.0.as_ref()?;
-        let mut behind = None;
+        let mut node = self.0.as_ref()?;
+        let mut next_subtree = None;
         loop {
-            match at {
+            match node {
                 Leaf(leaf) => {
-                    return leaf.iter().copied().find(|stored| *stored >= element).or_else(|| behind.map(Node::first));
+                    return leaf
+                        .iter()
+                        .copied()
+                        .find(|stored| *stored >= element)
+                        .or_else(|| next_subtree.map(Node::first));
                 }
                 Branch(fork) if element <= fork.first => return Some(fork.first),
-                Branch(fork) if !fork.spans(element) => return behind.map(Node::first),
-                Branch(fork) if half(element, fork.bit) == 1 => at = &fork.halves[1],
-                Branch(fork) => (at, behind) = (&fork.halves[0], Some(&fork.halves[1])),
+                Branch(fork) if !fork.spans(element) => return next_subtree.map(Node::first),
+                Branch(fork) if child_index(element, fork.bit) == 1 => node = &fork.children[1],
+                Branch(fork) => (node, next_subtree) = (&fork.children[0], Some(&fork.children[1])),
             }
         }
     }
 
     /// The elements that pair `item` with any tag, in ascending order.
     pub fn item_elements(&self, item: u64) -> impl Iterator<Item = u128> {
-        let of_item = move |found: &u128| unpack_item(*found) == item;
-        let next = move |last: &u128| self.lower_bound(last.checked_add(1)?).filter(of_item);
-        std::iter::successors(self.lower_bound(min_element(item)).filter(of_item), next)
+        let matches_item = move |found: &u128| unpack_item(*found) == item;
+        let next = move |last: &u128| self.lower_bound(last.checked_add(1)?).filter(matches_item);
+        std::iter::successors(self.lower_bound(min_element(item)).filter(matches_item), next)
     }
 
     /// Adds an element.
     pub fn insert(&mut self, element: u128) {
-        self.0 = Some(self.0.as_ref().map_or_else(|| Node::of(&[element]), |root| with(root, element)));
+        self.0 = Some(self.0.as_ref().map_or_else(|| Node::from_sorted(&[element]), |root| insert_into(root, element)));
     }
 
     /// Removes an element, if it is there.
     pub fn remove(&mut self, element: u128) {
-        self.0 = self.0.as_ref().and_then(|root| without(root, element));
+        self.0 = self.0.as_ref().and_then(|root| remove_from(root, element));
     }
 
     /// Adds all elements of another set.
@@ -136,8 +140,8 @@ impl PersistentSet {
     pub fn for_each_difference(&self, other: &PersistentSet, mut visit: impl FnMut(u128, bool)) {
         match (&self.0, &other.0) {
             (Some(mine), Some(theirs)) => differences(mine, theirs, &mut visit),
-            (Some(mine), None) => mine.each(&mut |element| visit(element, true)),
-            (None, Some(theirs)) => theirs.each(&mut |element| visit(element, false)),
+            (Some(mine), None) => mine.visit_all(&mut |element| visit(element, true)),
+            (None, Some(theirs)) => theirs.visit_all(&mut |element| visit(element, false)),
             (None, None) => {}
         }
     }
@@ -190,48 +194,49 @@ impl Node {
             Leaf(leaf) => Cow::Borrowed(leaf),
             Branch(_) => {
                 let mut all = Vec::with_capacity(self.len());
-                self.each(&mut |element| all.push(element));
+                self.visit_all(&mut |element| all.push(element));
                 Cow::Owned(all)
             }
         }
     }
 
-    fn each(&self, visit: &mut impl FnMut(u128)) {
+    fn visit_all(&self, visit: &mut impl FnMut(u128)) {
         match self {
             Leaf(leaf) => leaf.iter().for_each(|element| visit(*element)),
-            Branch(fork) => fork.halves.iter().for_each(|half| half.each(visit)),
+            Branch(fork) => fork.children.iter().for_each(|child| child.visit_all(visit)),
         }
     }
 
     /// Builds a subtree from sorted elements.
-    fn of(elements: &[u128]) -> Node {
+    fn from_sorted(elements: &[u128]) -> Node {
         match elements {
             [first, .., last] if elements.len() > LEAF_MAX => {
                 let bit = highest_bit(first ^ last);
-                let (lower, upper) = elements.split_at(elements.partition_point(|element| half(*element, bit) == 0));
-                Node::two(bit, [lower, upper].map(Node::of))
+                let (lower, upper) =
+                    elements.split_at(elements.partition_point(|element| child_index(*element, bit) == 0));
+                Node::from_children(bit, [lower, upper].map(Node::from_sorted))
             }
             _ => Leaf(elements.into()),
         }
     }
 
     /// Combines two subtrees whose elements first differ in `bit`. They become a single leaf if they fit.
-    fn two(bit: u32, halves: [Node; 2]) -> Node {
-        let len = halves[0].len() + halves[1].len();
+    fn from_children(bit: u32, children: [Node; 2]) -> Node {
+        let len = children[0].len() + children[1].len();
         if len <= LEAF_MAX {
-            return Node::of_parts([&halves[0].list(), &halves[1].list()]);
+            return Node::from_slices([&children[0].list(), &children[1].list()]);
         }
-        let items = halves.each_ref().map(|half| half.items() as u32);
-        Branch(Rc::new(Fork { bit, len: len as u32, items, first: halves[0].first(), halves }))
+        let items = children.each_ref().map(|child| child.items() as u32);
+        Branch(Rc::new(Fork { bit, len: len as u32, items, first: children[0].first(), children }))
     }
 
     /// Builds a subtree from slices whose concatenation is sorted.
-    fn of_parts<const N: usize>(parts: [&[u128]; N]) -> Node {
+    fn from_slices<const N: usize>(parts: [&[u128]; N]) -> Node {
         let mut all = SmallVec::<[u128; LEAF_MAX + 1]>::new();
         for part in parts {
             all.extend_from_slice(part);
         }
-        Node::of(&all)
+        Node::from_sorted(&all)
     }
 
     /// Whether both subtrees point to one allocation.
@@ -250,23 +255,23 @@ impl Fork {
         (element ^ self.first) >> self.bit <= 1
     }
 
-    /// Returns this subtree with the child at `place` replaced by `new`. It avoids reading the other child, which is
+    /// Returns this subtree with the child at `side` replaced by `new`. It avoids reading the other child, which is
     /// seldom in the CPU cache.
-    fn with_half(self: &Rc<Fork>, place: usize, new: Node) -> Node {
-        if new.same(&self.halves[place]) {
+    fn with_child(self: &Rc<Fork>, side: usize, new: Node) -> Node {
+        if new.same(&self.children[side]) {
             return Branch(Rc::clone(self));
         }
-        let len = self.len as usize - self.halves[place].len() + new.len();
+        let len = self.len as usize - self.children[side].len() + new.len();
         let mut items = self.items;
-        items[place] = new.items() as u32;
-        let (first, halves) = match place {
-            0 => (new.first(), [new, self.halves[1].clone()]),
-            _ => (self.first, [self.halves[0].clone(), new]),
+        items[side] = new.items() as u32;
+        let (first, children) = match side {
+            0 => (new.first(), [new, self.children[1].clone()]),
+            _ => (self.first, [self.children[0].clone(), new]),
         };
         if len <= LEAF_MAX {
-            return Node::two(self.bit, halves);
+            return Node::from_children(self.bit, children);
         }
-        Branch(Rc::new(Fork { bit: self.bit, len: len as u32, items, first, halves }))
+        Branch(Rc::new(Fork { bit: self.bit, len: len as u32, items, first, children }))
     }
 }
 
@@ -276,37 +281,37 @@ fn highest_bit(number: u128) -> u32 {
 }
 
 /// The index of the child, 0 or 1, to which `element` belongs in a fork that branches on `bit`.
-fn half(element: u128, bit: u32) -> usize {
+fn child_index(element: u128, bit: u32) -> usize {
     (element >> bit & 1) as usize
 }
 
 /// Combines two subtrees with disjoint prefixes under a new parent.
-fn joined(left: &Node, right: &Node) -> Node {
-    let halves = if left.first() < right.first() { [left, right] } else { [right, left] }.map(Node::clone);
-    Node::two(highest_bit(left.first() ^ right.first()), halves)
+fn join(left: &Node, right: &Node) -> Node {
+    let children = if left.first() < right.first() { [left, right] } else { [right, left] }.map(Node::clone);
+    Node::from_children(highest_bit(left.first() ^ right.first()), children)
 }
 
 /// Returns the subtree with `element` added. The subtree is reused if it already has the element.
-fn with(node: &Node, element: u128) -> Node {
+fn insert_into(node: &Node, element: u128) -> Node {
     match node {
         Leaf(leaf) => match leaf.binary_search(&element) {
             Ok(_) => node.clone(),
-            Err(at) => Node::of_parts([&leaf[..at], &[element], &leaf[at..]]),
+            Err(index) => Node::from_slices([&leaf[..index], &[element], &leaf[index..]]),
         },
         Branch(fork) if fork.spans(element) => {
-            let place = half(element, fork.bit);
-            fork.with_half(place, with(&fork.halves[place], element))
+            let side = child_index(element, fork.bit);
+            fork.with_child(side, insert_into(&fork.children[side], element))
         }
-        Branch(_) => joined(node, &Node::of(&[element])),
+        Branch(_) => join(node, &Node::from_sorted(&[element])),
     }
 }
 
 /// Returns the subtree `node` with all elements of the leaf `list` added.
-fn with_all(node: &Node, list: &Node) -> Node {
+fn insert_all(node: &Node, list: &Node) -> Node {
     // Two leaves usually have a common prefix that can be skipped, since newer elements are greater.
     let list = list.list();
-    let alike = if let Leaf(leaf) = node { common_prefix(leaf, &list) } else { 0 };
-    list[alike..].iter().fold(node.clone(), |all, element| with(&all, *element))
+    let prefix_len = if let Leaf(leaf) = node { common_prefix(leaf, &list) } else { 0 };
+    list[prefix_len..].iter().fold(node.clone(), |all, element| insert_into(&all, *element))
 }
 
 fn common_prefix(left: &[u128], right: &[u128]) -> usize {
@@ -314,18 +319,18 @@ fn common_prefix(left: &[u128], right: &[u128]) -> usize {
 }
 
 /// Returns the subtree without `element`, or `None` if that leaves it empty.
-fn without(node: &Node, element: u128) -> Option<Node> {
+fn remove_from(node: &Node, element: u128) -> Option<Node> {
     Some(match node {
         Leaf(leaf) => match leaf.binary_search(&element) {
             Ok(_) if leaf.len() == 1 => return None,
-            Ok(at) => Node::of_parts([&leaf[..at], &leaf[at + 1..]]),
+            Ok(index) => Node::from_slices([&leaf[..index], &leaf[index + 1..]]),
             Err(_) => node.clone(),
         },
         Branch(fork) => {
-            let place = half(element, fork.bit);
-            match without(&fork.halves[place], element) {
-                Some(left) => fork.with_half(place, left),
-                None => fork.halves[1 - place].clone(),
+            let side = child_index(element, fork.bit);
+            match remove_from(&fork.children[side], element) {
+                Some(remaining) => fork.with_child(side, remaining),
+                None => fork.children[1 - side].clone(),
             }
         }
     })
@@ -337,19 +342,19 @@ fn union(left: &Node, right: &Node) -> Node {
         return left.clone();
     }
     let (wide, narrow) = wider_first(left, right);
-    let (Branch(outer), Branch(inner)) = (wide, narrow) else { return with_all(wide, narrow) };
+    let (Branch(outer), Branch(inner)) = (wide, narrow) else { return insert_all(wide, narrow) };
     if !outer.spans(inner.first) {
-        return joined(wide, narrow);
+        return join(wide, narrow);
     }
     if outer.bit > inner.bit {
-        let place = half(inner.first, outer.bit);
-        return outer.with_half(place, union(&outer.halves[place], narrow));
+        let side = child_index(inner.first, outer.bit);
+        return outer.with_child(side, union(&outer.children[side], narrow));
     }
-    let merged = [0, 1].map(|place| union(&outer.halves[place], &inner.halves[place]));
-    let is_all = |fork: &&Rc<Fork>| fork.halves.iter().zip(&merged).all(|(half, merged)| half.same(merged));
-    match [outer, inner].into_iter().find(is_all) {
+    let merged = [0, 1].map(|side| union(&outer.children[side], &inner.children[side]));
+    let equals_union = |fork: &&Rc<Fork>| fork.children.iter().zip(&merged).all(|(child, merged)| child.same(merged));
+    match [outer, inner].into_iter().find(equals_union) {
         Some(fork) => Branch(Rc::clone(fork)),
-        None => Node::two(outer.bit, merged),
+        None => Node::from_children(outer.bit, merged),
     }
 }
 
@@ -371,24 +376,24 @@ fn differences(left: &Node, right: &Node, visit: &mut impl FnMut(u128, bool)) {
     let (wide, narrow) = wider_first(left, right);
     match (wide, narrow) {
         (Branch(outer), Branch(inner)) if outer.spans(inner.first) => {
-            let halves = &outer.halves;
-            let is_first = wide.same(left);
-            for (place, half_of_wide) in halves.iter().enumerate() {
-                let half_of_narrow = if inner.bit == outer.bit { &inner.halves[place] } else { narrow };
-                if inner.bit != outer.bit && place != half(inner.first, outer.bit) {
-                    half_of_wide.each(&mut |element| visit(element, is_first));
-                } else if is_first {
-                    differences(half_of_wide, half_of_narrow, visit);
+            let children = &outer.children;
+            let wide_is_left = wide.same(left);
+            for (side, wide_child) in children.iter().enumerate() {
+                let narrow_child = if inner.bit == outer.bit { &inner.children[side] } else { narrow };
+                if inner.bit != outer.bit && side != child_index(inner.first, outer.bit) {
+                    wide_child.visit_all(&mut |element| visit(element, wide_is_left));
+                } else if wide_is_left {
+                    differences(wide_child, narrow_child, visit);
                 } else {
-                    differences(half_of_narrow, half_of_wide, visit);
+                    differences(narrow_child, wide_child, visit);
                 }
             }
         }
         // One side is a leaf, or the prefixes are disjoint, so the subtrees are compared as sorted lists.
         _ => {
             let [left, right] = [left, right].map(|node| node.list());
-            let alike = common_prefix(&left, &right);
-            let [mut mine, mut theirs] = [&left[alike..], &right[alike..]];
+            let prefix_len = common_prefix(&left, &right);
+            let [mut mine, mut theirs] = [&left[prefix_len..], &right[prefix_len..]];
             while let (Some(element), Some(right)) = (mine.first(), theirs.first()) {
                 match element.cmp(right) {
                     Ordering::Less => visit(*element, true),
@@ -418,7 +423,7 @@ mod tests {
 
     use super::*;
 
-    fn shared(elements: &BTreeSet<u128>) -> PersistentSet {
+    fn set_from(elements: &BTreeSet<u128>) -> PersistentSet {
         let mut set = PersistentSet::default();
         for &element in elements.iter() {
             set.insert(element);
@@ -442,50 +447,50 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_sorted_set(common in elements(), one in elements(), other in elements()) {
-            let grown = |own: &BTreeSet<u128>| {
-                let mut set = shared(&common);
-                own.iter().for_each(|&element| set.insert(element));
-                (set, &common | own)
+        fn matches_btree_set(common in elements(), my_extra in elements(), other in elements()) {
+            let extend_common = |extra: &BTreeSet<u128>| {
+                let mut set = set_from(&common);
+                extra.iter().for_each(|&element| set.insert(element));
+                (set, &common | extra)
             };
-            let ((mut mine, my_own), (theirs, their_own)) = (grown(&one), grown(&other));
-            prop_assert_eq!(mine.cmp(&theirs), my_own.iter().cmp(&their_own));
-            let mut apart = [BTreeSet::new(), BTreeSet::new()];
-            mine.for_each_difference(&theirs, |element, is_mine| assert!(apart[usize::from(is_mine)].insert(element)));
-            prop_assert_eq!(&apart, &[&their_own - &my_own, &my_own - &their_own]);
+            let ((mut mine, my_model), (theirs, their_model)) = (extend_common(&my_extra), extend_common(&other));
+            prop_assert_eq!(mine.cmp(&theirs), my_model.iter().cmp(&their_model));
+            let mut only_in = [BTreeSet::new(), BTreeSet::new()];
+            mine.for_each_difference(&theirs, |element, is_mine| assert!(only_in[usize::from(is_mine)].insert(element)));
+            prop_assert_eq!(&only_in, &[&their_model - &my_model, &my_model - &their_model]);
             mine.merge(&theirs);
-            let all = &my_own | &their_own;
+            let all = &my_model | &their_model;
             prop_assert_eq!(mine.elements(), Vec::from_iter(all.iter().copied()));
-            prop_assert_eq!((mine.len(), &mine), (all.len(), &shared(&all)), "its shape depends on its elements alone");
+            prop_assert_eq!((mine.len(), &mine), (all.len(), &set_from(&all)), "shape must depend only on contents");
             let items: BTreeSet<u64> = all.iter().map(|element| unpack_item(*element)).collect();
-            let by_place = (0..=mine.item_count()).filter_map(|nth| mine.nth_item(nth));
-            prop_assert_eq!(by_place.collect::<Vec<_>>(), Vec::from_iter(items.iter().copied()));
+            let by_index = (0..=mine.item_count()).filter_map(|nth| mine.nth_item(nth));
+            prop_assert_eq!(by_index.collect::<Vec<_>>(), Vec::from_iter(items.iter().copied()));
             for element in (0..16).chain(all.iter().flat_map(|element| [*element, element ^ 1 << 64])) {
                 prop_assert_eq!(mine.contains(element), all.contains(&element));
                 prop_assert_eq!(mine.lower_bound(element), all.range(element..).next().copied());
-                let of_item = all.iter().copied().filter(|other| unpack_item(*other) == unpack_item(element));
-                prop_assert_eq!(mine.item_elements(unpack_item(element)).collect::<Vec<_>>(), of_item.collect::<Vec<_>>());
+                let matches_item = all.iter().copied().filter(|other| unpack_item(*other) == unpack_item(element));
+                prop_assert_eq!(mine.item_elements(unpack_item(element)).collect::<Vec<_>>(), matches_item.collect::<Vec<_>>());
             }
             other.iter().for_each(|&element| mine.remove(element));
-            prop_assert_eq!(&mine, &shared(&(&all - &other)), "nor on what it once had");
+            prop_assert_eq!(&mine, &set_from(&(&all - &other)), "shape must not depend on removed elements");
         }
     }
 
     #[test]
-    fn a_merge_reuses_the_superset() {
+    fn merge_reuses_superset() {
         for (len, new) in [(1_000, 5_000), (1_000, 1_000), (20, 21), (60, 61)] {
-            let less = shared(&BTreeSet::from_iter(0..len));
-            let mut more = less.clone();
-            more.insert(new);
-            for [mut merged, other] in [[less.clone(), more.clone()], [more.clone(), less]] {
+            let subset = set_from(&BTreeSet::from_iter(0..len));
+            let mut superset = subset.clone();
+            superset.insert(new);
+            for [mut merged, other] in [[subset.clone(), superset.clone()], [superset.clone(), subset]] {
                 merged.merge(&other);
-                assert!(merged.0.expect("it has elements").same(more.0.as_ref().expect("it has elements")));
+                assert!(merged.0.expect("set is non-empty").same(superset.0.as_ref().expect("set is non-empty")));
             }
         }
     }
 
     #[test]
-    fn the_next_element_is_found_from_before_between_and_behind_all_others() {
+    fn lower_bound_matches_linear_search() {
         let all: Vec<u128> = [70..170, 300..305, 600..800].into_iter().flatten().step_by(2).collect();
         let mut set = PersistentSet::default();
         for &element in all.iter() {

@@ -5,23 +5,24 @@ use super::{Scheme, Siblings, Version};
 use crate::kernel::ids::NodeId;
 use smallvec::SmallVec;
 
-/// The versions of `reconciled` that a replica holding `held` lacks.
-pub fn missing_versions(reconciled: &[Version], held: &[Version]) -> Siblings {
+/// Returns the versions in `reconciled` that are missing from `stored`.
+pub fn missing_versions(reconciled: &[Version], stored: &[Version]) -> Siblings {
     if let [only] = reconciled {
-        let has_it = held.iter().any(|mine| mine.same(only) || mine.hash() == only.hash());
-        return if has_it { Siblings::new() } else { Siblings::one(only.clone()) };
+        let is_stored = stored.iter().any(|mine| mine.same(only) || mine.hash() == only.hash());
+        return if is_stored { Siblings::new() } else { Siblings::one(only.clone()) };
     }
-    let mut hashes: SmallVec<[u64; 4]> = difference_by_ptr(held, reconciled).map(Version::hash).collect();
+    let mut hashes: SmallVec<[u64; 4]> = difference_by_ptr(stored, reconciled).map(Version::hash).collect();
     hashes.sort_unstable();
-    let lacking = difference_by_ptr(reconciled, held).filter(|version| hashes.binary_search(&version.hash()).is_err());
-    Siblings::from_unsorted(lacking.cloned().collect())
+    let missing =
+        difference_by_ptr(reconciled, stored).filter(|version| hashes.binary_search(&version.hash()).is_err());
+    Siblings::from_unsorted(missing.cloned().collect())
 }
 
 /// Plans read repair. For each stale replica, returns the index of its reply and the versions that it lacks.
 pub fn read_repair_plan(scheme: Scheme, replies: &[(NodeId, Siblings)]) -> Vec<(usize, Siblings)> {
-    let reconciled = Siblings::merged(scheme, replies.iter().map(|(_, held)| held));
-    let plan = replies.iter().map(|(_, held)| missing_versions(&reconciled, held)).enumerate();
-    plan.filter(|(_, lacking)| !lacking.is_empty()).collect()
+    let reconciled = Siblings::merged(scheme, replies.iter().map(|(_, stored)| stored));
+    let plan = replies.iter().map(|(_, stored)| missing_versions(&reconciled, stored)).enumerate();
+    plan.filter(|(_, missing)| !missing.is_empty()).collect()
 }
 
 #[cfg(test)]
@@ -47,50 +48,52 @@ mod tests {
 
     /// Asserts that read repair sends the `expected` versions after these `replies`. Both list pairs of a node and its
     /// clocks.
-    fn check(replies: &[(u32, &[&[u32]])], expected: &[(u32, &[&[u32]])]) {
+    fn assert_plan(replies: &[(u32, &[&[u32]])], expected: &[(u32, &[&[u32]])]) {
         let siblings = |clocks: &[&[u32]]| {
             let versions: Vec<Version> = clocks.iter().map(|actors| version(actors)).collect();
             Siblings::from(&versions[..])
         };
         let replies: Vec<_> = replies.iter().map(|&(node, clocks)| (NodeId(node), siblings(clocks))).collect();
-        let plan: Vec<_> =
-            read_repair_plan(VECTOR, &replies).into_iter().map(|(at, lacking)| (replies[at].0, lacking)).collect();
+        let plan: Vec<_> = read_repair_plan(VECTOR, &replies)
+            .into_iter()
+            .map(|(index, missing)| (replies[index].0, missing))
+            .collect();
         let expected: Vec<_> = expected.iter().map(|&(node, clocks)| (NodeId(node), siblings(clocks))).collect();
-        assert_eq!(plan, expected, "of {replies:?}");
+        assert_eq!(plan, expected, "replies: {replies:?}");
     }
 
     #[test]
-    fn the_one_replica_that_is_behind_is_repaired_once() {
-        check(&[(1, &[&[1, 2]]), (2, &[&[1, 2]]), (3, &[&[1]])], &[(3, &[&[1, 2]])]);
+    fn only_the_stale_replica_is_repaired() {
+        assert_plan(&[(1, &[&[1, 2]]), (2, &[&[1, 2]]), (3, &[&[1]])], &[(3, &[&[1, 2]])]);
     }
 
     // The other cases of Voldemort's ReadRepairerTest.
     #[test]
     fn voldemort_plans() {
-        check(&[], &[]);
-        check(&[(1, &[&[1]])], &[]);
-        check(&[(1, &[&[1]]), (2, &[&[1]]), (3, &[&[1]])], &[]);
-        check(&[(1, &[&[1]]), (2, &[&[1, 1]])], &[(1, &[&[1, 1]])]);
-        check(
+        assert_plan(&[], &[]);
+        assert_plan(&[(1, &[&[1]])], &[]);
+        assert_plan(&[(1, &[&[1]]), (2, &[&[1]]), (3, &[&[1]])], &[]);
+        assert_plan(&[(1, &[&[1]]), (2, &[&[1, 1]])], &[(1, &[&[1, 1]])]);
+        assert_plan(
             &[(1, &[&[1]]), (2, &[&[2]]), (3, &[&[3]])],
             &[(1, &[&[2], &[3]]), (2, &[&[1], &[3]]), (3, &[&[1], &[2]])],
         );
         let late: &[u32] = &[1, 1, 2, 2];
-        check(&[(1, &[late]), (2, &[&[1]]), (3, &[&[2]])], &[(2, &[late]), (3, &[late])]);
+        assert_plan(&[(1, &[late]), (2, &[&[1]]), (3, &[&[2]])], &[(2, &[late]), (3, &[late])]);
     }
 
     #[test]
-    fn a_replica_without_the_key_is_behind() {
-        check(&[(0, &[]), (1, &[&[1]])], &[(0, &[&[1]])]);
+    fn replica_without_key_is_repaired() {
+        assert_plan(&[(0, &[]), (1, &[&[1]])], &[(0, &[&[1]])]);
     }
 
     #[test]
-    fn repairs_make_all_replicas_alike() {
+    fn applying_plan_makes_replicas_converge() {
         let mut replies = [(NodeId(1), vec![version(&[1, 1]), version(&[2])]), (NodeId(2), vec![version(&[1])])]
             .map(|(node, versions)| (node, Siblings::from(&versions[..])));
-        for (at, lacking) in read_repair_plan(VECTOR, &replies) {
-            for version in lacking.iter() {
-                replies[at].1.apply(version, VECTOR, crate::version::ClockScope::Stored);
+        for (index, missing) in read_repair_plan(VECTOR, &replies) {
+            for version in missing.iter() {
+                replies[index].1.apply(version, VECTOR, crate::version::ClockScope::Stored);
             }
         }
         assert_eq!(replies[0].1, replies[1].1);

@@ -64,14 +64,14 @@ pub(crate) enum MergeEffect {
 }
 
 #[inline(always)]
-pub(crate) fn merge_effect(held: &Version, incoming: &Version, scheme: Scheme, scope: ClockScope) -> MergeEffect {
-    match order(held, incoming, scheme) {
+pub(crate) fn merge_effect(stored: &Version, incoming: &Version, scheme: Scheme, scope: ClockScope) -> MergeEffect {
+    match order(stored, incoming, scheme) {
         Order::Equal => MergeEffect::Duplicate,
         Order::After => MergeEffect::Obsolete,
         Order::Before => MergeEffect::Replaces,
         Order::Concurrent => {
             let truncated = scope == ClockScope::Write && !incoming.evicted().is_empty();
-            let covered = truncated && !incoming.keeps(held) && incoming.whole_clock_covers(held.clock());
+            let covered = truncated && !incoming.keeps(stored) && incoming.whole_clock_covers(stored.clock());
             if covered { MergeEffect::Replaces } else { MergeEffect::Concurrent }
         }
     }
@@ -98,12 +98,12 @@ impl Siblings {
         }
     }
 
-    /// Replaces each version by the result of `handle`, which must be an equal version so that the set stays sorted.
+    /// Replaces each version by the result of `f`, which must be an equal version so that the set stays sorted.
     #[inline(always)]
-    pub(crate) fn map(&self, mut handle: impl FnMut(&Version) -> Version) -> Siblings {
+    pub(crate) fn map(&self, mut f: impl FnMut(&Version) -> Version) -> Siblings {
         match &self.0 {
-            Repr::One(version) => Siblings::one(handle(version)),
-            _ => Siblings::from_sorted(self.iter().map(handle).collect()),
+            Repr::One(version) => Siblings::one(f(version)),
+            _ => Siblings::from_sorted(self.iter().map(f).collect()),
         }
     }
 
@@ -115,31 +115,31 @@ impl Siblings {
                 self.0 = Repr::One(incoming.clone());
                 Applied::Stored { dropped: 0 }
             }
-            Repr::One(held) => match merge_effect(held, incoming, scheme, scope) {
+            Repr::One(stored) => match merge_effect(stored, incoming, scheme, scope) {
                 MergeEffect::Duplicate => Applied::AlreadyThere,
                 MergeEffect::Obsolete => Applied::Obsolete,
                 MergeEffect::Replaces => {
-                    *held = incoming.clone();
+                    *stored = incoming.clone();
                     Applied::Stored { dropped: 1 }
                 }
                 MergeEffect::Concurrent => {
-                    *self = Siblings::from_unsorted(vec![held.clone(), incoming.clone()]);
+                    *self = Siblings::from_unsorted(vec![stored.clone(), incoming.clone()]);
                     Applied::Stored { dropped: 0 }
                 }
             },
-            Repr::Many(held) => {
-                let place = held.partition_point(|version| sort_key(version) < sort_key(incoming));
-                if held.get(place).is_some_and(|version| version.same(incoming)) {
+            Repr::Many(stored) => {
+                let index = stored.partition_point(|version| sort_key(version) < sort_key(incoming));
+                if stored.get(index).is_some_and(|version| version.same(incoming)) {
                     return Applied::AlreadyThere;
                 }
                 let mut dropped = 0;
-                let is_concurrent = |held: &Version| {
+                let is_concurrent = |stored: &Version| {
                     scheme == Scheme::Dotted
-                        && held.dot() != incoming.dot()
-                        && !held.has_seen(incoming.dot())
-                        && !incoming.has_seen(held.dot())
+                        && stored.dot() != incoming.dot()
+                        && !stored.has_seen(incoming.dot())
+                        && !incoming.has_seen(stored.dot())
                 };
-                for version in held.iter().filter(|held| !is_concurrent(held)) {
+                for version in stored.iter().filter(|stored| !is_concurrent(stored)) {
                     match merge_effect(version, incoming, scheme, scope) {
                         MergeEffect::Duplicate => return Applied::AlreadyThere,
                         MergeEffect::Obsolete => return Applied::Obsolete,
@@ -147,14 +147,14 @@ impl Siblings {
                         MergeEffect::Replaces => dropped += 1,
                     }
                 }
-                let mut left = [&held[..place], std::slice::from_ref(incoming), &held[place..]].concat();
+                let mut survivors = [&stored[..index], std::slice::from_ref(incoming), &stored[index..]].concat();
                 if dropped > 0 {
-                    left.retain(|version| {
+                    survivors.retain(|version| {
                         is_concurrent(version)
                             || merge_effect(version, incoming, scheme, scope) != MergeEffect::Replaces
                     });
                 }
-                *self = Siblings::from_sorted(left);
+                *self = Siblings::from_sorted(survivors);
                 Applied::Stored { dropped }
             }
         }
@@ -180,7 +180,7 @@ impl Siblings {
     /// Whether each of `others` is among these versions, or replaced by one of them.
     pub fn covers(&self, others: &[Version], scheme: Scheme) -> bool {
         difference_by_ptr(others, self)
-            .all(|other| self.iter().any(|held| matches!(order(held, other, scheme), Order::Equal | Order::After)))
+            .all(|other| self.iter().any(|stored| matches!(order(stored, other, scheme), Order::Equal | Order::After)))
     }
 
     /// Whether this set and `other` have equal versions, as far as the versioning scheme can distinguish versions.
@@ -328,30 +328,30 @@ mod tests {
     }
 
     #[test]
-    fn a_descendant_replaces_and_a_stranger_joins() {
+    fn apply_replaces_ancestors_and_keeps_concurrent_versions() {
         for scheme in SCHEMES {
             let v1 = write(scheme, 1, &[], 1);
             let v2 = write(scheme, 2, from_ref(&v1), 2);
             let v3 = write(scheme, 3, from_ref(&v1), 3);
-            let mut held = Siblings::new();
-            assert_eq!(held.apply(&v1, scheme, ClockScope::Write), Applied::Stored { dropped: 0 });
-            assert_eq!(held.apply(&v1, scheme, ClockScope::Write), Applied::AlreadyThere);
-            assert_eq!(held.apply(&v2, scheme, ClockScope::Write), Applied::Stored { dropped: 1 });
-            assert_eq!(held.apply(&v1, scheme, ClockScope::Write), Applied::Obsolete);
+            let mut stored = Siblings::new();
+            assert_eq!(stored.apply(&v1, scheme, ClockScope::Write), Applied::Stored { dropped: 0 });
+            assert_eq!(stored.apply(&v1, scheme, ClockScope::Write), Applied::AlreadyThere);
+            assert_eq!(stored.apply(&v2, scheme, ClockScope::Write), Applied::Stored { dropped: 1 });
+            assert_eq!(stored.apply(&v1, scheme, ClockScope::Write), Applied::Obsolete);
             let last_wins = scheme == Scheme::LastWriteWins;
             let dropped = u32::from(last_wins);
-            assert_eq!(held.apply(&v3, scheme, ClockScope::Write), Applied::Stored { dropped });
-            assert_eq!(held.len(), if last_wins { 1 } else { 2 });
-            let all = held.clone();
+            assert_eq!(stored.apply(&v3, scheme, ClockScope::Write), Applied::Stored { dropped });
+            assert_eq!(stored.len(), if last_wins { 1 } else { 2 });
+            let all = stored.clone();
             let v4 = write(scheme, 1, &all, 4);
-            assert_eq!(held.apply(&v4, scheme, ClockScope::Write), Applied::Stored { dropped: all.len() as u32 });
-            assert_eq!(held, Siblings::one(v4));
-            assert!(held.covers(&all, scheme) && !all.covers(&held, scheme));
+            assert_eq!(stored.apply(&v4, scheme, ClockScope::Write), Applied::Stored { dropped: all.len() as u32 });
+            assert_eq!(stored, Siblings::one(v4));
+            assert!(stored.covers(&all, scheme) && !all.covers(&stored, scheme));
         }
     }
 
     #[test]
-    fn a_read_returns_no_ancestor_and_one_context() {
+    fn reconcile_drops_ancestors_and_merges_contexts() {
         let [a, b, c] = [1, 2, 3];
         let v0 = write(VECTOR, a, &[], 1);
         let v1 = write(VECTOR, a, &[v0], 2);
@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn siblings_lie_in_one_order_however_they_came() {
+    fn sibling_order_is_independent_of_arrival_order() {
         for scheme in [VECTOR, Scheme::Dotted] {
             let versions = [1, 2, 3].map(|actor| write(scheme, actor, &[], u64::from(actor)));
             let forward = reconcile(scheme, versions.iter().map(from_ref));
@@ -375,11 +375,11 @@ mod tests {
     }
 
     #[test]
-    fn last_write_wins_keeps_one_version_of_every_set() {
+    fn last_write_wins_keeps_single_version() {
         let scheme = Scheme::LastWriteWins;
         let versions = [(1, 5), (2, 7), (3, 7), (1, 6)].map(|(actor, stamp)| write(scheme, actor, &[], stamp));
-        let held = reconcile(scheme, versions.iter().map(from_ref));
-        assert_eq!(held[..], [versions[2].clone()], "of one stamp the greater actor wins");
+        let stored = reconcile(scheme, versions.iter().map(from_ref));
+        assert_eq!(stored[..], [versions[2].clone()], "the greater actor wins a timestamp tie");
     }
 
     #[test]

@@ -60,14 +60,14 @@ impl Value {
 
     /// Whether both values are sets that point to one allocation.
     pub(crate) fn is_same_set(&self, other: &Value) -> bool {
-        matches!((self, other), (Value::Set(one), Value::Set(other)) if Rc::ptr_eq(one, other))
+        matches!((self, other), (Value::Set(set), Value::Set(other)) if Rc::ptr_eq(set, other))
     }
 
     /// Calls `visit` with the item of each addition that only one of two sets has, and `true` if that set is `self`. If
     /// one set was derived from the other, the cost depends on the differences rather than on the sizes.
     pub(crate) fn for_each_difference(&self, other: &Value, visit: &mut dyn FnMut(u32, bool)) {
-        let none = PersistentSet::default();
-        let [mine, theirs] = [self, other].map(|value| value.as_set().map_or(&none, SetValue::elements));
+        let empty = PersistentSet::default();
+        let [mine, theirs] = [self, other].map(|value| value.as_set().map_or(&empty, SetValue::elements));
         mine.for_each_difference(theirs, |element, is_mine| visit(unpack_item(element) as u32, is_mine));
     }
 
@@ -115,7 +115,7 @@ impl Value {
 
     fn to_set(&self, rule: MergeRule) -> SetValue {
         match self {
-            Value::Set(set) if rule == MergeRule::SetOrSet => set.tagged(),
+            Value::Set(set) if rule == MergeRule::SetOrSet => set.to_tagged(),
             Value::Set(set) => (**set).clone(),
             _ if rule == MergeRule::SetOrSet => SetValue::Tagged(ObservedRemoveSet::default()),
             _ => SetValue::Plain(PersistentSet::default()),
@@ -157,7 +157,7 @@ impl SetValue {
 
     /// Converts the set to an observed-remove set. The items of a plain set, which comes from a script or an initial
     /// value, all have tag 0, so a removal in one sibling removes the item in all siblings.
-    fn tagged(&self) -> SetValue {
+    fn to_tagged(&self) -> SetValue {
         match self {
             SetValue::Plain(items) => {
                 SetValue::Tagged(ObservedRemoveSet { added: items.clone(), ..ObservedRemoveSet::default() })
@@ -193,8 +193,8 @@ impl SetValue {
         match self {
             SetValue::Plain(items) => items.remove(min_element(item.into())),
             SetValue::Tagged(tags) => {
-                let gone: SmallVec<[u128; 2]> = tags.added.item_elements(item.into()).collect();
-                for element in gone {
+                let observed: SmallVec<[u128; 2]> = tags.added.item_elements(item.into()).collect();
+                for element in observed {
                     tags.added.remove(element);
                     tags.removed.insert(element);
                 }
@@ -215,8 +215,8 @@ impl SetValue {
                 }
                 // Only the differences need a check, because an addition that both sets still have was removed by
                 // neither.
-                mine.added.clone().for_each_difference(&other, |element, is_there| {
-                    match (is_there, mine.removed.contains(element)) {
+                mine.added.clone().for_each_difference(&other, |element, is_in_mine| {
+                    match (is_in_mine, mine.removed.contains(element)) {
                         (true, true) => mine.added.remove(element),
                         (false, false) => mine.added.insert(element),
                         _ => {}
@@ -278,7 +278,7 @@ impl CounterValue {
     /// Adds `amount`, which may be negative, to the totals of `writer`. If this counter is stale and lacks the writer's
     /// last addition, a merge loses an addition. So a writer that may read stale values must keep its totals itself.
     pub fn add(&mut self, writer: u64, amount: i64) {
-        let part = self.part(writer);
+        let part = self.totals_mut(writer);
         match amount {
             0.. => part.added += amount.unsigned_abs(),
             _ => part.subtracted += amount.unsigned_abs(),
@@ -287,7 +287,7 @@ impl CounterValue {
 
     /// Raises a writer's totals to the totals that the writer has kept itself. Smaller totals have no effect.
     pub fn set_part(&mut self, totals: WriterTotals) {
-        let part = self.part(totals.writer);
+        let part = self.totals_mut(totals.writer);
         part.added = part.added.max(totals.added);
         part.subtracted = part.subtracted.max(totals.subtracted);
     }
@@ -299,15 +299,15 @@ impl CounterValue {
         }
     }
 
-    fn part(&mut self, writer: u64) -> &mut WriterTotals {
-        let at = match self.parts.binary_search_by_key(&writer, |part| part.writer) {
-            Ok(at) => at,
-            Err(at) => {
-                self.parts.insert(at, WriterTotals { writer, added: 0, subtracted: 0 });
-                at
+    fn totals_mut(&mut self, writer: u64) -> &mut WriterTotals {
+        let index = match self.parts.binary_search_by_key(&writer, |part| part.writer) {
+            Ok(index) => index,
+            Err(index) => {
+                self.parts.insert(index, WriterTotals { writer, added: 0, subtracted: 0 });
+                index
             }
         };
-        &mut self.parts[at]
+        &mut self.parts[index]
     }
 }
 
@@ -391,26 +391,26 @@ mod tests {
     use crate::version::{Clock, Dot, Parts, Scheme, WriteId};
 
     #[test]
-    fn what_a_union_has_is_known_without_it() {
+    fn union_contains_matches_merged_set() {
         let rule = MergeRule::SetOrSet;
         let first = Value::Set(SetValue::from_items(&[1, 2], 0, rule).into());
-        let (less, twice) = (first.without_item(1, rule), first.with_item(1, 7, rule));
+        let (removed_once, added_twice) = (first.without_item(1, rule), first.with_item(1, 7, rule));
         let plain = |items: &[u32]| Value::Set(SetValue::from_items(items, 0, MergeRule::SetUnion).into());
         let values = [
-            less.with_item(1, 8, rule),
-            twice.without_item(1, rule),
-            less.with_item(3, 9, rule),
+            removed_once.with_item(1, 8, rule),
+            added_twice.without_item(1, rule),
+            removed_once.with_item(3, 9, rule),
             first,
-            less,
-            twice,
+            removed_once,
+            added_twice,
             plain(&[1]),
             plain(&[3]),
             Value::Tombstone,
         ];
         for chosen in 0..1 << values.len() {
             let siblings: Vec<Version> = (0..values.len())
-                .filter(|at| chosen >> at & 1 == 1)
-                .map(|at| sibling(at as u64, values[at].clone()))
+                .filter(|index| chosen >> index & 1 == 1)
+                .map(|index| sibling(index as u64, values[index].clone()))
                 .collect();
             let items: Vec<u32> = (0..5).filter(|&item| union_contains(&siblings, item)).collect();
             assert_eq!(items, merge_values(MergeRule::SetUnion, &siblings).items(), "{siblings:?}");
@@ -433,7 +433,7 @@ mod tests {
     const DVD: u32 = 2;
 
     #[test]
-    fn a_cart_merged_by_union_loses_nothing_and_brings_back_the_removed() {
+    fn union_keeps_additions_and_resurrects_removed_items() {
         let rule = MergeRule::SetUnion;
         let cart = set(&[BOOK], 0, rule);
         let ann = cart.with_item(DVD, 10, rule);
@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn an_observed_remove_set_forgets_what_was_seen_removed() {
+    fn or_set_removes_only_observed_additions() {
         let rule = MergeRule::SetOrSet;
         let cart = set(&[BOOK], 0, rule);
         let ann = cart.with_item(DVD, 10, rule);
@@ -459,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plain_set_becomes_one_of_tags_alike_on_every_branch() {
+    fn plain_set_converts_to_same_tags_in_every_sibling() {
         let rule = MergeRule::SetOrSet;
         let cart = set(&[BOOK], 7, MergeRule::SetUnion);
         let ann = cart.with_item(DVD, 10, rule);
@@ -476,21 +476,21 @@ mod tests {
             let all = [sibling(1, a), sibling(2, b), sibling(3, c)];
             let expected = merge_values(rule, &all);
             for order in [[0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
-                let shuffled = order.map(|at| all[at].clone());
+                let shuffled = order.map(|index| all[index].clone());
                 assert_eq!(merge_values(rule, &shuffled).items(), expected.items(), "{rule:?} {order:?}");
             }
         }
     }
 
     #[test]
-    fn the_newest_set_loses_the_other() {
+    fn set_newest_discards_older_sibling() {
         let rule = MergeRule::SetNewest;
         let siblings = [sibling(2, set(&[BOOK], 0, rule)), sibling(1, set(&[DVD], 0, rule))];
         assert_eq!(merge_values(rule, &siblings).items()[..], [BOOK]);
     }
 
     #[test]
-    fn counters_add_up_what_each_writer_counted() {
+    fn counter_merge_sums_all_writers() {
         let start = Value::Counter(Rc::new(CounterValue::starting_at(0, 100)));
         let ann = start.with_amount(1, 5);
         let ben = start.with_amount(2, -3);
@@ -500,7 +500,7 @@ mod tests {
     }
 
     #[test]
-    fn a_writer_that_keeps_its_totals_survives_a_stale_read() {
+    fn writer_totals_survive_stale_read() {
         let stale = CounterValue::default();
         let mut first = stale.clone();
         first.set_part(WriterTotals { writer: 1, added: 1, subtracted: 0 });
@@ -511,7 +511,7 @@ mod tests {
     }
 
     #[test]
-    fn blobs_are_chosen_by_age_and_tombstones_take_part() {
+    fn blob_rules_order_by_age_including_tombstones() {
         let siblings = [sibling(2, Value::Blob(2)), sibling(1, Value::Blob(1))];
         assert_eq!(merge_values(MergeRule::BlobNewest, &siblings), Value::Blob(2));
         assert_eq!(merge_values(MergeRule::BlobFirst, &siblings), Value::Blob(1));
@@ -521,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_follow_the_content() {
+    fn byte_size_depends_on_contents() {
         let rule = MergeRule::SetOrSet;
         let tagged = set(&[1, 2], 0, rule).without_item(1, rule);
         assert_eq!(tagged.bytes(), Some(24), "a removed item still costs its tag");
@@ -531,25 +531,25 @@ mod tests {
     }
 
     #[test]
-    fn large_carts_merge_to_all_additions_without_all_removals() {
+    fn large_or_sets_merge_to_additions_minus_removals() {
         // Both carts begin with the items 0..300. Each adds its own items and removes the multiples of a number.
-        let cart = |added: std::ops::Range<u32>, removes: u32| {
+        let cart = |added: std::ops::Range<u32>, divisor: u32| {
             let items: Vec<u32> = (0..300).chain(added).collect();
             let mut cart = SetValue::from_items(&items, 1, MergeRule::SetOrSet);
-            for &item in items.iter().filter(|item| item.is_multiple_of(removes)) {
+            for &item in items.iter().filter(|item| item.is_multiple_of(divisor)) {
                 cart.remove(item);
             }
             cart
         };
         let (small, large) = (cart(300..350, 3), cart(350..900, 7));
-        let is_left = |item: &u32| match item {
+        let survives = |item: &u32| match item {
             0..300 => !item.is_multiple_of(3) && !item.is_multiple_of(7),
             300..350 => !item.is_multiple_of(3),
             _ => !item.is_multiple_of(7),
         };
         for (mut merged, other) in [(small.clone(), &large), (large.clone(), &small)] {
             merged.merge(other);
-            assert_eq!(merged.items(), Vec::from_iter((0..900).filter(is_left)));
+            assert_eq!(merged.items(), Vec::from_iter((0..900).filter(survives)));
         }
     }
 }

@@ -6,7 +6,7 @@
 //! Each entry has the time of its last increment, because Dynamo drops the oldest entry of a clock that has grown too
 //! long. Comparisons ignore these times.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
 use std::fmt;
 
@@ -71,9 +71,9 @@ impl Clock {
     /// Increments the counter of `actor` for a write at the time `at_ms`, and returns the write's dot.
     ///
     /// # Panics
-    /// If the actor has counted to 2^32 - 1.
+    /// If the actor's counter is already `u32::MAX`.
     pub fn increment(&mut self, actor: ActorId, at_ms: u32) -> Dot {
-        let counter = self.get(actor).checked_add(1).expect("an actor writes a key less than 2^32 times");
+        let counter = self.get(actor).checked_add(1).expect("an actor writes a key fewer than 2^32 times");
         self.set(Entry { actor, counter, at_ms });
         Dot { actor, counter }
     }
@@ -85,7 +85,7 @@ impl Clock {
         let theirs = other.entries();
         let mut ahead = false;
         let mut behind = false;
-        // Two clocks of a key mostly have the same actors, and those need no merge of the lists.
+        // Fast path for the common prefix of actors, since two clocks of a key usually have the same actors.
         let mut common = 0;
         for (x, y) in mine.iter().zip(theirs).take_while(|(x, y)| x.actor == y.actor) {
             ahead |= x.counter > y.counter;
@@ -94,7 +94,7 @@ impl Clock {
         }
         let mut mine = &mine[common..];
         let mut theirs = &theirs[common..];
-        let absent_is_0 = !mutant::is(Mutant::MISSING_ACTOR_IS_EQUAL);
+        let absent_is_zero = !mutant::is(Mutant::MISSING_ACTOR_IS_EQUAL);
         while let ([x, my_rest @ ..], [y, their_rest @ ..]) = (mine, theirs) {
             if x.actor == y.actor {
                 ahead |= x.counter > y.counter;
@@ -102,15 +102,15 @@ impl Clock {
                 mine = my_rest;
                 theirs = their_rest;
             } else if x.actor < y.actor {
-                ahead |= absent_is_0;
+                ahead |= absent_is_zero;
                 mine = my_rest;
             } else {
-                behind |= absent_is_0;
+                behind |= absent_is_zero;
                 theirs = their_rest;
             }
         }
-        ahead |= absent_is_0 && !mine.is_empty();
-        behind |= absent_is_0 && !theirs.is_empty();
+        ahead |= absent_is_zero && !mine.is_empty();
+        behind |= absent_is_zero && !theirs.is_empty();
         match (ahead, behind) {
             (false, false) => Order::Equal,
             (false, true) => Order::Before,
@@ -135,12 +135,12 @@ impl Clock {
             self.0 = SmallVec::from_slice(&other.0);
             return;
         }
-        for (at, &entry) in other.0.iter().enumerate() {
-            // Among many siblings most clocks have the same actors, and nothing new.
-            let is_known = self.0.get(at).is_some_and(|mine| {
+        for (index, &entry) in other.0.iter().enumerate() {
+            // Fast path: the clocks of siblings usually have the same actors and no newer entries.
+            let is_covered = self.0.get(index).is_some_and(|mine| {
                 mine.actor == entry.actor && (mine.counter, mine.at_ms) >= (entry.counter, entry.at_ms)
             });
-            if !is_known || mutant::is(Mutant::MERGE_TAKES_LAST_COUNTER) {
+            if !is_covered || mutant::is(Mutant::MERGE_TAKES_LAST_COUNTER) {
                 self.raise(entry);
             }
         }
@@ -161,9 +161,9 @@ impl Clock {
         let mut evicted = SmallVec::new();
         while self.0.len() > (max_entries as usize).max(1) {
             let oldest = (0..self.0.len())
-                .filter(|&at| self.0[at].actor != keep)
-                .min_by_key(|&at| {
-                    let entry = self.0[at];
+                .filter(|&index| self.0[index].actor != keep)
+                .min_by_key(|&index| {
+                    let entry = self.0[index];
                     // The seeded bug drops the smallest counter, which is the oldest entry only if all actors write
                     // equally often.
                     (
@@ -220,33 +220,33 @@ impl Clock {
         if entry.counter == 0 {
             return;
         }
-        match self.place(entry.actor) {
-            Ok(at) => {
-                let mine = &mut self.0[at];
+        match self.search(entry.actor) {
+            Ok(index) => {
+                let mine = &mut self.0[index];
                 if (mine.counter, mine.at_ms) < (entry.counter, entry.at_ms)
                     || mutant::is(Mutant::MERGE_TAKES_LAST_COUNTER)
                 {
                     *mine = entry;
                 }
             }
-            Err(at) if at == self.0.len() => self.0.push(entry),
-            Err(at) => self.0.insert(at, entry),
+            Err(index) if index == self.0.len() => self.0.push(entry),
+            Err(index) => self.0.insert(index, entry),
         }
     }
 
     /// Inserts an actor's entry, or overwrites it even if the old counter was larger.
     pub fn set(&mut self, entry: Entry) {
-        match self.place(entry.actor) {
-            Ok(at) => self.0[at] = entry,
-            Err(at) => self.0.insert(at, entry),
+        match self.search(entry.actor) {
+            Ok(index) => self.0[index] = entry,
+            Err(index) => self.0.insert(index, entry),
         }
     }
 
-    fn place(&self, actor: ActorId) -> Result<usize, usize> {
+    fn search(&self, actor: ActorId) -> Result<usize, usize> {
         // Clocks have few entries, so a linear search is faster than a binary one.
-        for (at, entry) in self.0.iter().enumerate() {
+        for (index, entry) in self.0.iter().enumerate() {
             if entry.actor >= actor {
-                return if entry.actor == actor { Ok(at) } else { Err(at) };
+                return if entry.actor == actor { Ok(index) } else { Err(index) };
             }
         }
         Err(self.0.len())
@@ -258,8 +258,8 @@ impl Clock {
 impl fmt::Display for Clock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("[")?;
-        for (at, entry) in self.0.iter().enumerate() {
-            let comma = if at == 0 { "" } else { ", " };
+        for (index, entry) in self.0.iter().enumerate() {
+            let comma = if index == 0 { "" } else { ", " };
             write!(f, "{comma}{}", Dot { actor: entry.actor, counter: entry.counter })?;
         }
         f.write_str("]")
@@ -301,14 +301,14 @@ mod tests {
     }
 
     #[test]
-    fn an_event_makes_a_descendant_and_two_actors_make_a_conflict() {
+    fn increments_descend_and_different_actors_conflict() {
         let first = events(&[1]);
         let second = events(&[1, 1]);
-        let aside = events(&[1, 2]);
+        let branch = events(&[1, 2]);
         assert_eq!(first.compare(&second), Order::Before);
-        assert_eq!(second.compare(&aside), Order::Concurrent);
-        assert_eq!(second.merged(&aside), clock(&[(1, 2), (2, 1)]));
-        assert_eq!(aside.to_string(), "[1:1, 2:1]");
+        assert_eq!(second.compare(&branch), Order::Concurrent);
+        assert_eq!(second.merged(&branch), clock(&[(1, 2), (2, 1)]));
+        assert_eq!(branch.to_string(), "[1:1, 2:1]");
     }
 
     // The cases of riak_core's vclock tests.
@@ -444,19 +444,19 @@ mod tests {
     }
 
     /// All clocks over two actors with up to three events each.
-    fn tiny_world() -> Vec<Clock> {
+    fn small_clocks() -> Vec<Clock> {
         (0..=3).flat_map(|a| (0..=3).map(move |b| clock(&[(1, a), (2, b)]))).collect()
     }
 
     #[test]
-    fn comparison_is_a_partial_order_over_every_case_of_a_tiny_world() {
-        let world = tiny_world();
-        for a in &world {
-            for b in &world {
+    fn compare_is_partial_order_on_all_small_clocks() {
+        let clocks = small_clocks();
+        for a in &clocks {
+            for b in &clocks {
                 let order = a.compare(b);
                 assert_eq!(order == Order::Equal, a == b);
                 assert_eq!(b.compare(a), order.reversed());
-                for c in &world {
+                for c in &clocks {
                     if a.descends(b) && b.descends(c) {
                         assert!(a.descends(c), "descent is transitive: {a} {b} {c}");
                     }
@@ -465,22 +465,22 @@ mod tests {
             for actor in [1, 2, 3] {
                 let mut next = a.clone();
                 next.increment(ActorId(actor), 0);
-                assert!(next.dominates(a), "an event leaves its past behind");
+                assert!(next.dominates(a), "an incremented clock dominates the original");
             }
         }
     }
 
     #[test]
-    fn merge_is_the_least_upper_bound_over_every_case_of_a_tiny_world() {
-        let world = tiny_world();
-        for a in &world {
+    fn merge_is_least_upper_bound_on_all_small_clocks() {
+        let clocks = small_clocks();
+        for a in &clocks {
             assert_eq!(&a.merged(a), a);
             assert_eq!(&a.merged(&Clock::new()), a);
-            for b in &world {
+            for b in &clocks {
                 let both = a.merged(b);
                 assert_eq!(both, b.merged(a));
                 assert!(both.descends(a) && both.descends(b));
-                for c in &world {
+                for c in &clocks {
                     assert_eq!(both.merged(c), a.merged(&b.merged(c)));
                     if c.descends(a) && c.descends(b) {
                         assert!(c.descends(&both), "no upper bound is below the merge: {a} {b} {c}");
@@ -505,12 +505,12 @@ mod tests {
             assert!(a.merged(&b).descends(&a));
             assert_eq!(a.compare(&b), b.compare(&a).reversed());
             assert_eq!(a.descends(&b), a.merged(&b).compare(&a) == Order::Equal);
-            let mut short = a.clone();
-            let evicted = short.truncate(2, ActorId(0));
-            assert!(a.descends(&short), "truncation only takes away");
-            let mut whole = short.clone();
-            evicted.iter().for_each(|&entry| whole.raise(entry));
-            assert_eq!(whole, a, "what was evicted is what is missing");
+            let mut truncated = a.clone();
+            let evicted = truncated.truncate(2, ActorId(0));
+            assert!(a.descends(&truncated), "truncation never raises a counter");
+            let mut restored = truncated.clone();
+            evicted.iter().for_each(|&entry| restored.raise(entry));
+            assert_eq!(restored, a, "the evicted entries restore the original clock");
         }
     }
 }

@@ -3,7 +3,7 @@
 //! The coordinator takes the vector clock of the client's context, increments its own counter, and truncates the clock
 //! if it has grown too long. Stale contexts and the other versioning schemes are handled in `counters`.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
 use smallvec::SmallVec;
 
@@ -43,17 +43,17 @@ pub fn coordinate(scheme: Scheme, local: &[Version], context: &[Version], write:
     let dot;
     match scheme {
         Scheme::VectorClock { next, max_entries } => {
-            let mut new = merged_clock(context);
-            kept = counters::advance_clock(&mut new, next, local, actor, issued, now_ms);
+            let mut new_clock = merged_clock(context);
+            kept = counters::advance_clock(&mut new_clock, next, local, actor, issued, now_ms);
             truncated = local.iter().chain(context).any(Version::is_truncated);
             if truncated {
-                counters::skip_truncated_counters(&mut new, next, actor, now_ms);
+                counters::skip_truncated_counters(&mut new_clock, next, actor, now_ms);
             }
-            dot = new.increment(actor, now_ms);
+            dot = new_clock.increment(actor, now_ms);
             if let Some(max_entries) = max_entries {
-                evicted = new.truncate(max_entries, actor);
+                evicted = new_clock.truncate(max_entries, actor);
             }
-            clock = new;
+            clock = new_clock;
         }
         Scheme::Dotted => {
             let past;
@@ -84,7 +84,7 @@ mod tests {
     use crate::version::{NextCounter, Order, max_timestamp, order};
 
     #[test]
-    fn a_write_descends_from_its_context_and_counts_on_from_what_is_stored() {
+    fn write_descends_from_context_and_continues_stored_counter() {
         let scheme = Scheme::VectorClock { next: NextCounter::LocalMax, max_entries: Some(10) };
         let write = |number| Write {
             actor: ActorId(1),

@@ -1,5 +1,5 @@
 //! One node's side of an anti-entropy exchange: the differences found so far, the keys left to send, and the next
-//! action. This file knows neither storage nor other exchanges.
+//! action. The parent module handles storage and concurrent exchanges.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -17,9 +17,9 @@ use super::message::{Branches, ExchangeMessage, LeafKeys};
 /// that one read of a leaf fetches.
 pub(super) const MAX_BATCH_KEYS: usize = 64;
 /// The size in bytes at which a batch of keys is full.
-const BATCH_BYTES: f64 = 1e6;
+const MAX_BATCH_BYTES: f64 = 1e6;
 /// The maximum number of batches of one exchange that are being read or are in flight.
-const WINDOW: u32 = 16;
+const MAX_OUTSTANDING_BATCHES: u32 = 16;
 /// The bit that is set in the attempt number of acknowledgements. The network's random draws are keyed by that number,
 /// so acknowledgements share no draws with the other messages of the exchange.
 pub(super) const ACK_ATTEMPT_BIT: u16 = 1 << 15;
@@ -99,19 +99,19 @@ pub(super) struct Exchange {
     /// When to check next whether the peer has timed out.
     pub check_at: SimTime,
     /// The number of messages sent. It keys the network's random draws for each message.
-    sent: u16,
+    messages_sent: u16,
     pub started_at: SimTime,
 }
 
 impl Exchange {
-    pub fn new(op: OpId, peer: NodeId, is_begun_here: bool, now: SimTime, timeout: Span) -> Exchange {
+    pub fn new(op: OpId, peer: NodeId, is_initiator: bool, now: SimTime, timeout: Span) -> Exchange {
         Exchange {
             op,
             peer,
-            is_initiator: is_begun_here,
+            is_initiator,
             is_repair: false,
             peer_responded: false,
-            phase: Phase::Descend { step: if is_begun_here { 1 } else { 2 } },
+            phase: Phase::Descend { step: if is_initiator { 1 } else { 2 } },
             trees: BTreeMap::new(),
             ranges: BTreeSet::new(),
             outbox: VecDeque::new(),
@@ -124,7 +124,7 @@ impl Exchange {
             report_at: now,
             last_heard_at: now,
             check_at: now + timeout,
-            sent: 0,
+            messages_sent: 0,
             started_at: now,
         }
     }
@@ -134,8 +134,8 @@ impl Exchange {
             cx.stats.tree_bytes += HEADER_BYTES + message.bytes();
         }
         // The initiator uses odd attempt numbers and its peer even ones, so that no two messages share a random draw.
-        let attempt = (self.sent.wrapping_mul(2) % ACK_ATTEMPT_BIT) | u16::from(self.is_initiator);
-        self.sent = self.sent.wrapping_add(1);
+        let attempt = (self.messages_sent.wrapping_mul(2) % ACK_ATTEMPT_BIT) | u16::from(self.is_initiator);
+        self.messages_sent = self.messages_sent.wrapping_add(1);
         cx.out.send(Endpoint::node(self.peer), self.op, attempt, Message::Exchange(Box::new(message)));
     }
 
@@ -155,11 +155,11 @@ impl Exchange {
     /// step.
     pub fn descend(&mut self, step: u32, level: u32, differing: Vec<(SegmentId, Vec<u32>)>) -> ExchangeMessage {
         self.phase = Phase::Descend { step: step + 1 };
-        let below = |(range, nodes): (SegmentId, Vec<u32>)| {
+        let to_branches = |(range, nodes): (SegmentId, Vec<u32>)| {
             let hashes = self.trees[&range].collect_child_hashes(level, &nodes);
             Branches { range, nodes, hashes }
         };
-        ExchangeMessage::Children { step, level, branches: differing.into_iter().map(below).collect() }
+        ExchangeMessage::Children { step, level, branches: differing.into_iter().map(to_branches).collect() }
     }
 
     /// Collects the key lists of the `differing` leaves. Returns the number of storage reads that must finish before
@@ -212,19 +212,19 @@ impl Exchange {
         bytes_of: impl Fn(KeyId) -> u64,
     ) -> SendAction {
         let Phase::Send { last } = self.phase else { return SendAction::Wait };
-        let under_way = self.pending_tasks + self.in_flight.len() as u32;
+        let outstanding = self.pending_tasks + self.in_flight.len() as u32;
         if self.outbox.is_empty() {
-            return if under_way == 0 { SendAction::EndOfTurn(last) } else { SendAction::Wait };
+            return if outstanding == 0 { SendAction::EndOfTurn(last) } else { SendAction::Wait };
         }
-        if under_way >= WINDOW || self.paused_until.is_some() {
+        if outstanding >= MAX_OUTSTANDING_BATCHES || self.paused_until.is_some() {
             return SendAction::Wait;
         }
-        if let Some((_, free_at)) = throttle.filter(|(_, free_at)| *free_at > now) {
-            self.paused_until = Some(free_at);
-            return SendAction::Pause(free_at);
+        if let Some((_, next_batch_at)) = throttle.filter(|(_, next_batch_at)| *next_batch_at > now) {
+            self.paused_until = Some(next_batch_at);
+            return SendAction::Pause(next_batch_at);
         }
         // A batch holds about one second's worth of bytes at most, so that throttled traffic is not bursty.
-        let limit = throttle.map_or(BATCH_BYTES, |(rate, _)| rate.min(BATCH_BYTES));
+        let limit = throttle.map_or(MAX_BATCH_BYTES, |(rate, _)| rate.min(MAX_BATCH_BYTES));
         let mut keys = Vec::new();
         let mut bytes = 0;
         while keys.len() < MAX_BATCH_KEYS && (bytes as f64) < limit {
@@ -250,26 +250,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_side_sends_its_keys_in_batches_and_then_asks_for_what_it_lacks() {
+    fn sends_keys_in_batches_then_requests_missing_keys() {
         let timeout = Span::from_secs(5);
-        let mut side = Exchange::new(OpId(1), NodeId(1), true, SimTime::ZERO, timeout);
-        let next = |side: &mut Exchange, throttle| side.next_send_action(SimTime(7), throttle, |_| 100);
+        let mut exchange = Exchange::new(OpId(1), NodeId(1), true, SimTime::ZERO, timeout);
+        let next = |exchange: &mut Exchange, throttle| exchange.next_send_action(SimTime(7), throttle, |_| 100);
         assert!(
-            side.is_awaiting_step(1) && matches!(next(&mut side, None), SendAction::Wait),
+            exchange.is_awaiting_step(1) && matches!(next(&mut exchange, None), SendAction::Wait),
             "the trees are compared first"
         );
-        side.phase = Phase::Send { last: EndOfTurn::Want };
-        side.outbox = (0..70).map(|key| (KeyId(key), Siblings::new())).collect();
-        assert!(matches!(next(&mut side, Some((1e6, SimTime(9)))), SendAction::Pause(SimTime(9))));
-        assert!(matches!(next(&mut side, None), SendAction::Wait), "the throttle holds it back");
-        side.paused_until = None;
-        assert!(matches!(next(&mut side, None), SendAction::Read { keys, bytes: 6_400 } if keys.len() == 64));
-        assert!(matches!(next(&mut side, Some((150.0, SimTime(3)))), SendAction::Read { bytes: 200, .. }));
-        assert!(matches!(next(&mut side, None), SendAction::Read { bytes: 400, .. }));
-        assert!(matches!(next(&mut side, None), SendAction::Wait), "three batches are not taken");
-        assert_eq!(side.check_timeout(SimTime::ZERO + timeout, timeout), Some(SimTime::ZERO + timeout + timeout));
-        side.pending_tasks = 0;
-        assert!(matches!(next(&mut side, None), SendAction::EndOfTurn(EndOfTurn::Want)));
-        assert_eq!(side.check_timeout(SimTime::ZERO + timeout, timeout), None, "nothing has come from the other side");
+        exchange.phase = Phase::Send { last: EndOfTurn::Want };
+        exchange.outbox = (0..70).map(|key| (KeyId(key), Siblings::new())).collect();
+        assert!(matches!(next(&mut exchange, Some((1e6, SimTime(9)))), SendAction::Pause(SimTime(9))));
+        assert!(matches!(next(&mut exchange, None), SendAction::Wait), "the exchange is paused");
+        exchange.paused_until = None;
+        assert!(matches!(next(&mut exchange, None), SendAction::Read { keys, bytes: 6_400 } if keys.len() == 64));
+        assert!(matches!(next(&mut exchange, Some((150.0, SimTime(3)))), SendAction::Read { bytes: 200, .. }));
+        assert!(matches!(next(&mut exchange, None), SendAction::Read { bytes: 400, .. }));
+        assert!(matches!(next(&mut exchange, None), SendAction::Wait), "three batches are outstanding");
+        assert_eq!(exchange.check_timeout(SimTime::ZERO + timeout, timeout), Some(SimTime::ZERO + timeout + timeout));
+        exchange.pending_tasks = 0;
+        assert!(matches!(next(&mut exchange, None), SendAction::EndOfTurn(EndOfTurn::Want)));
+        assert_eq!(exchange.check_timeout(SimTime::ZERO + timeout, timeout), None, "the peer has timed out");
     }
 }

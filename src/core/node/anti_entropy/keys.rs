@@ -24,20 +24,20 @@ impl Exchanges {
         let throttle = cx.shared.config.anti_entropy.and_then(|config| config.throttle);
         // Storage may finish a read immediately, which can end the exchange.
         while let Some(exchange) = self.exchanges.get_mut(&number) {
-            // The throttle is charged for all the real keys that a key of a sample stands for.
+            // A sampled key is charged to the throttle for all the real keys that it represents.
             let weight = |key: KeyId| if throttle.is_some() { cx.shared.keys.weights.weight(key) } else { 1 };
             let bytes_of = |key: KeyId| item_bytes(&Siblings::from(cx.disk.table.get(key))) * weight(key);
-            match exchange.next_send_action(cx.now, throttle.map(|rate| (rate, self.free_at)), bytes_of) {
+            match exchange.next_send_action(cx.now, throttle.map(|rate| (rate, self.next_batch_at)), bytes_of) {
                 SendAction::Wait => return,
                 SendAction::Pause(until) => return pause(cx, number, exchange, until),
                 SendAction::Read { keys, bytes } => {
-                    let with = (exchange.peer, exchange.op);
+                    let peer_and_op = (exchange.peer, exchange.op);
                     if let Some(rate) = throttle {
                         let charge = (bytes as f64 / rate * 1e9) as u64;
                         cx.stats.exchange_charge_max = cx.stats.exchange_charge_max.max(charge);
-                        self.free_at = cx.now + Span(charge);
+                        self.next_batch_at = cx.now + Span(charge);
                     }
-                    self.submit(cx, with, Task::Read { number, keys });
+                    self.submit(cx, peer_and_op, Task::Read { number, keys });
                 }
                 SendAction::EndOfTurn(EndOfTurn::Want) => {
                     exchange.phase = Phase::Receive { sends_afterwards: false };
@@ -57,11 +57,11 @@ impl Exchanges {
         exchange.pending_tasks -= 1;
         let mut items = Vec::with_capacity(keys.len());
         for (key, theirs) in keys {
-            let lacking = version::missing_versions(cx.disk.table.get(key), &theirs);
-            if !lacking.is_empty() {
+            let missing = version::missing_versions(cx.disk.table.get(key), &theirs);
+            if !missing.is_empty() {
                 cx.stats.exchange_keys += cx.shared.keys.weights.weight(key);
-                cx.stats.exchange_bytes += item_bytes(&lacking);
-                items.push((key, lacking));
+                cx.stats.exchange_bytes += item_bytes(&missing);
+                items.push((key, missing));
             }
         }
         if items.is_empty() {
@@ -91,7 +91,7 @@ impl Exchanges {
         items: Vec<(KeyId, Siblings)>,
     ) {
         if let Some(number) = number {
-            let exchange = self.get_mut(number).expect("the caller found it");
+            let exchange = self.get_mut(number).expect("exchange must be open");
             if !exchange.batches_seen.insert(batch) {
                 return;
             }
@@ -142,7 +142,7 @@ impl Exchanges {
 
     /// Reverses the direction of the transfer: the peer has sent all its keys, and requests the `keys` that it lacks.
     pub(super) fn on_want(&mut self, cx: &mut Context, number: u32, keys: Vec<KeyId>) {
-        let exchange = self.get_mut(number).expect("the caller found it");
+        let exchange = self.get_mut(number).expect("exchange must be open");
         // A duplicate of the request finds the exchange in another phase.
         if let Phase::Receive { sends_afterwards: true } = exchange.phase {
             if mutant::is(Mutant::EXCHANGE_WITHHOLDS_KEYS) {
@@ -157,6 +157,7 @@ impl Exchanges {
 
     /// Whether this node is in the final sending phase of an exchange, after which the peer sends no keys back.
     pub fn is_in_final_send(&self, peer: NodeId, op: OpId) -> bool {
-        self.find(peer, op).is_some_and(|at| matches!(self.exchanges[&at].phase, Phase::Send { last: EndOfTurn::Done }))
+        self.find(peer, op)
+            .is_some_and(|number| matches!(self.exchanges[&number].phase, Phase::Send { last: EndOfTurn::Done }))
     }
 }

@@ -1,6 +1,6 @@
 //! The messages of an anti-entropy exchange, and their sizes on the wire.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+#![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 
 use crate::kernel::ids::{KeyId, SegmentId};
 use crate::node::message::{KEY_BYTES, siblings_bytes};
@@ -16,7 +16,7 @@ pub(super) const INDEX_BYTES: u64 = 4;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RangeRoot {
     pub range: SegmentId,
-    /// The number of segments in the range, by which the receiver notices that its ring gives the range other bounds.
+    /// The number of segments in the range, which lets the receiver detect that its own ring has different bounds.
     pub segments: u32,
     pub root: u64,
     /// Whether the comparison is part of a full repair, which must not skip a range that another exchange is
@@ -64,18 +64,20 @@ pub enum ExchangeMessage {
 impl ExchangeMessage {
     /// The size of the message's payload on the wire, in bytes.
     pub fn bytes(&self) -> u64 {
-        let sum = |count: usize| count as u64;
+        let as_u64 = |count: usize| count as u64;
         match self {
-            ExchangeMessage::Roots(roots) => sum(roots.len()) * (INDEX_BYTES + HASH_BYTES),
+            ExchangeMessage::Roots(roots) => as_u64(roots.len()) * (INDEX_BYTES + HASH_BYTES),
             ExchangeMessage::Children { branches, .. } => branches
                 .iter()
-                .map(|b| INDEX_BYTES + INDEX_BYTES * sum(b.nodes.len()) + HASH_BYTES * sum(b.hashes.len()))
+                .map(|branch| {
+                    INDEX_BYTES + INDEX_BYTES * as_u64(branch.nodes.len()) + HASH_BYTES * as_u64(branch.hashes.len())
+                })
                 .sum(),
             ExchangeMessage::Leaves { leaves, .. } => {
-                leaves.iter().map(|l| 2 * INDEX_BYTES + (KEY_BYTES + HASH_BYTES) * sum(l.entries.len())).sum()
+                leaves.iter().map(|leaf| 2 * INDEX_BYTES + (KEY_BYTES + HASH_BYTES) * as_u64(leaf.entries.len())).sum()
             }
             ExchangeMessage::Keys { items, .. } => items.iter().map(|(_, siblings)| item_bytes(siblings)).sum(),
-            ExchangeMessage::Want(keys) => KEY_BYTES * sum(keys.len()),
+            ExchangeMessage::Want(keys) => KEY_BYTES * as_u64(keys.len()),
             ExchangeMessage::Taken { .. } => INDEX_BYTES,
             ExchangeMessage::Done => 0,
         }

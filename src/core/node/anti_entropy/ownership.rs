@@ -12,16 +12,16 @@ use crate::ring::Placement;
 pub struct OwnedRanges {
     /// The cached entries, newest last. Each has the hash of a membership view, and every node's ranges in ascending
     /// order.
-    known: VecDeque<(u128, Rc<Vec<Vec<SegmentId>>>)>,
+    entries: VecDeque<(u128, Rc<Vec<Vec<SegmentId>>>)>,
 }
 
 impl OwnedRanges {
     /// The maximum number of membership views in the cache.
-    const KNOWN_MAX: usize = 4;
+    const MAX_ENTRIES: usize = 4;
 
     /// The ranges that each node replicates under `placement`, indexed by node.
     pub(super) fn get_or_compute(&mut self, placement: &Placement, nodes: usize) -> Rc<Vec<Vec<SegmentId>>> {
-        if let Some((_, owned)) = self.known.iter().find(|(view, _)| *view == placement.view) {
+        if let Some((_, owned)) = self.entries.iter().find(|(view, _)| *view == placement.view) {
             return Rc::clone(owned);
         }
         let ring = &placement.ring;
@@ -32,10 +32,10 @@ impl OwnedRanges {
             }
         }
         let owned = Rc::new(owned);
-        if self.known.len() == Self::KNOWN_MAX {
-            self.known.pop_front();
+        if self.entries.len() == Self::MAX_ENTRIES {
+            self.entries.pop_front();
         }
-        self.known.push_back((placement.view, Rc::clone(&owned)));
+        self.entries.push_back((placement.view, Rc::clone(&owned)));
         owned
     }
 }

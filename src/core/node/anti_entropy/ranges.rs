@@ -12,11 +12,11 @@ use super::message::RangeRoot;
 /// The ring segments that make up a range. `range` is the last of these segments.
 pub(super) fn range_segments(ring: &Ring, range: SegmentId) -> impl Iterator<Item = SegmentId> {
     let ends = ring.range_ends();
-    let all = ring.segments();
-    let wrapped = move |segment: u32| if segment < all { segment } else { segment - all };
-    let before = ends.partition_point(|&end| end < range).checked_sub(1).unwrap_or(ends.len() - 1);
-    let first = wrapped(ends[before].0 + 1);
-    (0..=wrapped(range.0 + all - first)).map(move |i| SegmentId(wrapped(first + i)))
+    let segment_count = ring.segments();
+    let wrap = move |segment: u32| if segment < segment_count { segment } else { segment - segment_count };
+    let previous = ends.partition_point(|&end| end < range).checked_sub(1).unwrap_or(ends.len() - 1);
+    let first = wrap(ends[previous].0 + 1);
+    (0..=wrap(range.0 + segment_count - first)).map(move |i| SegmentId(wrap(first + i)))
 }
 
 /// Visits the segments of a range. If every token of the run is in use, each range is one segment, which needs no search.
@@ -32,12 +32,12 @@ pub(super) fn for_each_segment(ring: &Ring, range: SegmentId, mut visit: impl Fn
 /// The Merkle root of a range. It is the sum of the roots of the range's segments, which every write keeps up to date.
 #[inline(always)]
 pub(super) fn range_root(roots: &MerkleRoots, ring: &Ring, range: SegmentId) -> RangeRoot {
-    let mut found = RangeRoot { range, segments: 0, root: 0, is_full_repair: false };
+    let mut result = RangeRoot { range, segments: 0, root: 0, is_full_repair: false };
     for_each_segment(ring, range, |segment| {
-        found.segments += 1;
-        found.root = found.root.wrapping_add(roots.root(segment));
+        result.segments += 1;
+        result.root = result.root.wrapping_add(roots.root(segment));
     });
-    found
+    result
 }
 
 /// The number of levels below the root of a Merkle tree.
@@ -51,7 +51,7 @@ pub(super) fn build_tree(cx: &Context, ring: &Ring, range: SegmentId) -> MerkleT
     merkle_tree(&cx.disk.table, &cx.shared.layout, &cx.shared.keys, ring, range, tree_depth(cx))
 }
 
-/// The Merkle tree that a node with this table has of a range.
+/// Builds the Merkle tree of a range from the data in `table`.
 pub fn merkle_tree(
     table: &Table,
     layout: &Layout,
@@ -60,7 +60,7 @@ pub fn merkle_tree(
     range: SegmentId,
     depth: u32,
 ) -> MerkleTree {
-    let first = range_segments(ring, range).next().expect("a range has a segment");
+    let first = range_segments(ring, range).next().expect("a range has at least one segment");
     let start = layout.segment_bounds(first).start;
     let end = layout.segment_bounds(range).end;
     // With placement by modulus a range is not contiguous, so its tree spans the whole hash space.

@@ -27,7 +27,7 @@ pub struct RepairRequest {
 
 #[derive(Debug)]
 struct Repair {
-    number: Option<u32>,
+    script_id: Option<u32>,
     /// The peers of the remaining exchanges, in order.
     peers: VecDeque<NodeId>,
     /// The peers that were not repaired, because they were suspected or their exchange timed out.
@@ -56,36 +56,36 @@ impl RepairQueue {
 
 /// The ranges that a repair covers: this node's primary ranges for a periodic round, and otherwise all ranges that it
 /// replicates.
-fn ranges_of(cx: &mut Context, is_round: bool) -> Vec<SegmentId> {
+fn ranges_to_repair(cx: &mut Context, is_periodic: bool) -> Vec<SegmentId> {
     let placement = cx.placement();
     let mut owned = ownership::owned_ranges(cx, &placement)[cx.id.index()].clone();
-    owned.retain(|&range| !is_round || placement.ring.list(range)[0] == cx.id);
+    owned.retain(|&range| !is_periodic || placement.ring.list(range)[0] == cx.id);
     owned
 }
 
-/// Lists the peers of both passes of a repair. Under Cassandra's rules (`Commands::Checked`) nothing is repaired if a
-/// replica is suspected.
-fn plan(cx: &mut Context, RepairRequest { script_id: number, peer_filter: with }: RepairRequest) -> Repair {
+/// Lists the peers of both passes of a repair. Under Cassandra's rules (`AdminCommandPolicy::Checked`) nothing is
+/// repaired if a replica is suspected.
+fn plan_repair(cx: &mut Context, RepairRequest { script_id, peer_filter }: RepairRequest) -> Repair {
     let ring = cx.placement().ring.clone();
-    let ranges = ranges_of(cx, number.is_none());
+    let ranges = ranges_to_repair(cx, script_id.is_none());
     let owners = ranges.iter().flat_map(|&range| ring.replicas_of(range, ring.replicas())).copied();
-    let is_peer = |node: &NodeId| *node != cx.id && with.as_ref().is_none_or(|with| with.contains(node));
+    let is_peer = |node: &NodeId| *node != cx.id && peer_filter.as_ref().is_none_or(|allowed| allowed.contains(node));
     let owners: BTreeSet<NodeId> = owners.filter(is_peer).collect();
     let (mut peers, missed): (Vec<NodeId>, Vec<NodeId>) = owners.into_iter().partition(|&node| cx.trusts(node));
     if cx.shared.config.membership.commands == AdminCommandPolicy::Checked && !missed.is_empty() {
         peers.clear();
     }
     // The last peer of the first pass has received every version, so the second pass omits that peer.
-    let again = &peers[..peers.len().saturating_sub(1)];
-    Repair { number, peers: peers.iter().chain(again).copied().collect(), missed }
+    let second_pass = &peers[..peers.len().saturating_sub(1)];
+    Repair { script_id, peers: peers.iter().chain(second_pass).copied().collect(), missed }
 }
 
 impl Exchanges {
     /// Starts a repair, or queues it behind the running repair. A periodic round is skipped instead of queued.
-    pub fn request_repair(&mut self, cx: &mut Context, order: RepairRequest) {
+    pub fn request_repair(&mut self, cx: &mut Context, request: RepairRequest) {
         let is_idle = self.repairs.current.is_none();
-        if is_idle || order.script_id.is_some() {
-            self.repairs.waiting.push_back(order);
+        if is_idle || request.script_id.is_some() {
+            self.repairs.waiting.push_back(request);
         }
         if is_idle {
             self.continue_repair(cx);
@@ -97,14 +97,14 @@ impl Exchanges {
     pub fn continue_repair(&mut self, cx: &mut Context) {
         loop {
             let Some(repair) = &mut self.repairs.current else {
-                let Some(order) = self.repairs.waiting.pop_front() else { return };
-                self.repairs.current = Some(plan(cx, order));
+                let Some(request) = self.repairs.waiting.pop_front() else { return };
+                self.repairs.current = Some(plan_repair(cx, request));
                 continue;
             };
             let Some(peer) = repair.peers.pop_front() else {
                 let missed = std::mem::take(&mut repair.missed);
-                if let Some(order) = repair.number {
-                    cx.out.notify(NodeEvent::RepairOver { order, missed });
+                if let Some(script_id) = repair.script_id {
+                    cx.out.notify(NodeEvent::RepairOver { order: script_id, missed });
                 }
                 self.repairs.current = None;
                 continue;
@@ -114,7 +114,7 @@ impl Exchanges {
                 repair.missed.push(peer);
                 continue;
             }
-            let ranges = ranges_of(cx, repair.number.is_none());
+            let ranges = ranges_to_repair(cx, repair.script_id.is_none());
             if self.compare(cx, peer, ranges, true) {
                 return;
             }

@@ -11,7 +11,7 @@ use crate::protocol::node_event::TraceDetail;
 use super::{Exchanges, RepairRequest, ownership};
 
 /// A node chooses no further peer while this many exchanges that it has begun are still open.
-const BEGUN_MAX: usize = 4;
+const MAX_OUTGOING_EXCHANGES: usize = 4;
 
 impl Exchanges {
     /// Schedules the first anti-entropy round after the start of the process, at a random offset within the period.
@@ -40,12 +40,12 @@ impl Exchanges {
         cx.out.set_background_timer(period.expect("only periodic rounds have a timer"), BackgroundTimer::AntiEntropy);
     }
 
-    /// Runs one anti-entropy round, which compares all ranges shared with one peer. If a script names no peer in
-    /// `with`, the node chooses a peer, or with [`Pairs::All`] repairs its primary ranges with all their replicas.
-    pub fn run_round(&mut self, cx: &mut Context, with: Option<NodeId>) {
-        if with.is_none() && cx.shared.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::All) {
+    /// Runs one anti-entropy round, which compares all ranges shared with one peer. If `requested_peer` is
+    /// `None`, the node chooses a peer, or with [`Pairs::All`] repairs its primary ranges with all their replicas.
+    pub fn run_round(&mut self, cx: &mut Context, requested_peer: Option<NodeId>) {
+        if requested_peer.is_none() && cx.shared.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::All) {
             self.request_repair(cx, RepairRequest { script_id: None, peer_filter: None });
-        } else if let Some(peer) = with.or_else(|| self.choose_peer(cx)) {
+        } else if let Some(peer) = requested_peer.or_else(|| self.choose_peer(cx)) {
             self.begin(cx, peer);
         }
     }
@@ -54,8 +54,8 @@ impl Exchanges {
     fn choose_peer(&mut self, cx: &mut Context) -> Option<NodeId> {
         let config = cx.shared.config.anti_entropy?;
         // In a run without keys nothing can differ, so the cost of computing the ring is saved.
-        let begun = self.exchanges.values().filter(|exchange| exchange.is_initiator);
-        if cx.shared.keys.is_empty() || begun.count() >= BEGUN_MAX {
+        let outgoing = self.exchanges.values().filter(|exchange| exchange.is_initiator);
+        if cx.shared.keys.is_empty() || outgoing.count() >= MAX_OUTGOING_EXCHANGES {
             return None;
         }
         let round = self.rounds;
@@ -71,9 +71,9 @@ impl Exchanges {
         match config.pairs {
             Pairs::Random if owned.is_empty() => None,
             Pairs::Random => {
-                let range = owned[draw(cx, round, 1, owned.len())];
-                let others = owners(range).count();
-                if others == 0 { None } else { owners(range).nth(draw(cx, round, 2, others)) }
+                let range = owned[random_index(cx, round, 1, owned.len())];
+                let candidate_count = owners(range).count();
+                if candidate_count == 0 { None } else { owners(range).nth(random_index(cx, round, 2, candidate_count)) }
             }
             Pairs::InTurn | Pairs::All | Pairs::OneRange => {
                 // An exchange covers all ranges shared with the peer, so the round robin is over peers, not ranges.
@@ -90,7 +90,7 @@ impl Exchanges {
     }
 }
 
-/// Whether the node has anything to compare, which a spare or the only replica has not.
+/// Whether the node shares a range with another replica. False for a spare or a sole replica, or if there are no keys.
 fn shares_a_range(cx: &mut Context) -> bool {
     if cx.shared.keys.is_empty() {
         return false;
@@ -106,9 +106,9 @@ pub(super) fn count_skipped_round(cx: &mut Context) {
     cx.out.record_trace_detail(TraceDetail::RoundSkipped);
 }
 
-/// A number below `bound`. `what` tells the draws of one round apart.
-fn draw(cx: &Context, round: u32, what: u8, bound: usize) -> usize {
-    let tag = tag(what, round, cx.disk.incarnation as u16);
+/// Returns a random index below `bound`. `draw_id` distinguishes the draws within one round.
+fn random_index(cx: &Context, round: u32, draw_id: u8, bound: usize) -> usize {
+    let tag = tag(draw_id, round, cx.disk.incarnation as u16);
     let bits = cx.shared.draws.bits(Purpose::AntiEntropy, u64::from(cx.id.0), tag);
     ((u128::from(bits) * bound as u128) >> 64) as usize
 }

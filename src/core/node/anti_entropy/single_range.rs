@@ -13,17 +13,17 @@ impl Exchanges {
             return;
         }
         let placement = cx.placement();
-        let me = cx.id;
+        let this_node = cx.id;
         let ring = &placement.ring;
         let owned = ownership::owned_ranges(cx, &placement);
-        let mut pairs = owned[me.index()].iter().flat_map(|&range| {
+        let mut pairs = owned[this_node.index()].iter().flat_map(|&range| {
             let owners = ring.replicas_of(range, ring.replicas());
-            let others = owners.iter().enumerate().filter(move |(_, peer)| **peer != me);
-            others.map(move |(place, &peer)| owners[..place].contains(&me).then_some((range, peer)))
+            let others = owners.iter().enumerate().filter(move |(_, peer)| **peer != this_node);
+            others.map(move |(position, &peer)| owners[..position].contains(&this_node).then_some((range, peer)))
         });
-        let turn = self.rounds as usize % pairs.clone().count().max(1);
+        let pair_index = self.rounds as usize % pairs.clone().count().max(1);
         self.rounds += 1;
-        let Some((range, peer)) = pairs.nth(turn).flatten() else { return };
+        let Some((range, peer)) = pairs.nth(pair_index).flatten() else { return };
         if cx.trusts(peer) && !self.has_begun_with(peer) && !self.is_comparing(range) {
             self.compare(cx, peer, vec![range], false);
         } else {

@@ -40,7 +40,7 @@ impl Exchanges {
 
     /// Continues an exchange after storage has finished one of its tasks.
     pub fn on_stored(&mut self, cx: &mut Context, task_number: u32) {
-        match self.tasks.remove(&task_number).expect("a task is done once") {
+        match self.tasks.remove(&task_number).expect("each task completes exactly once") {
             Task::ReadLeaves { number } => self.on_leaf_read(cx, number),
             Task::Read { number, keys } => self.on_batch_read(cx, number, keys),
             Task::Store { from, op, batch, items } => self.on_batch_stored(cx, (from, op), batch, items),
@@ -53,7 +53,7 @@ impl Exchanges {
         let Some(exchange) = self.get_mut(number) else { return };
         exchange.pending_tasks -= 1;
         let Phase::ReadLeaves { reads, step, leaves } = &mut exchange.phase else {
-            unreachable!("only the last read of leaves ends their phase")
+            unreachable!("the ReadLeaves phase lasts until its last read completes")
         };
         *reads -= 1;
         if *reads == 0 {

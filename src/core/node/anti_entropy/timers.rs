@@ -17,7 +17,7 @@ use super::exchange::Exchange;
 pub const PEER_TIMEOUT: Span = Span::from_secs(5);
 
 /// How often a node that waits for its throttle sends a progress report, so that the peer does not time out.
-const REPORT_EVERY: Span = Span::from_ms(1_250);
+const PROGRESS_REPORT_INTERVAL: Span = Span::from_ms(1_250);
 
 impl Exchanges {
     /// Handles the timer of an exchange: resumes sending after a pause of the throttle, and abandons the exchange if
@@ -47,8 +47,8 @@ impl Exchanges {
         let Some(exchange) = self.get_mut(number).filter(|exchange| cx.now >= exchange.check_at) else {
             return;
         };
-        if let Some(next) = exchange.check_timeout(cx.now, PEER_TIMEOUT) {
-            cx.out.set_background_timer(next.since(cx.now), BackgroundTimer::Exchange(number));
+        if let Some(next_check) = exchange.check_timeout(cx.now, PEER_TIMEOUT) {
+            cx.out.set_background_timer(next_check.since(cx.now), BackgroundTimer::Exchange(number));
             return;
         }
         let peer = exchange.peer;
@@ -72,6 +72,6 @@ impl Exchanges {
 /// Sets the timer of a throttled exchange for the end of the pause or for the next progress report, whichever is
 /// earlier.
 pub(super) fn pause(cx: &mut Context, number: u32, exchange: &mut Exchange, until: SimTime) {
-    exchange.report_at = cx.now + REPORT_EVERY;
+    exchange.report_at = cx.now + PROGRESS_REPORT_INTERVAL;
     cx.out.set_background_timer(until.min(exchange.report_at).since(cx.now), BackgroundTimer::Exchange(number));
 }

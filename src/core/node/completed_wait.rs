@@ -1,4 +1,4 @@
-//! Tells observers which operation a timer resumes. The protocol does not use this.
+//! Identifies the operation that a timer resumes. Only observers use this information, not the protocol.
 
 use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;

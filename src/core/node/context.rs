@@ -1,4 +1,4 @@
-//! The context that every handler of a node gets with its input: the time, the node's id, the shared state, the node's
+//! The context passed to every input handler of a node: the time, the node's id, the shared state, the node's
 //! disk and memory, and the list for its outputs.
 
 use std::rc::Rc;
@@ -26,7 +26,7 @@ pub(crate) struct Context<'a> {
     pub out: &'a mut Outputs,
 }
 
-/// The periodic tasks of a node. Their numbers key random draws, so a changed number changes every run.
+/// The periodic tasks of a node. The discriminants key random draws, so changing one changes every run.
 #[derive(Clone, Copy)]
 pub(crate) enum PeriodicTask {
     HintScan = 1,
@@ -40,38 +40,38 @@ pub(crate) enum PeriodicTask {
 }
 
 impl Context<'_> {
-    /// The delay before the first round of a periodic task, above 0 and at most `period`. It is drawn for each node,
-    /// incarnation and task, so that nodes do not run their rounds in step.
+    /// Returns the delay before the first round of a periodic task, above 0 and at most `period`. It is drawn for each
+    /// node, incarnation and task, so that nodes do not run their rounds in step.
     pub fn initial_offset(&self, task: PeriodicTask, period: Span) -> Span {
         let bits =
             self.shared.draws.bits(Purpose::Phase, u64::from(self.id.0), tag(task as u8, self.disk.incarnation, 0));
         Span(((u128::from(bits) * u128::from(period.0)) >> 64) as u64 + 1)
     }
 
-    /// The placement of replicas in this node's view of the membership. It is cached until the view changes.
+    /// Returns the placement of replicas in this node's view of the membership. It is cached until the view changes.
     #[inline(always)]
     pub fn placement(&mut self) -> Rc<Placement> {
         match &self.memory.placement {
             Some(placement) if placement.view == self.disk.view.hash() => Rc::clone(placement),
-            _ => self.renew_placement(),
+            _ => self.refresh_placement(),
         }
     }
 
     #[cold]
-    fn renew_placement(&mut self) -> Rc<Placement> {
+    fn refresh_placement(&mut self) -> Rc<Placement> {
         Rc::clone(self.memory.placement.insert(self.shared.placement(&self.disk.view)))
     }
 
-    /// Whether this node is a coordinator inside a client library, and not a storage node (Dynamo §6.4).
+    /// Returns whether this node is a coordinator inside a client library, and not a storage node (Dynamo §6.4).
     pub fn is_client_coordinator(&self) -> bool {
         self.id.index() >= self.shared.config.capacity.len()
     }
 
-    /// Adds one to the `passed_over` count of each suspected node among the first `n` of the preference list.
+    /// Increments the `passed_over` count of each suspected node among the first `n` of the preference list.
     #[inline]
-    pub fn count_skipped_owners(&mut self, list: &[NodeId], n: u8) {
+    pub fn count_skipped_owners(&mut self, preference_list: &[NodeId], n: u8) {
         if !self.memory.detector.is_quiescent() {
-            for &node in list.iter().take(usize::from(n)) {
+            for &node in preference_list.iter().take(usize::from(n)) {
                 if !self.trusts(node) {
                     self.shared.passed_over[node.index()] += 1;
                 }
@@ -79,27 +79,27 @@ impl Context<'_> {
         }
     }
 
-    /// Whether storage neither takes time nor fails, so that no job has to go through its queue.
+    /// Returns whether storage neither takes time nor fails, so that no job has to go through its queue.
     pub fn has_instant_storage(&self) -> bool {
         self.shared.instant_storage && self.hardware.disk_error.is_none()
     }
 
-    /// Whether this node's failure detector takes `peer` to be alive. A node always trusts itself.
+    /// Returns whether this node's failure detector considers `peer` alive. A node always trusts itself.
     #[inline]
     pub fn trusts(&self, peer: NodeId) -> bool {
         peer == self.id || self.memory.detector.trusts(peer)
     }
 
-    /// The nodes that are about to own `segment`, except joining nodes that have been silent for too long.
+    /// Returns the nodes that are about to own `segment`, except joining nodes that have been silent for too long.
     pub fn pending_replicas(&self, placement: &Placement, segment: SegmentId) -> SmallVec<[NodeId; 2]> {
         let Some(gaining) = placement.gaining.get(&segment) else { return SmallVec::new() };
-        let is_forgotten = |node| {
+        let is_abandoned = |node| {
             !placement.ring.is_member(node) && self.memory.has_given_up_on_joiner(&self.shared.config, self.now, node)
         };
-        gaining.iter().copied().filter(|&node| !is_forgotten(node)).collect()
+        gaining.iter().copied().filter(|&node| !is_abandoned(node)).collect()
     }
 
-    /// The time on this node's clock, including its skew, in nanoseconds.
+    /// Returns the time on this node's clock, including its skew, in nanoseconds.
     pub fn local_clock_ns(&self) -> u64 {
         self.now.0.saturating_add_signed(self.hardware.skew)
     }

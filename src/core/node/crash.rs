@@ -26,7 +26,7 @@ impl Node {
         self.disk.table = Table::with_initial(NodeInitialValues { values: Rc::clone(values), node: self.id }, keys);
     }
 
-    /// Makes the node's hints count as those of a sample with these keys.
+    /// Sets the number of real hints that each stored hint represents in a sampled run.
     pub(crate) fn set_hint_weights(&mut self, keys: &KeyWeights) {
         self.disk.hints.set_weights(keys);
     }
@@ -52,7 +52,7 @@ impl Node {
             DiskFate::TailLost => {
                 let mut unflushed = std::mem::take(&mut self.disk.unflushed);
                 let keys = unflushed.sorted_keys().into_iter();
-                let tail = keys.map(|key| (key, unflushed.remove(&key).expect("it was listed just now")));
+                let tail = keys.map(|key| (key, unflushed.remove(&key).expect("the key comes from this map")));
                 undone += self.disk.undo(shared, tail.collect());
             }
             DiskFate::Lost => {

@@ -89,11 +89,11 @@ impl StateMachines {
     pub fn receive(&mut self, cx: &mut Context, (from, op, attempt): (Endpoint, OpId, u16), message: &mut Message) {
         if (!cx.memory.detector.is_quiescent() || cx.memory.filters_messages)
             && let Some(peer) = from.as_node()
-            && !self.admits(cx, peer, message)
+            && !self.accept_message(cx, peer, message)
         {
             return;
         }
-        let sender = || from.as_node().expect("a client only asks");
+        let sender = || from.as_node().expect("clients send only gets and puts");
         let header = |key, profile| RequestHeader { client: Endpoint::client(op.session()), op, attempt, key, profile };
         match *message {
             Message::Get { key, profile } if cx.memory.admission.is_closed => {
@@ -103,7 +103,7 @@ impl StateMachines {
             Message::Put { key, profile, forwarded, again, ref put } => {
                 let header = header(key, profile);
                 let put = Rc::clone(put);
-                let arrival = IncomingPut {
+                let incoming = IncomingPut {
                     header,
                     forwarder_request: forwarded,
                     arrived_at: cx.now,
@@ -111,26 +111,27 @@ impl StateMachines {
                     put,
                 };
                 if cx.memory.admission.is_closed {
-                    IncomingRequest::Put(from, arrival).enqueue(cx);
+                    IncomingRequest::Put(from, incoming).enqueue(cx);
                 } else {
-                    self.requests.on_put(cx, from, arrival);
+                    self.requests.on_put(cx, from, incoming);
                 }
             }
             Message::ForwardAck { request, refused } => self.requests.on_forward_ack(cx, request, refused),
             Message::Read { request, vnode, key, as_owner, part, deadline }
                 if cx.has_instant_storage() && cx.now <= deadline =>
             {
-                let answer = cx.build_read_reply(sender(), (op, attempt), (request, vnode, key, part), as_owner, false);
-                cx.out.send(from, op, attempt, answer);
+                let response =
+                    cx.build_read_reply(sender(), (op, attempt), (request, vnode, key, part), as_owner, false);
+                cx.out.send(from, op, attempt, response);
             }
             Message::Write { request, vnode, key, owner, durable, ref version, deadline }
                 if cx.has_instant_storage() && cx.now <= deadline =>
             {
                 let stored = cx.store_write(key, owner, durable, version);
-                let answer = cx.build_write_ack(sender(), (op, attempt), (request, vnode, key), owner, stored);
-                cx.out.send(from, op, attempt, answer);
+                let response = cx.build_write_ack(sender(), (op, attempt), (request, vnode, key), owner, stored);
+                cx.out.send(from, op, attempt, response);
             }
-            // Storage itself sends the answer to a remote coordinator, so the result of `submit` is not needed.
+            // Storage itself sends the response to a remote coordinator, so the result of `submit` is not needed.
             Message::Read { .. } | Message::Write { .. } | Message::Repair { .. } => {
                 cx.submit(Job { from: sender(), op, attempt, work: JobWork::Request(message.take()) });
             }
@@ -148,7 +149,7 @@ impl StateMachines {
     /// Returns whether a peer's message is to be handled, which is false only for a banned node. Also notifies the
     /// failure detector if the message shows that the peer is alive.
     #[inline(never)]
-    fn admits(&mut self, cx: &mut Context, peer: NodeId, message: &Message) -> bool {
+    fn accept_message(&mut self, cx: &mut Context, peer: NodeId, message: &Message) -> bool {
         if cx.memory.has_bans
             && matches!(cx.shared.changes.member_status(&cx.disk.view, peer), MemberStatus::Replaced(_))
             && !cx.placement().ring.is_member(peer)
@@ -211,7 +212,7 @@ impl StateMachines {
             | Message::Write { .. }
             | Message::Repair { .. }
             | Message::ReadReply { .. }
-            | Message::WriteAck { .. } => unreachable!("it was handled where it lay"),
+            | Message::WriteAck { .. } => unreachable!("`receive` handles this message"),
             Message::GetReply { .. } | Message::PutReply { .. } | Message::Closed => {
                 unreachable!("replies go to clients")
             }
@@ -242,7 +243,7 @@ impl StateMachines {
             Message::Announcement { answers: false } => {
                 cx.out.send(from, op, attempt, Message::Announcement { answers: true })
             }
-            // This answer only shows that its sender is alive, which `admits` has already recorded.
+            // This response only shows that its sender is alive, which `accept_message` has already recorded.
             Message::Announcement { answers: true } => {}
             Message::ProbeAck => ping::on_ack(cx, sender),
             Message::Relay(relay) => request::on_relay(cx, (op, attempt), *relay),
@@ -264,8 +265,8 @@ impl StateMachines {
     pub fn on_background_timer(&mut self, cx: &mut Context, timer: BackgroundTimer) {
         match timer {
             BackgroundTimer::Storage(slot) => {
-                if let Some(done) = cx.on_storage_done(slot) {
-                    self.on_done(cx, done);
+                if let Some(result) = cx.on_storage_done(slot) {
+                    self.on_job_result(cx, result);
                 }
                 cx.start_jobs();
             }
@@ -309,10 +310,10 @@ impl StateMachines {
 
     /// Passes the result of a queued storage job to the machine that submitted it. A job that completes immediately
     /// returns its result from `submit` instead.
-    fn on_done(&mut self, cx: &mut Context, done: JobResult) {
-        match done {
+    fn on_job_result(&mut self, cx: &mut Context, result: JobResult) {
+        match result {
             JobResult::Response(Message::HintsAck { batch }) => self.handoff.on_ack(cx, batch),
-            JobResult::Response(answer) => self.requests.on_local_response(cx, answer),
+            JobResult::Response(response) => self.requests.on_local_response(cx, response),
             JobResult::Task(BackgroundTask::Transfer(job)) => {
                 self.transfers.on_stored(cx, job);
                 self.announce_ready(cx);
@@ -332,7 +333,7 @@ impl StateMachines {
     }
 
     fn on_heartbeat(&mut self, cx: &mut Context, peer: NodeId, incarnation: u32) {
-        // A policy gets heartbeats too, but `admits` has already shown them to it.
+        // A policy gets heartbeats too, but `accept_message` has already passed them on.
         if let Detector::Phi { window, longest_interval, .. } = cx.shared.config.detector {
             if let Some(longest) = longest_interval
                 && !mutant::is(Mutant::PHI_COUNTS_LONG_INTERVALS)

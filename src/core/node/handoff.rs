@@ -2,10 +2,10 @@
 //!
 //! A stand-in that accepts a write for an unreachable owner stores the write on disk as a hint, apart from its own data
 //! (`store_hint`). The stand-in scans its hints periodically (`scan`), and sends them to each owner that has recovered
-//! (`deliver`). Sending deletes no hint: that waits for the owner's acknowledgement (`on_ack`).
+//! (`deliver`). A hint is deleted only after the owner has acknowledged it (`on_ack`).
 //!
-//! Hints that coordinators store (`request::hinting`) are delivered by this code too. Statistics are kept in `bookkeeping`,
-//! and additions to the paper's rule are in these files:
+//! Hints that coordinators store (`request::hinting`) are delivered by this code too. Statistics are kept in
+//! `bookkeeping`, and additions to the paper's rule are in these files:
 //!
 //! | file | subject |
 //! |---|---|
@@ -136,7 +136,7 @@ impl Handoff {
         let Some(config) = cx.shared.config.hints else { return };
         expiry::expire(cx);
         let hints = &cx.disk.hints;
-        self.acked_by.retain(|at| hints.get(*at).is_some());
+        self.acked_by.retain(|hint_key| hints.get(*hint_key).is_some());
         for owner in cx.disk.hints.owners() {
             if config.deliver == Deliver::SecondScan {
                 self.dispatch_hint_files(cx, owner);
@@ -177,9 +177,9 @@ impl Handoff {
         let op = cx.next_background_op();
         // Batch numbers come from a counter on disk, so they are unique across crashes. Otherwise an acknowledgement
         // meant for an earlier incarnation could delete the hints of another batch.
-        let number = cx.disk.background_op_count;
+        let batch_number = cx.disk.background_op_count;
         let (sent, hints): (Vec<HintKey>, Vec<(KeyId, Version)>) =
-            batch.into_iter().map(|(at, version)| (at, (at.key, version))).unzip();
+            batch.into_iter().map(|(hint_key, version)| (hint_key, (hint_key.key, version))).unzip();
         cx.out.report(|| NodeEvent::HintsSent { owner, to, hints: hints.clone() });
         if mutant::is(Mutant::DELETES_HINTS_WHEN_SENT) {
             for &hint in &sent {
@@ -189,17 +189,17 @@ impl Handoff {
         }
         let hints = Box::new(hints);
         // A new batch supersedes the route's timed-out batch, so at most one late batch per route is remembered.
-        self.batches.retain(|_, late| !(late.is_late && late.route == route));
-        self.batches.insert(number, Batch { route, hints: sent, last, last_heard_at: cx.now, is_late: false });
-        cx.out.set_background_timer(ACK_TIMEOUT, BackgroundTimer::HintRetry(number));
+        self.batches.retain(|_, other| !(other.is_late && other.route == route));
+        self.batches.insert(batch_number, Batch { route, hints: sent, last, last_heard_at: cx.now, is_late: false });
+        cx.out.set_background_timer(ACK_TIMEOUT, BackgroundTimer::HintRetry(batch_number));
         if to == owner {
-            self.send(cx, (to, op), number, hints);
+            self.send(cx, (to, op), batch_number, hints);
         } else {
-            self.offer(cx, (to, op), number, hints);
+            self.offer(cx, (to, op), batch_number, hints);
         }
     }
 
-    /// Whether a batch of the hints for `owner` is in flight or waits for the throttle.
+    /// Returns whether a batch of the hints for `owner` is in flight or waits for the throttle.
     pub fn is_sending(&self, owner: NodeId) -> bool {
         self.throttle.has_batch_for(owner)
             || self.batches.values().any(|batch| batch.route.owner == owner && !batch.is_late)
@@ -211,25 +211,31 @@ impl Handoff {
         // An owner that has asked for its hints gets all of them, without the delays of Cassandra and Riak.
         let is_requested = self.callers.contains_key(&route.owner);
         let sendable_below = if is_requested { u64::MAX } else { self.sendable_watermark(cx, route.owner) };
-        let mut batch = cx.disk.hints.batch(route.owner, after, BATCH_HINTS_MAX, |at| {
-            let is_due = at.seq < sendable_below && (is_requested || cx.is_range_idle(cx.shared.keys.segment(at.key)));
-            is_due && (route.to == route.owner || self.needs_delivery_to(cx, &placement.ring, at, route.to))
+        let mut batch = cx.disk.hints.batch(route.owner, after, BATCH_HINTS_MAX, |hint_key| {
+            let is_due = hint_key.seq < sendable_below
+                && (is_requested || cx.is_range_idle(cx.shared.keys.segment(hint_key.key)));
+            is_due && (route.to == route.owner || self.needs_delivery_to(cx, &placement.ring, hint_key, route.to))
         });
         throttle::limit_batch(cx, &mut batch);
         batch
     }
 
     /// Handles the acknowledgement of a batch: deletes the delivered hints, and continues with the route's next batch.
-    pub fn on_ack(&mut self, cx: &mut Context, number: u32) {
+    pub fn on_ack(&mut self, cx: &mut Context, batch_number: u32) {
         // The acknowledgement may be a duplicate, or its batch was superseded or forgotten in a crash.
-        let Some(Batch { route, hints, last, .. }) = self.batches.remove(&number) else { return };
+        let Some(Batch { route, hints, last, .. }) = self.batches.remove(&batch_number) else { return };
         let hints = if mutant::is(Mutant::DELETES_HINTS_BEYOND_BATCH) {
-            cx.disk.hints.of_owner(route.owner).map(|(at, _)| *at).filter(|at| *at <= last).collect()
+            cx.disk
+                .hints
+                .of_owner(route.owner)
+                .map(|(hint_key, _)| *hint_key)
+                .filter(|hint_key| *hint_key <= last)
+                .collect()
         } else {
             hints
         };
-        for at in hints {
-            self.delete_if_delivered(cx, at, Some(route.to));
+        for hint_key in hints {
+            self.delete_if_delivered(cx, hint_key, Some(route.to));
         }
         cx.update_hint_gauges();
         if route.to == cx.id {
@@ -241,21 +247,26 @@ impl Handoff {
         self.notify_if_drained(cx, route.owner);
     }
 
-    /// Deletes a hint if its owner has stored it or, after the owner has left, if all new owners have. `by` is the node
-    /// that has just acknowledged the hint, or `None` to check again after the owners may have changed.
-    fn delete_if_delivered(&mut self, cx: &mut Context, at: HintKey, by: Option<NodeId>) {
-        if by != Some(at.owner) && !self.record_new_owner_ack(cx, at, by) {
+    /// Deletes a hint if its owner has stored it or, after the owner has left, if all new owners have. `acked_by` is
+    /// the node that has just acknowledged the hint, or `None` to check again after the owners may have changed.
+    fn delete_if_delivered(&mut self, cx: &mut Context, hint_key: HintKey, acked_by: Option<NodeId>) {
+        if acked_by != Some(hint_key.owner) && !self.record_new_owner_ack(cx, hint_key, acked_by) {
             return;
         }
-        self.acked_by.remove(&at);
+        self.acked_by.remove(&hint_key);
         // The hint may have expired, or been replaced or wiped, since it was sent.
-        if let Some(hint) = cx.disk.hints.get(at) {
+        if let Some(hint) = cx.disk.hints.get(hint_key) {
             let version = hint.version.clone();
             cx.stats.record_hint_age(Some(hint.created_at), cx.now);
-            cx.disk.hints.remove(at);
-            cx.stats.hints_delivered += cx.disk.hints.weight(at.key);
-            let redirected = by != Some(at.owner);
-            cx.out.report(|| NodeEvent::HintDelivered { owner: at.owner, key: at.key, redirected, version });
+            cx.disk.hints.remove(hint_key);
+            cx.stats.hints_delivered += cx.disk.hints.weight(hint_key.key);
+            let redirected = acked_by != Some(hint_key.owner);
+            cx.out.report(|| NodeEvent::HintDelivered {
+                owner: hint_key.owner,
+                key: hint_key.key,
+                redirected,
+                version,
+            });
         }
     }
 
@@ -269,12 +280,12 @@ impl Handoff {
 
     /// Checks a batch for a timeout. The hints of a timed-out batch wait for the next scan, and the failure detector is
     /// notified.
-    pub fn on_retry_timer(&mut self, cx: &mut Context, number: u32) {
+    pub fn on_retry_timer(&mut self, cx: &mut Context, batch_number: u32) {
         // An acknowledgement does not cancel the timer of its batch.
-        let Some(batch) = self.batches.get_mut(&number) else { return };
+        let Some(batch) = self.batches.get_mut(&batch_number) else { return };
         let due = batch.last_heard_at + ACK_TIMEOUT;
         if cx.now < due {
-            cx.out.set_background_timer(due - cx.now, BackgroundTimer::HintRetry(number));
+            cx.out.set_background_timer(due - cx.now, BackgroundTimer::HintRetry(batch_number));
         } else if !batch.is_late {
             batch.is_late = true;
             let to = batch.route.to;
@@ -293,18 +304,21 @@ mod tests {
     use crate::version::Value;
 
     #[test]
-    fn a_hint_is_deleted_only_when_its_owner_has_stored_it() {
-        let mut world = TestCluster::new(config(2), 3, 3);
-        let key = world.add_keys(1)[0];
-        let version = world.version(1, &[], Value::Blob(1));
+    fn hint_is_deleted_only_after_owner_acks() {
+        let mut cluster = TestCluster::new(config(2), 3, 3);
+        let key = cluster.add_keys(1)[0];
+        let version = cluster.version(1, &[], Value::Blob(1));
         let mut handoff = Handoff::default();
-        world.with_context(2, |cx| cx.store_hint(NodeId(0), key, &version, HintSource::Write));
-        let sent = world.outputs(2, |cx| handoff.on_hint_request(cx, NodeId(0), OpId(7), 5));
+        cluster.with_context(2, |cx| cx.store_hint(NodeId(0), key, &version, HintSource::Write));
+        let sent = cluster.outputs(2, |cx| handoff.on_hint_request(cx, NodeId(0), OpId(7), 5));
         let [Output::Send { message: Message::Hints { batch, hints }, .. }, ..] = &sent[..] else { panic!("{sent:?}") };
-        assert_eq!((hints.len(), world.nodes[2].hints().len()), (1, 1));
-        assert!(world.outputs(2, |cx| handoff.on_ack(cx, batch + 1)).is_empty(), "that is another batch");
-        let answer = world.outputs(2, |cx| handoff.on_ack(cx, *batch));
-        assert!(matches!(answer[..], [Output::Send { message: Message::NoHints { call: 5 }, .. }]), "{answer:?}");
-        assert!(world.nodes[2].hints().is_empty());
+        assert_eq!((hints.len(), cluster.nodes[2].hints().len()), (1, 1));
+        assert!(
+            cluster.outputs(2, |cx| handoff.on_ack(cx, batch + 1)).is_empty(),
+            "an ack of another batch is ignored"
+        );
+        let response = cluster.outputs(2, |cx| handoff.on_ack(cx, *batch));
+        assert!(matches!(response[..], [Output::Send { message: Message::NoHints { call: 5 }, .. }]), "{response:?}");
+        assert!(cluster.nodes[2].hints().is_empty());
     }
 }

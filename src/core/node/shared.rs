@@ -40,7 +40,7 @@ pub struct Shared {
     pub draws: Keyed,
     /// Maps a scripted operation to another operation whose random draws it reuses.
     pub borrowed_luck: Map<OpId, OpId>,
-    /// What the script prescribes for its operations in the place of chance.
+    /// The scripted choices that replace random ones, by operation.
     pub(crate) picks: Map<OpId, ScriptedChoices>,
     /// Service time of a read.
     pub read_time: Sampler,
@@ -48,7 +48,8 @@ pub struct Shared {
     pub write_time: Sampler,
     /// Service time of a read that finds its object in the cache.
     pub hit_time: Sampler,
-    /// Whether disk latency is not modelled at all: it has no service times, limit of throughput, cache or write buffer.
+    /// Whether disk latency is not modelled at all: it has no service times, limit of throughput, cache or write
+    /// buffer.
     pub instant_storage: bool,
     /// Whether the failure detector is perfect, so that a suspected node is really unreachable.
     pub certain: bool,
@@ -69,7 +70,7 @@ pub struct Shared {
     /// For each node, the number of requests whose coordinator suspected it while it was among the key's first N.
     pub passed_over: Vec<u64>,
     pub(crate) quiescent_links: QuiescentLinks,
-    /// If speculative retries have a warm start.
+    /// The initial latency estimates for speculative retries, if those have a warm start.
     pub(crate) slow_reads: Option<TailLatencyEstimates>,
     /// A cache of the ring that follows from each view of the membership.
     pub rings: PlacementCache,
@@ -128,25 +129,30 @@ impl Shared {
         }
     }
 
-    /// The key for an operation's random draws: its own id, or the id of the operation whose draws it reuses.
+    /// Returns the key for an operation's random draws: its own id, or the id of the operation whose draws it reuses.
     #[inline]
     pub fn draw_key(&self, op: OpId) -> u64 {
         self.borrowed_luck.get(&op).map_or(op.0, |other| other.0)
     }
 
-    /// What the script prescribes for an operation in the place of chance.
+    /// Returns the scripted choices that replace an operation's random ones, if any.
     #[inline(always)]
     pub(crate) fn scripted_choices(&self, op: OpId) -> Option<&ScriptedChoices> {
         if op.is_scripted() { self.picks.get(&op) } else { None }
     }
 
-    /// Whether some node may be banned: the configuration bans replaced nodes, and a replacement has been announced.
+    /// Returns whether some node may be banned: the configuration bans replaced nodes, and a replacement has been
+    /// announced.
     pub(crate) fn has_banned_nodes(&self) -> bool {
         self.config.membership.replaced_nodes == ReplacedNodePolicy::Banned
-            && self.changes.topology_changes().iter().any(|&number| self.changes.get(number).kind.is_replacement())
+            && self
+                .changes
+                .topology_changes()
+                .iter()
+                .any(|&change_id| self.changes.get(change_id).kind.is_replacement())
     }
 
-    /// The placement of replicas that follows from a membership view. The result is cached for each view.
+    /// Returns the placement of replicas that follows from a membership view. The result is cached for each view.
     pub fn placement(&mut self, view: &View) -> Rc<Placement> {
         self.rings.placement(&self.layout, &self.changes, &self.keys, view)
     }

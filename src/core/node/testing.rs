@@ -240,12 +240,12 @@ impl TestCluster {
 
     /// Creates a cluster on the ring layout that the test supplies, and starts all nodes.
     pub fn with_layout(config: Config, layout: Layout, members: &[NodeId]) -> TestCluster {
-        let all = layout.config().nodes.len() as u32;
+        let node_count = layout.config().nodes.len() as u32;
         let shared = Shared::new(config, layout, members);
         let initial = View::below(shared.changes.initial_count());
         let view = |id| if members.contains(&id) { initial.clone() } else { View::empty() };
-        let nodes = (0..all).map(NodeId).map(|id| Node::new(&shared, id, view(id))).collect();
-        let mut world = TestCluster {
+        let nodes = (0..node_count).map(NodeId).map(|id| Node::new(&shared, id, view(id))).collect();
+        let mut cluster = TestCluster {
             shared,
             nodes,
             now: SimTime::ZERO,
@@ -256,18 +256,18 @@ impl TestCluster {
             bytes: 0,
             replies: Vec::new(),
             node_events: Vec::new(),
-            down: vec![false; all as usize],
-            incarnations: vec![0; all as usize],
+            down: vec![false; node_count as usize],
+            incarnations: vec![0; node_count as usize],
             events: BTreeMap::new(),
             next_event: 0,
             next_op: 0,
             writes: 0,
             next_name: 0,
         };
-        for id in 0..all {
-            world.deliver(NodeId(id), Input::Start);
+        for id in 0..node_count {
+            cluster.deliver(NodeId(id), Input::Start);
         }
-        world
+        cluster
     }
 
     /// Adds `count` keys, each at the ring position to which its generated name hashes.
@@ -288,11 +288,11 @@ impl TestCluster {
         keys
     }
 
-    /// Creates a version that supersedes `context`, as if node `by` had coordinated it.
-    pub fn version(&mut self, by: u32, context: &[Version], value: Value) -> Version {
+    /// Creates a version that supersedes `context`, as if node `coordinator` had coordinated it.
+    pub fn version(&mut self, coordinator: u32, context: &[Version], value: Value) -> Version {
         self.writes += 1;
         let write = Write {
-            actor: ActorId::new(NodeId(by), 0),
+            actor: ActorId::new(NodeId(coordinator), 0),
             now_ms: 0,
             stamp: self.writes,
             value,
@@ -321,8 +321,8 @@ impl TestCluster {
         let incarnation = self.incarnations[to.index()];
         for output in out.drain() {
             match output {
-                Output::Send { to: end, op, attempt, message } => {
-                    self.send(Endpoint::node(to), end, op, attempt, message)
+                Output::Send { to: recipient, op, attempt, message } => {
+                    self.send(Endpoint::node(to), recipient, op, attempt, message)
                 }
                 Output::Timer { after, timer } => self.schedule(self.now + after, Event::Timer(to, incarnation, timer)),
                 Output::Wake { after, wake: timer } => {
@@ -334,7 +334,7 @@ impl TestCluster {
         if self.min_replicas > 0 && self.nodes[to.index()].table().len() < keys_before {
             for key in (0..self.shared.keys.len()).map(KeyId) {
                 let holders = self.holders(key);
-                assert!(holders.len() >= self.min_replicas, "at {}: key {key} is at {holders:?} only", self.now);
+                assert!(holders.len() >= self.min_replicas, "at {}: key {key} is stored only on {holders:?}", self.now);
             }
         }
     }
@@ -360,19 +360,19 @@ impl TestCluster {
             self.replies.push((self.now, op, message));
             return;
         };
-        let fate = self.faults.get(&self.sent).copied();
+        let fault = self.faults.get(&self.sent).copied();
         self.sent += 1;
         self.bytes += message.bytes();
         let event = |message| Event::Message { to, from, op, attempt, message };
         let due = self.now + DELAY;
-        match fate {
+        match fault {
             None if (self.should_drop)(&message) => {}
             None => self.schedule(due, event(message)),
             Some(MessageFault::Drop) => {}
-            Some(MessageFault::Delay(by)) => self.schedule(due + by, event(message)),
-            Some(MessageFault::Duplicate(by)) => {
+            Some(MessageFault::Delay(delay)) => self.schedule(due + delay, event(message)),
+            Some(MessageFault::Duplicate(delay)) => {
                 self.schedule(due, event(message.clone()));
-                self.schedule(due + by, event(message));
+                self.schedule(due + delay, event(message));
             }
         }
     }
@@ -440,8 +440,8 @@ impl TestCluster {
         self.deliver(NodeId(node), Input::Start);
     }
 
-    pub fn admin(&mut self, at: u32, admin: Admin) {
-        self.deliver(NodeId(at), Input::Admin(admin));
+    pub fn admin(&mut self, node: u32, admin: Admin) {
+        self.deliver(NodeId(node), Input::Admin(admin));
     }
 
     /// Adds `keys` keys, and stores an initial version of each on its owners.
@@ -455,15 +455,15 @@ impl TestCluster {
         }
     }
 
-    /// The current and pending placement of replicas, in the view of `node`.
+    /// Returns the current and pending placement of replicas, in the view of `node`.
     pub fn placement_of(&mut self, node: u32) -> Rc<Placement> {
         let view = self.nodes[node as usize].view().clone();
         self.shared.placement(&view)
     }
 
-    /// The owners of `key` in the view of node `of`.
-    pub fn owners(&mut self, of: u32, key: KeyId) -> Vec<NodeId> {
-        let ring = &self.placement_of(of).ring;
+    /// Returns the owners of `key` in the view of node `node`.
+    pub fn owners(&mut self, node: u32, key: KeyId) -> Vec<NodeId> {
+        let ring = &self.placement_of(node).ring;
         ring.replicas_of(self.shared.keys.segment(key), ring.replicas()).to_vec()
     }
 
@@ -471,26 +471,26 @@ impl TestCluster {
         self.nodes.iter().filter(|node| !node.versions(key).is_empty()).map(Node::id).collect()
     }
 
-    /// Asserts that each key is stored on exactly its owners, in the view of node `of`.
-    pub fn assert_keys_on_owners(&mut self, of: u32) {
+    /// Asserts that each key is stored on exactly its owners, in the view of node `node`.
+    pub fn assert_keys_on_owners(&mut self, node: u32) {
         for key in (0..self.shared.keys.len()).map(KeyId) {
-            let mut owners = self.owners(of, key);
+            let mut owners = self.owners(node, key);
             owners.sort_unstable();
-            assert_eq!(self.holders(key), owners, "key {key} lies at its owners only");
+            assert_eq!(self.holders(key), owners, "key {key} must be stored on exactly its owners");
         }
     }
 
-    /// Sums the counter that `of` selects over all nodes.
-    pub fn total(&self, of: impl Fn(&Stats) -> u64) -> u64 {
-        self.nodes.iter().map(|node| of(&node.stats)).sum()
+    /// Sums the counter that `counter` selects over all nodes.
+    pub fn total(&self, counter: impl Fn(&Stats) -> u64) -> u64 {
+        self.nodes.iter().map(|node| counter(&node.stats)).sum()
     }
 
-    /// The versions of `key` in the table of `node`.
+    /// Returns the versions of `key` in the table of `node`.
     pub fn versions(&self, node: u32, key: KeyId) -> Siblings {
         Siblings::from(self.nodes[node as usize].versions(key))
     }
 
-    /// Whether two nodes hold the same versions of all keys.
+    /// Returns whether two nodes hold the same versions of all keys.
     pub fn are_in_sync(&self, a: u32, b: u32) -> bool {
         (0..self.shared.keys.len())
             .map(KeyId)

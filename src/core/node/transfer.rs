@@ -69,20 +69,20 @@ enum Task {
 /// The range transfers in progress at this node. This state is volatile, so a crash resets it.
 #[derive(Debug, Default)]
 pub(crate) struct Transfers {
-    /// The membership changes that were in force at the last check of the ring. `name` identifies this set.
+    /// The membership changes that were in force at the last check of the ring. `ring_id` identifies this set.
     in_force: Vec<u32>,
-    name: Option<u128>,
+    ring_id: Option<u128>,
     /// The membership change for which ranges are currently being transferred.
     step: Option<Rc<RingTransition>>,
     /// The latest membership step, identified by its `from` and `to`, and the time at which streaming for it may begin.
-    awaited: Option<((u128, u128), SimTime)>,
+    stream_start: Option<((u128, u128), SimTime)>,
     /// The membership change for which this node has received all its new ranges, and has yet to announce that it is
     /// ready.
     pub ready: Option<Rc<RingTransition>>,
     source: Source,
     receiver: Receiver,
     tasks: BTreeMap<u32, Task>,
-    tasks_begun: u32,
+    last_task_id: u32,
 }
 
 impl Transfers {
@@ -90,15 +90,15 @@ impl Transfers {
         self.source.receivers()
     }
 
-    /// When streaming begins or began for the latest membership step.
+    /// Returns when streaming begins or began for the latest membership step.
     pub fn streaming_starts_at(&self) -> Option<SimTime> {
-        self.awaited.map(|(_, at)| at)
+        self.stream_start.map(|(_, starts_at)| starts_at)
     }
 
-    /// The nodes from which this node, `me`, still needs ranges for `step`: the confirmed source of each range, or else,
-    /// if `is_strict`, the nodes that lose it. There are none before streaming is due.
+    /// Returns the nodes from which this node, `me`, still needs ranges for `step`: the confirmed source of each range,
+    /// or else, if `is_strict`, the nodes that lose it. The list is empty before streaming is due.
     pub fn awaited_sources(&self, now: SimTime, me: NodeId, step: &RingTransition, is_strict: bool) -> Vec<NodeId> {
-        if self.awaited.is_none_or(|(ends, at)| ends != (step.from, step.to) || now < at) {
+        if self.stream_start.is_none_or(|(step_id, starts_at)| step_id != (step.from, step.to) || now < starts_at) {
             return Vec::new();
         }
         let gained = step.moves.iter().filter(|moved| moved.gainers.contains(&me));
@@ -114,18 +114,18 @@ impl Transfers {
     /// Checks whether a new ring has come into force, and if so starts handing over the data that this node no longer
     /// owns. Returns whether the ring is new, since owners may then have left.
     pub fn check_ring(&mut self, cx: &mut Context, placement: &Placement) -> bool {
-        let is_new = self.name != Some(placement.name);
+        let is_new = self.ring_id != Some(placement.name);
         if is_new {
             ranges::on_new_ring(cx, &placement.ring);
             self.report_completed_changes(cx, &placement.in_force);
-            self.name = Some(placement.name);
+            self.ring_id = Some(placement.name);
             self.source.review_leftovers(cx);
         }
         is_new
     }
 
     fn report_completed_changes(&mut self, cx: &mut Context, in_force: &[u32]) {
-        let has_just_restarted = self.name.is_none() && cx.disk.incarnation > 0;
+        let has_just_restarted = self.ring_id.is_none() && cx.disk.incarnation > 0;
         let before = std::mem::replace(&mut self.in_force, in_force.to_vec());
         for &change in in_force.iter().filter(|change| !has_just_restarted && before.binary_search(change).is_err()) {
             if !cx.shared.changes.get(change).skips_transfer {
@@ -138,9 +138,9 @@ impl Transfers {
     /// one.
     pub fn check_step(&mut self, cx: &mut Context, placement: &Placement) {
         // Two concurrent changes lead to the same ring in either order, by different steps.
-        let ends = |step: &Rc<RingTransition>| (step.from, step.to);
-        let step = placement.step.as_ref().filter(|step| self.has_waited(cx, ends(step)));
-        if self.step.as_ref().map(ends) != step.map(ends) {
+        let step_id = |step: &Rc<RingTransition>| (step.from, step.to);
+        let step = placement.step.as_ref().filter(|step| self.has_waited(cx, step_id(step)));
+        if self.step.as_ref().map(step_id) != step.map(step_id) {
             self.begin_step(cx, step.cloned());
         }
         // A node that is ready needs no review timer, because it checks its ranges again right after announcing
@@ -150,11 +150,11 @@ impl Transfers {
         }
     }
 
-    /// Whether the configured delay before streaming has passed for a membership step. The first call starts the delay.
-    /// It gives all nodes time to learn of the step, so that pending replicas miss no write.
-    fn has_waited(&mut self, cx: &mut Context, ends: (u128, u128)) -> bool {
-        self.awaited.take_if(|(awaited, _)| *awaited != ends);
-        let (_, until) = *self.awaited.get_or_insert((ends, cx.now + cx.shared.config.transfer.wait));
+    /// Returns whether the configured delay before streaming has passed for a membership step. The first call starts
+    /// the delay. It gives all nodes time to learn of the step, so that pending replicas miss no write.
+    fn has_waited(&mut self, cx: &mut Context, step_id: (u128, u128)) -> bool {
+        self.stream_start.take_if(|(previous, _)| *previous != step_id);
+        let (_, until) = *self.stream_start.get_or_insert((step_id, cx.now + cx.shared.config.transfer.wait));
         if cx.now < until {
             cx.schedule_review();
         }
@@ -163,8 +163,8 @@ impl Transfers {
 
     fn arm_review(&mut self, cx: &mut Context) {
         let before = self.step.as_ref().and_then(|step| step.before.as_ref());
-        let gives = before.is_some_and(|ring| ring.is_member(cx.id)) || !self.source.is_idle();
-        if gives || self.receiver.missing > 0 || !cx.memory.ranges.leftovers.segments.is_empty() {
+        let is_source = before.is_some_and(|ring| ring.is_member(cx.id)) || !self.source.is_idle();
+        if is_source || self.receiver.missing > 0 || !cx.memory.ranges.leftovers.segments.is_empty() {
             cx.schedule_review();
         }
     }
@@ -203,21 +203,21 @@ impl Transfers {
 
     pub fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: TransferMessage) {
         // Messages about a change that this node does not know yet are ignored. Their sender repeats them.
-        let step_to = |to: u128| self.step.clone().filter(|step| step.to == to);
+        let step_with_target = |to: u128| self.step.clone().filter(|step| step.to == to);
         match message {
             TransferMessage::Offer { to, segments } => {
-                if let Some(step) = step_to(to) {
+                if let Some(step) = step_with_target(to) {
                     self.receiver.on_offer(cx, &step, from, &segments);
                 }
             }
             TransferMessage::Confirm { to, request, segments } => {
-                if let Some(step) = step_to(to) {
+                if let Some(step) = step_with_target(to) {
                     let task = self.source.open_stream(cx, &step, (from, request), segments);
                     self.submit(cx, task);
                 }
             }
             TransferMessage::OnTheWay { to, segments } => {
-                if let Some(step) = step_to(to) {
+                if let Some(step) = step_with_target(to) {
                     self.receiver.on_still_streaming(cx, &step, from, &segments);
                 }
             }
@@ -236,8 +236,9 @@ impl Transfers {
     }
 
     fn on_batch(&mut self, cx: &mut Context, batch: Batch) {
-        let Batch { from, op, target_ring: to, stream, index, .. } = batch;
-        let is_known = self.name == Some(to) || self.step.as_ref().is_some_and(|step| step.to == to);
+        let Batch { from, op, target_ring, stream, index, .. } = batch;
+        let is_known =
+            self.ring_id == Some(target_ring) || self.step.as_ref().is_some_and(|step| step.to == target_ring);
         let expected = self.receiver.next_batch_index(from, stream);
         // Either this node does not know the change yet, or an earlier incarnation received the start of the stream.
         // The batch can be ignored: the source resends it, or this node requests a new stream.
@@ -259,9 +260,9 @@ impl Transfers {
         // Whether storage is already reading or writing this segment's leftovers for the same peer and round.
         let is_busy_with = |segment: SegmentId, round: u32| {
             self.tasks.values().any(|task| match *task {
-                Task::StoreLeftovers { from: peer, segment: s, round: r, .. }
-                | Task::ReadLeftovers { owner: peer, segment: s, round: r, .. } => {
-                    (peer, s, r) == (from, segment, round)
+                Task::StoreLeftovers { from: peer, segment: task_segment, round: task_round, .. }
+                | Task::ReadLeftovers { owner: peer, segment: task_segment, round: task_round, .. } => {
+                    (peer, task_segment, task_round) == (from, segment, round)
                 }
                 Task::Read { .. } | Task::Store(_) => false,
             })
@@ -281,7 +282,7 @@ impl Transfers {
             LeftoverMessage::Want { segment, round, keys } => {
                 if !is_busy_with(segment, round) {
                     self.source.requested_leftovers.insert((segment, from), (round, keys));
-                    self.give_wanted(cx);
+                    self.send_requested_leftovers(cx);
                 }
             }
             LeftoverMessage::Give { segment, round, keys } => {
@@ -301,7 +302,7 @@ impl Transfers {
         self.receiver.on_progress(now, from);
     }
 
-    fn give_wanted(&mut self, cx: &mut Context) {
+    fn send_requested_leftovers(&mut self, cx: &mut Context) {
         while let Some(task) = self.source.next_leftover_task(cx) {
             self.submit(cx, Some(task));
         }
@@ -310,7 +311,7 @@ impl Transfers {
     /// Resumes sending when a throttle timer fires. `stream` identifies either a stream or the timer for leftovers.
     pub fn resume(&mut self, cx: &mut Context, stream: u32) {
         if self.source.leftover_timer.take_if(|timer| *timer == stream).is_some() {
-            return self.give_wanted(cx);
+            return self.send_requested_leftovers(cx);
         }
         let task = self.source.resume(cx, stream);
         self.submit(cx, task);
@@ -326,18 +327,18 @@ impl Transfers {
                 (*from, *op, true, keys.len())
             }
         };
-        self.tasks_begun += 1;
-        self.tasks.insert(self.tasks_begun, task);
-        let task = BackgroundTask::Transfer(self.tasks_begun);
+        self.last_task_id += 1;
+        self.tasks.insert(self.last_task_id, task);
+        let task = BackgroundTask::Transfer(self.last_task_id);
         let work = JobWork::Background { task, writes, objects: objects as u32 };
         if cx.submit(Job { from, op, attempt: 0, work }).is_some() {
-            self.on_stored(cx, self.tasks_begun);
+            self.on_stored(cx, self.last_task_id);
         }
     }
 
     /// Continues a transfer after storage has finished the read or write numbered `job`.
     pub fn on_stored(&mut self, cx: &mut Context, job: u32) {
-        match self.tasks.remove(&job).expect("a task is done once") {
+        match self.tasks.remove(&job).expect("each task completes once") {
             Task::Read { stream, plan, .. } => self.source.on_read(cx, stream, plan),
             Task::Store(batch) => {
                 receiver::store_keys(cx, &batch.keys);

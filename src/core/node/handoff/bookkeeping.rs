@@ -1,5 +1,5 @@
-//! The statistics and events of stored hints, and what other mechanisms must learn of a new one. In a sampled run, one
-//! hint stands for several.
+//! Records statistics and events for stored hints, and updates the state that depends on a new hint. In a sampled run,
+//! one hint represents several.
 
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::node::Context;
@@ -8,7 +8,7 @@ use crate::protocol::node_event::NodeEvent;
 use crate::store::Added;
 use crate::version::Version;
 
-/// What has brought the version of a hint.
+/// The kind of request that created a hint.
 #[derive(Clone, Copy)]
 pub(in crate::node) enum HintSource {
     Write,
@@ -16,7 +16,7 @@ pub(in crate::node) enum HintSource {
 }
 
 impl Context<'_> {
-    /// Brings the hint buffer, the idle times of ranges and the lifetimes of tombstones up to date.
+    /// Updates the hint buffer, range idle times and tombstone expiry before a hint is stored.
     pub(super) fn prepare_for_hint(&mut self, key: KeyId, version: &Version) {
         self.flush_hints_if_due();
         self.record_stand_in_activity(key);
@@ -25,7 +25,8 @@ impl Context<'_> {
         self.record_hint_age();
     }
 
-    /// The real writes that a simulated one stands for. A key is repaired once, however many real reads ask for it.
+    /// Returns the number of real writes that one simulated write represents. A key is repaired once, however many real
+    /// reads ask for it.
     fn real_writes(&self, key: KeyId, source: HintSource) -> u64 {
         match source {
             HintSource::Write => self.shared.keys.weights.default_weight,
@@ -76,7 +77,7 @@ impl Context<'_> {
         self.update_hint_gauges();
     }
 
-    /// Counts the age of the hints, before some may be removed.
+    /// Records the age of the oldest hint. Call before removing hints.
     pub(in crate::node) fn record_hint_age(&mut self) {
         self.stats.record_hint_age(self.disk.hints.oldest_at(), self.now);
     }

@@ -23,9 +23,9 @@ impl Context<'_> {
         }
         self.memory.hint_buffer.flushed = self.disk.hints.next_seq();
         if period != Span::ZERO {
-            let first = self.memory.started_at + self.initial_offset(PeriodicTask::HintFlush, period);
-            let passed = self.now.0.checked_sub(first.0).map_or(0, |since| since / period.0 + 1);
-            self.memory.hint_buffer.next_flush_at = first + period * passed;
+            let first_flush_at = self.memory.started_at + self.initial_offset(PeriodicTask::HintFlush, period);
+            let elapsed_periods = self.now.0.checked_sub(first_flush_at.0).map_or(0, |elapsed| elapsed / period.0 + 1);
+            self.memory.hint_buffer.next_flush_at = first_flush_at + period * elapsed_periods;
         }
     }
 

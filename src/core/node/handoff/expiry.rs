@@ -13,21 +13,21 @@ pub(super) fn expire(cx: &mut Context) {
     let Some(ttl) = cx.shared.config.hints.and_then(|hints| hints.ttl) else { return };
     cx.record_hint_age();
     let expired = cx.disk.hints.expire(cx.now, ttl);
-    report(cx, expired);
+    report_expired(cx, expired);
 }
 
 /// Drops the hints for a node that has left the ring.
 pub(super) fn expire_all_for(cx: &mut Context, owner: NodeId) {
     cx.record_hint_age();
     let expired = cx.disk.hints.batch(owner, None, u32::MAX, |_| true);
-    expired.iter().for_each(|(at, _)| _ = cx.disk.hints.remove(*at));
-    report(cx, expired);
+    expired.iter().for_each(|(hint_key, _)| _ = cx.disk.hints.remove(*hint_key));
+    report_expired(cx, expired);
 }
 
-fn report(cx: &mut Context, expired: Vec<(HintKey, Version)>) {
-    for (at, version) in expired {
-        cx.stats.hints_expired += cx.disk.hints.weight(at.key);
-        cx.out.report(|| NodeEvent::HintDropped { owner: at.owner, key: at.key, expired: true, version });
+fn report_expired(cx: &mut Context, expired: Vec<(HintKey, Version)>) {
+    for (hint_key, version) in expired {
+        cx.stats.hints_expired += cx.disk.hints.weight(hint_key.key);
+        cx.out.report(|| NodeEvent::HintDropped { owner: hint_key.owner, key: hint_key.key, expired: true, version });
     }
     cx.update_hint_gauges();
 }
@@ -41,8 +41,8 @@ pub(super) fn expire_before_sending(cx: &mut Context) {
 }
 
 impl Context<'_> {
-    /// Whether `owner` has been down for longer than the hint window, so that no more hints are stored for it. The
-    /// outage counts from the start of this node's suspicion or from the owner's oldest hint here, whichever is
+    /// Returns whether `owner` has been down for longer than the hint window, so that no more hints are stored for it.
+    /// The outage counts from the start of this node's suspicion or from the owner's oldest hint here, whichever is
     /// earlier. Unlike the suspicion, the hint survives a restart of this node.
     pub(super) fn is_past_hint_window(&self, owner: NodeId) -> bool {
         let Some(window) = self.shared.config.hints.and_then(|hints| hints.window) else { return false };

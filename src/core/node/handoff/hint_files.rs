@@ -26,7 +26,7 @@ impl Handoff {
         // Cassandra's dispatcher continues until no closed file is left. If it has an older file to send, as after a
         // kill that the first scans had not noticed, it also finds the file that this scan closes.
         let closed_below = self.closed_below(owner);
-        if closes_file && cx.disk.hints.of_owner(owner).any(|(at, _)| at.seq < closed_below) {
+        if closes_file && cx.disk.hints.of_owner(owner).any(|(hint_key, _)| hint_key.seq < closed_below) {
             self.closed.insert(owner, cx.hint_flush_watermark());
         }
         self.hand_over(cx, owner);
@@ -35,8 +35,8 @@ impl Handoff {
         }
     }
 
-    /// The sequence number below which the hints of `owner` may be sent. Cassandra's dispatcher sends only hints in
-    /// closed files; other delivery modes send all flushed hints.
+    /// Returns the sequence number below which the hints of `owner` may be sent. Cassandra's dispatcher sends only
+    /// hints in closed files; other delivery modes send all flushed hints.
     pub(super) fn sendable_watermark(&self, cx: &mut Context, owner: NodeId) -> u64 {
         let needs_closed_file = cx.shared.config.hints.is_some_and(|hints| hints.deliver == Deliver::SecondScan)
             && !mutant::is(Mutant::DELIVERS_AT_FIRST_SCAN);

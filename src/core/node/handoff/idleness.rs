@@ -16,15 +16,15 @@ pub(crate) struct Activity {
     housekeeping_at: SimTime,
 }
 
-fn rule_of(cx: &Context) -> Option<Idle> {
+fn idle_rule(cx: &Context) -> Option<Idle> {
     match cx.shared.config.hints?.deliver {
         Deliver::Idle(rule) => Some(rule),
         Deliver::Scan | Deliver::Recovery | Deliver::SecondScan => None,
     }
 }
 
-/// The time of the storage engine's next housekeeping after the housekeeping at `last`. `bits` seeds the jitter of the
-/// period.
+/// Returns the time of the storage engine's next housekeeping after the housekeeping at `last`. `bits` seeds the jitter
+/// of the period.
 fn housekeeping_after(rule: Idle, bits: u64, last: SimTime) -> SimTime {
     let factor = 1.0 + Idle::JITTER * (2.0 * unit(derive(bits, last.0)) - 1.0);
     rule.restarted_every.map_or(SimTime::MAX, |period| last + Span((period.0 as f64 * factor).ceil() as u64))
@@ -35,43 +35,44 @@ impl Context<'_> {
     /// the key's range.
     #[cold]
     pub(in crate::node) fn record_stand_in_activity(&mut self, key: KeyId) {
-        let Some(rule) = rule_of(self) else { return };
+        let Some(rule) = idle_rule(self) else { return };
         let segment = self.shared.keys.segment(key);
         let mut housekeeping_at =
-            self.memory.stand_in_activity.get(&segment).map_or(self.now, |stand_in| stand_in.housekeeping_at);
+            self.memory.stand_in_activity.get(&segment).map_or(self.now, |activity| activity.housekeeping_at);
         while housekeeping_at <= self.now {
-            housekeeping_at = housekeeping_after(rule, self.bits_of(segment), housekeeping_at);
+            housekeeping_at = housekeeping_after(rule, self.segment_bits(segment), housekeeping_at);
         }
         self.memory.stand_in_activity.insert(segment, Activity { requested_at: self.now, housekeeping_at });
     }
 
-    /// Whether a range has been idle long enough for its hints to be handed off. Always true in other delivery modes.
+    /// Returns whether a range has been idle long enough for its hints to be handed off. Always true in other delivery
+    /// modes.
     ///
     /// The inactivity timeout is drawn once per range, between one and two times the configured idle time. Requests and
     /// housekeeping restart the timeout, but housekeeping does not stop a handoff that has begun.
     pub(super) fn is_range_idle(&self, segment: SegmentId) -> bool {
-        let Some(rule) = rule_of(self) else { return true };
-        let bits = self.bits_of(segment);
+        let Some(rule) = idle_rule(self) else { return true };
+        let bits = self.segment_bits(segment);
         let started_at = self.memory.started_at;
-        let wait = inactivity_timeout(rule, bits).0;
-        let (mut since, mut next) = match self.memory.stand_in_activity.get(&segment) {
+        let timeout = inactivity_timeout(rule, bits).0;
+        let (mut idle_since, mut next_housekeeping) = match self.memory.stand_in_activity.get(&segment) {
             Some(activity) => (activity.requested_at, activity.housekeeping_at),
             None => (started_at, housekeeping_after(rule, bits, started_at)),
         };
-        while next <= self.now && next.since(since).0 < wait {
-            since = next;
-            next = housekeeping_after(rule, bits, next);
+        while next_housekeeping <= self.now && next_housekeeping.since(idle_since).0 < timeout {
+            idle_since = next_housekeeping;
+            next_housekeeping = housekeeping_after(rule, bits, next_housekeeping);
         }
-        self.now.since(since).0 >= wait
+        self.now.since(idle_since).0 >= timeout
     }
 
-    fn bits_of(&self, segment: SegmentId) -> u64 {
+    fn segment_bits(&self, segment: SegmentId) -> u64 {
         range_bits(&self.shared.draws, self.id, self.disk.incarnation, segment)
     }
 }
 
 impl Node {
-    /// Whether the inactivity timeout of a range can elapse between two rounds of housekeeping.
+    /// Returns whether the inactivity timeout of a range can elapse between two rounds of housekeeping.
     pub(crate) fn can_become_idle(&self, config: &Config, rule: Idle, segment: SegmentId) -> bool {
         let Some(period) = rule.restarted_every else { return true };
         let bits = range_bits(&Keyed::new(config.seed), self.id, self.disk.incarnation, segment);
@@ -79,7 +80,7 @@ impl Node {
     }
 }
 
-/// Random bits that are fixed for a node, its incarnation and a segment.
+/// Returns random bits that are fixed for a node, its incarnation and a segment.
 fn range_bits(draws: &Keyed, node: NodeId, incarnation: u32, segment: SegmentId) -> u64 {
     let entity = u64::from(node.0) << 32 | u64::from(segment.0);
     draws.bits(Purpose::Idleness, entity, tag(0, incarnation, 0))

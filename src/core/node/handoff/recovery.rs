@@ -22,7 +22,7 @@ use super::Handoff;
 use super::redirect::has_left;
 
 /// The period at which the request for hints is repeated to peers that have not answered.
-const CALL_EVERY: Span = Span::from_secs(1);
+const CALL_INTERVAL: Span = Span::from_secs(1);
 
 /// The state of a restarted node that waits for its hints. It is meaningful while `Memory::waits_for_hints` is set.
 /// Another crash restarts the wait.
@@ -49,38 +49,38 @@ impl Recovery {
     pub fn start(&mut self, cx: &mut Context) {
         if cx.memory.waits_for_hints {
             self.began_at = cx.now;
-            self.call_everybody(cx);
+            self.call_all_peers(cx);
             self.on_timer(cx);
         }
     }
 
-    fn call_everybody(&mut self, cx: &mut Context) {
+    fn call_all_peers(&mut self, cx: &mut Context) {
         let op = cx.next_background_op();
         self.call = cx.disk.background_op_count;
         self.called_at = cx.now;
         self.answered.clear();
-        let called = self.waits_for(cx);
+        let called = self.awaited_peers(cx);
         for &node in &called {
             cx.out.send_to_node(node, op, Message::HintsCall { call: self.call });
         }
         self.called.extend(called);
     }
 
-    /// The peers that may still hold hints for this node: the other nodes of the current ring and those that have left
-    /// since the first request, unless they have answered. A peer that is being removed may be dead, so it has only one
-    /// period to answer.
-    fn waits_for(&self, cx: &mut Context) -> Vec<NodeId> {
+    /// Returns the peers that may still hold hints for this node: the other nodes of the current ring and those that
+    /// have left since the first request, unless they have answered. A peer that is being removed may be dead, so it
+    /// has only one period to answer.
+    fn awaited_peers(&self, cx: &mut Context) -> Vec<NodeId> {
         let placement = cx.placement();
         let holders = placement.ring.holders();
-        let is_early = cx.now.since(self.called_at) < CALL_EVERY;
+        let is_early = cx.now.since(self.called_at) < CALL_INTERVAL;
         let is_awaited = |node: &NodeId| match cx.shared.changes.member_status(&cx.disk.view, *node) {
             MemberStatus::Left(_) => is_early,
             MemberStatus::Replaced(_) => is_early && holders.contains(node),
             MemberStatus::Member | MemberStatus::Unknown => holders.contains(node),
         };
         let former = self.called.iter().filter(|node| !holders.contains(node));
-        let may_keep = |node: &NodeId| *node != cx.id && !self.answered.contains(node) && is_awaited(node);
-        holders.iter().chain(former).copied().filter(may_keep).collect()
+        let may_hold_hints = |node: &NodeId| *node != cx.id && !self.answered.contains(node) && is_awaited(node);
+        holders.iter().chain(former).copied().filter(may_hold_hints).collect()
     }
 
     /// Repeats the request for hints to the peers that have not answered, or ends the wait at its time limit.
@@ -90,13 +90,13 @@ impl Recovery {
         if !cx.memory.waits_for_hints {
             return;
         }
-        let silent = self.waits_for(cx);
-        let left = Span(hints.wait_at_most.0.saturating_sub(cx.now.since(self.began_at).0));
-        if left == Span::ZERO {
-            serve_again(cx, silent);
+        let silent = self.awaited_peers(cx);
+        let remaining = Span(hints.wait_at_most.0.saturating_sub(cx.now.since(self.began_at).0));
+        if remaining == Span::ZERO {
+            resume_reads(cx, silent);
             return;
         }
-        cx.out.set_background_timer(left.min(CALL_EVERY), BackgroundTimer::Recovery);
+        cx.out.set_background_timer(remaining.min(CALL_INTERVAL), BackgroundTimer::Recovery);
         if self.last_reported != silent && !silent.is_empty() {
             self.last_reported.clone_from(&silent);
             cx.out.report(|| NodeEvent::WaitsForHints { of: silent.clone() });
@@ -121,20 +121,20 @@ impl Recovery {
     /// Ends the wait once all peers have answered. If the answers took longer than one period, all peers are first
     /// asked once more, because they may have stored new hints.
     fn finish_if_all_answered(&mut self, cx: &mut Context) {
-        if !self.waits_for(cx).is_empty() {
+        if !self.awaited_peers(cx).is_empty() {
             return;
         }
-        if cx.now.since(self.called_at) > CALL_EVERY && !self.is_final_call {
+        if cx.now.since(self.called_at) > CALL_INTERVAL && !self.is_final_call {
             self.is_final_call = true;
-            self.call_everybody(cx);
+            self.call_all_peers(cx);
         } else {
-            serve_again(cx, Vec::new());
+            resume_reads(cx, Vec::new());
         }
     }
 }
 
 /// Ends the wait for hints, so that this node serves reads again. `without` lists the peers that have not answered.
-fn serve_again(cx: &mut Context, without: Vec<NodeId>) {
+fn resume_reads(cx: &mut Context, without: Vec<NodeId>) {
     cx.memory.waits_for_hints = false;
     cx.out.report(|| NodeEvent::WaitedForHints { without });
 }
@@ -168,7 +168,7 @@ mod tests {
     use crate::version::{Value, Version};
 
     /// Four nodes that wait up to a minute for their hints after a restart. Hints are delivered only on request.
-    fn world() -> (TestCluster, KeyId, Version) {
+    fn setup() -> (TestCluster, KeyId, Version) {
         let mut config = config(3);
         config.hints = Some(Hints {
             flush_every: Span::ZERO,
@@ -185,99 +185,101 @@ mod tests {
             recovered_node: RecoveredNode::Waits,
             wait_at_most: Span::from_secs(60),
         });
-        let mut world = TestCluster::new(config, 4, 4);
-        let key = world.add_keys(1)[0];
-        let version = world.version(1, &[], Value::Blob(1));
-        (world, key, version)
+        let mut cluster = TestCluster::new(config, 4, 4);
+        let key = cluster.add_keys(1)[0];
+        let version = cluster.version(1, &[], Value::Blob(1));
+        (cluster, key, version)
     }
 
-    /// Stores a hint for node 0 at node `at`.
-    fn hint(world: &mut TestCluster, at: u32, key: KeyId, version: &Version) {
-        world.with_context(at, |cx| cx.store_hint(NodeId(0), key, version, crate::node::handoff::HintSource::Write));
+    /// Stores a hint for node 0 at node `holder`.
+    fn store_hint(cluster: &mut TestCluster, holder: u32, key: KeyId, version: &Version) {
+        cluster
+            .with_context(holder, |cx| cx.store_hint(NodeId(0), key, version, crate::node::handoff::HintSource::Write));
     }
 
-    fn waits(world: &TestCluster) -> bool {
-        world.nodes[0].waits_for_hints()
+    fn is_waiting(cluster: &TestCluster) -> bool {
+        cluster.nodes[0].waits_for_hints()
     }
 
     #[test]
-    fn reads_are_served_again_when_everybody_who_was_called_keeps_no_hint() {
-        let (mut world, ..) = world();
-        world.crash(0, DiskFate::Kept);
+    fn reads_resume_after_all_peers_report_no_hints() {
+        let (mut cluster, ..) = setup();
+        cluster.crash(0, DiskFate::Kept);
         let mut recovery = Recovery::default();
-        let calls = world.outputs(0, |cx| recovery.start(cx));
+        let calls = cluster.outputs(0, |cx| recovery.start(cx));
         assert_eq!(calls.len(), 3, "{calls:?}");
         for peer in 1..4 {
-            assert!(waits(&world));
+            assert!(is_waiting(&cluster));
             let call = recovery.call;
-            world.with_context(0, |cx| recovery.on_no_hints(cx, NodeId(peer), call - 1));
-            world.with_context(0, |cx| recovery.on_no_hints(cx, NodeId(peer), call));
+            cluster.with_context(0, |cx| recovery.on_no_hints(cx, NodeId(peer), call - 1));
+            cluster.with_context(0, |cx| recovery.on_no_hints(cx, NodeId(peer), call));
         }
-        assert!(!waits(&world));
+        assert!(!is_waiting(&cluster));
     }
 
     #[test]
-    fn a_node_that_is_back_waits_until_it_has_its_hints() {
-        let (mut world, key, version) = world();
-        assert!(!waits(&world), "a process that starts for the first time has missed nothing");
-        hint(&mut world, 1, key, &version);
-        world.crash(0, DiskFate::Kept);
-        world.restart(0);
-        world.run_for(Span::from_ms(3));
-        assert!(waits(&world), "a call, a batch and its ack take three delays, and then it is told");
-        world.run_for(Span::from_ms(1));
-        assert!(!waits(&world) && !world.versions(0, key).is_empty() && world.nodes[1].hints().is_empty());
-        let told: Vec<String> = world.node_events.iter().map(|(_, _, node_event)| format!("{node_event:?}")).collect();
+    fn restarted_node_waits_for_its_hints() {
+        let (mut cluster, key, version) = setup();
+        assert!(!is_waiting(&cluster), "a process that starts for the first time has missed nothing");
+        store_hint(&mut cluster, 1, key, &version);
+        cluster.crash(0, DiskFate::Kept);
+        cluster.restart(0);
+        cluster.run_for(Span::from_ms(3));
+        assert!(is_waiting(&cluster), "the call, batch and ack take three delays, and `NoHints` a fourth");
+        cluster.run_for(Span::from_ms(1));
+        assert!(!is_waiting(&cluster) && !cluster.versions(0, key).is_empty() && cluster.nodes[1].hints().is_empty());
+        let events: Vec<String> =
+            cluster.node_events.iter().map(|(_, _, node_event)| format!("{node_event:?}")).collect();
         let (first, last) =
             ("WaitsForHints { of: [NodeId(1), NodeId(2), NodeId(3)] }", "WaitedForHints { without: [] }");
         assert!(
-            told.iter().any(|node_event| node_event == first) && told.iter().any(|node_event| node_event == last),
-            "{told:?}"
+            events.iter().any(|node_event| node_event == first) && events.iter().any(|node_event| node_event == last),
+            "{events:?}"
         );
     }
 
     #[test]
-    fn whichever_message_is_lost_or_comes_twice_the_hints_come_first() {
-        for fate in
+    fn hints_arrive_before_reads_resume_despite_message_faults() {
+        for fault in
             [MessageFault::Drop, MessageFault::Duplicate(Span::from_ms(700)), MessageFault::Delay(Span::from_ms(2_500))]
         {
             for message in 0..12 {
-                let (mut world, key, version) = world();
-                hint(&mut world, 1, key, &version);
-                world.crash(0, DiskFate::Kept);
-                world.faults.insert(world.sent + message, fate);
-                world.restart(0);
-                while waits(&world) {
-                    world.run_for(Span::from_ms(1));
+                let (mut cluster, key, version) = setup();
+                store_hint(&mut cluster, 1, key, &version);
+                cluster.crash(0, DiskFate::Kept);
+                cluster.faults.insert(cluster.sent + message, fault);
+                cluster.restart(0);
+                while is_waiting(&cluster) {
+                    cluster.run_for(Span::from_ms(1));
                 }
-                assert!(!world.versions(0, key).is_empty(), "{fate:?} {message}");
-                assert!(world.now < SimTime::ZERO + Span::from_secs(5), "{fate:?} {message}: {}", world.now);
+                assert!(!cluster.versions(0, key).is_empty(), "{fault:?} {message}");
+                assert!(cluster.now < SimTime::ZERO + Span::from_secs(5), "{fault:?} {message}: {}", cluster.now);
             }
         }
     }
 
     #[test]
-    fn a_holder_that_is_down_is_waited_for_but_not_for_ever() {
+    fn wait_for_crashed_holder_times_out() {
         for comes_back in [true, false] {
-            let (mut world, key, version) = world();
-            hint(&mut world, 1, key, &version);
-            world.crash(0, DiskFate::Kept);
-            world.crash(1, DiskFate::Kept);
-            world.restart(0);
-            world.run_for(Span::from_secs(30));
+            let (mut cluster, key, version) = setup();
+            store_hint(&mut cluster, 1, key, &version);
+            cluster.crash(0, DiskFate::Kept);
+            cluster.crash(1, DiskFate::Kept);
+            cluster.restart(0);
+            cluster.run_for(Span::from_secs(30));
             // A second crash of the waiting node restarts its time limit.
-            world.crash(0, DiskFate::Kept);
-            world.restart(0);
-            world.run_for(Span::from_secs(59));
-            assert!(waits(&world));
+            cluster.crash(0, DiskFate::Kept);
+            cluster.restart(0);
+            cluster.run_for(Span::from_secs(59));
+            assert!(is_waiting(&cluster));
             if comes_back {
-                world.restart(1);
+                cluster.restart(1);
             }
-            world.run_for(Span::from_ms(1_010));
-            assert!(!waits(&world));
-            assert_eq!(world.versions(0, key).is_empty(), !comes_back);
+            cluster.run_for(Span::from_ms(1_010));
+            assert!(!is_waiting(&cluster));
+            assert_eq!(cluster.versions(0, key).is_empty(), !comes_back);
             let without = if comes_back { vec![] } else { vec![NodeId(1)] };
-            let last = world.node_events.iter().rev().find_map(|(_, node, node_event)| match node_event {
+            let last = cluster.node_events.iter().rev().find_map(|(_, node, node_event)| match node_event {
                 NodeEvent::WaitedForHints { without } if *node == NodeId(0) => Some(without.clone()),
                 _ => None,
             });
@@ -286,18 +288,18 @@ mod tests {
     }
 
     #[test]
-    fn a_hint_that_is_made_during_a_long_wait_comes_too() {
-        let (mut world, key, version) = world();
-        world.crash(0, DiskFate::Kept);
-        world.crash(1, DiskFate::Kept);
-        world.restart(0);
-        world.run_for(Span::from_secs(5));
+    fn hint_stored_during_long_wait_is_delivered() {
+        let (mut cluster, key, version) = setup();
+        cluster.crash(0, DiskFate::Kept);
+        cluster.crash(1, DiskFate::Kept);
+        cluster.restart(0);
+        cluster.run_for(Span::from_secs(5));
         // Node 2 stores a hint long after it has answered that it holds none.
-        hint(&mut world, 2, key, &version);
-        world.restart(1);
-        while waits(&world) {
-            world.run_for(Span::from_ms(1));
+        store_hint(&mut cluster, 2, key, &version);
+        cluster.restart(1);
+        while is_waiting(&cluster) {
+            cluster.run_for(Span::from_ms(1));
         }
-        assert!(!world.versions(0, key).is_empty());
+        assert!(!cluster.versions(0, key).is_empty());
     }
 }

@@ -17,8 +17,8 @@ use crate::version::{Applied, ClockScope, Siblings, Version};
 
 use super::{Handoff, HintRoute};
 
-/// Whether this node knows that `owner` has left the ring. False for an owner whose join this node has not learnt of
-/// yet.
+/// Returns whether this node knows that `owner` has left the ring. False for an owner whose join this node has not
+/// learnt of yet.
 pub(super) fn has_left(cx: &mut Context, owner: NodeId) -> bool {
     !cx.placement().ring.is_member(owner) && cx.shared.changes.is_removed(&cx.disk.view, owner)
 }
@@ -28,14 +28,14 @@ impl Handoff {
     pub(super) fn redirect(&mut self, cx: &mut Context, owner: NodeId) {
         let placement = cx.placement();
         let ring = &placement.ring;
-        let kept: Vec<HintKey> = cx.disk.hints.of_owner(owner).map(|(at, _)| *at).collect();
+        let hint_keys: Vec<HintKey> = cx.disk.hints.of_owner(owner).map(|(hint_key, _)| *hint_key).collect();
         let mut new_owners = BTreeSet::<NodeId>::new();
-        for at in &kept {
-            new_owners.extend(ring.replicas_of(cx.shared.keys.segment(at.key), ring.replicas()));
+        for hint_key in &hint_keys {
+            new_owners.extend(ring.replicas_of(cx.shared.keys.segment(hint_key.key), ring.replicas()));
         }
         // The last node that lacked a hint may have lost the key's range meanwhile. Such a hint needs no more delivery.
-        for at in kept {
-            self.delete_if_delivered(cx, at, None);
+        for hint_key in hint_keys {
+            self.delete_if_delivered(cx, hint_key, None);
         }
         cx.update_hint_gauges();
         for to in new_owners {
@@ -51,52 +51,52 @@ impl Handoff {
         &mut self,
         cx: &mut Context,
         (to, op): (NodeId, OpId),
-        number: u32,
+        batch_number: u32,
         hints: Box<Vec<(KeyId, Version)>>,
     ) {
         cx.out.reach(CoveragePoint::HintRedirected);
         if to != cx.id {
-            cx.out.send(Endpoint::node(to), op, 0, Message::HintsOffer { batch: number, hints });
+            cx.out.send(Endpoint::node(to), op, 0, Message::HintsOffer { batch: batch_number, hints });
             return;
         }
-        let work = JobWork::Request(Message::Hints { batch: number, hints });
+        let work = JobWork::Request(Message::Hints { batch: batch_number, hints });
         if cx.submit(Job { from: cx.id, op, attempt: 0, work }).is_some() {
-            self.on_ack(cx, number);
+            self.on_ack(cx, batch_number);
         }
     }
 
-    /// Whether `node` is a new owner of a hint's key, and has not acknowledged that hint yet.
-    pub(super) fn needs_delivery_to(&self, cx: &Context, ring: &Ring, at: &HintKey, node: NodeId) -> bool {
-        ring.replicas_of(cx.shared.keys.segment(at.key), ring.replicas()).contains(&node)
-            && self.acked_by.get(at).is_none_or(|by| !by.contains(&node))
+    /// Returns whether `node` is a new owner of a hint's key, and has not acknowledged that hint yet.
+    pub(super) fn needs_delivery_to(&self, cx: &Context, ring: &Ring, hint_key: &HintKey, node: NodeId) -> bool {
+        ring.replicas_of(cx.shared.keys.segment(hint_key.key), ring.replicas()).contains(&node)
+            && self.acked_by.get(hint_key).is_none_or(|by| !by.contains(&node))
     }
 
     /// Records that the new owner `by`, if one is given, has acknowledged a hint. Returns whether all new owners have
     /// done so.
-    pub(super) fn record_new_owner_ack(&mut self, cx: &mut Context, at: HintKey, by: Option<NodeId>) -> bool {
+    pub(super) fn record_new_owner_ack(&mut self, cx: &mut Context, hint_key: HintKey, by: Option<NodeId>) -> bool {
         if let Some(by) = by {
-            let acked_by = self.acked_by.entry(at).or_default();
+            let acked_by = self.acked_by.entry(hint_key).or_default();
             if !acked_by.contains(&by) {
                 acked_by.push(by);
             }
         }
         let placement = cx.placement();
-        let owners = placement.ring.replicas_of(cx.shared.keys.segment(at.key), placement.ring.replicas());
-        let acked_by = self.acked_by.get(&at).map_or(&[][..], |acked_by| acked_by);
+        let owners = placement.ring.replicas_of(cx.shared.keys.segment(hint_key.key), placement.ring.replicas());
+        let acked_by = self.acked_by.get(&hint_key).map_or(&[][..], |acked_by| acked_by);
         owners.iter().all(|owner| acked_by.contains(owner))
     }
 
     /// Sends a new owner the hints that it has requested from an offered batch. `wanted` holds indexes into that batch.
-    pub fn on_hints_wanted(&mut self, cx: &mut Context, (from, op): (NodeId, OpId), number: u32, wanted: &[u32]) {
+    pub fn on_hints_wanted(&mut self, cx: &mut Context, (from, op): (NodeId, OpId), batch_number: u32, wanted: &[u32]) {
         // Since the offer, the batch may have been acknowledged, superseded or forgotten in a crash.
-        let Some(batch) = self.batches.get_mut(&number) else { return };
+        let Some(batch) = self.batches.get_mut(&batch_number) else { return };
         assert_eq!(batch.route.to, from, "a batch is offered to one node only");
         batch.last_heard_at = cx.now;
         let wanted = wanted.iter().map(|&index| batch.hints.get(index as usize).expect("a wanted hint was offered"));
         // A hint may have expired, or been replaced or wiped, since the offer.
-        let hints = wanted.filter_map(|&at| Some((at.key, cx.disk.hints.get(at)?.version.clone())));
+        let hints = wanted.filter_map(|&hint_key| Some((hint_key.key, cx.disk.hints.get(hint_key)?.version.clone())));
         let hints = Box::new(hints.collect());
-        self.send(cx, (from, op), number, hints);
+        self.send(cx, (from, op), batch_number, hints);
     }
 }
 
@@ -104,14 +104,14 @@ impl Handoff {
 /// the batch if it lacks none.
 pub(in crate::node) fn on_offer(cx: &mut Context, (from, op): (NodeId, OpId), batch: u32, hints: &[(KeyId, Version)]) {
     let lacks = |(key, version): &(KeyId, Version)| {
-        let mut held = Siblings::from(cx.disk.table.get(*key));
-        matches!(held.apply(version, cx.disk.scheme, ClockScope::Write), Applied::Stored { .. })
+        let mut siblings = Siblings::from(cx.disk.table.get(*key));
+        matches!(siblings.apply(version, cx.disk.scheme, ClockScope::Write), Applied::Stored { .. })
     };
     let wanted: Vec<u32> = (0..).zip(hints).filter(|(_, hint)| lacks(hint)).map(|(index, _)| index).collect();
-    let answer = if wanted.is_empty() {
+    let response = if wanted.is_empty() {
         Message::HintsAck { batch }
     } else {
         Message::HintsWanted { batch, wanted: Box::new(wanted) }
     };
-    cx.out.send_to_node(from, op, answer);
+    cx.out.send_to_node(from, op, response);
 }

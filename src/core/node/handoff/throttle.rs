@@ -28,7 +28,7 @@ pub(super) struct Throttle {
     free_at: SimTime,
     /// The earliest time of the next batch to each receiver. Used instead of `free_at` if the throttle applies per
     /// receiver.
-    free_for: Map<NodeId, SimTime>,
+    free_at_by_receiver: Map<NodeId, SimTime>,
 }
 
 impl Throttle {
@@ -42,9 +42,9 @@ impl Handoff {
         self.throttle.waiting.iter().any(|(queued, _)| *queued == route)
     }
 
-    /// Whether the throttle forbids sending a batch to `to` now.
+    /// Returns whether the throttle forbids sending a batch to `to` now.
     pub(super) fn is_throttled(&self, now: SimTime, to: NodeId) -> bool {
-        now < self.throttle.free_for.get(&to).copied().unwrap_or(self.throttle.free_at)
+        now < self.throttle.free_at_by_receiver.get(&to).copied().unwrap_or(self.throttle.free_at)
     }
 
     /// Sends a batch of hints and charges its bytes to the throttle, whether the receiver is the original owner or a
@@ -60,7 +60,7 @@ impl Handoff {
         if let Some(rate) = rate(cx) {
             let bytes: u64 = hints.iter().map(|(key, version)| version.wire_bytes() * cx.disk.hints.weight(*key)).sum();
             let free_at = if shares_throttle(cx) {
-                self.throttle.free_for.entry(to).or_default()
+                self.throttle.free_at_by_receiver.entry(to).or_default()
             } else {
                 &mut self.throttle.free_at
             };
@@ -75,7 +75,7 @@ impl Handoff {
     pub(super) fn queue(&mut self, cx: &mut Context, route: HintRoute, after: Option<HintKey>) {
         self.throttle.waiting.push_back((route, after));
         if shares_throttle(cx) {
-            let free_at = self.throttle.free_for.get(&route.to).map_or(cx.now, |&at| at.max(cx.now));
+            let free_at = self.throttle.free_at_by_receiver.get(&route.to).map_or(cx.now, |&time| time.max(cx.now));
             cx.out.set_background_timer(free_at.since(cx.now), BackgroundTimer::HintTurn(route.to));
         } else {
             self.set_throttle_timer(cx);
@@ -84,9 +84,9 @@ impl Handoff {
 
     /// Handles the timer of a per-receiver throttle: sends the first batch that is queued for `to`.
     pub fn on_receiver_throttle_timer(&mut self, cx: &mut Context, to: NodeId) {
-        let place = self.throttle.waiting.iter().position(|(route, _)| route.to == to);
+        let index = self.throttle.waiting.iter().position(|(route, _)| route.to == to);
         let (route, after) =
-            place.and_then(|place| self.throttle.waiting.remove(place)).expect("each timer has a queued batch");
+            index.and_then(|index| self.throttle.waiting.remove(index)).expect("each timer has a queued batch");
         self.deliver(cx, route, after);
     }
 
@@ -113,24 +113,24 @@ impl Handoff {
 pub(super) fn limit_batch(cx: &mut Context, batch: &mut Vec<(HintKey, Version)>) {
     let Some(rate) = rate(cx) else { return };
     let mut bytes = 0.0;
-    let fitting = batch.iter().take_while(|(at, version)| {
-        bytes += (version.wire_bytes() * cx.disk.hints.weight(at.key)) as f64;
+    let fitting = batch.iter().take_while(|(hint_key, version)| {
+        bytes += (version.wire_bytes() * cx.disk.hints.weight(hint_key.key)) as f64;
         bytes <= rate
     });
     let count = fitting.count().max(1);
     batch.truncate(count);
 }
 
-/// Whether the throttle limits what one owner receives from all nodes, instead of what one node sends.
+/// Returns whether the throttle limits what one owner receives from all nodes, instead of what one node sends.
 fn shares_throttle(cx: &Context) -> bool {
     cx.shared.config.hints.is_some_and(|hints| hints.throttle_is_shared)
 }
 
-/// The rate at which this node may send hints, in bytes per second, or `None` without a throttle. The rate covers all
-/// receivers together, or each receiver separately if the throttle is shared among the senders.
+/// Returns the rate at which this node may send hints, in bytes per second, or `None` without a throttle. The rate
+/// covers all receivers together, or each receiver separately if the throttle is shared among the senders.
 fn rate(cx: &mut Context) -> Option<f64> {
     let rate = cx.shared.config.hints?.throttle?;
     let is_shared = shares_throttle(cx) && !mutant::is(Mutant::SHARED_THROTTLE_UNDIVIDED);
-    let others = if is_shared { cx.placement().ring.members().len().saturating_sub(1) } else { 1 };
-    Some(rate / others.max(1) as f64)
+    let senders = if is_shared { cx.placement().ring.members().len().saturating_sub(1) } else { 1 };
+    Some(rate / senders.max(1) as f64)
 }

@@ -12,7 +12,8 @@
 //! pause result in one heartbeat, and do not shorten the mean interval of the failure detector.
 //!
 //! Any increase of a peer's counter is a heartbeat for phi accrual, whichever node relayed it, so a single cut link
-//! convicts no node. A suspected peer is trusted again once its counter has increased and it has answered a direct probe.
+//! convicts no node. A suspected peer is trusted again once its counter has increased and it has answered a direct
+//! probe.
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -29,7 +30,8 @@ use crate::node::{Context, Memory};
 /// How long a node convicts no peer after a pause of its own (Cassandra's `max_local_pause_in_ms`).
 const GRACE_AFTER_PAUSE: Span = Span::from_secs(5);
 
-/// A round that is later than this reveals a pause. Cassandra's limit is 5 s between two rounds that are due every second.
+/// A round that is later than this reveals a pause. Cassandra's limit is 5 s between two rounds that are due every
+/// second.
 const ROUND_DELAY_MAX: Span = Span::from_secs(4);
 
 /// The gossiped heartbeat counters that a process knows.
@@ -47,7 +49,7 @@ impl HeartbeatCounters {
     /// Moves the time of the last round forward, so that rounds skipped by the simulator are not mistaken for a pause
     /// of the process.
     pub fn skip_rounds(&mut self, now: SimTime, skipped: Span) {
-        self.last_round_at = self.last_round_at.map(|at| now.min(at + skipped));
+        self.last_round_at = self.last_round_at.map(|time| now.min(time + skipped));
     }
 
     /// Records the start of a round, and returns whether the round may convict peers.
@@ -69,9 +71,9 @@ fn known<'a>(cx: &'a mut Context) -> &'a mut Vec<u64> {
 /// Chooses the gossip targets of a round: one live peer; a suspected peer with probability suspects / (live + 1); and a
 /// seed with probability seeds / peers, or always if no peer is live. The seed is omitted if the live peer is a seed,
 /// unless there are fewer live peers than seeds. `peers` must be sorted.
-fn choose(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
+fn choose_targets(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
     let entity = u64::from(cx.id.0) << 40 ^ u64::from(cx.disk.incarnation) << 28 ^ u64::from(round);
-    let mut draws = Stream::new(cx.shared.config.seed, Purpose::Heartbeats, entity);
+    let mut rng = Stream::new(cx.shared.config.seed, Purpose::Heartbeats, entity);
     let suspects: Vec<NodeId> =
         cx.memory.detector.suspects().filter(|peer| peers.binary_search(peer).is_ok()).collect();
     let live: Cow<'_, [NodeId]> = if suspects.is_empty() {
@@ -81,30 +83,30 @@ fn choose(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
     };
     let seeds: SmallVec<[NodeId; 8]> =
         cx.shared.config.membership.seeds.iter().copied().filter(|seed| peers.binary_search(seed).is_ok()).collect();
-    // Picks a random element of `nodes` with probability `nodes.len() / all`, or always if `all` is smaller.
-    let mut one_of =
-        |nodes: &[NodeId], all: usize| nodes.get(draws.below(all.max(nodes.len()).max(1) as u64) as usize).copied();
-    let first = one_of(&live, 0);
-    let suspect = one_of(&suspects, live.len() + 1);
-    let seed = match first {
-        None => one_of(&seeds, 0),
-        Some(first) if seeds.contains(&first) && live.len() >= seeds.len() => None,
-        Some(_) => one_of(&seeds, peers.len()),
+    // Picks a random element of `nodes` with probability `nodes.len() / total`, or always if `total` is smaller.
+    let mut pick =
+        |nodes: &[NodeId], total: usize| nodes.get(rng.below(total.max(nodes.len()).max(1) as u64) as usize).copied();
+    let live_peer = pick(&live, 0);
+    let suspect = pick(&suspects, live.len() + 1);
+    let seed = match live_peer {
+        None => pick(&seeds, 0),
+        Some(live_peer) if seeds.contains(&live_peer) && live.len() >= seeds.len() => None,
+        Some(_) => pick(&seeds, peers.len()),
     };
-    first.into_iter().chain(suspect).chain(seed).collect()
+    live_peer.into_iter().chain(suspect).chain(seed).collect()
 }
 
 /// Increments this node's counter and sends its digest, if other nodes monitor this node. Returns whether this node
 /// may convict peers in this round.
-pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_watched: bool) -> bool {
-    if is_watched {
+pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_monitored: bool) -> bool {
+    if is_monitored {
         let me = cx.id.index();
-        let first = u64::from(cx.disk.incarnation) << 32;
+        let initial_counter = u64::from(cx.disk.incarnation) << 32;
         let counter = &mut known(cx)[me];
-        *counter = first.max(*counter) + 1;
+        *counter = initial_counter.max(*counter) + 1;
         let round = *counter as u32;
         let digest: Rc<[u64]> = Rc::from(&known(cx)[..]);
-        for peer in choose(cx, peers, round) {
+        for peer in choose_targets(cx, peers, round) {
             let op = cx.next_background_op();
             cx.out.send_to_node(peer, op, Message::Counters { counters: Rc::clone(&digest), answers: false });
         }
@@ -138,23 +140,23 @@ pub fn on_ack(cx: &mut Context, from: NodeId, op: OpId, digest: &[u64], theirs: 
 pub fn merge(cx: &mut Context, theirs: &[u64]) {
     let me = cx.id.index();
     let is_quiescent = cx.memory.detector.is_quiescent();
-    for (first, theirs) in (0..).step_by(64).zip(theirs.chunks(64)) {
-        let mine = &mut known(cx)[first..first + theirs.len()];
+    for (base, theirs) in (0..).step_by(64).zip(theirs.chunks(64)) {
+        let mine = &mut known(cx)[base..base + theirs.len()];
         // A bit mask replaces branches, because the CPU cannot predict which counters have increased.
-        let mut risen =
+        let mut increased =
             theirs.iter().zip(&*mine).rev().fold(0u64, |bits, (theirs, mine)| bits << 1 | u64::from(theirs > mine));
-        risen &= !me.checked_sub(first).filter(|&bit| bit < 64).map_or(0, |bit| 1 << bit);
-        let places = std::iter::successors(Some(risen), |bits| Some(bits & bits.wrapping_sub(1)));
-        let places = places.take_while(|&bits| bits != 0).map(|bits| bits.trailing_zeros() as usize);
+        increased &= !me.checked_sub(base).filter(|&bit| bit < 64).map_or(0, |bit| 1 << bit);
+        let offsets = std::iter::successors(Some(increased), |bits| Some(bits & bits.wrapping_sub(1)));
+        let offsets = offsets.take_while(|&bits| bits != 0).map(|bits| bits.trailing_zeros() as usize);
         let Memory { detector, counters, .. } = &mut *cx.memory;
-        for at in places.clone() {
-            detector.prefetch_heartbeat(NodeId((first + at) as u32));
+        for offset in offsets.clone() {
+            detector.prefetch_heartbeat(NodeId((base + offset) as u32));
         }
         let runs_since_start = |node, incarnation| incarnation == 0 && cx.shared.changes.is_initial_member(node);
-        let increases = places.clone().map(|at| {
-            let peer = NodeId((first + at) as u32);
-            let incarnation = (theirs[at] >> 32) as u32;
-            let previous = std::mem::replace(&mut counters.known[first + at], theirs[at]);
+        let increases = offsets.clone().map(|offset| {
+            let peer = NodeId((base + offset) as u32);
+            let incarnation = (theirs[offset] >> 32) as u32;
+            let previous = std::mem::replace(&mut counters.known[base + offset], theirs[offset]);
             if previous != 0 && previous >> 32 == u64::from(incarnation) {
                 (peer, CounterIncrease::SameIncarnation)
             } else if previous != 0 {
@@ -166,7 +168,7 @@ pub fn merge(cx: &mut Context, theirs: &[u64]) {
             }
         });
         detector.record_counter_increases(&cx.shared.config.detector, cx.now, increases);
-        for peer in places.take_while(|_| !is_quiescent).map(|at| NodeId((first + at) as u32)) {
+        for peer in offsets.take_while(|_| !is_quiescent).map(|offset| NodeId((base + offset) as u32)) {
             if !cx.trusts(peer) {
                 let op = cx.next_background_op();
                 cx.out.send_to_node(peer, op, Message::Probe { sent_at: cx.now });

@@ -6,8 +6,8 @@
 //! Suspicion is usually local. If it is gossiped, a node that learns that it is suspected denies the rumour under a
 //! higher number (Das, Gupta, Motivala, "SWIM", 2002, §4.2).
 //!
-//! This file knows neither messages nor requests. It is given timeouts and signs of life, and says which peers are
-//! suspected.
+//! The detector does not handle messages or requests. Callers report timeouts and signs of life, and query which peers
+//! are suspected.
 
 use std::collections::BTreeMap;
 
@@ -64,7 +64,7 @@ pub enum RumourEffect {
 /// The latest rumour that this node knows about one node.
 #[derive(Clone, Copy, Debug)]
 struct LatestRumour {
-    number: u32,
+    incarnation: u32,
     suspected: bool,
     /// Whether the suspected node has since sent a message directly to this node. A disproved suspicion is not gossiped
     /// further.
@@ -73,65 +73,65 @@ struct LatestRumour {
 
 /// The state of a peer that has timed out or has been suspected since its last sign of life.
 #[derive(Clone, Copy, Default, Debug)]
-struct Record {
+struct FailureRecord {
     failures: u32,
     is_suspect: bool,
 }
 
-/// The peer's bit in `Detector::filter`. Several peers may share a bit.
-fn bit_of(peer: NodeId) -> u64 {
+/// Returns the peer's bit in `Detector::filter`. Several peers may share a bit.
+fn filter_bit(peer: NodeId) -> u64 {
     1 << (peer.0 % u64::BITS)
 }
 
 /// One node's failure detector, which knows the peers that the node suspects. A crash loses this state.
 #[derive(Clone, Debug, Default)]
 pub struct Detector {
-    records: BTreeMap<NodeId, Record>,
+    records: BTreeMap<NodeId, FailureRecord>,
     /// A one-word Bloom filter of the peers in `records`, which saves a map lookup for most messages.
     filter: u64,
     /// The heartbeat history of each monitored peer, indexed by node.
     arrivals: Vec<Option<ArrivalHistory>>,
     windows: IntervalWindows,
-    rumoured: BTreeMap<NodeId, LatestRumour>,
+    latest_rumours: BTreeMap<NodeId, LatestRumour>,
     /// Whether the timer that probes suspected peers is set.
     pub is_probing: bool,
 }
 
 impl Detector {
-    /// Creates the detector of node `me` at the start of its process. `denied` is the rumour number with which the node
-    /// last denied a suspicion before the restart, or 0.
-    pub fn new(me: NodeId, denied: u32) -> Detector {
-        let latest = LatestRumour { number: denied, suspected: false, disproved: false };
+    /// Creates the detector of node `me` at the start of its process. `refuted_incarnation` is the rumour number with
+    /// which the node last denied a suspicion before the restart, or 0.
+    pub fn new(me: NodeId, refuted_incarnation: u32) -> Detector {
+        let latest = LatestRumour { incarnation: refuted_incarnation, suspected: false, disproved: false };
         let mut detector = Detector::default();
-        if denied > 0 {
-            detector.rumoured.insert(me, latest);
+        if refuted_incarnation > 0 {
+            detector.latest_rumours.insert(me, latest);
         }
         detector
     }
 
-    /// The number of the latest rumour about a node, if there was any.
+    /// Returns the number of the latest rumour about a node, if there was any.
     pub fn rumour_incarnation(&self, node: NodeId) -> Option<u32> {
-        self.rumoured.get(&node).map(|latest| latest.number)
+        self.latest_rumours.get(&node).map(|latest| latest.incarnation)
     }
 
-    /// Whether the peer is not suspected, so that requests are sent to it.
+    /// Returns whether the peer is not suspected, so that requests are sent to it.
     #[inline]
     pub fn trusts(&self, peer: NodeId) -> bool {
-        self.filter & bit_of(peer) == 0 || self.records.get(&peer).is_none_or(|record| !record.is_suspect)
+        self.filter & filter_bit(peer) == 0 || self.records.get(&peer).is_none_or(|record| !record.is_suspect)
     }
 
-    /// Whether no peer is suspected or has a timeout on record. A sign of life then has nothing to clear.
+    /// Returns whether no peer is suspected or has a timeout on record. A sign of life then has nothing to clear.
     #[inline]
     pub fn is_quiescent(&self) -> bool {
         self.filter == 0
     }
 
-    /// Whether the peer has timed out or has been suspected since its last sign of life.
+    /// Returns whether the peer has timed out or has been suspected since its last sign of life.
     pub(crate) fn has_recent_failure(&self, peer: NodeId) -> bool {
-        self.filter & bit_of(peer) != 0 && self.records.contains_key(&peer)
+        self.filter & filter_bit(peer) != 0 && self.records.contains_key(&peer)
     }
 
-    /// The suspected peers, in ascending order of id.
+    /// Returns the suspected peers, in ascending order of id.
     pub fn suspects(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.records.iter().filter(|(_, record)| record.is_suspect).map(|(&node, _)| node)
     }
@@ -140,13 +140,13 @@ impl Detector {
     pub fn on_timeout(&mut self, config: &Config, now: SimTime, peer: NodeId) -> bool {
         let limit = match config {
             Config::Local { failures, .. } | Config::Gossiped { failures, .. } => *failures,
-            Config::Phi { .. } => return self.overdue(config, now, peer) && self.suspect(peer),
+            Config::Phi { .. } => return self.is_overdue(config, now, peer) && self.suspect(peer),
             Config::Ping { .. } | Config::Perfect | Config::Policy { .. } => return false,
         };
         let is_new = self.count_failure(peer, limit);
         if is_new && matches!(config, Config::Gossiped { .. }) {
-            let number = self.rumour_incarnation(peer).unwrap_or(0);
-            self.rumoured.insert(peer, LatestRumour { number, suspected: true, disproved: false });
+            let incarnation = self.rumour_incarnation(peer).unwrap_or(0);
+            self.latest_rumours.insert(peer, LatestRumour { incarnation, suspected: true, disproved: false });
         }
         is_new
     }
@@ -170,7 +170,7 @@ impl Detector {
     /// Returns the peer's heartbeat history and the storage of its intervals. Starts to monitor the peer if it has no
     /// history yet.
     #[inline]
-    fn watch(&mut self, now: SimTime, peer: NodeId) -> (&mut ArrivalHistory, &mut IntervalWindows) {
+    fn monitor(&mut self, now: SimTime, peer: NodeId) -> (&mut ArrivalHistory, &mut IntervalWindows) {
         if self.arrivals.len() <= peer.index() {
             self.arrivals.resize(peer.index() + 1, None);
         }
@@ -187,7 +187,7 @@ impl Detector {
 
     /// Records a heartbeat from the given incarnation of the peer. Call before [`Detector::mark_alive`].
     pub fn record_heartbeat(&mut self, now: SimTime, peer: NodeId, incarnation: u32, window: u32) {
-        let (arrivals, windows) = self.watch(now, peer);
+        let (arrivals, windows) = self.monitor(now, peer);
         arrivals.record(now, incarnation, window, windows);
     }
 
@@ -221,7 +221,7 @@ impl Detector {
                 CounterIncrease::Restarted if !self.trusts(peer) => Some(heartbeat_every * 2),
                 CounterIncrease::Restarted | CounterIncrease::SameIncarnation => None,
             };
-            let (arrivals, windows) = self.watch(now, peer);
+            let (arrivals, windows) = self.monitor(now, peer);
             let interval = arrivals.advance_heartbeat(now);
             if let Some(first_interval) = first_interval {
                 arrivals.clear(windows);
@@ -244,14 +244,14 @@ impl Detector {
         }
     }
 
-    /// The time of the peer's last sign of life, or `None` if its heartbeats are not monitored.
+    /// Returns the time of the peer's last sign of life, or `None` if its heartbeats are not monitored.
     pub(crate) fn last_heard_at(&self, peer: NodeId) -> Option<SimTime> {
         self.arrivals_of(peer).map(ArrivalHistory::last_seen_at)
     }
 
-    /// Whether the peer has been silent for so long that phi exceeds the threshold.
-    fn overdue(&self, config: &Config, now: SimTime, peer: NodeId) -> bool {
-        // A policy has heartbeats too, but judges their absence itself.
+    /// Returns whether the peer has been silent for so long that phi exceeds the threshold.
+    fn is_overdue(&self, config: &Config, now: SimTime, peer: NodeId) -> bool {
+        // A policy has heartbeats too, but evaluates their absence itself.
         let Config::Phi { threshold, heartbeat_every, .. } = config else { return false };
         self.arrivals_of(peer).is_some_and(|arrivals| arrivals.phi(now, *heartbeat_every) > *threshold)
     }
@@ -272,45 +272,47 @@ impl Detector {
             if self.arrivals_of(peer).is_some_and(|arrivals| arrivals.is_silence_within(now, safe_intervals)) {
                 continue;
             }
-            self.watch(now, peer);
-            if self.overdue(config, now, peer) && self.suspect(peer) {
+            self.monitor(now, peer);
+            if self.is_overdue(config, now, peer) && self.suspect(peer) {
                 newly_suspected.push(peer);
             }
         }
         newly_suspected
     }
 
-    /// The rumours that this node gossips, in order of node id. Disproved suspicions are left out.
+    /// Returns the rumours that this node gossips, in order of node id. Disproved suspicions are left out.
     pub fn rumours(&self) -> Vec<Rumour> {
-        let alive = self.rumoured.iter().filter(|(_, latest)| !latest.disproved);
-        alive.map(|(&node, latest)| Rumour { node, incarnation: latest.number, suspected: latest.suspected }).collect()
+        let current = self.latest_rumours.iter().filter(|(_, latest)| !latest.disproved);
+        current
+            .map(|(&node, latest)| Rumour { node, incarnation: latest.incarnation, suspected: latest.suspected })
+            .collect()
     }
 
     /// Applies a rumour that node `me` has received, and returns its effect. A node denies a suspicion of itself, and
     /// believes a rumour about another node if it is newer than the known rumour.
     pub fn on_rumour(&mut self, me: NodeId, rumour: Rumour) -> RumourEffect {
-        let Rumour { node, incarnation: number, suspected } = rumour;
-        let known = self.rumoured.get(&node).copied();
+        let Rumour { node, incarnation, suspected } = rumour;
+        let known = self.latest_rumours.get(&node).copied();
         if node == me {
-            let mine = known.map_or(0, |latest| latest.number);
-            if !suspected || number < mine {
+            let own_incarnation = known.map_or(0, |latest| latest.incarnation);
+            if !suspected || incarnation < own_incarnation {
                 return RumourEffect::Unchanged;
             }
-            let number = if mutant::is(Mutant::NEVER_REFUTES_SUSPICION) { number } else { number + 1 };
-            self.rumoured.insert(me, LatestRumour { number, suspected: false, disproved: false });
-            return RumourEffect::Refuted { incarnation: number };
+            let incarnation = if mutant::is(Mutant::NEVER_REFUTES_SUSPICION) { incarnation } else { incarnation + 1 };
+            self.latest_rumours.insert(me, LatestRumour { incarnation, suspected: false, disproved: false });
+            return RumourEffect::Refuted { incarnation };
         }
-        let newer = known.is_none_or(|latest| {
-            let is_other = mutant::is(Mutant::ACCEPTS_OLD_RUMOURS) && suspected != latest.suspected;
-            is_other || (number, suspected) > (latest.number, latest.suspected)
+        let is_newer = known.is_none_or(|latest| {
+            let is_opposite = mutant::is(Mutant::ACCEPTS_OLD_RUMOURS) && suspected != latest.suspected;
+            is_opposite || (incarnation, suspected) > (latest.incarnation, latest.suspected)
         });
         // A node about which no rumour is known counts as alive with rumour number 0.
-        if !newer || (known.is_none() && number == 0 && !suspected) {
+        if !is_newer || (known.is_none() && incarnation == 0 && !suspected) {
             return RumourEffect::Unchanged;
         }
-        self.rumoured.insert(node, LatestRumour { number, suspected, disproved: false });
-        let is_news = if suspected { self.suspect(node) } else { self.clear(node) };
-        match (is_news, suspected) {
+        self.latest_rumours.insert(node, LatestRumour { incarnation, suspected, disproved: false });
+        let has_changed = if suspected { self.suspect(node) } else { self.clear(node) };
+        match (has_changed, suspected) {
             (false, _) => RumourEffect::Unchanged,
             (true, true) => RumourEffect::Suspected,
             (true, false) => RumourEffect::Trusted,
@@ -335,29 +337,29 @@ impl Detector {
         if let Some(arrivals) = self.arrivals_mut(peer) {
             arrivals.mark_seen(now);
         }
-        if let Some(latest) = self.rumoured.get_mut(&peer) {
+        if let Some(latest) = self.latest_rumours.get_mut(&peer) {
             latest.disproved |= latest.suspected;
         }
         self.clear(peer)
     }
 
-    fn record(&mut self, peer: NodeId) -> &mut Record {
-        self.filter |= bit_of(peer);
+    fn record(&mut self, peer: NodeId) -> &mut FailureRecord {
+        self.filter |= filter_bit(peer);
         self.records.entry(peer).or_default()
     }
 
     /// Forgets the peer's failures and suspicion. Returns whether the peer was suspected.
     #[inline(always)]
     fn clear(&mut self, peer: NodeId) -> bool {
-        self.filter & bit_of(peer) != 0 && self.remove_record(peer)
+        self.filter & filter_bit(peer) != 0 && self.remove_record(peer)
     }
 
     #[cold]
     fn remove_record(&mut self, peer: NodeId) -> bool {
         // The bit may have been set for another peer.
         let Some(record) = self.records.remove(&peer) else { return false };
-        if !self.records.keys().any(|&other| bit_of(other) == bit_of(peer)) {
-            self.filter &= !bit_of(peer);
+        if !self.records.keys().any(|&other| filter_bit(other) == filter_bit(peer)) {
+            self.filter &= !filter_bit(peer);
         }
         record.is_suspect
     }
@@ -379,7 +381,7 @@ mod tests {
     };
 
     #[test]
-    fn peers_that_share_a_bit_of_the_filter_are_told_apart() {
+    fn filter_collision_does_not_confuse_peers() {
         let (mut detector, other) = (Detector::default(), NodeId(PEER.0 + 64));
         assert!(detector.suspect(PEER) && detector.trusts(other) && detector.suspect(other));
         assert!(detector.mark_alive(SimTime::ZERO, PEER) && !detector.trusts(other) && !detector.is_quiescent());
@@ -387,20 +389,20 @@ mod tests {
     }
 
     #[test]
-    fn enough_failures_in_a_row_make_a_suspect_and_a_sign_of_life_clears_it() {
+    fn consecutive_timeouts_raise_suspicion_until_sign_of_life() {
         let config = Config::Local { failures: 2, retry_every: Span::from_secs(1) };
         let mut detector = Detector::default();
         assert!(!detector.on_timeout(&config, SimTime(1), PEER));
         assert!(detector.trusts(PEER));
         assert!(detector.on_timeout(&config, SimTime(2), PEER));
         assert!(!detector.trusts(PEER));
-        assert!(!detector.on_timeout(&config, SimTime(3), PEER), "it is a suspect already");
+        assert!(!detector.on_timeout(&config, SimTime(3), PEER), "already suspected");
         assert!(detector.mark_alive(SimTime(9), PEER));
         assert!(detector.trusts(PEER) && detector.is_quiescent());
     }
 
     #[test]
-    fn failures_must_be_in_a_row() {
+    fn sign_of_life_resets_failure_count() {
         let config = Config::Local { failures: 2, retry_every: Span::from_secs(1) };
         let mut detector = Detector::default();
         detector.on_timeout(&config, SimTime(1), PEER);
@@ -409,16 +411,16 @@ mod tests {
     }
 
     #[test]
-    fn timeouts_are_nothing_to_a_perfect_detector() {
+    fn perfect_detector_ignores_timeouts() {
         let mut detector = Detector::default();
-        for at in 0..10 {
-            assert!(!detector.on_timeout(&Config::Perfect, SimTime(at), PEER));
+        for time in 0..10 {
+            assert!(!detector.on_timeout(&Config::Perfect, SimTime(time), PEER));
         }
         assert!(detector.suspect(PEER) && !detector.trusts(PEER));
     }
 
     #[test]
-    fn a_peer_whose_heartbeats_stay_away_is_suspected_and_a_heartbeat_clears_it() {
+    fn missing_heartbeats_raise_suspicion_until_next_heartbeat() {
         let period = Span::from_secs(1);
         let config = Config::Phi {
             threshold: 8.0,
@@ -436,21 +438,21 @@ mod tests {
         }
         assert!(
             detector.check_heartbeats(&config, at(38), [PEER].into_iter()).is_empty(),
-            "18 periods are not enough for 8"
+            "phi is below 8 after 18 periods"
         );
         assert_eq!(detector.check_heartbeats(&config, at(39), [PEER].into_iter()), [PEER]);
-        assert!(!detector.on_timeout(&config, at(39), PEER), "it is a suspect already");
+        assert!(!detector.on_timeout(&config, at(39), PEER), "already suspected");
         detector.record_heartbeat(at(60), PEER, 2, 10);
         assert!(detector.mark_alive(at(60), PEER) && detector.trusts(PEER));
         assert_eq!(
             detector.check_heartbeats(&config, at(79), [PEER].into_iter()),
             [PEER],
-            "the time between two incarnations did not blunt it"
+            "the gap between incarnations must not raise the mean interval"
         );
     }
 
     #[test]
-    fn a_threshold_is_wrong_as_often_as_it_says_over_many_suspicions() {
+    fn false_suspicion_rate_matches_threshold() {
         // With exponential intervals, P(φ > 1 before the next heartbeat) = 10^-1. If the intervals that end a suspicion
         // were left out, the mean would keep shrinking. Other messages between two heartbeats must not shorten an
         // interval.
@@ -462,26 +464,26 @@ mod tests {
             longest_interval: None,
             heartbeats: HeartbeatMode::Direct,
         };
-        let mut draws = crate::kernel::rng::Stream::new(7, crate::kernel::rng::Purpose::Phase, 0);
+        let mut rng = crate::kernel::rng::Stream::new(7, crate::kernel::rng::Purpose::Phase, 0);
         let mut detector = Detector::default();
-        let (mut now, mut wrong, heartbeats) = (SimTime::ZERO, 0u32, 40_000u32);
+        let (mut now, mut false_suspicions, heartbeats) = (SimTime::ZERO, 0u32, 40_000u32);
         for number in 0..heartbeats {
-            let interval = Span((-crate::kernel::math::ln(1.0 - draws.unit()) * 1e9) as u64);
+            let interval = Span((-crate::kernel::math::ln(1.0 - rng.unit()) * 1e9) as u64);
             now += interval;
-            wrong += detector.check_heartbeats(&config, now, [PEER].into_iter()).len() as u32;
+            false_suspicions += detector.check_heartbeats(&config, now, [PEER].into_iter()).len() as u32;
             detector.record_heartbeat(now, PEER, 1, 1000);
             detector.mark_alive(now, PEER);
             if number % 4 == 0 {
                 detector.mark_alive(now + Span(1), PEER);
             }
         }
-        let share = f64::from(wrong) / f64::from(heartbeats);
+        let rate = f64::from(false_suspicions) / f64::from(heartbeats);
         // The tolerance is 4.5 standard errors, plus 1 % for the sampling error of the window's mean.
-        assert!((share - 0.1).abs() < 4.5 * (0.09f64 / f64::from(heartbeats)).sqrt() + 0.001, "{share}");
+        assert!((rate - 0.1).abs() < 4.5 * (0.09f64 / f64::from(heartbeats)).sqrt() + 0.001, "{rate}");
     }
 
     #[test]
-    fn a_sign_of_life_makes_no_interval_shorter() {
+    fn sign_of_life_does_not_shorten_heartbeat_interval() {
         let config = PHI;
         let at = |s: u64| SimTime::ZERO + Span::from_secs(s);
         let mut detector = Detector::default();
@@ -497,7 +499,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_never_sent_a_heartbeat_is_suspected_too() {
+    fn peer_without_any_heartbeat_is_suspected() {
         let config = PHI;
         let mut detector = Detector::default();
         let mut suspected = None;
@@ -513,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_denies_that_it_is_dead_and_the_denial_wins_everywhere() {
+    fn refutation_overrides_suspicion_at_all_nodes() {
         const ME: NodeId = NodeId(0);
         let config = Config::Gossiped { failures: 1, retry_every: Span::from_secs(1) };
         let (mut left, mut right, mut peer) = (Detector::default(), Detector::default(), Detector::default());
@@ -523,7 +525,7 @@ mod tests {
         assert_eq!(right.on_rumour(ME, sent[0]), RumourEffect::Suspected);
         assert_eq!(right.on_rumour(ME, sent[0]), RumourEffect::Unchanged);
         assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Refuted { incarnation: 1 });
-        assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Unchanged, "it is denied already");
+        assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Unchanged, "already refuted");
         let denial = peer.rumours()[0];
         assert_eq!(denial, Rumour { node: PEER, incarnation: 1, suspected: false });
         for detector in [&mut left, &mut right] {
@@ -541,23 +543,23 @@ mod tests {
     }
 
     #[test]
-    fn a_denial_of_a_later_incarnation_has_a_higher_number() {
+    fn refutation_number_increases_across_restarts() {
         const ME: NodeId = NodeId(0);
-        let suspicion = |number| Rumour { node: ME, incarnation: number, suspected: true };
+        let suspicion = |incarnation| Rumour { node: ME, incarnation, suspected: true };
         let mut detector = Detector::default();
         assert_eq!(detector.on_rumour(ME, suspicion(2)), RumourEffect::Refuted { incarnation: 3 });
         let mut restarted = Detector::new(ME, 3);
         assert_eq!(
             restarted.on_rumour(ME, suspicion(0)),
             RumourEffect::Unchanged,
-            "it was denied by the last incarnation"
+            "the previous incarnation refuted it"
         );
         assert_eq!(restarted.rumours(), detector.rumours());
         assert_eq!(restarted.on_rumour(ME, suspicion(3)), RumourEffect::Refuted { incarnation: 4 });
     }
 
     #[test]
-    fn what_was_disproved_here_is_not_passed_on_nor_believed_again() {
+    fn disproved_rumour_is_not_gossiped_or_accepted_again() {
         let config = Config::Gossiped { failures: 1, retry_every: Span::from_secs(1) };
         let mut detector = Detector::default();
         detector.on_timeout(&config, SimTime(1), PEER);

@@ -9,14 +9,17 @@ use crate::node::message::Message;
 use crate::protocol::policy::{Evidence, FailureDetector, PolicyContext};
 
 /// Calls this node's failure detection policy, which is created on first use.
-fn call<R>(cx: &mut Context, call: impl FnOnce(&mut (dyn FailureDetector + 'static), &mut PolicyContext) -> R) -> R {
+fn with_policy<R>(
+    cx: &mut Context,
+    f: impl FnOnce(&mut (dyn FailureDetector + 'static), &mut PolicyContext) -> R,
+) -> R {
     let config = &cx.shared.config;
     let policy = cx.memory.detector_policy.get_or_insert_with(|| {
-        let draws =
+        let rng =
             Stream::new(config.seed, Purpose::Detection, u64::from(cx.disk.incarnation) << 32 | u64::from(cx.id.0));
-        Box::new(config.detection.as_ref().expect("the detector has its policy").instantiate(draws))
+        Box::new(config.detection.as_ref().expect("a detection policy is configured").instantiate(rng))
     });
-    policy.call(cx.now, call)
+    policy.call(cx.now, f)
 }
 
 /// Reports a message from `peer` to the policy. Returns whether the peer is suspected and should now be trusted again.
@@ -26,15 +29,15 @@ pub fn on_message(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
         return false;
     }
     let evidence = if matches!(message, Message::Heartbeat { .. }) { Evidence::Heartbeat } else { Evidence::Message };
-    call(cx, |policy, cx| policy.observe(cx, peer, evidence));
-    !cx.trusts(peer) && !call(cx, |policy, cx| policy.suspects(cx, peer))
+    with_policy(cx, |policy, cx| policy.observe(cx, peer, evidence));
+    !cx.trusts(peer) && !with_policy(cx, |policy, cx| policy.suspects(cx, peer))
 }
 
 /// Reports to the policy that a peer has timed out or is down, and suspects the peer if the policy says so.
 pub fn on_failure(cx: &mut Context, peer: NodeId, evidence: Evidence) {
-    call(cx, |policy, cx| policy.observe(cx, peer, evidence));
+    with_policy(cx, |policy, cx| policy.observe(cx, peer, evidence));
     if cx.trusts(peer) {
-        review(cx, peer);
+        evaluate_peer(cx, peer);
     }
 }
 
@@ -43,15 +46,15 @@ pub fn on_failure(cx: &mut Context, peer: NodeId, evidence: Evidence) {
 pub fn evaluate_peers(cx: &mut Context) -> Vec<NodeId> {
     let placement = cx.placement();
     let me = cx.id;
-    let others = cx.memory.detector.suspects().filter(|&peer| !placement.ring.is_member(peer));
-    let mut peers: Vec<NodeId> = placement.ring.members().iter().copied().chain(others).collect();
-    peers.retain(|&peer| peer != me && !review(cx, peer) && !cx.trusts(peer));
+    let non_members = cx.memory.detector.suspects().filter(|&peer| !placement.ring.is_member(peer));
+    let mut peers: Vec<NodeId> = placement.ring.members().iter().copied().chain(non_members).collect();
+    peers.retain(|&peer| peer != me && !evaluate_peer(cx, peer) && !cx.trusts(peer));
     peers
 }
 
 /// Returns whether the policy suspects `peer`. A new suspicion is recorded, and starts the probes.
-fn review(cx: &mut Context, peer: NodeId) -> bool {
-    let is_suspect = call(cx, |policy, cx| policy.suspects(cx, peer));
+fn evaluate_peer(cx: &mut Context, peer: NodeId) -> bool {
+    let is_suspect = with_policy(cx, |policy, cx| policy.suspects(cx, peer));
     if is_suspect && cx.memory.detector.suspect(peer) {
         heartbeat::on_suspected(cx, peer);
         heartbeat::start_probing(cx);

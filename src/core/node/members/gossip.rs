@@ -3,7 +3,7 @@
 //!
 //! A node's history of changes is its *view*. In each round the node sends its view to a random peer in a request
 //! ([`GossipMessage::Tell`]). If the views differ, the peer replies with its own ([`GossipMessage::Answer`]), and both
-//! nodes keep the union. This file knows neither the ring that follows from a view nor the data.
+//! nodes keep the union. Deriving the ring from a view and moving data are left to other modules.
 //!
 //! | file | subject |
 //! |---|---|
@@ -49,7 +49,7 @@ pub(crate) struct Gossip {
     snapshot: Option<View>,
     /// The number of changes learnt in each recent round, newest last. Kept only in push mode, where it sets the size
     /// of messages.
-    learnt: VecDeque<u32>,
+    learnt_per_round: VecDeque<u32>,
     /// The random stream that chooses peers, created on first use. The stream continues after a restart.
     pub peers: Option<Box<Stream>>,
 }
@@ -85,7 +85,7 @@ impl Gossip {
         cx.stats.gossip_rounds += 1;
         let view = cx.disk.view.clone();
         let mode = cx.shared.config.membership.mode;
-        send(cx, peer, GossipMessage::Tell { view, entries: self.learnt.iter().sum(), mode, together });
+        send(cx, peer, GossipMessage::Tell { view, entries: self.learnt_per_round.iter().sum(), mode, together });
         rumours::send(cx, peer);
     }
 
@@ -96,10 +96,10 @@ impl Gossip {
             GossipMessage::Tell { view, mode, together, .. } => {
                 let difference = cx.disk.view.difference(&view);
                 if mode != GossipMode::Push {
-                    let (mine, lacking) = self.view_for_reply(cx, &view, difference, together);
+                    let (reply_view, lacking) = self.view_for_reply(cx, &view, difference, together);
                     let entries = lacking.mine + if mode == GossipMode::Pull { 0 } else { lacking.theirs };
                     if entries > 0 {
-                        let answer = GossipMessage::Answer { view: mine, entries };
+                        let answer = GossipMessage::Answer { view: reply_view, entries };
                         cx.out.send_to_node(from, op, Message::Gossip(Box::new(answer)));
                     }
                 }
@@ -169,73 +169,75 @@ mod tests {
     use crate::ring::agreement;
 
     #[test]
-    fn two_views_are_merged_by_one_message_and_its_answer() {
-        let mut world = MembershipSetup::new(4, 0).build();
+    fn request_and_reply_merge_both_views() {
+        let mut cluster = MembershipSetup::new(4, 0).build();
         let (mut left, mut right) = (Gossip::default(), Gossip::default());
-        let sent = world.outputs(0, |cx| {
-            assert!(left.on_admin(cx, Admin::Leave(NodeId(3))), "it has left");
-            assert!(!left.on_admin(cx, Admin::Leave(NodeId(3))), "it has left already");
+        let sent = cluster.outputs(0, |cx| {
+            assert!(left.on_admin(cx, Admin::Leave(NodeId(3))), "the leave changes the view");
+            assert!(!left.on_admin(cx, Admin::Leave(NodeId(3))), "a repeated leave is ignored");
             left.gossip_once(cx, Some(NodeId(1)));
         });
-        world.with_context(1, |cx| right.on_admin(cx, Admin::Leave(NodeId(2))));
+        cluster.with_context(1, |cx| right.on_admin(cx, Admin::Leave(NodeId(2))));
         let message = |outputs: Vec<Output>| match outputs.into_iter().next_back() {
             Some(Output::Send { message: Message::Gossip(gossip), .. }) => *gossip,
-            other => panic!("{other:?} is no gossip"),
+            other => panic!("{other:?} is not a gossip message"),
         };
         let (from, op) = (NodeId(0), OpId(7));
-        let answer = world.outputs(1, |cx| assert!(right.on_message(cx, from, op, message(sent))));
+        let answer = cluster.outputs(1, |cx| assert!(right.on_message(cx, from, op, message(sent))));
         let answer = message(answer.into_iter().filter(|output| matches!(output, Output::Send { .. })).collect());
         assert!(matches!(answer, GossipMessage::Answer { entries: 2, .. }), "each lacked one change: {answer:?}");
-        assert!(world.with_context(0, |cx| left.on_message(cx, NodeId(1), op, answer)));
-        assert_eq!(world.nodes[0].view(), world.nodes[1].view());
+        assert!(cluster.with_context(0, |cx| left.on_message(cx, NodeId(1), op, answer)));
+        assert_eq!(cluster.nodes[0].view(), cluster.nodes[1].view());
     }
 
     #[test]
-    fn a_join_is_known_to_all_after_a_few_rounds() {
-        let mut world = MembershipSetup::new(30, 1).build();
-        world.run_for(Span::from_secs(3));
-        world.admin(7, Admin::Join(NodeId(30)));
-        assert!(agreement(world.nodes.iter().map(|node| node.view())) < 1.0);
-        world.run_for(Span::from_secs(12));
-        assert_eq!(agreement(world.nodes.iter().map(|node| node.view())), 1.0);
-        assert_eq!(world.shared.changes.members(world.nodes[3].view()).len(), 31);
-        assert!(world.placement_of(3).is_in_force(30), "no key, nothing to move");
+    fn join_reaches_all_nodes_in_few_rounds() {
+        let mut cluster = MembershipSetup::new(30, 1).build();
+        cluster.run_for(Span::from_secs(3));
+        cluster.admin(7, Admin::Join(NodeId(30)));
+        assert!(agreement(cluster.nodes.iter().map(|node| node.view())) < 1.0);
+        cluster.run_for(Span::from_secs(12));
+        assert_eq!(agreement(cluster.nodes.iter().map(|node| node.view())), 1.0);
+        assert_eq!(cluster.shared.changes.members(cluster.nodes[3].view()).len(), 31);
+        assert!(cluster.placement_of(3).is_in_force(30), "no key, nothing to move");
     }
 
     #[test]
-    fn equal_views_cost_one_message_an_exchange() {
-        let mut world = MembershipSetup::new(10, 2).build();
-        world.run_for(Span::from_secs(10));
+    fn equal_views_need_no_reply() {
+        let mut cluster = MembershipSetup::new(10, 2).build();
+        cluster.run_for(Span::from_secs(10));
         let digests = (100, 100 * (48 + 96));
-        assert_eq!((world.sent, world.bytes), digests, "ten members, ten rounds; spares send nothing");
+        assert_eq!((cluster.sent, cluster.bytes), digests, "ten members, ten rounds; spares send nothing");
     }
 
     fn rounds_to_inform(nodes: u32, mode: GossipMode, seed: u64) -> u32 {
-        let mut plan = MembershipSetup::new(nodes, 0);
-        plan.seed = seed;
-        plan.membership.mode = mode;
-        plan.membership.rounds = Rounds::Together;
-        let mut world = plan.build();
-        world.run_for(Span::from_ms(500));
-        world.admin(0, Admin::Leave(NodeId(nodes - 1)));
+        let mut setup = MembershipSetup::new(nodes, 0);
+        setup.seed = seed;
+        setup.membership.mode = mode;
+        setup.membership.rounds = Rounds::Together;
+        let mut cluster = setup.build();
+        cluster.run_for(Span::from_ms(500));
+        cluster.admin(0, Admin::Leave(NodeId(nodes - 1)));
         for round in 1..60 {
-            world.run_for(Span::from_secs(1));
-            if world.nodes.iter().all(|node| node.view().contains(nodes)) {
+            cluster.run_for(Span::from_secs(1));
+            if cluster.nodes.iter().all(|node| node.view().contains(nodes)) {
                 return round;
             }
         }
-        panic!("the news has not reached all in 60 rounds");
+        panic!("the change did not reach all nodes in 60 rounds");
     }
 
     /// The table has the number of synchronous rounds until all nodes know a change, if each node contacts one peer per
     /// round. The values are means over 300 runs of an independent program. Models: Pittel 1987 (push), Karp et al.
     /// 2000 (push-pull).
     #[test]
-    fn rounds_that_begin_together_agree_with_the_synchronous_model() {
-        for (nodes, runs, table) in
+    fn synchronous_rounds_match_epidemic_model() {
+        for (nodes, runs, expected_means) in
             [(16, 60, [7.38, 6.23, 4.04]), (64, 30, [11.10, 8.95, 6.07]), (256, 12, [14.71, 11.47, 7.64])]
         {
-            for (mode, expected) in [GossipMode::Push, GossipMode::Pull, GossipMode::PushPull].into_iter().zip(table) {
+            for (mode, expected) in
+                [GossipMode::Push, GossipMode::Pull, GossipMode::PushPull].into_iter().zip(expected_means)
+            {
                 let rounds: Vec<f64> = (1..=runs).map(|seed| f64::from(rounds_to_inform(nodes, mode, seed))).collect();
                 let count = rounds.len() as f64;
                 let mean = rounds.iter().sum::<f64>() / count;
@@ -250,56 +252,57 @@ mod tests {
     }
 
     #[test]
-    fn two_rings_stay_apart_without_a_seed_and_meet_at_one() {
+    fn separate_rings_merge_only_through_seed() {
         for seeds in [vec![], vec![NodeId(0)]] {
             let healed = !seeds.is_empty();
-            let mut plan = MembershipSetup::new(3, 3);
-            plan.membership.seeds = seeds;
-            let mut world = plan.build();
-            world.preload_keys(200);
-            world.run_for(Span::from_secs(1));
+            let mut setup = MembershipSetup::new(3, 3);
+            setup.membership.seeds = seeds;
+            let mut cluster = setup.build();
+            cluster.preload_keys(200);
+            cluster.run_for(Span::from_secs(1));
             for node in [3, 4, 5] {
-                world.admin(3, Admin::Join(NodeId(node)));
-                world.run_for(Span::from_secs(1));
+                cluster.admin(3, Admin::Join(NodeId(node)));
+                cluster.run_for(Span::from_secs(1));
             }
-            world.run_for(Span::from_secs(60));
-            let members = |world: &TestCluster, node: usize| world.shared.changes.members(world.nodes[node].view());
+            cluster.run_for(Span::from_secs(60));
+            let members =
+                |cluster: &TestCluster, node: usize| cluster.shared.changes.members(cluster.nodes[node].view());
             let all: Vec<NodeId> = (0..6).map(NodeId).collect();
-            assert_eq!(members(&world, 0), if healed { &all[..] } else { &all[..3] });
-            assert_eq!(members(&world, 4), if healed { &all[..] } else { &all[3..] });
+            assert_eq!(members(&cluster, 0), if healed { &all[..] } else { &all[..3] });
+            assert_eq!(members(&cluster, 4), if healed { &all[..] } else { &all[3..] });
             for (node, ring) in [(0, &all[..3]), (4, &all[3..])] {
-                let placement = world.placement_of(node);
+                let placement = cluster.placement_of(node);
                 assert_eq!(placement.ring.members(), if healed { &all[..] } else { ring });
                 assert!(placement.pending.is_empty());
             }
             if healed {
-                world.assert_keys_on_owners(0);
+                cluster.assert_keys_on_owners(0);
             }
         }
     }
 
     #[test]
-    fn one_exchange_can_be_called_for() {
-        let mut plan = MembershipSetup::new(4, 0);
-        plan.membership.gossip_every = None;
-        let mut world = plan.build();
-        world.admin(0, Admin::Leave(NodeId(3)));
+    fn single_exchange_runs_on_demand() {
+        let mut setup = MembershipSetup::new(4, 0);
+        setup.membership.gossip_every = None;
+        let mut cluster = setup.build();
+        cluster.admin(0, Admin::Leave(NodeId(3)));
         let input =
             crate::node::outputs::Input::Run { task: crate::protocol::admin::Task::Gossip, with: Some(NodeId(2)) };
-        world.deliver(NodeId(0), input);
-        world.run_for(Span::from_secs(5));
-        let know: Vec<bool> = world.nodes.iter().map(|node| node.view().contains(4)).collect();
-        assert_eq!(know, [true, false, true, false]);
+        cluster.deliver(NodeId(0), input);
+        cluster.run_for(Span::from_secs(5));
+        let knows_change: Vec<bool> = cluster.nodes.iter().map(|node| node.view().contains(4)).collect();
+        assert_eq!(knows_change, [true, false, true, false]);
     }
 
     #[test]
-    fn a_view_survives_a_crash() {
-        let mut world = MembershipSetup::new(5, 1).build();
-        world.admin(1, Admin::Join(NodeId(5)));
-        world.crash(1, crate::protocol::disk::DiskFate::Kept);
-        world.restart(1);
-        assert!(world.nodes[1].view().contains(5));
-        world.run_for(Span::from_secs(15));
-        assert!(world.nodes.iter().all(|node| node.view().contains(5)));
+    fn view_survives_crash() {
+        let mut cluster = MembershipSetup::new(5, 1).build();
+        cluster.admin(1, Admin::Join(NodeId(5)));
+        cluster.crash(1, crate::protocol::disk::DiskFate::Kept);
+        cluster.restart(1);
+        assert!(cluster.nodes[1].view().contains(5));
+        cluster.run_for(Span::from_secs(15));
+        assert!(cluster.nodes.iter().all(|node| node.view().contains(5)));
     }
 }

@@ -18,7 +18,7 @@ use crate::protocol::policy::Evidence;
 
 /// How often a node with a heartbeat or ping detector tries to reconnect to a suspected peer, in runs where connections
 /// can be refused.
-const RECONNECT: Span = Span::from_secs(1);
+const RECONNECT_INTERVAL: Span = Span::from_secs(1);
 
 /// Records and reports that the failure detector has begun to suspect `peer`.
 pub fn on_suspected(cx: &mut Context, peer: NodeId) {
@@ -56,14 +56,14 @@ pub fn on_peer_shutdown(cx: &mut Context, peer: NodeId, incarnation: u32) {
     }
 }
 
-/// Whether a message proves that its sender is up. If so, the sender's announced shutdown is forgotten.
+/// Returns whether a message proves that its sender is up. If so, the sender's announced shutdown is forgotten.
 ///
 /// A message sent before a shutdown may arrive after the notice of that shutdown. After such a notice, only the answer
 /// to a probe, an `Announcement` or a heartbeat of a later incarnation clears the suspicion. If heartbeats are
 /// gossiped, only the answer to a probe ever does.
 #[inline(always)]
 pub fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
-    let shows = match (message, cx.memory.shut_down_peers.get(&peer)) {
+    let is_proof = match (message, cx.memory.shut_down_peers.get(&peer)) {
         (Message::Refused(_) | Message::ShuttingDown { .. }, _) => false,
         (Message::Announcement { .. }, _) => true,
         _ if ping::awaits_announcements(cx) && !cx.trusts(peer) => false,
@@ -73,10 +73,10 @@ pub fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) ->
         (_, None) => true,
         (_, Some(_)) => cx.trusts(peer),
     };
-    if shows && !cx.memory.shut_down_peers.is_empty() {
+    if is_proof && !cx.memory.shut_down_peers.is_empty() {
         cx.memory.shut_down_peers.remove(&peer);
     }
-    shows
+    is_proof
 }
 
 /// Reports to the failure detector that a peer has not answered in time, and starts probing if the peer is now
@@ -97,14 +97,14 @@ pub fn on_peer_timeout(cx: &mut Context, peer: NodeId) {
     }
 }
 
-/// The period at which suspected peers are probed, or `None` if the configuration needs no probes.
+/// Returns the period at which suspected peers are probed, or `None` if the configuration needs no probes.
 pub fn probe_period(config: &Config) -> Option<Span> {
     match config.detector {
         Detector::Local { retry_every, .. } | Detector::Gossiped { retry_every, .. } => Some(retry_every),
         Detector::Policy { every } => Some(every),
         // A non-member suspects a peer that refuses a connection, but gets no heartbeat or ping that would end the
         // suspicion. So it has to probe.
-        _ if config.coordination.crashed_peers != CrashVisibility::Silent => Some(RECONNECT),
+        _ if config.coordination.crashed_peers != CrashVisibility::Silent => Some(RECONNECT_INTERVAL),
         Detector::Phi { .. } | Detector::Ping { .. } | Detector::Perfect => None,
     }
 }
@@ -173,19 +173,19 @@ pub fn on_timer(cx: &mut Context) {
     cx.out.set_background_timer(heartbeat_every, BackgroundTimer::Heartbeat);
     let placement = cx.placement();
     let me = cx.id;
-    let watched = placement.monitored_nodes(cx.shared.config.monitors_joiners());
-    let is_watched = watched.binary_search(&me).is_ok();
-    let others = || watched.iter().copied().filter(move |&node| node != me);
+    let monitored = placement.monitored_nodes(cx.shared.config.monitors_joiners());
+    let is_monitored = monitored.binary_search(&me).is_ok();
+    let others = || monitored.iter().copied().filter(move |&node| node != me);
     if cx.shared.config.gossips_heartbeats() {
-        let mut peers = watched.to_vec();
-        if let Ok(position) = watched.binary_search(&me) {
+        let mut peers = monitored.to_vec();
+        if let Ok(position) = monitored.binary_search(&me) {
             peers.remove(position);
         }
         // A node outside the ring receives no heartbeats, so silence gives it no reason to suspect a peer.
-        if !counters::on_round(cx, &peers, heartbeat_every, is_watched) || !is_watched {
+        if !counters::on_round(cx, &peers, heartbeat_every, is_monitored) || !is_monitored {
             return;
         }
-    } else if is_watched {
+    } else if is_monitored {
         let op = cx.next_background_op();
         for peer in others() {
             cx.out.send_to_node(peer, op, Message::Heartbeat { life: cx.disk.incarnation });
@@ -216,76 +216,76 @@ mod tests {
         heartbeats: HeartbeatMode::Direct,
     };
 
-    fn suspects(world: &TestCluster, node: u32) -> Vec<u32> {
-        world.nodes[node as usize].suspects().map(|peer| peer.0).collect()
+    fn suspects(cluster: &TestCluster, node: u32) -> Vec<u32> {
+        cluster.nodes[node as usize].suspects().map(|peer| peer.0).collect()
     }
 
     #[test]
-    fn a_crashed_node_is_suspected_by_all_within_the_bound_and_nobody_else_is() {
+    fn only_crashed_node_is_suspected_within_bound() {
         let mut config = config(3);
         config.detector = PHI;
-        let mut world = TestCluster::new(config, 5, 10);
-        world.run_for(Span::from_secs(10));
-        assert!((0..5).all(|node| suspects(&world, node).is_empty()), "no loss, no false suspicion");
-        world.crash(3, DiskFate::Kept);
+        let mut cluster = TestCluster::new(config, 5, 10);
+        cluster.run_for(Span::from_secs(10));
+        assert!((0..5).all(|node| suspects(&cluster, node).is_empty()), "no loss, no false suspicion");
+        cluster.crash(3, DiskFate::Kept);
         // Depending on the timer's random offset, the last heartbeat may be almost an interval old when the node
         // crashes.
-        world.run_for(Span::from_ms(1_700));
+        cluster.run_for(Span::from_ms(1_700));
         assert!(
-            (0..5).all(|node| suspects(&world, node).is_empty()),
+            (0..5).all(|node| suspects(&cluster, node).is_empty()),
             "18 intervals without a heartbeat are not enough"
         );
         // Suspicion takes 18.42 intervals, plus up to one interval until the next check.
-        world.run_for(Span::from_ms(350));
+        cluster.run_for(Span::from_ms(350));
         for node in [0, 1, 2, 4] {
-            assert_eq!(suspects(&world, node), [3]);
+            assert_eq!(suspects(&cluster, node), [3]);
         }
-        world.restart(3);
-        world.run_for(Span::from_ms(150));
-        assert!((0..5).all(|node| suspects(&world, node).is_empty()), "a heartbeat clears it");
+        cluster.restart(3);
+        cluster.run_for(Span::from_ms(150));
+        assert!((0..5).all(|node| suspects(&cluster, node).is_empty()), "a heartbeat clears it");
     }
 
     #[test]
-    fn suspicion_spreads_by_gossip_and_the_suspect_denies_it() {
+    fn gossiped_suspicion_spreads_and_is_refuted() {
         let mut config = config(3);
         config.detector = Detector::Gossiped { failures: 1, retry_every: Span::from_secs(3_600) };
         config.membership.gossip_every = Some(Span::from_secs(1));
-        let mut world = TestCluster::new(config, 6, 12);
-        world.run_for(Span::from_ms(10));
+        let mut cluster = TestCluster::new(config, 6, 12);
+        cluster.run_for(Span::from_ms(10));
         // A request from node 0 to node 4 times out although node 4 is up.
-        let time_out = |world: &mut TestCluster| {
-            world.with_context(0, |cx| on_peer_timeout(cx, NodeId(4)));
+        let time_out = |cluster: &mut TestCluster| {
+            cluster.with_context(0, |cx| on_peer_timeout(cx, NodeId(4)));
         };
-        time_out(&mut world);
-        assert_eq!(suspects(&world, 0), [4]);
-        world.run_for(Span::from_secs(30));
-        assert!((0..6).all(|node| suspects(&world, node).is_empty()), "the denial has reached all");
-        assert!(world.total(|stats| stats.suspicions) >= 1);
+        time_out(&mut cluster);
+        assert_eq!(suspects(&cluster, 0), [4]);
+        cluster.run_for(Span::from_secs(30));
+        assert!((0..6).all(|node| suspects(&cluster, node).is_empty()), "the refutation has reached all nodes");
+        assert!(cluster.total(|stats| stats.suspicions) >= 1);
 
-        world.crash(4, DiskFate::Kept);
-        time_out(&mut world);
-        world.run_for(Span::from_secs(30));
+        cluster.crash(4, DiskFate::Kept);
+        time_out(&mut cluster);
+        cluster.run_for(Span::from_secs(30));
         for node in [0, 1, 2, 3, 5] {
-            assert_eq!(suspects(&world, node), [4], "it is down, and all know");
+            assert_eq!(suspects(&cluster, node), [4], "all nodes suspect the crashed node");
         }
-        world.restart(4);
-        world.run_for(Span::from_secs(30));
-        assert!((0..6).all(|node| suspects(&world, node).is_empty()), "it has denied it under a higher number");
+        cluster.restart(4);
+        cluster.run_for(Span::from_secs(30));
+        assert!((0..6).all(|node| suspects(&cluster, node).is_empty()), "the restarted node has refuted the suspicion");
     }
 
     #[test]
-    fn lost_heartbeats_below_the_threshold_make_no_suspect() {
+    fn heartbeat_loss_below_threshold_raises_no_suspicion() {
         let mut config = config(2);
         config.detector = PHI;
-        let mut world = TestCluster::new(config, 2, 2);
-        world.run_for(Span::from_secs(2));
-        let sent = world.sent;
+        let mut cluster = TestCluster::new(config, 2, 2);
+        cluster.run_for(Span::from_secs(2));
+        let sent = cluster.sent;
         for message in sent..sent + 30 {
-            world.faults.insert(message, MessageFault::Drop);
+            cluster.faults.insert(message, MessageFault::Drop);
         }
-        world.run_for(Span::from_secs(4));
-        assert_eq!(world.sent, sent + 80);
-        let suspected = world
+        cluster.run_for(Span::from_secs(4));
+        assert_eq!(cluster.sent, sent + 80);
+        let suspected = cluster
             .node_events
             .iter()
             .filter(|(_, _, node_event)| matches!(node_event, NodeEvent::Suspected { .. }))
@@ -294,10 +294,10 @@ mod tests {
     }
 
     #[test]
-    fn a_suspect_is_probed_once_a_period_however_often_it_was_suspected() {
-        let mut world = TestCluster::new(config(2), 2, 2);
+    fn repeated_suspicion_sets_at_most_one_probe_timer() {
+        let mut cluster = TestCluster::new(config(2), 2, 2);
         for _ in 0..5 {
-            let probes = world.with_context(0, |cx| {
+            let probes = cluster.with_context(0, |cx| {
                 on_peer_timeout(cx, NodeId(1));
                 cx.memory.detector.mark_alive(cx.now, NodeId(1));
                 on_peer_timeout(cx, NodeId(1));
@@ -305,7 +305,7 @@ mod tests {
                 cx.out.drain().filter(is_probe).count()
             });
             assert!(probes <= 1);
-            world.nodes[0].memory.detector.mark_alive(world.now, NodeId(1));
+            cluster.nodes[0].memory.detector.mark_alive(cluster.now, NodeId(1));
         }
     }
 }

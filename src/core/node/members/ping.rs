@@ -29,8 +29,8 @@ pub(crate) struct PingState {
     announces_at: SimTime,
 }
 
-/// Whether this node suspects a peer until the peer announces that it is up. False for a coordinator inside a client,
-/// which runs no ping rounds and probes instead.
+/// Returns whether this node suspects a peer until the peer announces that it is up. False for a coordinator inside a
+/// client, which runs no ping rounds and probes instead.
 pub fn awaits_announcements(cx: &Context) -> bool {
     cx.shared.config.detector.announces_within().is_some() && !cx.is_client_coordinator()
 }
@@ -103,9 +103,9 @@ pub fn on_timeout(cx: &mut Context) {
     let Detector::Ping { failures, .. } = cx.shared.config.detector else {
         unreachable!("only the ping detector waits for pings")
     };
-    let (began_at, peers) = cx.memory.pings.rounds.pop_front().expect("each timeout has its round of pings");
+    let (began_at, peers) = cx.memory.pings.rounds.pop_front().expect("each ping timeout belongs to a pending round");
     for peer in peers {
-        let is_silent = cx.memory.pings.answered_at.get(&peer).is_none_or(|&at| at < began_at);
+        let is_silent = cx.memory.pings.answered_at.get(&peer).is_none_or(|&answered_at| answered_at < began_at);
         if is_silent && cx.memory.detector.count_failure(peer, failures) {
             heartbeat::on_suspected(cx, peer);
         }

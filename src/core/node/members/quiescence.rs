@@ -42,7 +42,7 @@ impl QuiescentLinks {
         }
     }
 
-    /// Whether `node` is up, and no fault has recently affected the node or its links.
+    /// Returns whether `node` is up, and no fault has recently affected the node or its links.
     pub fn is_quiescent(&self, now: SimTime, node: NodeId) -> bool {
         self.nodes.get(node.index()).is_some_and(|faults| faults.active == 0 && faults.quiescent_at <= now)
     }

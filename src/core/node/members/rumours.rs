@@ -21,10 +21,10 @@ pub fn send(cx: &mut Context, peer: NodeId) {
 
 /// Replies to a peer's `rumours` with the rumours of this node that were not among them.
 pub fn reply(cx: &mut Context, from: NodeId, op: OpId, rumours: &[Rumour]) {
-    let mut mine = cx.memory.detector.rumours();
-    mine.retain(|rumour| !rumours.contains(rumour));
-    if !mine.is_empty() {
-        let message = GossipMessage::Rumours { rumours: mine, answers: true };
+    let mut unsent = cx.memory.detector.rumours();
+    unsent.retain(|rumour| !rumours.contains(rumour));
+    if !unsent.is_empty() {
+        let message = GossipMessage::Rumours { rumours: unsent, answers: true };
         cx.out.send_to_node(from, op, Message::Gossip(Box::new(message)));
     }
 }

@@ -24,42 +24,42 @@ use crate::ring::Placement;
 use crate::version::Siblings;
 
 /// How long after losing a segment a node keeps checking it for late writes, even if the segment is empty.
-const WATCH_FOR: Span = Span::from_secs(60);
+const WATCH_PERIOD: Span = Span::from_secs(60);
 /// How long a node first waits for the owner's reply about leftovers, the keys that it holds and no longer owns.
-/// The wait doubles with each retry, up to `RETRY_LAST`.
-const RETRY_FIRST: Span = Span::from_ms(1_900);
-const RETRY_LAST: Span = Span::from_secs(30);
+/// The wait doubles with each retry, up to `RETRY_DELAY_MAX`.
+const RETRY_DELAY_MIN: Span = Span::from_ms(1_900);
+const RETRY_DELAY_MAX: Span = Span::from_secs(30);
 
 /// The progress of handing over one segment that this node no longer owns.
 #[derive(Debug, Default)]
 pub(crate) struct Leftover {
     lost_at: SimTime,
     round: u32,
-    retry: Span,
+    retry_delay: Span,
     retry_at: SimTime,
     /// The keys, with their hashes, that were sent to the owners in the current round.
-    shown: Vec<(KeyId, u64)>,
-    /// The owners that have confirmed that they hold all keys in `shown`.
+    listed_keys: Vec<(KeyId, u64)>,
+    /// The owners that have confirmed that they hold all keys in `listed_keys`.
     confirmed_by: SmallVec<[NodeId; 4]>,
 }
 
 impl Leftover {
-    /// Whether the hashes of the remaining keys `left` must be sent to the owners now. If the keys have changed, a new
-    /// round starts immediately. Otherwise the current round is retried with exponential backoff.
-    fn is_due(&mut self, now: SimTime, left: Vec<(KeyId, u64)>, op_counter: &mut u32) -> bool {
-        if left != self.shown {
+    /// Returns whether the hashes of the `remaining` keys must be sent to the owners now. If the keys have changed, a
+    /// new round starts immediately. Otherwise the current round is retried with exponential backoff.
+    fn is_due(&mut self, now: SimTime, remaining: Vec<(KeyId, u64)>, op_counter: &mut u32) -> bool {
+        if remaining != self.listed_keys {
             // The counter survives crashes, so a reply to an earlier incarnation cannot match the new round.
             *op_counter += 1;
             self.round = *op_counter;
-            self.shown = left;
-            self.retry = RETRY_FIRST;
+            self.listed_keys = remaining;
+            self.retry_delay = RETRY_DELAY_MIN;
             self.confirmed_by.clear();
         } else if now < self.retry_at {
             return false;
         } else {
-            self.retry = Span((self.retry.0 * 2).min(RETRY_LAST.0));
+            self.retry_delay = Span((self.retry_delay.0 * 2).min(RETRY_DELAY_MAX.0));
         }
-        self.retry_at = now + self.retry;
+        self.retry_at = now + self.retry_delay;
         true
     }
 }
@@ -77,7 +77,7 @@ impl Leftovers {
 }
 
 impl Source {
-    /// Goes through the segments that this node no longer owns: drops the keys that were handed over, and sends the
+    /// Reviews the segments that this node no longer owns: drops the keys that were handed over, and sends the
     /// owners the hashes of the rest.
     pub fn review_leftovers(&mut self, cx: &mut Context) {
         if cx.shared.config.transfer.leftovers == config::LeftoverPolicy::Kept {
@@ -92,7 +92,11 @@ impl Source {
         // Empty segments are skipped until their watch ends. Most are empty, and a modulo ring has tens of thousands.
         let roots = cx.disk.roots(cx.shared);
         let needs_check = |(segment, leftover): (&SegmentId, &Leftover)| {
-            if roots.root(*segment) != 0 || cx.now.since(leftover.lost_at) > WATCH_FOR { Some(*segment) } else { None }
+            if roots.root(*segment) != 0 || cx.now.since(leftover.lost_at) > WATCH_PERIOD {
+                Some(*segment)
+            } else {
+                None
+            }
         };
         let segments: Vec<SegmentId> = cx.memory.ranges.leftovers.segments.iter().filter_map(needs_check).collect();
         for segment in segments {
@@ -105,30 +109,30 @@ impl Source {
         if may_gain(cx, placement, segment) {
             return;
         }
-        let left = self.drop_handed_over(cx, segment);
+        let remaining = self.drop_handed_over(cx, segment);
         let leftovers = &mut cx.memory.ranges.leftovers.segments;
-        let leftover = leftovers.get_mut(&segment).expect("its segment was listed just now");
-        if left.is_empty() {
-            if cx.now.since(leftover.lost_at) > WATCH_FOR {
+        let leftover = leftovers.get_mut(&segment).expect("the segment is a leftover");
+        if remaining.is_empty() {
+            if cx.now.since(leftover.lost_at) > WATCH_PERIOD {
                 leftovers.remove(&segment);
                 self.handed_over.remove(&segment);
             }
             return;
         }
-        if !leftover.is_due(cx.now, left, &mut cx.disk.background_op_count) {
+        if !leftover.is_due(cx.now, remaining, &mut cx.disk.background_op_count) {
             return;
         }
         let round = leftover.round;
-        let keys = leftover.shown.clone();
+        let keys = leftover.listed_keys.clone();
         let owners = placement.ring.replicas_of(segment, placement.ring.replicas());
         // The only owner that had not replied may have lost the range. Keys are dropped only when a reply arrives, so
         // all owners are asked again.
         if owners.iter().all(|owner| leftover.confirmed_by.contains(owner)) {
             leftover.confirmed_by.clear();
         }
-        let asked: SmallVec<[NodeId; 4]> =
+        let unconfirmed: SmallVec<[NodeId; 4]> =
             owners.iter().copied().filter(|owner| !leftover.confirmed_by.contains(owner)).collect();
-        for owner in asked {
+        for owner in unconfirmed {
             let message = LeftoverMessage::Show { segment, round, keys: keys.clone() };
             send(cx, owner, TransferMessage::Leftover(message));
         }
@@ -137,9 +141,9 @@ impl Source {
     /// Drops the keys of `segment` that have not changed since a receiver acknowledged them. Returns the remaining keys
     /// with their hashes.
     fn drop_handed_over(&mut self, cx: &mut Context, segment: SegmentId) -> Vec<(KeyId, u64)> {
-        let mut left = Vec::new();
+        let mut remaining = Vec::new();
         if cx.disk.roots(cx.shared).root(segment) == 0 {
-            return left;
+            return remaining;
         }
         let handed_over = self.handed_over.get(&segment);
         for &key in cx.shared.keys.keys_of(segment) {
@@ -152,17 +156,17 @@ impl Source {
                 cx.disk.retain_versions(cx.shared, key, Siblings::new());
                 cx.out.record_change(|| NodeEvent::Removed { key });
             } else {
-                left.push((key, hash));
+                remaining.push((key, hash));
             }
         }
-        left
+        remaining
     }
 
     /// Records that `owner` holds all leftover keys listed in `round`. Once every owner does, drops those keys from
     /// this node.
     pub fn on_owner_confirmed(&mut self, cx: &mut Context, owner: NodeId, segment: SegmentId, round: u32) {
         let placement = cx.placement();
-        let keeps = placement.ring.holds(cx.id, segment) || may_gain(cx, &placement, segment);
+        let must_keep = placement.ring.holds(cx.id, segment) || may_gain(cx, &placement, segment);
         let leftovers = &mut cx.memory.ranges.leftovers.segments;
         // A late reply may be about an earlier round, or about a segment that is no longer a leftover.
         let Some(leftover) = leftovers.get_mut(&segment).filter(|leftover| leftover.round == round) else { return };
@@ -170,11 +174,11 @@ impl Source {
             leftover.confirmed_by.push(owner);
         }
         let owners = placement.ring.replicas_of(segment, placement.ring.replicas());
-        if keeps || !owners.iter().all(|owner| leftover.confirmed_by.contains(owner)) {
+        if must_keep || !owners.iter().all(|owner| leftover.confirmed_by.contains(owner)) {
             return;
         }
         // A key that has changed since its hash was sent is kept, and goes into the next round.
-        for (key, hash) in std::mem::take(&mut leftover.shown) {
+        for (key, hash) in std::mem::take(&mut leftover.listed_keys) {
             if cx.disk.table.hash(key) == hash {
                 cx.disk.retain_versions(cx.shared, key, Siblings::new());
                 cx.out.record_change(|| NodeEvent::Removed { key });
@@ -184,7 +188,7 @@ impl Source {
     }
 }
 
-/// Whether a pending membership change may make this node an owner of `segment`. If so, the node must keep the
+/// Returns whether a pending membership change may make this node an owner of `segment`. If so, the node must keep the
 /// segment's data.
 fn may_gain(cx: &Context, placement: &Placement, segment: SegmentId) -> bool {
     placement.gaining.get(&segment).is_some_and(|gaining| gaining.contains(&cx.id))
@@ -213,8 +217,8 @@ impl Context<'_> {
 
 /// Sends `owner` the leftover keys that it requested, after storage has read them.
 pub(super) fn send_leftovers(cx: &mut Context, owner: NodeId, (segment, round): (SegmentId, u32), keys: Vec<KeyId>) {
-    let held = |key: KeyId| (key, Siblings::from(cx.disk.table.get(key)));
-    let keys = keys.into_iter().map(held).filter(|(_, held)| !held.is_empty()).collect();
+    let with_versions = |key: KeyId| (key, Siblings::from(cx.disk.table.get(key)));
+    let keys = keys.into_iter().map(with_versions).filter(|(_, siblings)| !siblings.is_empty()).collect();
     cx.out.reach(CoveragePoint::LeftoverHandedOver);
     send(cx, owner, TransferMessage::Leftover(LeftoverMessage::Give { segment, round, keys }));
 }
@@ -229,7 +233,7 @@ mod tests {
         let (mut leftover, mut op_counter) = (Leftover::default(), 8);
         let mut is_due = |now, hash| leftover.is_due(at(now), vec![(KeyId(1), hash)], &mut op_counter);
         assert!(is_due(0, 5) && !is_due(1_899, 5) && is_due(1_900, 5) && !is_due(5_699, 5) && is_due(5_700, 5));
-        assert!(is_due(5_701, 6), "it was written again");
+        assert!(is_due(5_701, 6), "a changed key is listed immediately");
         assert_eq!((leftover.round, op_counter), (10, 10));
     }
 }

@@ -42,13 +42,13 @@ pub enum LeftoverMessage {
     Give { segment: SegmentId, round: u32, keys: Vec<(KeyId, Siblings)> },
 }
 
-/// The size on the wire of these keys and their versions, in bytes.
+/// Returns the size on the wire of these keys and their versions, in bytes.
 pub(super) fn keys_bytes(keys: &[(KeyId, Siblings)]) -> u64 {
-    keys.iter().map(|(_, held)| KEY_BYTES + siblings_bytes(held)).sum()
+    keys.iter().map(|(_, siblings)| KEY_BYTES + siblings_bytes(siblings)).sum()
 }
 
 impl TransferMessage {
-    /// The size of the message on the wire, in bytes.
+    /// Returns the size of the message on the wire, in bytes.
     pub fn bytes(&self) -> u64 {
         match self {
             TransferMessage::Offer { segments, .. } => 16 + 5 * segments.len() as u64,
@@ -74,7 +74,7 @@ pub(super) fn send(cx: &mut Context, to: NodeId, message: TransferMessage) {
 pub(super) fn send_with_id(cx: &mut Context, (op, attempt): (OpId, u16), to: NodeId, message: TransferMessage) {
     match &message {
         TransferMessage::Batch { keys, .. } => cx.out.record_change(|| {
-            let hash = |(key, held): &(KeyId, Siblings)| (*key, entry_hash(*key, versions_hash(held)));
+            let hash = |(key, siblings): &(KeyId, Siblings)| (*key, entry_hash(*key, versions_hash(siblings)));
             NodeEvent::HandingOver { keys: keys.iter().map(hash).collect() }
         }),
         TransferMessage::Leftover(LeftoverMessage::Show { keys, .. }) => {

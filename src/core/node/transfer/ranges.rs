@@ -25,15 +25,15 @@ pub(crate) struct RangeOwnership {
 }
 
 impl RangeOwnership {
-    /// Whether this node takes responsibility for writes to `segment`: it owns the segment by its current ring, or it
-    /// still hands the segment's data over to the owners.
+    /// Returns whether this node takes responsibility for writes to `segment`: it owns the segment by its current ring,
+    /// or it still hands the segment's data over to the owners.
     #[inline]
     pub fn is_responsible_for(&self, me: NodeId, segment: SegmentId) -> bool {
         // A process that has just started has no ring yet, and will scan all its keys for leftovers when it gets one.
         self.ring.as_ref().is_none_or(|ring| ring.holds(me, segment)) || self.leftovers.segments.contains_key(&segment)
     }
 
-    /// Whether this node knows a ring, and is not an owner of `segment` in that ring.
+    /// Returns whether this node knows a ring, and is not an owner of `segment` in that ring.
     pub fn is_owned_elsewhere(&self, me: NodeId, segment: SegmentId) -> bool {
         self.ring.as_ref().is_some_and(|ring| !ring.holds(me, segment))
     }
@@ -55,13 +55,13 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
     match before {
         Some(before) if Rc::ptr_eq(&before, ring) => {}
         Some(before) => {
-            let difference = cx.shared.differences.get_or_compute(cx.id, &cx.shared.layout, &before, ring);
-            cx.stats.trees_rebuilt += u64::from(difference.trees_rebuilt);
-            for segment in difference.lost {
+            let diff = cx.shared.differences.get_or_compute(cx.id, &cx.shared.layout, &before, ring);
+            cx.stats.trees_rebuilt += u64::from(diff.trees_rebuilt);
+            for segment in diff.lost {
                 leftovers.add(segment, cx.now);
                 cx.disk.former_segments.insert(segment);
             }
-            for segment in difference.gained {
+            for segment in diff.gained {
                 leftovers.segments.remove(&segment);
             }
             // The node may hold data of a segment that it owns in neither ring. It was a pending replica until another
@@ -88,8 +88,8 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
 }
 
 impl Context<'_> {
-    /// Whether this node has given up the range of `key`. The node may have dropped its copy, so its reply must not
-    /// count as an owner's.
+    /// Returns whether this node has given up the range of `key`. The node may have dropped its copy, so its reply must
+    /// not count as an owner's.
     #[inline(always)]
     pub fn has_released_range(&mut self, key: KeyId) -> bool {
         !self.disk.former_segments.is_empty() && self.is_former_owner(self.shared.keys.segment(key))
@@ -115,8 +115,8 @@ impl Context<'_> {
         self.disk.ready_steps.push(Rc::clone(step));
     }
 
-    /// Whether this node has announced that it has received `segment`, for a membership step that it still sees as
-    /// pending. Other nodes may already consider that step in force, even if this node has turned to another step.
+    /// Returns whether this node has announced that it has received `segment`, for a membership step that it still sees
+    /// as pending. Other nodes may already consider that step in force, even if this node has turned to another step.
     pub(super) fn has_announced_ready(&self, placement: &Placement, segment: SegmentId) -> bool {
         self.disk.ready_steps.iter().any(|step| {
             step.changes.iter().all(|change| placement.pending.contains(change))

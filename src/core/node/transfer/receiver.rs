@@ -48,13 +48,13 @@ pub(super) struct Batch {
 #[derive(Debug, Default)]
 pub(super) struct IncomingSegment {
     pub has_arrived: bool,
-    /// It is not requested before this time.
+    /// The earliest time at which the segment may be requested.
     due_at: SimTime,
     /// The node that was confirmed as the segment's source. `request` is the number of that confirmation.
     pub source: Option<NodeId>,
     request: u32,
     /// When the segment was last requested, or its transfer last showed progress. The source's timeout runs from then.
-    seen_at: SimTime,
+    last_progress_at: SimTime,
     /// The nodes that have offered the segment. The flag marks a preferred source, usually one that loses the segment.
     offers: SmallVec<[(NodeId, bool); 3]>,
     /// The sources that have sent the whole segment. This matters when a segment must be streamed from several
@@ -65,19 +65,19 @@ pub(super) struct IncomingSegment {
 }
 
 impl IncomingSegment {
-    fn add_offer(&mut self, from: NodeId, gives_up: bool) {
+    fn add_offer(&mut self, from: NodeId, is_preferred: bool) {
         if !self.offers.iter().any(|&(node, _)| node == from) && !self.sent_by.contains(&from) {
-            self.offers.push((from, gives_up));
+            self.offers.push((from, is_preferred));
         }
     }
 
     /// Chooses the segment's source among the offers. A node that loses the segment is preferred, since it must hand
-    /// its data over in any case. Failing that, the first offer is taken if `others_will_do` returns true.
-    fn best_offer(&self, others_will_do: impl FnOnce() -> bool) -> Option<NodeId> {
-        let best = self.offers.iter().find(|(_, gives_up)| *gives_up);
+    /// its data over in any case. Failing that, the first offer is taken if `accept_any` returns true.
+    fn best_offer(&self, accept_any: impl FnOnce() -> bool) -> Option<NodeId> {
+        let best = self.offers.iter().find(|(_, is_preferred)| *is_preferred);
         match (best, self.offers.first()) {
             (Some(&(node, _)), _) => Some(node),
-            (None, Some(&(node, _))) if others_will_do() => Some(node),
+            (None, Some(&(node, _))) if accept_any() => Some(node),
             (None, _) => None,
         }
     }
@@ -87,11 +87,11 @@ impl IncomingSegment {
 #[derive(Debug, Default)]
 pub(super) struct Receiver {
     /// When this node started to work on the current membership change.
-    since: SimTime,
+    started_at: SimTime,
     pub incoming: BTreeMap<SegmentId, IncomingSegment>,
-    /// The number of segments that have not yet arrived in full, and one more until `last_tick`.
+    /// The number of segments that have not yet arrived in full, plus one until `last_tick` has passed.
     pub missing: u32,
-    /// When the last handoff of the change begins, until that has passed.
+    /// When the change's last scheduled handoff begins. Cleared once that time has passed.
     last_tick: Option<SimTime>,
     /// The index of the next expected batch, by source and stream.
     expected: Map<(NodeId, u32), u32>,
@@ -104,7 +104,7 @@ impl Receiver {
     pub fn reset(&mut self, now: SimTime) {
         self.incoming.clear();
         self.missing = 0;
-        self.since = now;
+        self.started_at = now;
         self.last_tick = None;
     }
 
@@ -121,14 +121,14 @@ impl Receiver {
                 cx.now + schedule.as_ref().map_or(Span::ZERO, |schedule| schedule.start_offset(moved.segment, cx.id));
             self.incoming.insert(
                 moved.segment,
-                IncomingSegment { has_arrived, due_at, seen_at: cx.now, ..IncomingSegment::default() },
+                IncomingSegment { has_arrived, due_at, last_progress_at: cx.now, ..IncomingSegment::default() },
             );
         }
     }
 
     /// Returns whether the last tick has just passed, and nothing else is missing.
     pub fn complete_on_last_tick(&mut self, now: SimTime) -> bool {
-        let has_passed = self.last_tick.take_if(|at| *at <= now).is_some();
+        let has_passed = self.last_tick.take_if(|time| *time <= now).is_some();
         self.missing -= u32::from(has_passed);
         has_passed && self.missing == 0
     }
@@ -137,29 +137,31 @@ impl Receiver {
     /// progress. Segments without a confirmed source are included, since any node may be streaming those unasked.
     pub fn on_progress(&mut self, now: SimTime, from: NodeId) {
         self.heard_at.insert(from, now);
-        for incoming in self.incoming.values_mut().filter(|i| i.source.is_none_or(|source| source == from)) {
-            incoming.seen_at = now;
+        for incoming in
+            self.incoming.values_mut().filter(|incoming| incoming.source.is_none_or(|source| source == from))
+        {
+            incoming.last_progress_at = now;
         }
     }
 
-    fn waiting_for(&mut self, segment: SegmentId) -> Option<&mut IncomingSegment> {
+    fn pending_segment(&mut self, segment: SegmentId) -> Option<&mut IncomingSegment> {
         self.incoming.get_mut(&segment).filter(|incoming| !incoming.has_arrived)
     }
 
     pub fn on_offer(&mut self, cx: &mut Context, step: &RingTransition, from: NodeId, segments: &[(SegmentId, bool)]) {
         self.heard_at.insert(from, cx.now);
         let mut unconfirmed: BTreeMap<u32, Vec<SegmentId>> = BTreeMap::new();
-        for &(segment, gives_up) in segments {
+        for &(segment, loses_segment) in segments {
             let wanted = self.wanted_sources(cx, step, segment);
             let nearest = self.nearest_source(cx, step, segment);
-            let Some(incoming) = self.waiting_for(segment) else { continue };
+            let Some(incoming) = self.pending_segment(segment) else { continue };
             if incoming.source == Some(from) {
                 // The source has missed the confirmation, or has restarted since, so the confirmation is repeated.
                 unconfirmed.entry(incoming.request).or_default().push(segment);
             }
             if nearest.map_or(wanted.is_empty() || wanted.contains(&from), |nearest| nearest == from) {
                 // The nearest replica counts as a preferred source, because no better offer will come.
-                incoming.add_offer(from, gives_up || nearest.is_some());
+                incoming.add_offer(from, loses_segment || nearest.is_some());
             }
         }
         for (request, segments) in unconfirmed {
@@ -177,9 +179,9 @@ impl Receiver {
     ) {
         self.heard_at.insert(from, cx.now);
         for &segment in segments {
-            let Some(incoming) = self.waiting_for(segment) else { continue };
+            let Some(incoming) = self.pending_segment(segment) else { continue };
             match incoming.source {
-                Some(source) if source == from => incoming.seen_at = cx.now,
+                Some(source) if source == from => incoming.last_progress_at = cx.now,
                 Some(_) => {}
                 // This node has restarted and forgotten that it asked `from` for the range. That `from` is still
                 // sending counts as a new offer to be the source.
@@ -192,17 +194,19 @@ impl Receiver {
     /// Confirms a source for each segment that has none and whose best offer is good enough.
     fn confirm(&mut self, cx: &mut Context, step: &RingTransition) {
         let best_source_wait = if cx.shared.config.moves_bulk { BEST_SOURCE_WAIT_BULK } else { BEST_SOURCE_WAIT };
-        let is_urgent = cx.now.since(self.since) >= best_source_wait;
+        let wait_expired = cx.now.since(self.started_at) >= best_source_wait;
         let request = cx.disk.background_op_count + 1;
         let mut chosen: BTreeMap<NodeId, Vec<SegmentId>> = BTreeMap::new();
-        for (&segment, incoming) in
-            self.incoming.iter_mut().filter(|(_, i)| !i.has_arrived && i.source.is_none() && i.due_at <= cx.now)
+        for (&segment, incoming) in self
+            .incoming
+            .iter_mut()
+            .filter(|(_, incoming)| !incoming.has_arrived && incoming.source.is_none() && incoming.due_at <= cx.now)
         {
-            let nobody_gives_up = || step.segment_move(segment).is_none_or(|moved| moved.losers.is_empty());
-            let Some(source) = incoming.best_offer(|| is_urgent || nobody_gives_up()) else { continue };
+            let has_no_loser = || step.segment_move(segment).is_none_or(|moved| moved.losers.is_empty());
+            let Some(source) = incoming.best_offer(|| wait_expired || has_no_loser()) else { continue };
             incoming.source = Some(source);
             incoming.request = request;
-            incoming.seen_at = cx.now;
+            incoming.last_progress_at = cx.now;
             chosen.entry(source).or_default().push(segment);
         }
         for (source, segments) in chosen {
@@ -210,7 +214,7 @@ impl Receiver {
         }
     }
 
-    /// The index of the next batch that this node expects in the given stream of the source `from`.
+    /// Returns the index of the next batch that this node expects in the given stream of the source `from`.
     pub fn next_batch_index(&self, from: NodeId, stream: u32) -> u32 {
         self.expected.get(&(from, stream)).copied().unwrap_or(0)
     }
@@ -223,18 +227,18 @@ impl Receiver {
 
     /// Records that a batch for `step` has been stored. Returns whether the batch completed the last missing segment.
     pub fn on_stored(&mut self, cx: &mut Context, step: &RingTransition, batch: &Batch) -> bool {
-        for (key, held) in &batch.keys {
+        for (key, siblings) in &batch.keys {
             // A node that had announced its readiness before a restart tracks no incoming segments.
             if let Some(incoming) = self.incoming.get_mut(&cx.shared.keys.segment(*key)) {
                 incoming.keys += 1;
-                incoming.bytes += siblings_bytes(held);
+                incoming.bytes += siblings_bytes(siblings);
             }
         }
         let before = self.missing;
         for &segment in &batch.completed_segments {
             let wanted = self.wanted_sources(cx, step, segment);
             // Another source may have completed the segment first.
-            let Some(incoming) = self.waiting_for(segment) else { continue };
+            let Some(incoming) = self.pending_segment(segment) else { continue };
             incoming.sent_by.push(batch.from);
             if wanted.iter().any(|node| !incoming.sent_by.contains(node)) {
                 incoming.source.take_if(|source| *source == batch.from);
@@ -251,13 +255,13 @@ impl Receiver {
     }
 
     fn is_silent(&self, now: SimTime, node: NodeId) -> bool {
-        let heard_at = self.heard_at.get(&node).map_or(self.since, |&at| at.max(self.since));
+        let heard_at = self.heard_at.get(&node).map_or(self.started_at, |&time| time.max(self.started_at));
         now.since(heard_at) >= REMOVED_SOURCE_TIMEOUT
     }
 
-    /// The replicas that must each send `segment`, if the node that loses it cannot and `Sources::All` is configured:
-    /// the live owners in this node's region, or all live owners if the region has none. Otherwise the list is empty,
-    /// and any one source suffices.
+    /// Returns the replicas that must each send `segment`, if the node that loses it cannot and `StreamSources::All` is
+    /// configured: the live owners in this node's region, or all live owners if the region has none. Otherwise the list
+    /// is empty, and any one source suffices.
     fn wanted_sources(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
         if cx.shared.config.transfer.sources != StreamSources::All || !self.is_orphaned(cx, step, segment) {
             return SmallVec::new();
@@ -271,27 +275,27 @@ impl Receiver {
         live
     }
 
-    /// The nearest live owner of `segment`, which is its only acceptable source if the node that loses it cannot send
-    /// it and `Sources::Nearest` is configured. Returns `None` in all other cases.
+    /// Returns the nearest live owner of `segment`, which is its only acceptable source if the node that loses it
+    /// cannot send it and `StreamSources::Nearest` is configured. Returns `None` in all other cases.
     fn nearest_source(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> Option<NodeId> {
         if cx.shared.config.transfer.sources != StreamSources::Nearest || !self.is_orphaned(cx, step, segment) {
             return None;
         }
-        let remoteness = |node: &NodeId| cx.shared.geography.proximity_key(cx.id, OpId::background(cx.id, 0), *node).0;
-        self.live_owners(cx, step, segment).into_iter().filter(|node| *node != cx.id).min_by_key(remoteness)
+        let distance = |node: &NodeId| cx.shared.geography.proximity_key(cx.id, OpId::background(cx.id, 0), *node).0;
+        self.live_owners(cx, step, segment).into_iter().filter(|node| *node != cx.id).min_by_key(distance)
     }
 
-    /// Whether the node that loses `segment` will not stream it, because that node is being replaced, or is being
-    /// removed while it is down.
+    /// Returns whether the node that loses `segment` will not stream it, because that node is being replaced, or is
+    /// being removed while it is down.
     fn is_orphaned(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> bool {
-        let sends = |&loser: &NodeId| cx.trusts(loser) && !self.is_silent(cx.now, loser);
-        replaces(cx, step)
+        let can_send = |&loser: &NodeId| cx.trusts(loser) && !self.is_silent(cx.now, loser);
+        is_replacement(cx, step)
             || step
                 .segment_move(segment)
-                .is_some_and(|moved| !moved.losers.is_empty() && !moved.losers.iter().any(sends))
+                .is_some_and(|moved| !moved.losers.is_empty() && !moved.losers.iter().any(can_send))
     }
 
-    /// The owners of `segment` before `step` that are not suspected, silent or being removed, in ring order.
+    /// Returns the owners of `segment` before `step` that are not suspected, silent or being removed, in ring order.
     fn live_owners(&self, cx: &Context, step: &RingTransition, segment: SegmentId) -> SmallVec<[NodeId; 4]> {
         let is_live = |&node: &NodeId| {
             cx.trusts(node) && !self.is_silent(cx.now, node) && !cx.shared.changes.is_removed(&cx.disk.view, node)
@@ -308,22 +312,22 @@ impl Receiver {
         let Some(before) = &step.before else { return false };
         let is_gone =
             |&node: &NodeId| self.is_silent(cx.now, node) && cx.shared.changes.is_removed(&cx.disk.view, node);
-        let mut over = Vec::new();
+        let mut abandoned = Vec::new();
         for (&segment, incoming) in self.incoming.iter().filter(|(_, incoming)| !incoming.has_arrived) {
             let are_all_gone = before.replicas_of(segment, before.replicas()).iter().all(is_gone);
             let have_all_sent = !are_all_gone
                 && !incoming.sent_by.is_empty()
                 && self.wanted_sources(cx, step, segment).iter().all(|node| incoming.sent_by.contains(node));
             if are_all_gone || have_all_sent {
-                over.push(segment);
+                abandoned.push(segment);
             }
         }
 
-        for &segment in &over {
-            self.waiting_for(segment).expect("it was found so").has_arrived = true;
+        for &segment in &abandoned {
+            self.pending_segment(segment).expect("the segment is still missing").has_arrived = true;
             self.missing -= 1;
         }
-        !over.is_empty() && self.missing == 0
+        !abandoned.is_empty() && self.missing == 0
     }
 
     /// Replaces sources that have timed out. The sources in `being_stored` are exempt, because this node is still
@@ -333,37 +337,40 @@ impl Receiver {
             self.on_progress(cx.now, from);
         }
         let config = cx.shared.config.transfer;
-        let is_late = |i: &IncomingSegment| !i.has_arrived && cx.now.since(i.seen_at) >= SOURCE_TIMEOUT;
+        let is_late = |incoming: &IncomingSegment| {
+            !incoming.has_arrived && cx.now.since(incoming.last_progress_at) >= SOURCE_TIMEOUT
+        };
         for (&segment, incoming) in self.incoming.iter_mut().filter(|(_, incoming)| is_late(incoming)) {
-            let given_up = incoming.source.take();
-            if given_up.is_some() {
+            let timed_out = incoming.source.take();
+            if timed_out.is_some() {
                 cx.out.reach(CoveragePoint::DonorGivenUp);
             }
-            incoming.offers.retain(|(node, _)| Some(*node) != given_up);
+            incoming.offers.retain(|(node, _)| Some(*node) != timed_out);
             if !config.confirm {
                 let before = step.before.as_ref().expect("an incoming segment has previous owners");
                 // Sources stream unasked in this mode, but the stream was lost. From now on this node requests the
                 // segment from its previous owners, round robin.
                 let owners = before.replicas_of(segment, before.replicas());
-                let after = owners.iter().position(|&node| Some(node) == given_up).map_or(0, |place| place + 1);
-                let next = (0..owners.len()).map(|i| owners[(after + i) % owners.len()]).find(|&node| node != cx.id);
+                let start = owners.iter().position(|&node| Some(node) == timed_out).map_or(0, |index| index + 1);
+                let next =
+                    (0..owners.len()).map(|offset| owners[(start + offset) % owners.len()]).find(|&node| node != cx.id);
                 incoming.offers = next.map(|node| (node, true)).into_iter().collect();
-                incoming.seen_at = cx.now;
+                incoming.last_progress_at = cx.now;
             }
         }
         self.confirm(cx, step);
     }
 }
 
-fn replaces(cx: &Context, step: &RingTransition) -> bool {
+fn is_replacement(cx: &Context, step: &RingTransition) -> bool {
     step.changes.iter().any(|&change| cx.shared.changes.get(change).kind.is_replacement())
 }
 
 /// Stores the versions of transferred keys, and counts the keys and bytes in the node's statistics.
 pub(super) fn store_keys(cx: &mut Context, keys: &[(KeyId, Siblings)]) {
-    for (key, held) in keys {
+    for (key, siblings) in keys {
         let mut is_new = false;
-        for version in held.iter() {
+        for version in siblings.iter() {
             is_new |= cx.apply_from(*key, version, AppliedBy::Transfer);
         }
         cx.stats.moved_keys += 1;
@@ -377,7 +384,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_node_that_loses_a_segment_is_the_best_source() {
+    fn node_losing_segment_is_preferred_source() {
         let mut incoming = IncomingSegment::default();
         assert_eq!(incoming.best_offer(|| true), None);
         incoming.add_offer(NodeId(1), false);

@@ -91,19 +91,19 @@ impl Stream {
     fn plan_batch(&mut self, shared: &Shared, table: &Table) -> BatchPlan {
         let mut plan = BatchPlan { keys: Vec::new(), done: Vec::new(), bytes: 0 };
         while let Some(&segment) = self.segments.front() {
-            let left = self.keys.get_or_insert_with(|| shared.keys.keys_of(segment).iter().copied().collect());
+            let remaining = self.keys.get_or_insert_with(|| shared.keys.keys_of(segment).iter().copied().collect());
             while plan.bytes < shared.config.transfer.batch
-                && let Some(key) = left.pop_front()
+                && let Some(key) = remaining.pop_front()
             {
-                let held = table.get(key);
-                if !held.is_empty() {
-                    plan.bytes += wire_bytes(held);
+                let versions = table.get(key);
+                if !versions.is_empty() {
+                    plan.bytes += wire_bytes(versions);
                     plan.keys.push(key);
                 }
             }
-            if !left.is_empty() {
+            if !remaining.is_empty() {
                 if mutant::is(Mutant::SKIPS_KEY_AFTER_BATCH) {
-                    left.pop_front();
+                    remaining.pop_front();
                 }
                 break;
             }
@@ -128,8 +128,8 @@ impl Stream {
         Some(flight)
     }
 
-    /// Whether the batch in flight has timed out and must be sent again. If so, the timeout is doubled, because on a
-    /// slow link every further copy would delay the acknowledgement even more.
+    /// Returns whether the batch in flight has timed out and must be sent again. If so, the timeout is doubled, because
+    /// on a slow link every further copy would delay the acknowledgement even more.
     fn is_late(&mut self, now: SimTime) -> bool {
         let is_late =
             self.flight.as_ref().is_some_and(|flight| now.since(flight.last_activity_at) >= self.resend_after);
@@ -177,12 +177,12 @@ pub(super) fn offers(cx: &Context, step: &RingTransition) -> BTreeMap<NodeId, Ve
     offers
 }
 
-/// The size on the wire of one key with the versions `held`, in bytes.
-fn wire_bytes(held: &[Version]) -> u64 {
-    KEY_BYTES + held.iter().map(Version::wire_bytes).sum::<u64>()
+/// Returns the size on the wire of one key with the versions `versions`, in bytes.
+fn wire_bytes(versions: &[Version]) -> u64 {
+    KEY_BYTES + versions.iter().map(Version::wire_bytes).sum::<u64>()
 }
 
-/// The rate at which this node may stream, in bytes per second. `None` means no throttle.
+/// Returns the rate at which this node may stream, in bytes per second. `None` means no throttle.
 fn rate(cx: &Context) -> Option<f64> {
     cx.shared.config.transfer.throttle.map(|throttle| throttle / cx.hardware.stream_stretch)
 }
@@ -230,9 +230,9 @@ impl Source {
     /// Sends a progress report to each receiver whose stream waits for the throttle, so that the receiver does not
     /// replace this source. If transfers are confirmed, `offer` does this instead.
     pub fn report_throttled_streams(&self, cx: &mut Context) {
-        for (&number, stream) in &self.streams {
+        for (&stream_id, stream) in &self.streams {
             if stream.reading.is_none() && stream.flight.is_none() {
-                cx.report_progress(stream.receiver, OpId::background(cx.id, number));
+                cx.report_progress(stream.receiver, OpId::background(cx.id, stream_id));
             }
         }
     }
@@ -269,21 +269,21 @@ impl Source {
                 keys.filter(|&&key| !cx.disk.table.get(key).is_empty()).count() as u64
             }
         };
-        let number = cx.next_background_op().number();
-        self.streams.insert(number, Stream::new(receiver, request, step.to, segments));
-        self.resume(cx, number)
+        let stream_id = cx.next_background_op().number();
+        self.streams.insert(stream_id, Stream::new(receiver, request, step.to, segments));
+        self.resume(cx, stream_id)
     }
 
-    /// Returns the storage task that reads the next batch of stream `number`. Returns `None` if the stream is busy, or
-    /// must wait for the throttle, in which case a timer is set.
-    pub fn resume(&mut self, cx: &mut Context, number: u32) -> Option<Task> {
+    /// Returns the storage task that reads the next batch of stream `stream_id`. Returns `None` if the stream is busy,
+    /// or must wait for the throttle, in which case a timer is set.
+    pub fn resume(&mut self, cx: &mut Context, stream_id: u32) -> Option<Task> {
         // The stream may have been dropped while it waited for the throttle.
-        let stream = self.streams.get_mut(&number)?;
+        let stream = self.streams.get_mut(&stream_id)?;
         if stream.reading.is_some() || stream.flight.is_some() {
             return None;
         }
         if cx.now < self.free_at {
-            cx.out.set_background_timer(self.free_at - cx.now, BackgroundTimer::TransferBatch(number));
+            cx.out.set_background_timer(self.free_at - cx.now, BackgroundTimer::TransferBatch(stream_id));
             return None;
         }
         let plan = stream.plan_batch(cx.shared, &cx.disk.table);
@@ -294,7 +294,7 @@ impl Source {
             self.free_at = cx.now + Span(charge);
         }
         stream.reading = Some(plan.done.clone());
-        Some(Task::Read { receiver: stream.receiver, stream: number, plan })
+        Some(Task::Read { receiver: stream.receiver, stream: stream_id, plan })
     }
 
     /// Returns the storage task that reads the next leftover keys that an owner has requested, if the throttle allows
@@ -310,8 +310,8 @@ impl Source {
             && !cx.shared.config.moves_bulk
         {
             if cx.now < self.free_at {
-                let number = *self.leftover_timer.insert(cx.next_background_op().number());
-                cx.out.set_background_timer(self.free_at - cx.now, BackgroundTimer::TransferBatch(number));
+                let timer_id = *self.leftover_timer.insert(cx.next_background_op().number());
+                cx.out.set_background_timer(self.free_at - cx.now, BackgroundTimer::TransferBatch(timer_id));
                 return None;
             }
             let bytes: u64 = next.get().1.iter().map(|&key| wire_bytes(cx.disk.table.get(key))).sum();
@@ -323,33 +323,38 @@ impl Source {
 
     /// Sends a batch that storage has finished reading. The batch carries the keys' current versions, which may have
     /// changed since the keys were chosen.
-    pub fn on_read(&mut self, cx: &mut Context, number: u32, plan: BatchPlan) {
+    pub fn on_read(&mut self, cx: &mut Context, stream_id: u32, plan: BatchPlan) {
         let op = cx.next_background_op();
         // A new request or another membership change may have dropped the stream during the read.
-        let Some(stream) = self.streams.get_mut(&number) else { return };
+        let Some(stream) = self.streams.get_mut(&stream_id) else { return };
         let table = &cx.disk.table;
-        let held = plan.keys.into_iter().map(|key| (key, Siblings::from(table.get(key))));
-        let keys: Vec<(KeyId, Siblings)> = held.filter(|(_, held)| !held.is_empty()).collect();
+        let entries = plan.keys.into_iter().map(|key| (key, Siblings::from(table.get(key))));
+        let keys: Vec<(KeyId, Siblings)> = entries.filter(|(_, siblings)| !siblings.is_empty()).collect();
         let hashes = keys.iter().map(|(key, _)| table.hash(*key)).collect();
         stream.reading = None;
         stream.flight = Some(InFlightBatch { keys, hashes, done: plan.done, op, last_activity_at: cx.now, sends: 0 });
-        self.send_batch(cx, number);
+        self.send_batch(cx, stream_id);
     }
 
-    fn send_batch(&mut self, cx: &mut Context, number: u32) {
-        // The late streams of `resend` include those that it has just abandoned.
-        let Some(stream) = self.streams.get_mut(&number) else { return };
+    fn send_batch(&mut self, cx: &mut Context, stream_id: u32) {
+        // `resend` also calls this for timed-out streams that it has just abandoned.
+        let Some(stream) = self.streams.get_mut(&stream_id) else { return };
         let flight = stream.flight.as_mut().expect("the batch has been read and is not acknowledged");
         if flight.sends > 0 {
             cx.out.reach(CoveragePoint::BatchRetried);
         }
-        let name = (flight.op, flight.sends);
+        let send_id = (flight.op, flight.sends);
         flight.sends += 1;
         flight.last_activity_at = cx.now;
         let to = stream.to;
         let index = stream.index;
-        let message =
-            TransferMessage::Batch { to, stream: number, index, keys: flight.keys.clone(), done: flight.done.clone() };
+        let message = TransferMessage::Batch {
+            to,
+            stream: stream_id,
+            index,
+            keys: flight.keys.clone(),
+            done: flight.done.clone(),
+        };
         // The first send of a batch that represents bulk data is not charged again: its few keys have reserved their
         // time already, and the scaled throttle would count the header as bulk data too.
         if let Some(throttle) = rate(cx)
@@ -359,21 +364,21 @@ impl Source {
             let from = if flight.sends > 1 { cx.now.max(self.free_at) } else { cx.now };
             self.free_at = self.free_at.max(from + Span((message.bytes() as f64 / throttle * 1e9) as u64));
         }
-        send_with_id(cx, name, stream.receiver, message);
+        send_with_id(cx, send_id, stream.receiver, message);
     }
 
     /// Resends batches that were not acknowledged in time. A stream is abandoned after `SENDS_MAX` sends of one batch.
     pub fn resend(&mut self, cx: &mut Context) {
         let mut late = Vec::new();
-        self.streams.retain(|&number, stream| {
+        self.streams.retain(|&stream_id, stream| {
             let is_late = stream.is_late(cx.now);
             if is_late {
-                late.push(number);
+                late.push(stream_id);
             }
             !is_late || stream.flight.as_ref().is_some_and(|flight| flight.sends < SENDS_MAX)
         });
-        for number in late {
-            self.send_batch(cx, number);
+        for stream_id in late {
+            self.send_batch(cx, stream_id);
         }
     }
 
@@ -384,12 +389,12 @@ impl Source {
         cx: &mut Context,
         step: &RingTransition,
         from: NodeId,
-        (number, index): (u32, u32),
+        (stream_id, index): (u32, u32),
     ) -> Option<Task> {
         // A late or duplicate acknowledgement finds its stream gone, or its batch no longer in flight.
-        let stream = self.streams.get_mut(&number).filter(|stream| stream.receiver == from)?;
+        let stream = self.streams.get_mut(&stream_id).filter(|stream| stream.receiver == from)?;
         let flight = stream.on_ack(cx.now, index)?;
-        let is_over = stream.segments.is_empty();
+        let is_finished = stream.segments.is_empty();
         for ((key, _), hash) in flight.keys.iter().zip(flight.hashes) {
             let segment = cx.shared.keys.segment(*key);
             if step.after.as_ref().is_some_and(|ring| !ring.holds(cx.id, segment)) {
@@ -400,11 +405,11 @@ impl Source {
                 }
             }
         }
-        if is_over {
-            self.streams.remove(&number);
+        if is_finished {
+            self.streams.remove(&stream_id);
             return None;
         }
-        self.resume(cx, number)
+        self.resume(cx, stream_id)
     }
 }
 
@@ -416,23 +421,23 @@ mod tests {
         SimTime::ZERO + Span::from_ms(ms)
     }
 
-    fn sent(stream: &mut Stream, now: SimTime, sends: u16) {
+    fn set_in_flight(stream: &mut Stream, now: SimTime, sends: u16) {
         let (keys, hashes, done) = (Vec::new(), Vec::new(), vec![SegmentId(3)]);
         stream.flight = Some(InFlightBatch { keys, hashes, done, op: OpId(1), last_activity_at: now, sends });
     }
 
     #[test]
-    fn a_stream_waits_twice_as_long_as_the_last_batch_took() {
+    fn resend_timeout_is_twice_last_round_trip() {
         let mut stream = Stream::new(NodeId(1), 1, 7, vec![SegmentId(4)]);
-        sent(&mut stream, at(0), 1);
+        set_in_flight(&mut stream, at(0), 1);
         assert!(stream.unfinished().eq([SegmentId(4), SegmentId(3)]));
-        assert!(stream.on_ack(at(3_000), 1).is_none(), "batch 0 is on its way");
+        assert!(stream.on_ack(at(3_000), 1).is_none(), "batch 0 is still in flight");
         assert!(stream.on_ack(at(3_000), 0).is_some() && stream.on_ack(at(3_000), 0).is_none());
-        sent(&mut stream, at(3_000), 1);
+        set_in_flight(&mut stream, at(3_000), 1);
         assert!(!stream.is_late(at(8_999)) && stream.is_late(at(9_000)));
-        assert!(!stream.is_late(at(14_999)) && stream.is_late(at(15_000)), "and then twice as long");
-        sent(&mut stream, at(15_000), 2);
+        assert!(!stream.is_late(at(14_999)) && stream.is_late(at(15_000)), "the timeout doubles");
+        set_in_flight(&mut stream, at(15_000), 2);
         assert!(stream.on_ack(at(15_001), 1).is_some());
-        assert_eq!(stream.resend_after, RESEND_AFTER_MAX, "an answer to one of two copies says nothing");
+        assert_eq!(stream.resend_after, RESEND_AFTER_MAX, "the ack of a resent batch gives no round-trip sample");
     }
 }

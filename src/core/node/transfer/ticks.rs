@@ -1,12 +1,12 @@
-//! Riak begins only a few ownership handoffs at each tick of its vnode manager (`limit_ownership_handoff`), so a change
-//! takes time however little data it moves.
+//! The schedule of ownership handoffs. Riak begins only a few ownership handoffs at each tick of its vnode manager
+//! (`limit_ownership_handoff`), so a change takes time however little data it moves.
 
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::time::Span;
 use crate::protocol::config::HandoffTicks;
 use crate::ring::RingTransition;
 
-/// When the handoffs of a membership change begin, counted from its start.
+/// The start times of a membership change's handoffs, relative to the start of the change.
 pub(super) struct HandoffSchedule<'a> {
     ticks: HandoffTicks,
     step: &'a RingTransition,
@@ -27,11 +27,11 @@ impl HandoffSchedule<'_> {
         HandoffSchedule { ticks, step, handoffs }
     }
 
-    /// The tick of the handoff that brings a node its copy of a segment.
+    /// Returns the delay until the handoff that gives `receiver` its copy of `segment` begins.
     pub fn start_offset(&self, segment: SegmentId, receiver: NodeId) -> Span {
         let partition = self.step.after.as_ref().filter(|ring| ring.has_vnodes()).and_then(|ring| {
-            let ahead = ring.vnode_owners(segment).position(|owner| owner == receiver)?;
-            Some(SegmentId((segment.0 + ahead as u32) % ring.segments()))
+            let distance = ring.vnode_owners(segment).position(|owner| owner == receiver)?;
+            Some(SegmentId((segment.0 + distance as u32) % ring.segments()))
         });
         self.ticks.time_for(self.handoffs.partition_point(|other| *other <= partition.unwrap_or(segment)))
     }

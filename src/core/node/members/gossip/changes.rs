@@ -14,9 +14,9 @@ impl Gossip {
     /// Handles an administrator's command at this node: "An administrator … issues the membership change" (Dynamo
     /// §4.8.1). A command that does not apply, such as the join of a member, is ignored. Returns whether the view has
     /// changed.
-    pub fn on_admin(&mut self, cx: &mut Context, admin: Admin) -> bool {
+    pub fn on_admin(&mut self, cx: &mut Context, command: Admin) -> bool {
         let is_member = |node| matches!(cx.shared.changes.member_status(&cx.disk.view, node), MemberStatus::Member);
-        let (kind, newcomer) = match admin {
+        let (kind, newcomer) = match command {
             Admin::Join(node) if !is_member(node) => (ChangeKind::Join(node), Some(node)),
             Admin::Leave(node) if is_member(node) => (ChangeKind::Leave(node), None),
             Admin::Replace { old, new } if is_member(old) && !is_member(new) => {
@@ -24,7 +24,7 @@ impl Gossip {
             }
             Admin::Join(_) | Admin::Leave(_) | Admin::Replace { .. } => return false,
         };
-        cx.out.report(|| NodeEvent::CommandAnnounced { command: admin });
+        cx.out.report(|| NodeEvent::CommandAnnounced { command });
         self.announce(cx, kind);
         if let Some(node) = newcomer.filter(|node| *node != cx.id) {
             let view = cx.disk.view.clone();
@@ -37,8 +37,8 @@ impl Gossip {
     pub fn announce_ready(&mut self, cx: &mut Context, step: &RingTransition) {
         match cx.shared.changes.ready_entry(step.to, cx.id) {
             // An earlier incarnation has made this announcement, so its entry is reused.
-            Some(number) => {
-                if cx.disk.view.insert(number) {
+            Some(change_id) => {
+                if cx.disk.view.insert(change_id) {
                     cx.out.notify(NodeEvent::ViewChanged);
                 }
             }
@@ -57,12 +57,12 @@ impl Gossip {
             || mutant::is(Mutant::LEAVES_WITHOUT_HANDOVER) && kind.removed_node().is_some();
         let joins_empty = is_join && cx.shared.config.transfer.joins == JoinMode::Empty;
         let moves_nothing = cx.shared.keys.is_empty() || joins_empty;
-        let number = cx.shared.changes.announce(cx.now, kind, moves_nothing);
-        cx.disk.view.insert(number);
+        let change_id = cx.shared.changes.announce(cx.now, kind, moves_nothing);
+        cx.disk.view.insert(change_id);
         self.record_new_changes(cx, 1);
         cx.out.notify(NodeEvent::ViewChanged);
         if moves_nothing {
-            cx.out.notify(NodeEvent::ChangeInPlace { change: number });
+            cx.out.notify(NodeEvent::ChangeInPlace { change: change_id });
         }
     }
 }

@@ -34,7 +34,7 @@ pub enum GossipMessage {
 }
 
 impl GossipMessage {
-    /// The size of the message's payload on the wire, in bytes.
+    /// Returns the size of the message's payload on the wire, in bytes.
     pub fn bytes(&self) -> u64 {
         match self {
             GossipMessage::Tell { entries, .. } | GossipMessage::Answer { entries, .. } => {

@@ -23,21 +23,21 @@ impl Gossip {
         let nodes = cx.shared.layout.config().nodes.len() as u32;
         let new_stream = || Box::new(Stream::new(cx.shared.config.seed, Purpose::Gossip, u64::from(cx.id.0)));
         let stream = self.peers.get_or_insert_with(new_stream);
-        let may_choose = |node: &NodeId| is_peer(cx, *node) && !excluded.contains(node);
+        let is_eligible = |node: &NodeId| is_peer(cx, *node) && !excluded.contains(node);
         if mutant::is(Mutant::GOSSIPS_IN_HASH_ORDER)
-            && let Some(peer) = mutant::in_no_order((0..nodes).map(NodeId)).find(may_choose)
+            && let Some(peer) = mutant::in_no_order((0..nodes).map(NodeId)).find(is_eligible)
         {
             return Some(peer);
         }
         for _ in 0..DRAWS_MAX {
             let node = NodeId(stream.below(u64::from(nodes)) as u32);
-            if may_choose(&node) {
+            if is_eligible(&node) {
                 return Some(node);
             }
         }
 
         // All draws have missed, so few of the run's nodes are eligible, and listing them is worth the cost.
-        let peers: Vec<NodeId> = (0..nodes).map(NodeId).filter(may_choose).collect();
+        let peers: Vec<NodeId> = (0..nodes).map(NodeId).filter(is_eligible).collect();
         if peers.is_empty() {
             return None;
         }
@@ -45,25 +45,26 @@ impl Gossip {
     }
 }
 
-/// Whether `node` may be chosen as a gossip peer: it is another member, a seed, or a node that has recently left.
+/// Returns whether `node` may be chosen as a gossip peer: it is another member, a seed, or a node that has recently
+/// left.
 fn is_peer(cx: &Context, node: NodeId) -> bool {
     node != cx.id && (is_member_or_leaver(cx, node) || cx.shared.config.membership.seeds.contains(&node))
 }
 
-/// Whether this node runs gossip rounds. Members do, and a node that has left continues for a grace period and until it
-/// has handed over all its data.
+/// Returns whether this node runs gossip rounds. Members do, and a node that has left continues for a grace period and
+/// until it has handed over all its data.
 pub(super) fn is_participant(cx: &Context) -> bool {
     let is_known = || cx.shared.changes.member_status(&cx.disk.view, cx.id) != MemberStatus::Unknown;
     is_member_or_leaver(cx, cx.id) || (!cx.disk.table.is_empty() && is_known())
 }
 
-/// Whether `node` is a member in this node's view, or left less than [`FAREWELL_PERIODS`] gossip periods ago.
+/// Returns whether `node` is a member in this node's view, or left less than [`FAREWELL_PERIODS`] gossip periods ago.
 fn is_member_or_leaver(cx: &Context, node: NodeId) -> bool {
     match cx.shared.changes.member_status(&cx.disk.view, node) {
         MemberStatus::Member => true,
-        MemberStatus::Left(at) | MemberStatus::Replaced(at) => {
+        MemberStatus::Left(left_at) | MemberStatus::Replaced(left_at) => {
             let period = cx.shared.config.membership.gossip_every;
-            period.is_some_and(|period| cx.now.since(at).0 / FAREWELL_PERIODS < period.0)
+            period.is_some_and(|period| cx.now.since(left_at).0 / FAREWELL_PERIODS < period.0)
         }
         MemberStatus::Unknown => false,
     }

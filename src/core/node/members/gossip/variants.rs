@@ -20,9 +20,9 @@ impl Gossip {
         time_to_synchronous_round(cx.now, period)
     }
 
-    /// The view with which this node replies, and how it differs from the requester's view `theirs`. This is the
-    /// current view with the known `difference`, except in a synchronous round, which uses the snapshot from the start
-    /// of the round.
+    /// Returns the view with which this node replies, and how it differs from the requester's view `theirs`. This is
+    /// the current view with the known `difference`, except in a synchronous round, which uses the snapshot from the
+    /// start of the round.
     #[inline]
     pub(super) fn view_for_reply(
         &self,
@@ -39,8 +39,8 @@ impl Gossip {
         (mine, lacking)
     }
 
-    /// Whether this node merges the view in a peer's request. The view in a pull is ignored, unless this node has
-    /// missed its own join: such a node runs no rounds, so it would never pull that change.
+    /// Returns whether this node merges the view in a peer's request. The view in a pull is ignored, unless this node
+    /// has missed its own join: such a node runs no rounds, so it would never pull that change.
     #[inline]
     pub(super) fn accepts_view(&self, cx: &Context, view: &View, mode: GossipMode) -> bool {
         mode != GossipMode::Pull
@@ -51,24 +51,24 @@ impl Gossip {
     /// pushed.
     #[inline]
     pub(super) fn begin_push_round(&mut self) {
-        if self.learnt.len() == PUSH_ROUNDS {
-            self.learnt.pop_front();
+        if self.learnt_per_round.len() == PUSH_ROUNDS {
+            self.learnt_per_round.pop_front();
         }
-        self.learnt.push_back(0);
+        self.learnt_per_round.push_back(0);
     }
 
     /// Counts newly learnt changes towards the size of later messages in push mode.
     pub(super) fn record_new_changes(&mut self, cx: &Context, changes: u32) {
         if cx.shared.config.membership.mode == GossipMode::Push {
-            match self.learnt.back_mut() {
+            match self.learnt_per_round.back_mut() {
                 Some(count) => *count += changes,
-                None => self.learnt.push_back(changes),
+                None => self.learnt_per_round.push_back(changes),
             }
         }
     }
 }
 
-/// The time until the next synchronous round. Such rounds begin at multiples of the period, so a node that was
+/// Returns the time until the next synchronous round. Such rounds begin at multiples of the period, so a node that was
 /// paused falls into step again.
 pub(super) fn time_to_synchronous_round(now: SimTime, period: Span) -> Span {
     Span(period.0 - now.0 % period.0)

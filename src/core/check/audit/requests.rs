@@ -33,7 +33,7 @@ use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::{Placement, View};
 use crate::version::{NextCounter, Scheme, Siblings, Version};
 
-use partial_reads::PartialRead;
+use partial_reads::PartialReadAudit;
 use read_repair::ReadRepairAudit;
 use targets::{TargetState, Targets};
 
@@ -63,7 +63,7 @@ struct InFlightRequest {
     responses: SmallVec<[(NodeId, Siblings); 3]>,
     /// The number of `responses` that form the reply, once the quorum is met.
     quorum_size: Option<usize>,
-    partial: PartialRead,
+    partial: PartialReadAudit,
     /// Replicas for which the coordinator had to store a hint.
     hinted: SmallVec<[NodeId; 2]>,
     repairs: ReadRepairAudit,
@@ -210,7 +210,7 @@ impl RequestAudit {
             targets,
             responses: SmallVec::new(),
             quorum_size: None,
-            partial: PartialRead::default(),
+            partial: PartialReadAudit::default(),
             hinted: SmallVec::new(),
             repairs: ReadRepairAudit::default(),
             reply: None,

@@ -22,7 +22,7 @@ fn round_get_id(op: OpId) -> OpId {
 
 #[derive(Default)]
 pub(super) struct UpdateRestartAudit {
-    /// Restarted rounds, keyed by their get: the restart count and the get's due time.
+    /// The restart count and scheduled start time of each restarted update, keyed by the ID of its get.
     rounds: BTreeMap<OpId, (u32, SimTime)>,
     /// The request most recently restarted or denied a retry.
     last_decided: Option<OpId>,

@@ -410,7 +410,7 @@ impl Judge<'_> {
             for write in stored.filter(|write| {
                 matches!(write.status, WriteStatus::Unknown | WriteStatus::Refused) && !write.read_before_ack
             }) {
-                if let Some(scope) = self.sessions.count_phantom(write) {
+                if let Some(scope) = self.sessions.record_phantom_write(write) {
                     self.metrics.each_open(scope, |tally| tally.phantoms += 1);
                 }
             }

@@ -188,7 +188,7 @@ impl KeyGroundTruth {
     }
 
     /// Returns whether any of `stored` includes the put that created `version`.
-    pub fn is_included_in(&self, stored: &[Version], version: &Version) -> bool {
+    pub fn any_includes(&self, stored: &[Version], version: &Version) -> bool {
         self.find(version).is_some_and(|write| stored.iter().any(|copy| self.includes(copy, write.put)))
     }
 
@@ -497,7 +497,7 @@ impl GroundTruth {
     /// Returns whether `stored` equals or succeeds `version`, by clock or by ground truth.
     pub fn subsumes(&self, key: KeyId, stored: &Version, version: &Version, scheme: Scheme) -> bool {
         covers(stored, version, scheme)
-            || self.key(key).is_some_and(|truth| truth.is_included_in(slice::from_ref(stored), version))
+            || self.key(key).is_some_and(|truth| truth.any_includes(slice::from_ref(stored), version))
     }
 
     pub fn touched_keys(&self) -> impl Iterator<Item = (KeyId, &KeyGroundTruth)> {

@@ -53,7 +53,7 @@ impl Judge<'_> {
                 }
                 let truth = &*self.truth.key_mut(key);
                 let all_owners_have = |version: &&Version| {
-                    owners.iter().all(|&owner| truth.is_included_in(nodes.node(owner).versions(key), version))
+                    owners.iter().all(|&owner| truth.any_includes(nodes.node(owner).versions(key), version))
                 };
                 required.extend(truth.live_versions.iter().filter(all_owners_have).map(|version| RequiredWrite {
                     key,
@@ -77,7 +77,7 @@ impl Judge<'_> {
             let Some(truth) = self.truth.key(entry.key) else { return false };
             let stored = receiver.versions(entry.key);
             let is_present = truth.find(&entry.version).is_none_or(|write| truth.replaced.contains(write.event))
-                || truth.is_included_in(stored, &entry.version)
+                || truth.any_includes(stored, &entry.version)
                 || is_covered(stored, &entry.version, self.scheme, self.tombstones_expire);
             !(is_present || entry.all_owners_leaving && self.fault_state.has_had_faults())
         };

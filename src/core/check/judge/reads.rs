@@ -107,7 +107,7 @@ impl Judge<'_> {
             // An in-flight write may still fail, so remember the read.
             if let Some(write) = write.filter(|write| write.status != WriteStatus::Acked && !write.read_before_ack) {
                 write.read_before_ack = true;
-                if let Some(scope) = self.sessions.count_phantom(write) {
+                if let Some(scope) = self.sessions.record_phantom_write(write) {
                     self.metrics.each_open(scope, |tally| tally.phantoms += 1);
                 }
                 self.truth.key_mut(key).close_overwrite_bound(version);

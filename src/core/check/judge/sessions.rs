@@ -57,7 +57,7 @@ impl Sessions {
     }
 
     /// Records that a failed write became visible. Returns its stats scope, unless already counted.
-    pub fn count_phantom(&mut self, write: &WriteRecord) -> Option<(u64, GroupId)> {
+    pub fn record_phantom_write(&mut self, write: &WriteRecord) -> Option<(u64, GroupId)> {
         let scope = write.extras.as_ref()?.stats_scope?;
         let is_new = self.phantoms.iter().all(|counted| counted.get(&write.op).is_none());
         self.phantoms[0].insert(write.op, ());

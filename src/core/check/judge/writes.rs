@@ -146,7 +146,7 @@ impl Judge<'_> {
                 refused_but_coordinated |= write.status == WriteStatus::Refused;
                 write.extras_mut().stats_scope = Some((completed.windows, completed.group));
                 if write.read_before_ack
-                    && let Some(stats_scope) = sessions.count_phantom(write)
+                    && let Some(stats_scope) = sessions.record_phantom_write(write)
                 {
                     metrics.each_open(stats_scope, |tally| tally.phantoms += 1);
                 }

@@ -18,7 +18,7 @@ use crate::version::Version;
 
 /// Audit state for a partial read.
 #[derive(Default)]
-pub(super) struct PartialRead {
+pub(super) struct PartialReadAudit {
     /// Owners that were trusted at the start and count towards the level, in preference list order.
     candidates: SmallVec<[NodeId; 4]>,
     /// Replicas asked for a digest in this round.

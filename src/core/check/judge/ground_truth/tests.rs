@@ -108,8 +108,8 @@ fn acked_write_replaces_only_versions_it_saw() {
     let (newer, anomalies) = fixture.coordinate(0, &[&first]);
     assert!(fixture.is_live(&first), "the newer write is not acknowledged yet");
     assert!(!anomalies.reused_dot && anomalies.misordered_with.is_none() && anomalies.falsely_dominated == 0);
-    assert!(fixture.key().is_included_in(std::slice::from_ref(&newer), &first));
-    assert!(!fixture.key().is_included_in(std::slice::from_ref(&newer), &sibling));
+    assert!(fixture.key().any_includes(std::slice::from_ref(&newer), &first));
+    assert!(!fixture.key().any_includes(std::slice::from_ref(&newer), &sibling));
     fixture.ack(&newer);
     assert_eq!([&first, &sibling, &newer].map(|version| fixture.is_live(version)), [false, true, true]);
 }

@@ -199,7 +199,7 @@ impl WriteRecord {
         puts
     }
 
-    /// Returns the event below which this write covers all puts.
+    /// Returns an event index such that this write covers every put with a lower index.
     #[inline]
     pub(super) fn overwrite_bound(&self) -> EventIndex {
         self.timing.as_ref().map_or(0, |timing| timing.overwrite_bound)

@@ -21,7 +21,7 @@ impl PlotArea<'_> {
     }
 
     /// Returns the position of a point, even if it lies beyond the axes.
-    pub fn to_pixel(&self, point: &Point) -> At {
+    pub fn to_pixel(self, point: &Point) -> At {
         (self.x.to_pixel_unclamped(point.x), self.y.to_pixel_unclamped(point.y))
     }
 

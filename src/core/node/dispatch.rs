@@ -281,7 +281,7 @@ impl StateMachines {
             BackgroundTimer::Recovery => self.recovery.on_timer(cx),
             BackgroundTimer::Gossip => self.gossip.on_timer(cx),
             BackgroundTimer::Transfer => {
-                cx.memory.ranges.is_review_due = false;
+                cx.memory.ranges.is_review_scheduled = false;
                 self.review_ranges(cx);
                 self.transfers.on_timer(cx);
                 self.announce_ready(cx);

@@ -71,7 +71,7 @@ pub struct Shared {
     pub passed_over: Vec<u64>,
     pub(crate) quiescent_links: QuiescentLinks,
     /// The initial latency estimates for speculative retries, if those have a warm start.
-    pub(crate) slow_reads: Option<TailLatencyEstimates>,
+    pub(crate) tail_latencies: Option<TailLatencyEstimates>,
     /// A cache of the ring that follows from each view of the membership.
     pub rings: PlacementCache,
     pub(crate) differences: OwnershipDiffCache,
@@ -121,7 +121,7 @@ impl Shared {
             hit_time,
             instant_storage,
             quiescent_links: QuiescentLinks::default(),
-            slow_reads: None,
+            tail_latencies: None,
             rings: PlacementCache::default(),
             differences: OwnershipDiffCache::default(),
             owned: OwnedRanges::default(),

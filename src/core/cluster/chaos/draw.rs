@@ -411,7 +411,7 @@ mod tests {
     }
 
     /// Returns a configuration in which every fault class occurs in every run.
-    fn everything() -> ChaosConfig {
+    fn all_faults() -> ChaosConfig {
         ChaosConfig {
             present: 1.0,
             skew: Some(Skew::default()),

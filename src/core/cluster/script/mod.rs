@@ -37,7 +37,7 @@ enum Progress {
     Pending,
     /// The step is in the event queue, because the step that it depends on has finished.
     Scheduled,
-    InProgress,
+    Running,
     Finished,
 }
 
@@ -133,7 +133,7 @@ impl Script {
     pub fn begin_step(&mut self, env: &mut Environment<'_>, step_index: u32, round: u32) -> Option<Span> {
         let step = &env.config.steps[step_index as usize];
         env.record_in_digest(u64::from(step_index), u64::from(round), 6 << 56);
-        self.set_progress(step_index, Progress::InProgress);
+        self.set_progress(step_index, Progress::Running);
         self.transcript.on_step_start(env, step_index);
         if step.action.disturbs() {
             self.recoveries.on_step_start(env.now, step_index);
@@ -412,7 +412,7 @@ impl Script {
                     "had not reached all its nodes when the run ended"
                 }
                 (Progress::Pending | Progress::Scheduled, _) => "did not begin before the run ended",
-                (Progress::InProgress, Action::Operation(_)) => "got no response before the run ended",
+                (Progress::Running, Action::Operation(_)) => "got no response before the run ended",
                 _ => continue,
             };
             if step.expect.is_some() {
@@ -450,13 +450,13 @@ impl NodeListener for Script {
         self.coordinators.insert(op, node);
     }
 
-    fn on_repair_over(&mut self, env: &mut Environment<'_>, repair_id: u32, missed: &[NodeId]) {
+    fn on_repair_finished(&mut self, env: &mut Environment<'_>, repair_id: u32, missed: &[NodeId]) {
         self.repairs.on_node_finished(env, repair_id, missed);
     }
 
     /// Ends the step of a membership change when the first node completes the change, and updates the nodes that load
     /// balancers use.
-    fn on_change_in_place(&mut self, env: &mut Environment<'_>, change: u32) {
+    fn on_change_applied(&mut self, env: &mut Environment<'_>, change: u32) {
         self.commands.entry(change).and_modify(|(_, is_in_force)| *is_in_force = true);
         let Some(move_index) = self.pending_changes.remove(&change) else { return };
         let result = &mut self.moves[move_index];

@@ -43,7 +43,7 @@ fn update(cluster: &mut TestCluster, node: u32, key: KeyId) {
 }
 
 fn run_exchange(cluster: &mut TestCluster, from: u32, peer: u32) {
-    cluster.deliver(NodeId(from), Input::Run { task: Task::AntiEntropy, peer: Some(NodeId(peer)) });
+    cluster.deliver(NodeId(from), Input::Run { task: Task::AntiEntropy, with: Some(NodeId(peer)) });
     cluster.run_for(Span::from_secs(1));
 }
 

@@ -21,7 +21,7 @@ pub(crate) struct RangeOwnership {
     ring: Option<Rc<Ring>>,
     pub leftovers: Leftovers,
     /// Whether the timer for the next review of transfers is set.
-    pub is_review_due: bool,
+    pub is_review_scheduled: bool,
 }
 
 impl RangeOwnership {
@@ -145,7 +145,7 @@ impl Context<'_> {
 
     /// Sets the timer for the next review of transfers, unless it is already set.
     pub fn schedule_review(&mut self) {
-        if !std::mem::replace(&mut self.memory.ranges.is_review_due, true) {
+        if !std::mem::replace(&mut self.memory.ranges.is_review_scheduled, true) {
             self.out.set_background_timer(REVIEW_EVERY, BackgroundTimer::Transfer);
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! When regions are measured, an operation counts once, in a slot for its (group, region) pair. Group and region
 //! tallies are summed afterwards, so regions cost almost nothing during the run. To bound memory (groups × regions ×
-//! windows), operations beyond a limit count twice instead: for their group and their region.
+//! windows), pair tallies are limited. An operation whose pair gets no slot counts twice: for its group and its region.
 
 use super::tally::Tally;
 use crate::cluster::config::{ClientLocation, RunConfig};

@@ -20,7 +20,7 @@ impl MetricContext<'_> {
         under_load.number().unwrap_or(0.0) + in_settle.number().unwrap_or(0.0)
     }
 
-    /// Counts hints handled in the `all` window but created before it.
+    /// Counts hints created before the `all` window that were removed in it or still held at its end.
     pub(super) fn hints_from_warmup(&self) -> u64 {
         let stats = self.run().stats(&Scope { window: 0, ..self.scope.clone() });
         let removed = stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost;

@@ -1,4 +1,5 @@
-//! Audits periodic tasks: each first runs within one period of process start, then exactly once per period.
+//! Audits periodic tasks: each first runs within one period of its start (process start, membership for gossip, or a
+//! suspicion for probes), and each later run comes exactly one period after the previous one.
 
 use super::step::{AuditContext, AuditedStep};
 use crate::kernel::time::{SimTime, Span};

@@ -301,7 +301,7 @@ impl Judge<'_> {
         }
     }
 
-    /// Checks that siblings do not outnumber the write chains, and that no tombstone among them has seen another.
+    /// Checks that siblings do not outnumber the write chains, and that no tombstone has seen any of its siblings.
     fn check_siblings(&mut self, node: NodeId, key: KeyId, stored: &[Version]) {
         let Some(truth) = self.truth.key(key) else { return };
         let chains = truth.chain_count;
@@ -380,7 +380,8 @@ impl Judge<'_> {
         }
     }
 
-    /// Checks that truncation evicted a clock's oldest entries, ignoring the writer's own.
+    /// Checks that truncation evicted a clock's oldest entries. The writer's own entry is never evicted, so it is
+    /// ignored.
     pub(super) fn check_truncation_drops_oldest(&mut self, node: NodeId, key: KeyId, version: &Version) {
         let Some(newest_evicted) = version.evicted().iter().map(|entry| entry.at_ms).max() else { return };
         let writer = version.dot().actor;

@@ -1,4 +1,5 @@
-//! The configuration of a run, as plain data. `scenario::build` derives it from a scenario, a setting and a seed.
+//! The configuration of a run, as plain data. `scenario::build` derives it solely from a scenario, a setting and a
+//! seed.
 
 #![allow(missing_docs, reason = "self-explanatory fields and variants are not documented")]
 

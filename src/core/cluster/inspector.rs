@@ -99,7 +99,7 @@ impl<'a> Inspected<'a> {
         self.0.view()
     }
 
-    /// Returns the node's cumulative statistics.
+    /// Returns the node's statistics since the start of the run.
     pub fn stats(self) -> &'a Stats {
         &self.0.stats
     }

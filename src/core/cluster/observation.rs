@@ -242,7 +242,7 @@ pub enum Observation<'a> {
     /// All operations of the window `before` that were due before `until` have ended, and no fault has begun earlier.
     BeforeReaches {
         until: SimTime,
-        /// Whether the first fault has just begun. If so, operations that were due after `until` count towards
+        /// Whether the first fault has just begun. If so, operations that were due at or after `until` count towards
         /// `during`.
         is_final: bool,
     },

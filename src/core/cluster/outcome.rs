@@ -159,8 +159,8 @@ pub struct RunEnd {
     pub notices: Vec<String>,
     /// The kinds of `notices`.
     pub notice_kinds: super::notice::NoticeKinds,
-    /// The first violation of each property, keyed by property name. Filled in after the run, if the checker observed
-    /// it.
+    /// The first violation of each property, keyed by property name. Filled in afterwards, if the checker observed the
+    /// run.
     pub violations: BTreeMap<&'static str, ViolationSite>,
     pub unfinished: Vec<UnfinishedOperation>,
     /// The intended start time of each operation in `unfinished`.

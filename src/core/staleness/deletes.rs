@@ -1,5 +1,6 @@
 //! Tracks deletes whose tombstones may have expired. A read may reflect a write that is not yet, or never,
-//! acknowledged. Such a delete leaves no version, only the absence of the deleted data.
+//! acknowledged. If that write is a delete whose tombstone has expired, the read shows no version of it, only the
+//! absence of the deleted data.
 
 use super::Ack;
 use crate::kernel::ids::{KeyId, OpId};

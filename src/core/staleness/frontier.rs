@@ -2,7 +2,7 @@
 //!
 //! A key's tips are its acknowledged versions that no other acknowledged version has seen. Dotted causality is
 //! transitive, so a read that has seen all tips has missed nothing. Clocks alone cannot show this: a write-only client
-//! never sees the other clients' counters, so its clock stops at the first gap.
+//! never sees the dots of other clients' writes, so its clock stops at the first gap.
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::map::Map;

@@ -494,7 +494,7 @@ mod tests {
         // The one-second burst contains three seconds' worth of arrivals.
         let in_burst = phased.iter().filter(|&&at| (2 * SECOND..3 * SECOND).contains(&at)).count();
         assert_eq!(in_burst, plain.iter().filter(|&&at| (2 * SECOND..5 * SECOND).contains(&at)).count());
-        // Later arrivals move forward by 2 s.
+        // Arrivals after the burst come 2 s earlier than they would have.
         assert!(
             plain[before + in_burst..]
                 .iter()

@@ -99,7 +99,7 @@ pub enum Arrival {
         /// The rate of the whole group, in operations per nanosecond.
         rate: f64,
         spacing: Spacing,
-        /// Temporary rate changes.
+        /// Scheduled rate changes.
         phases: Vec<Phase>,
     },
     /// Closed loop: each session waits for its response, thinks, and continues.

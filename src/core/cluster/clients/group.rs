@@ -27,7 +27,7 @@ pub(super) struct DueOperation {
 pub(super) struct GroupRuntime {
     pub arrivals: Arrivals,
     pub state: GroupState,
-    /// Whether sessions keep contexts between operations, which writes without their own read need.
+    /// Whether sessions keep contexts between operations, because some writes have no read of their own.
     pub keeps_contexts: bool,
     /// Whether the group's clients hedge reads, back off before retries or have a retry budget.
     pub is_paced: bool,

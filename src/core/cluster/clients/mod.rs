@@ -4,7 +4,7 @@
 //! An operation has one or two parts: an update, for example, is a get and then a put. Each request sent for a part is
 //! an attempt. A `slot` is an index into the table of pending operations.
 //!
-//! Latency is measured from an operation's intended start, so it includes any wait for the group's lock.
+//! Latency is measured from an operation's intended start, so it includes any wait for a group or session lock.
 
 mod activity;
 mod before_window;
@@ -527,8 +527,8 @@ impl Clients {
         self.start_part(env, script, slot as usize);
     }
 
-    /// Removes a completed operation. A scripted operation reports its result to the script; otherwise the next
-    /// operation waiting on its lock or session can begin.
+    /// Removes a completed operation. A scripted operation reports its result to the script. Any other operation
+    /// releases its lock, and lets a closed-loop session schedule its next operation.
     fn finish(&mut self, env: &mut Environment<'_>, script: &mut Script, slot: usize, response: ClientResponse) {
         let op = self.operations.remove(slot);
         if let Some(step) = op.step {

@@ -269,7 +269,8 @@ impl Router {
             for node in list.take(n.min(ring.max_replicas() as usize)) {
                 reachable.push(node);
             }
-            // A strict quorum has no stand-ins, so consider other nodes only after all replicas have been tried.
+            // A strict quorum has no stand-ins, so consider other nodes only after all reachable replicas have been
+            // tried.
             if is_strict {
                 let replicas = ring.replicas_of(segment, n as u32);
                 let count = reachable.iter().take_while(|node| replicas.contains(node)).count();

@@ -14,9 +14,9 @@ pub enum Component {
     ClientRetry,
     /// In transit between the client and the cluster.
     ClientNetwork,
-    /// In transit within one region.
+    /// In transit between nodes of one region.
     LocalNetwork,
-    /// In transit between regions.
+    /// In transit between nodes of different regions.
     CrossRegionNetwork,
     /// Held by a connection during packet loss or a partition.
     Retransmission,
@@ -100,7 +100,7 @@ impl Component {
 pub struct Segment {
     /// The kind of wait.
     pub component: Component,
-    /// The node responsible for the wait. For a message, this is the node serving the request.
+    /// The node at which, or for which, the operation waited. For a message, this is the node serving the request.
     pub node: Option<NodeId>,
     /// When the wait began.
     pub from: SimTime,

@@ -29,7 +29,8 @@ struct FaultRecord {
     step: u32,
     from: SimTime,
     to: Option<SimTime>,
-    /// The fault's hits, excluding those that the network and the processes count themselves.
+    /// How often the fault took effect (its hits), excluding the hits that the network and the processes count
+    /// themselves.
     hits: u64,
     /// Each target node's value of the affected counter (disk errors, for example) when the fault began. The counter's
     /// increase gives the hits. Cleared when the fault ends.

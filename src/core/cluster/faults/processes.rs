@@ -56,7 +56,8 @@ pub(crate) struct Processes {
     /// The state of each process, stored separately from `processes` for speed, because every event reads it.
     states: Vec<ProcessState>,
     processes: Vec<Process>,
-    /// The hits of each fault: messages to the processes it stopped, plus requests that skipped those nodes.
+    /// How often each fault took effect (its hits): messages to the processes it stopped, plus requests that skipped
+    /// those nodes.
     hits: Map<u32, u64>,
     /// The recently restarted nodes, each with the time from which it accepts client connections.
     starting: Vec<(NodeId, SimTime)>,

@@ -14,10 +14,10 @@ pub(crate) struct SeriesClock {
     /// The event queue sequence number of the first boundary. Later boundaries reuse it so that they precede
     /// simultaneous events, as the boundaries of user-defined windows do.
     boundary_seq: u64,
-    /// The buckets that have started and may still have operations in flight.
+    /// The buckets that have started and may still have running or queued operations.
     undrained: Vec<u32>,
-    /// The event count at which the operations in flight are next scanned. With a long backlog, scanning at every
-    /// boundary would take quadratic time.
+    /// The event count at which the running and queued operations are next scanned. With a long backlog, scanning at
+    /// every boundary would take quadratic time.
     next_scan_at_event: u64,
 }
 

@@ -509,8 +509,8 @@ impl NodeListener for Script {
     }
 }
 
-/// Returns the node that announces the replacement of `old` by `new`, normally `via`. The new node knows no members yet,
-/// so it uses a running member, as a node started with Cassandra's `replace_address` does.
+/// Returns the node that announces the replacement of `old` by `new`, normally `via`. The new node knows no members
+/// yet, so it uses a running member, as a node started with Cassandra's `replace_address` does.
 fn replacement_announcer(env: &Environment<'_>, old: NodeId, new: NodeId, via: NodeId) -> NodeId {
     if via != new || !env.processes.is_up(new) || env.nodes[new.index()].view().numbers().next().is_some() {
         return via;

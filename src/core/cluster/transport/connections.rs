@@ -80,7 +80,8 @@ impl Environment<'_> {
         let mut is_cut = self.transport.is_blocked_by_cut(self.now, delivery.sent_at, &delivery.header);
         let between_nodes = delivery.header.from.as_node().zip(delivery.header.to.as_node());
         if let Some((settings, (from, to))) = self.config.network.connections.zip(between_nodes) {
-            // If the partition has healed, a message in flight for longer than the retransmission timeout got through.
+            // A message that was in flight for at least the minimum retransmission timeout gets through if the
+            // partition has healed.
             is_cut &= self.now.since(delivery.sent_at) < Connections::RTO_BOUNDS[0] || self.is_cut((from, to));
             self.give_up_if_due(settings, (from, to));
             // Also check the reverse direction now: a suspicion may have closed it, and this message may end that

@@ -91,8 +91,8 @@ pub struct Narrow {
     pub step: Option<String>,
 }
 
-/// A metric, optionally restricted to part of a run. Parsed from and displayed as `METRIC [in WINDOW] [of GROUP | of
-/// region:NAME | of STEP] [at NODE]`.
+/// A metric, optionally restricted to part of a run. Parsed from and displayed as
+/// `METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE]`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Query {
     #[doc(hidden)]

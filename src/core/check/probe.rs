@@ -78,7 +78,7 @@ pub struct ProbeReport {
     pub history_hash: u64,
     /// The replicas whose responses counted towards the last operation's read. A node with several copies may repeat.
     pub read_responders: Vec<usize>,
-    /// The replicas whose responses counted towards the last operation's write.
+    /// The replicas whose responses counted towards the last operation's write. A node with several copies may repeat.
     pub write_responders: Vec<usize>,
     /// The coordinator of the last request.
     pub coordinator: Option<usize>,
@@ -92,7 +92,7 @@ pub struct ProbeReport {
     pub has_overtaking_write: bool,
     /// The number of messages that the script made the network drop.
     pub lost_messages: u32,
-    /// The times at which a participant's membership view changed during a join.
+    /// The times at which a participant's membership view changed, for example during a join.
     pub view_changes: Vec<Span>,
     /// For each leg, the replicas that sent or were sent a message in the last operation.
     messages: [NodeMask; Leg::ALL.len()],

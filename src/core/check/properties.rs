@@ -418,7 +418,8 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
     violations.finding()
 }
 
-/// Checks that, in every ring, preference lists span as many racks as possible and partitions are shared by capacity.
+/// Checks that, in every ring, preference lists span as many racks as possible and nodes own partitions in proportion
+/// to their weight.
 fn placement_is_fair(rings: &Rings<'_>) -> Finding {
     let names = &rings.config.node_names;
     let Some((layout, rings)) = rings.get() else { return Finding::NotJudged("no node is a member") };

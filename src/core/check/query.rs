@@ -1,5 +1,5 @@
-//! Parses, validates and formats metric queries: `METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE
-//! …]`.
+//! Parses, validates and formats metric queries:
+//! `METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE …]`.
 
 use std::fmt;
 use std::str::FromStr;

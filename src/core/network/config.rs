@@ -151,8 +151,8 @@ pub struct Config {
     pub fifo: bool,
     /// The connection model. If absent, messages dropped by a partition are never retransmitted.
     pub connections: Option<Connections>,
-    /// The interval between attempts to reopen an abandoned connection. If absent, the partition drops the node's
-    /// requests.
+    /// The interval between a node's attempts to reopen an abandoned connection. If absent, the partition drops the
+    /// node's requests.
     pub reconnect_every: Option<Span>,
 }
 

@@ -57,7 +57,8 @@ impl TrafficCounts {
 pub struct TrafficTotals {
     /// Indexed by [`Leg::index`].
     pub legs: [TrafficCounts; Leg::COUNT],
-    /// The number of messages that a partition dropped in flight rather than when sent.
+    /// The number of messages that a partition dropped in flight rather than when sent, including those whose
+    /// connection was abandoned.
     pub cut_in_flight: u64,
 }
 

@@ -257,7 +257,7 @@ impl TokenRing {
             .map(|(_, token)| *token)
     }
 
-    /// Inserts a token at the position `position` for the most recently added node.
+    /// Inserts a token at `position` for the most recently added node.
     fn insert(&mut self, position: u64) {
         let new = self.tokens.len();
         let (previous, next) = self.successor(position).map_or((new, new), |next| (self.tokens[next].previous, next));

@@ -6,7 +6,7 @@
 //! and the node.
 //!
 //! With rack-aware placement, a node's load also depends on which partitions it owns. `target_ownership` computes each
-//! node's target, and `rebalancer` approaches it.
+//! node's target, and `rebalancer` brings the node's load close to it.
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
@@ -190,7 +190,8 @@ impl Layout {
         new_owners
     }
 
-    /// Matches the leaving node's partitions to new owners, avoiding transfers beyond those that restore its replicas.
+    /// Matches the leaving node's partitions to new owners. Where possible, avoids transfers beyond those that restore
+    /// its replicas.
     fn assign_new_owners(
         &self,
         ring: &Ring,

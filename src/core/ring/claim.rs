@@ -145,7 +145,7 @@ fn round_robin_slots_first(nodes: &[NodeId], node: NodeId, partitions: usize) ->
         .collect()
 }
 
-/// Returns whether `node` owns the partition `partition`, or a partition less than [`MIN_SPACING`] away from it.
+/// Returns whether `node` owns `partition`, or a partition less than [`MIN_SPACING`] away from it.
 fn owns_nearby_partition(owners: &[NodeId], partition: usize, node: NodeId) -> bool {
     let length = owners.len();
     (0..MIN_SPACING.min(length))

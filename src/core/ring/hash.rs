@@ -35,8 +35,8 @@ pub fn position(kind: HashKind, key: &[u8]) -> u128 {
     }
 }
 
-/// Returns the position of an angle: `floor(degrees / 360 × 2^128)`, exactly, with `degrees = whole + billionths /
-/// 10^9`. Angles of 360 degrees and more wrap.
+/// Returns the position of an angle: `floor(degrees / 360 × 2^128)`, exactly, with
+/// `degrees = whole + billionths / 10^9`. Angles of 360 degrees and more wrap.
 pub fn position_from_degrees(whole: u64, billionths: u32) -> u128 {
     const BILLION: u128 = 1_000_000_000;
     const CIRCLE: u128 = 360 * BILLION;

@@ -377,7 +377,7 @@ fn generate_tokens(config: &Config) -> Vec<(u128, NodeId)> {
     tokens
 }
 
-/// Returns the number of tokens to generate for each node without explicit tokens.
+/// Returns the number of tokens to generate for each node, which is 0 for a node with explicit tokens.
 pub(super) fn generated_token_counts(config: &Config) -> Vec<u32> {
     let nodes = (0..).map(NodeId).zip(&config.nodes);
     match &config.kind {
@@ -442,8 +442,8 @@ fn lcm(a: u64, b: u64) -> u64 {
     a / x * b
 }
 
-/// Returns the index of the partition that contains `position`, among `count` equal partitions: `floor(position × count
-/// / 2^128)`.
+/// Returns the index of the partition that contains `position`, among `count` equal partitions:
+/// `floor(position × count / 2^128)`.
 fn partition_of(position: u128, count: u32) -> u32 {
     let count = u128::from(count);
     let high = position >> 64;

@@ -453,8 +453,8 @@ fn is_blocked_by(changes: &ChangeLog, number: u32, mut earlier: impl Iterator<It
     earlier.any(|other| changes.get(other).kind.nodes().iter().any(|node| nodes.contains(node)))
 }
 
-/// Returns the index of the leave that cancels a join: `kind`, the first change in `pending`, must be a join, and that
-/// node's next change a leave.
+/// Returns the index of the leave that cancels `kind`, the first change in `pending`. Returns `None` unless `kind` is a
+/// join and that node's next change is a leave.
 fn find_cancelling_leave(changes: &ChangeLog, pending: &[u32], kind: ChangeKind) -> Option<usize> {
     let ChangeKind::Join(node) = kind else { return None };
     let next = (1..pending.len()).find(|&i| changes.get(pending[i]).kind.nodes().contains(&node))?;

@@ -21,8 +21,8 @@ const SWAPS_PER_PARTITION: usize = 32;
 /// The total number of points that the search may visit. This bounds the running time when there are many partitions,
 /// or a tiny rack makes walks long.
 const MAX_POINTS_VISITED: usize = 1 << 19;
-/// The weight of the joining node's imbalance. It can only take replicas from other nodes, so with equal weight it
-/// would stay below target whenever they are.
+/// The weight of the joining node's imbalance. That node can only take replicas from other nodes, so with equal weight
+/// it would stay below its target wherever they are already below theirs.
 const JOINING_NODE_WEIGHT: f64 = 4.0;
 /// The smallest improvement that is not treated as a rounding error.
 const MIN_IMPROVEMENT: f64 = 1e-9;

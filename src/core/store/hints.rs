@@ -187,7 +187,7 @@ impl Hints {
         owners
     }
 
-    /// Returns whether any owner has a hint for `key`.
+    /// Returns whether the store has a hint for `key`, for any owner.
     pub fn has_key(&self, key: KeyId) -> bool {
         self.by_key.get(&key).is_some()
     }

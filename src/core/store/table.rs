@@ -70,7 +70,7 @@ impl Table {
         self.initial.as_ref()?.get(key)
     }
 
-    /// Returns the keys whose versions may differ from `preloaded`, the preloaded values that the table started with.
+    /// Returns the keys whose versions may differ from `preloaded`, the values that the table started with.
     /// The list is unsorted and may have duplicates.
     pub(crate) fn keys_changed_since(&self, preloaded: Option<&NodeInitialValues>) -> Vec<KeyId> {
         let cleared = match preloaded {

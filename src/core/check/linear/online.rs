@@ -1,4 +1,5 @@
-//! Checks linearizability online, per key and in bounded memory, by running `search` on successive parts of a key.
+//! Checks linearizability online, per key and in bounded memory, by running `search` on successive parts of each
+//! key's history.
 //!
 //! Whenever a key has no operation in flight, all its past operations precede all future ones, so they can be checked
 //! as a separate *part*. The result is the set of configurations in which the part may have ended: the state, and which

@@ -150,8 +150,8 @@ pub fn encode_strings(texts: impl Iterator<Item = String>) -> Json {
     if lines.len() <= MAX_PLAIN_LEN { json!(lines) } else { json!(deflate_base64(lines.join("\n").as_bytes())) }
 }
 
-/// Deflates the bytes and encodes them in Base64. The highest compression level would take four times as long to save 2
-/// %.
+/// Deflates the bytes and encodes them in Base64. The highest compression level would take four times as long to save
+/// only 2 %.
 pub fn deflate_base64(bytes: &[u8]) -> String {
     let mut deflated = DeflateEncoder::new(Vec::new(), Compression::new(4));
     let written = deflated.write_all(bytes).and_then(|()| deflated.finish());

@@ -34,8 +34,8 @@ const WINDOWS_1252: [char; 32] = [
 /// The text of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecodedText {
-    /// The text, with its line endings and any UTF-8 byte-order mark intact, since stored hashes cover them. See
-    /// [`normalize_text`].
+    /// The text, with its line endings and any UTF-8 byte-order mark intact, since stored hashes cover them.
+    /// [`normalize_text`] replaces lone CRs and strips the mark.
     pub text: String,
     /// Set if the encoding is a guess.
     pub notice: Option<String>,

@@ -339,8 +339,8 @@ pub fn format_tick(value: f64, form: Form, step: f64) -> String {
     format!("{minus}{}{sign}", apart(&text))
 }
 
-/// Formats a value as `10⁻⁹` or `2.5×10⁻⁹`, with enough digits for ticks that are `step` apart. A fraction is written
-/// as a fraction.
+/// Formats a value as `10⁻⁹` or `2.5×10⁻⁹`, with enough digits for ticks that are `step` apart. Values on a percent
+/// axis are written as fractions, not as percentages.
 fn scientific(value: f64, step: f64) -> String {
     const SUPERSCRIPTS: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
     let power = (log10(value.abs()) + 1e-9).floor();

@@ -27,7 +27,7 @@ pub(crate) fn downsample_panel<'a>(panel: &'a Panel, x_to_pixel: &dyn Fn(f64) ->
 }
 
 /// Keeps the first, lowest, highest and last point of each column (Jugel et al. 2014, "M4"), so that no spike is lost.
-/// Labelled points and gaps that fill a column are also kept.
+/// Also keeps every labelled point, and any gap that fills a whole column.
 fn downsample_m4(points: &[Point], x_to_pixel: &dyn Fn(f64) -> f64) -> Vec<Point> {
     let column = |point: &Point| (x_to_pixel(point.x) / COLUMN_WIDTH).floor();
     let mut kept = Vec::new();

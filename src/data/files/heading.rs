@@ -1,5 +1,5 @@
-//! Splits a column heading into a name and a unit, as in `latency_ms`, `Latency (ms)`, `latencyMs` or `latency in
-//! milliseconds`.
+//! Splits a column heading into a name and a unit, as in `latency_ms`, `Latency (ms)`, `latencyMs` or
+//! `latency in milliseconds`.
 
 use crate::decimal::Decimal;
 use crate::input_error::InputError;

@@ -232,8 +232,8 @@ impl RoundTripTable {
         row[to].replace(entry)
     }
 
-    /// Returns the indices of a region's rows and columns. Also matches one word of a label such as `EU (Paris)
-    /// eu-west-3`.
+    /// Returns the indices of a region's rows and columns. Also matches one word of a label such as
+    /// `EU (Paris) eu-west-3`.
     fn region_indices(
         &self,
         name: &str,

@@ -189,7 +189,7 @@ impl<'a> TableLine<'a> {
     }
 }
 
-/// Splits a line without quotes or padding in a single pass. Returns `None` for any other line.
+/// Splits, in a single pass, a line that has no quotes or padding. Returns `None` for any other line.
 fn split_unquoted(text: &str, separator: Separator) -> Option<Vec<Cow<'_, str>>> {
     if text.len() >= MAX_COLUMNS || separator == Separator::Character('|') {
         return None;

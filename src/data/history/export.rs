@@ -1,4 +1,4 @@
-//! Exports histories as JSON lines, this program's own format, or as Jepsen-style EDN.
+//! Exports histories as JSON lines (this program's own format) or as Jepsen-style EDN.
 
 use serde_json::json;
 

@@ -163,8 +163,8 @@ fn rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Probl
     nodes
 }
 
-/// Histories of many objects have the key in the value: `[key value]`, and for a cas also `[key from to]`. Moves the key
-/// into a field of its own, if every client invocation has that form.
+/// Histories of many objects have the key in the value: `[key value]`, and for a cas also `[key from to]`. Moves the
+/// key into a field of its own, if every client invocation has that form.
 fn extract_keys(nodes: &mut [Node]) {
     if !nodes.iter().any(|node| is_invocation(&node)) || !nodes.iter().filter(is_invocation).all(has_key) {
         return;

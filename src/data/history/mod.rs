@@ -119,7 +119,8 @@ pub struct History {
     pub object: Object,
     /// The operations, in the order of invocation.
     pub operations: Vec<OperationRecord>,
-    /// Operations that no verdict depends on: reads without a result, and writes that did not happen. Exports keep them.
+    /// Operations that no verdict depends on: reads without a result, and writes that did not happen. Exports keep
+    /// them.
     pub void: Vec<OperationRecord>,
     /// Notices produced while parsing the file.
     pub notices: Vec<String>,

@@ -1,7 +1,7 @@
 //! Filters the events that an observer receives by key.
 //!
 //! Tracers and recorders are built without optimisation and keep per-key state. This filter makes their time and memory
-//! depend only on the requested keys.
+//! scale with the requested keys instead of all keys.
 
 use std::collections::BTreeSet;
 

@@ -87,7 +87,7 @@ fn x_mapping(figure: &Facets, axis_index: usize, left: f64, panel_width: f64) ->
     let axis = &figure.x[axis_index];
     let panels = || figure.panels().filter(|panel| panel.x_axis_index == axis_index);
     let strip_width = panel::off_axis_width(figure, axis_index);
-    // The off-axis strip takes its space from the scale, because a truncated label is unreadable.
+    // The off-axis strip takes its space from the scale, not from the line labels, which are unreadable if truncated.
     let max_label_width = (panel_width * 0.6).min(panel_width - strip_width - MIN_SCALE_WIDTH);
     let panel_width = panel_width - strip_width;
     let mut values: Vec<f64> = panels().flat_map(|panel| &panel.guides).map(|guide| guide.x).collect();

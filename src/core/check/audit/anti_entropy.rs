@@ -126,7 +126,7 @@ impl ExchangeAudit {
     }
 }
 
-/// An exchange during which neither node had another exchange or a fault.
+/// An exchange during which neither node had another exchange, went down or lost data.
 struct UndisturbedExchange {
     op: OpId,
     nodes: [NodeId; 2],

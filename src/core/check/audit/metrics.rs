@@ -182,7 +182,7 @@ impl MetricsAudit {
         let windows = config.windows.len().max(1) as u64;
         let groups = (config.groups.len() + config.scripted.len()) as u64;
         let client = if groups > 0 { Some(GroupId((config.seed / windows % groups) as u16)) } else { None };
-        // An operation's membership of these two windows is still unknown when it ends.
+        // When an operation ends, it is not yet known which of these two windows it counts in.
         let undecided = config.window_mask(WindowSpan::Before) | config.window_mask(WindowSpan::During);
         let window = Some((config.seed % windows) as u32).filter(|window| undecided >> window & 1 == 0).unwrap_or(0);
         let scopes = [Scope::default(), Scope { window, client, ..Scope::default() }];

@@ -25,8 +25,8 @@ impl RequestAdmissionAudit {
         if matches!(input, Input::Wake(BackgroundTimer::NextRequest)) { self.waiting.pop_front() } else { None }
     }
 
-    /// Returns whether the input is a request that must not start now. `in_flight` counts admitted requests before the
-    /// step.
+    /// Returns whether the input is a request that must not start now. `in_flight` counts the admitted requests that
+    /// had no reply before the step.
     pub fn defer_or_reject(&mut self, step: &AuditedStep<'_>, has_waited: bool, in_flight: usize) -> bool {
         let admission = step.admission();
         let request = step.received.filter(|msg| matches!(msg.message, Message::Get { .. } | Message::Put { .. }));

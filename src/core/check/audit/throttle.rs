@@ -12,7 +12,7 @@ const ROUNDING_TOLERANCE: Span = Span::from_us(1);
 pub(super) struct ThrottleAudit {
     /// When the throttle will have released all bytes charged so far.
     free_at: SimTime,
-    /// The largest batch's send time.
+    /// How long the largest batch takes to send at the throttled rate.
     max_batch_time: Span,
 }
 

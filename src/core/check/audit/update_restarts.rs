@@ -10,7 +10,7 @@ use crate::kernel::time::SimTime;
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
 
-/// Returns whether `finished` is an update's refused put, which is not retried by itself.
+/// Returns whether `finished` is an update's refused put, which is not retried as a separate request.
 pub(super) fn is_conflict(finished: &Finished<'_>) -> bool {
     finished.outcome == Outcome::Refused && finished.kind == OpKind::Put && finished.part
 }

@@ -121,6 +121,7 @@ impl FaultState {
         }
     }
 
+    /// Returns whether a restarted node may still be waiting for its hints.
     pub fn has_nodes_awaiting_hints(&self) -> bool {
         !self.awaiting_hints.is_empty()
     }
@@ -130,6 +131,7 @@ impl FaultState {
         self.scripted_sessions.contains(&session)
     }
 
+    /// Returns whether any fault is active.
     pub fn has_active_faults(&self) -> bool {
         !self.faults.is_empty()
     }

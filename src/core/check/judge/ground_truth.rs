@@ -136,6 +136,7 @@ impl KeyGroundTruth {
         self.log.writes.len() > 1 || self.live_initial_value().is_none()
     }
 
+    /// Returns whether any write of the key was acknowledged.
     pub fn has_acked_write(&self) -> bool {
         self.log.writes.iter().any(|write| write.acked_count > 0)
     }
@@ -255,6 +256,7 @@ impl KeyGroundTruth {
         }
     }
 
+    /// Returns whether `puts` contains the put that created `version`.
     pub fn is_put_in_set(&self, puts: &EventSet, version: &Version) -> bool {
         self.find(version).is_some_and(|write| puts.contains(write.put))
     }
@@ -500,6 +502,7 @@ impl GroundTruth {
             || self.key(key).is_some_and(|truth| truth.any_includes(slice::from_ref(stored), version))
     }
 
+    /// Returns the keys that the run has touched, with their histories.
     pub fn touched_keys(&self) -> impl Iterator<Item = (KeyId, &KeyGroundTruth)> {
         self.keys.iter()
     }

@@ -122,8 +122,8 @@ impl RemovedItems {
         }
     }
 
-    /// Records an item dropped by the merge preceding `write`. The removal was unintended, so cannot count as
-    /// resurrected.
+    /// Records an item dropped by the merge preceding `write`. No client meant to remove the item, so its return is not
+    /// a resurrection.
     pub fn on_dropped_by_merge(&mut self, write: OpId, item: u32) {
         self.dropped.entry(write).or_default().insert(item);
     }

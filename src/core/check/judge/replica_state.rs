@@ -147,6 +147,7 @@ impl ReplicaTracker {
         ReplicaTracker { has_static_membership: config.has_static_placement(), ..ReplicaTracker::default() }
     }
 
+    /// Sets the values that the run starts with.
     pub fn set_initial_values(&mut self, initial: Option<Rc<InitialValues>>) {
         self.layout.initial = initial;
     }
@@ -209,7 +210,7 @@ impl ReplicaTracker {
         sorted_unique(result)
     }
 
-    /// Returns the sorted keys whose owners on `ring` may differ, regardless of the tracked state.
+    /// Returns the sorted keys whose versions may differ among their owners on `ring`, regardless of the tracked state.
     pub fn possibly_divergent_keys(&self, nodes: Inspector<'_>, ring: &Ring) -> Vec<KeyId> {
         let tables = nodes.iter().map(|node| (node.id(), node.table()));
         match self.initial_values() {

@@ -18,6 +18,7 @@ pub(super) struct Turn(pub u64);
 pub(super) struct KeyHistory {
     /// The latest write, whether or not it succeeded.
     pub last_write: Option<Version>,
+    /// The latest acknowledged write.
     pub last_acked: Option<Version>,
     pub acked_at: Turn,
     pub last_read: Siblings,
@@ -91,6 +92,7 @@ impl HistoryCache {
         &mut self.entries[0][index].1
     }
 
+    /// Prefetches the slots for `hash`.
     #[inline(always)]
     pub fn prefetch(&self, hash: u64) {
         prefetch_entry(&self.slots, self.wrap(hash as usize));

@@ -31,7 +31,7 @@ impl KnownViews {
         }
     }
 
-    /// Clears a crashed node's gossip state.
+    /// Forgets the peer incarnation numbers that a crashed node had seen. Its view and its own number survive.
     pub fn on_crash(&mut self, node: NodeId) {
         self.peer_incarnations.retain(|(observer, _)| *observer != node);
     }

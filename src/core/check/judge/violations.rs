@@ -31,7 +31,7 @@ struct Record {
 }
 
 impl Violations {
-    /// Records a whole-run violation. `example` is called only for a property's first.
+    /// Records a whole-run violation. `example` is called only for a property's first violation.
     pub(in crate::check) fn add(&mut self, property: Property, example: impl FnOnce() -> String) {
         self.add_at(property, None, &[], example);
     }

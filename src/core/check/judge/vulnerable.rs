@@ -74,7 +74,7 @@ impl WriteChain {
     }
 }
 
-/// An ended fault whose earlier acknowledged writes still lack copies.
+/// An ended fault whose recovery is incomplete: writes acknowledged before its end still lack copies.
 pub(super) struct PendingRecovery {
     /// Index into the recovery results.
     result_index: usize,

@@ -200,7 +200,7 @@ impl Targets {
         let would_count = self.is_write || node != step.node_id || config.own_ack == Counting::Count;
         let is_useful = would_count && (!is_regional || step.geography.regions[node.index()] == region);
 
-        // A coordinator that writes locally first contacts the other owners only once that write responds.
+        // A coordinator that writes locally first contacts the other owners only when that write completes.
         let stores_first =
             self.is_write && former == step.node_id && config.coordination.own_copy != LocalWriteOrder::Together;
         let asks_suspects = config.coordination.suspects == SuspectPolicy::Asked && self.is_strict;
@@ -222,7 +222,7 @@ impl Targets {
     }
 
     /// Returns whether a pending owner has been contacted. This step counts, since a coordinator that writes locally
-    /// first contacts the others only once that write responds. Later redirects from a former owner do not count.
+    /// first contacts the others only when that write completes. Later redirects from a former owner do not count.
     pub fn has_contacted_pending_owner(&self, step: &AuditedStep<'_>, responder: NodeId) -> bool {
         self.count(TargetState::Replaced) == 0
             && self

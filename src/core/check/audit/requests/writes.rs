@@ -78,7 +78,7 @@ impl InFlightRequest {
     }
 }
 
-/// Returns whether the event reports storing or dropping a hint for `node`.
+/// Returns whether the event reports storing, dropping or refusing a hint for `node`.
 fn is_about_hint_for(node_event: &NodeEvent, node: NodeId) -> bool {
     match *node_event {
         NodeEvent::HintStored { owner, .. }

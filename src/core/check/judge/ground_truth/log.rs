@@ -25,8 +25,8 @@ pub(super) struct WriteLog {
     pub old_requests: Option<Box<OldRequestIndex>>,
 }
 
-/// Indexes the retained requests among a long log's older records. A resuming node looks up thousands of expired
-/// requests.
+/// Indexes the retained requests among a long log's older records, because a resuming node causes thousands of
+/// lookups of requests that are no longer retained.
 #[derive(Default, Debug)]
 pub(super) struct OldRequestIndex {
     /// Number of records scanned so far.

@@ -96,7 +96,8 @@ impl KeyGroundTruth {
         context_bounds.max().unwrap_or(0).min(self.log.next_event()).max(overwritten)
     }
 
-    /// Handles a very late coordinator. If the put has settled, it did so before the retained requests ended.
+    /// Handles a very late coordinator. If the put has been acknowledged or read, that happened before the retained
+    /// requests ended.
     #[cold]
     fn bound_for_expired_request(&self, coordinated: &CoordinatedWrite<'_>) -> EventIndex {
         let is_update = !coordinated.op.number().is_multiple_of(2);

@@ -17,6 +17,7 @@ const NO_NODE: NodeId = NodeId(u32::MAX);
 pub enum WriteStatus {
     /// No response yet.
     Pending,
+    /// The write was acknowledged.
     Acked,
     /// The write may or may not have taken effect.
     Unknown,
@@ -51,7 +52,8 @@ pub enum EarlyLoss {
 pub struct WriteRecord {
     /// `None` before the version is created and after it is released.
     pub(super) version: Option<WeakVersion>,
-    /// The valueless copy from [`super::KeyGroundTruth::lightweight_handle`]. Replaces `version` once that is dropped.
+    /// The valueless copy that sessions remember instead of the version; see
+    /// [`super::KeyGroundTruth::lightweight_handle`]. Replaces `version` once that is dropped.
     pub(super) stub: Option<Version>,
     /// The version's event.
     pub event: EventIndex,

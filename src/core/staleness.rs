@@ -5,8 +5,8 @@
 //! linearizability.
 //!
 //! A version's clock determines which versions it supersedes, except under last write wins, where clocks may claim too
-//! much. There, a write that was acknowledged before another was sent, or seen by its client, precedes it, and a read
-//! that returns only the former has missed the latter.
+//! much. There, write A precedes write B if A was acknowledged before B was sent, or if B's client had seen A. A read
+//! that returns only A has then missed B.
 //!
 //! A table holds the newest acknowledgement of each used key. Older ones share a ring buffer, which is searched only
 //! for stale reads and siblings. So memory does not grow with the number of operations.
@@ -419,7 +419,7 @@ impl Staleness {
         covers || ack.flags & TOMBSTONE != 0 && reflects_delete(read, ack)
     }
 
-    /// Returns the version that a read returned, or `None` unless the scheme is last write wins.
+    /// Returns the version that a read returned, or `None` if the read is empty or the scheme is not last write wins.
     fn lww_read(&self, key: KeyId, read: &Siblings) -> Option<LwwRead> {
         let version = read.iter().next()?;
         if !matches!(self.scheme, Scheme::LastWriteWins) {

@@ -333,7 +333,7 @@ impl StateMachines {
     }
 
     fn on_heartbeat(&mut self, cx: &mut Context, peer: NodeId, incarnation: u32) {
-        // A policy gets heartbeats too, but `accept_message` has already passed them on.
+        // If a policy detects failures, `accept_message` has already passed the heartbeat to it.
         if let Detector::Phi { window, longest_interval, .. } = cx.shared.config.detector {
             if let Some(longest) = longest_interval
                 && !mutant::is(Mutant::PHI_COUNTS_LONG_INTERVALS)

@@ -461,7 +461,7 @@ impl TestCluster {
         self.shared.placement(&view)
     }
 
-    /// Returns the owners of `key` in the view of node `node`.
+    /// Returns the owners of `key` in the view of `node`.
     pub fn owners(&mut self, node: u32, key: KeyId) -> Vec<NodeId> {
         let ring = &self.placement_of(node).ring;
         ring.replicas_of(self.shared.keys.segment(key), ring.replicas()).to_vec()
@@ -471,7 +471,7 @@ impl TestCluster {
         self.nodes.iter().filter(|node| !node.versions(key).is_empty()).map(Node::id).collect()
     }
 
-    /// Asserts that each key is stored on exactly its owners, in the view of node `node`.
+    /// Asserts that each key is stored on exactly its owners, in the view of `node`.
     pub fn assert_keys_on_owners(&mut self, node: u32) {
         for key in (0..self.shared.keys.len()).map(KeyId) {
             let mut owners = self.owners(node, key);
@@ -480,7 +480,7 @@ impl TestCluster {
         }
     }
 
-    /// Sums the counter that `counter` selects over all nodes.
+    /// Sums the statistic that `counter` selects over all nodes.
     pub fn total(&self, counter: impl Fn(&Stats) -> u64) -> u64 {
         self.nodes.iter().map(|node| counter(&node.stats)).sum()
     }

@@ -8,7 +8,7 @@ use crate::kernel::ids::NodeId;
 pub struct ScriptedChoices {
     /// The replicas that a read prefers, best first, if the read order is random or latency-based.
     pub read_order: Vec<NodeId>,
-    /// The preferred nodes to forward a write to, as its coordinator or as a region's relay.
+    /// The preferred nodes to forward a write to, best first, as its coordinator or as a region's relay.
     pub forward_order: Vec<NodeId>,
     /// Whether a read triggers read repair, if the probability is strictly between 0 and 1.
     pub read_repair: Option<bool>,

@@ -179,9 +179,9 @@ stats! {
     write_stage_busy: Sum,
     /// Gets that failed, and were not sent again, because this node's crash closed their connection.
     gets_closed: Sum,
-    /// Puts that failed because a crash closed their connection.
+    /// Puts that failed, and were not sent again, because this node's crash closed their connection.
     puts_closed: Sum,
-    /// The peak queue length since an observer last read the peaks.
+    /// The peak queue length since an observer last read the peaks. The next two fields cover the same interval.
     queue_length_peak: Maximum,
     hints_held_peak: Maximum,
     hints_bytes_peak: Maximum,
@@ -193,7 +193,8 @@ stats! {
     hints_by_read_repair: Sum,
     /// Rounds of anti-entropy that were due but started no exchange.
     rounds_skipped: Sum,
-    /// Requests of client-side coordinators. These are not nodes, so the first node's totals include them.
+    /// Requests of client-side coordinators. Those coordinators are not nodes, so the first node's totals hold this and
+    /// the other `client_*` counters.
     client_requests: Sum,
     client_sloppy_requests: Sum,
     client_repairs_sent: Sum,
@@ -206,7 +207,7 @@ stats! {
     /// Gets that were still unanswered at a peer timeout, and then asked another node. The first node's total includes
     /// client-side coordinators.
     reads_past_peer_timeout: Sum,
-    /// Puts and deletes that asked another node after a peer timeout, including those forwarded to a silent node.
+    /// Like `reads_past_peer_timeout`, but for puts and deletes, including those forwarded to a silent node.
     writes_past_peer_timeout: Sum,
 }
 

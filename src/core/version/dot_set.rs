@@ -1,8 +1,9 @@
-//! A persistent set of dots: a changed copy shares all unchanged parts with the original. It exists for speed and memory.
+//! A persistent set of dots: a changed copy shares all unchanged parts with the original. It exists for speed and
+//! memory.
 //!
-//! A client that writes a shared key and never reads it has a dot in its context for each of its writes, and each of its
-//! versions holds that context. The set is a binary trie whose leaves are bitmaps of 64 counters, so each new version
-//! copies only one path. The trie's shape depends only on its contents.
+//! A client that writes a shared key and never reads it has a dot in its context for each of its writes, and each of
+//! its versions holds that context. The set is a binary trie whose leaves are bitmaps of 64 counters, so each new
+//! version copies only one path. The trie's shape depends only on its contents.
 
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -131,7 +132,7 @@ impl DotSet {
         dots
     }
 
-    /// Returns the union. Subtrees that are shared, or that cover the whole key range without gaps, are not traversed.
+    /// Returns the union. Two subtrees are not traversed if they are shared, or if one has no gaps and spans the other.
     pub fn union(&self, other: &DotSet) -> DotSet {
         let (Some(mine), Some(theirs)) = (&self.0, &other.0) else {
             return if self.is_empty() { other.clone() } else { self.clone() };

@@ -19,7 +19,8 @@ pub(super) fn range_segments(ring: &Ring, range: SegmentId) -> impl Iterator<Ite
     (0..=wrap(range.0 + segment_count - first)).map(move |i| SegmentId(wrap(first + i)))
 }
 
-/// Visits the segments of a range. If every token of the run is in use, each range is one segment, which needs no search.
+/// Visits the segments of a range. If every token of the run is in use, each range is one segment, which needs no
+/// search.
 #[inline(always)]
 pub(super) fn for_each_segment(ring: &Ring, range: SegmentId, mut visit: impl FnMut(SegmentId)) {
     if range.0 > 0 && ring.range_ends().get(range.index()) == Some(&range) {

@@ -4,7 +4,7 @@
 //!
 //! | message | Cassandra's name | content |
 //! |---|---|---|
-//! | digest | `GossipDigestSyn` | all counters that the initiator knows. The responder only compares them with its own |
+//! | digest | `GossipDigestSyn` | all counters that the initiator knows, which the responder only compares |
 //! | ack | `GossipDigestAck` | the responder's newer counters, and a request for the initiator's newer ones |
 //! | final ack | `GossipDigestAck2` | the current values of the requested counters |
 //!

@@ -1,8 +1,8 @@
 //! Admission of requests at a coordinator, and their deadlines.
 //!
-//! A request holds a permit, like a thread, from contacting its replicas until replying to its client. Late responses,
-//! read repair and forwarding need no permit. Slow requests therefore delay all others at the node, and the queues of
-//! replicas stay bounded.
+//! A request holds a permit, which models a thread, from contacting its replicas until replying to its client. Slow
+//! requests therefore delay all others at the node, and the queues of replicas stay bounded. Late responses, read
+//! repair and forwarding need no permit.
 //!
 //! A queued request needs no timer: all admitted requests arrived earlier, so they end before its deadline.
 
@@ -27,7 +27,7 @@ pub(in crate::node) enum IncomingRequest {
     Put(Endpoint, IncomingPut),
 }
 
-/// A coordinator's admission permits and wait queue. Unused if no limit is configured.
+/// A coordinator's admission permits and wait queue. Without a limit, no permits are counted and nothing is queued.
 #[derive(Debug, Default)]
 pub(crate) struct Admission {
     /// Whether a new request must wait: all permits are taken, or the queue is not empty.

@@ -107,7 +107,7 @@ impl HedgeDelay {
     }
 
     /// Offsets the periodic updates, so that nodes are not synchronised with each other or with faults scheduled at
-    /// round times.
+    /// round numbers of seconds.
     pub fn with_phase(mut self, phase: Span, now: SimTime) -> HedgeDelay {
         self.phase = phase;
         self.next_update_at = self.next_update(now);

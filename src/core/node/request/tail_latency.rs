@@ -18,7 +18,7 @@ pub(crate) struct TailLatencyEstimates {
     pub storage: u64,
     /// For each group of clients, its start time and the disk transfer time of its values.
     pub transfers: Vec<(SimTime, u64)>,
-    /// Whether estimates replace measurements for the whole run, because a sample has too few reads.
+    /// Whether estimates replace measurements for the whole run, because a sampled run has too few reads.
     pub replace_measurements: bool,
 }
 

@@ -177,7 +177,7 @@ pub(super) fn offers(cx: &Context, step: &RingTransition) -> BTreeMap<NodeId, Ve
     offers
 }
 
-/// Returns the size on the wire of one key with the versions `versions`, in bytes.
+/// Returns the size on the wire of one key with its `versions`, in bytes.
 fn wire_bytes(versions: &[Version]) -> u64 {
     KEY_BYTES + versions.iter().map(Version::wire_bytes).sum::<u64>()
 }

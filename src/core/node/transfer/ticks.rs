@@ -27,7 +27,7 @@ impl HandoffSchedule<'_> {
         HandoffSchedule { ticks, step, handoffs }
     }
 
-    /// Returns the delay until the handoff that gives `receiver` its copy of `segment` begins.
+    /// Returns the time from the start of the change until the handoff of `segment` to `receiver` begins.
     pub fn start_offset(&self, segment: SegmentId, receiver: NodeId) -> Span {
         let partition = self.step.after.as_ref().filter(|ring| ring.has_vnodes()).and_then(|ring| {
             let distance = ring.vnode_owners(segment).position(|owner| owner == receiver)?;

@@ -335,7 +335,7 @@ pub struct Coordination {
     pub max_siblings: Option<u32>,
 }
 
-/// A coordinator's limits on concurrent requests and their total duration. `None` means no limit.
+/// A coordinator's limits on concurrent requests and on the duration of each request. `None` means no limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct RequestAdmission {

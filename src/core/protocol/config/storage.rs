@@ -123,7 +123,7 @@ pub struct Storage {
     pub buffer: Option<Buffer>,
     pub cache: Option<Cache>,
     pub background: Background,
-    /// The bytes per second that a node's disk reads and writes. With `None`, transfers take no time.
+    /// The bytes per second that a node's disk reads and writes. With `None`, a value's size adds no time.
     pub throughput: Option<f64>,
     /// Whether a node shuts down when an access fails, until the disk fault ends.
     pub stops_on_error: bool,

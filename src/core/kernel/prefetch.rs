@@ -1,7 +1,7 @@
 //! CPU cache prefetching. Has no effect on results.
 //!
-//! The state of ten thousand keys exceeds the caches, and a miss costs as much as a whole event. A request's key is
-//! known when the client sends it, many events before a replica accesses it.
+//! The state of ten thousand keys exceeds the caches, and a miss costs as much as a whole event. Prefetching helps
+//! because a request's key is known when the client sends it, many events before a replica accesses it.
 
 /// The cache line size in bytes.
 const CACHE_LINE_BYTES: usize = 64;

@@ -223,7 +223,7 @@ impl Component {
     #[inline]
     fn stretch(&self, bits: u64) -> u64 {
         let offset = bits - self.first;
-        // Below 2^128, because `within` is less than the number of positions.
+        // Below 2^128, because `offset` is less than the number of positions.
         (u128::from(offset).wrapping_mul(self.stretch) >> 64) as u64
     }
 }

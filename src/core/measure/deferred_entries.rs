@@ -71,7 +71,8 @@ impl DeferredEntries {
             .collect()
     }
 
-    /// Moves `windows` from `before` to `during` if the first fault has begun.
+    /// Returns the windows for something that began in `windows` and ends now: `during` replaces `before` once the
+    /// first fault has begun.
     pub fn final_windows(&self, windows: u64) -> u64 {
         if self.undecided_mask == 0 && windows & self.before_mask != 0 {
             windows & !self.before_mask | self.during_mask

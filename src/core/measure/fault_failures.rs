@@ -1,4 +1,4 @@
-//! Attributes failed operations to the faults that were active while they were in flight.
+//! Attributes each failed operation to the faults that were active between its intended start and its failure.
 
 use std::collections::BTreeMap;
 

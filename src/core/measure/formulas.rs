@@ -29,6 +29,7 @@ pub(super) struct MetricContext<'a> {
     pub config: &'a MetricConfig,
     /// Operations of the clients in scope.
     pub tally: &'a Tally,
+    /// Operations of all clients, regardless of scope.
     pub all_clients_tally: &'a Tally,
     pub window: &'a WindowTotals,
     /// The precomputed sum over the nodes in scope, if available.
@@ -548,8 +549,9 @@ impl<'a> MetricContext<'a> {
         freshness.time_until_visible(probability, metric.samples_needed()).into()
     }
 
-    /// Returns the earliest delay at which a group's reads stop while still fresh with less than `probability`. Later
-    /// reads come only from other groups, and would hide this. Applies to all-client scopes only.
+    /// Returns the earliest delay beyond which a group has no reads, although the fresh fraction of its latest reads is
+    /// still below `probability`. Later reads come only from other groups, and would hide this. Applies to all-client
+    /// scopes only.
     fn earliest_stale_cutoff(&self, probability: f64) -> Option<f64> {
         let run = self.run?;
         if self.scope.client.is_some() || self.bucket.is_some() {

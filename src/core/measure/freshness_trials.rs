@@ -2,9 +2,9 @@
 //! Staleness", §5.1). Driven by the recorder.
 //!
 //! Response delays do not depend on when a read is sent, so one pair determines freshness at every delay after the
-//! acknowledgement: a replica that responded before storing the write would have had it if the read had been sent that
-//! much later. This holds only if message delays alone decide the outcome; otherwise freshness is measured from actual
-//! read times.
+//! acknowledgement: a replica that responded a time d before storing the write would have had it if the read had been
+//! sent d later. This holds only if message delays alone decide the outcome; otherwise freshness is measured from
+//! actual read times.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -98,8 +98,9 @@ pub struct FreshnessTrials {
 }
 
 impl FreshnessTrials {
-    /// Returns `None` unless some group makes pairs whose thresholds depend on message delays alone. Read repair lets
-    /// reads propagate writes, stand-ins respond from hints, and queues make requests wait for each other.
+    /// Returns `None` unless some group makes pairs whose thresholds depend on message delays alone. That rules out
+    /// read repair (reads propagate writes), hints (stand-ins respond from them) and queues (requests wait for each
+    /// other).
     pub fn new(config: &RunConfig) -> Option<FreshnessTrials> {
         let Config { read_repair, hints, storage, .. } = &config.node;
         let is_instant = storage.read.compile().is_zero() && storage.write.compile().is_zero();

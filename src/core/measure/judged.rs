@@ -70,7 +70,8 @@ pub struct Judged {
     /// Keyed by window and region.
     by_region: BTreeMap<(u32, GroupId), JudgedTally>,
     pub(crate) gauges: Option<Box<ReplicaGaugeRecorder>>,
-    /// Writes acknowledged after the load ends still count, since they may be the slowest; only warm-up is excluded.
+    /// `copies_at_ack` and `vulnerability` exclude writes acknowledged before this time. Writes acknowledged after the
+    /// load ends still count, since they may be the slowest.
     pub(crate) warmup_end: SimTime,
     /// Shadowed writes per group: `[by window, by bucket]`.
     shadowed: [BTreeMap<(u32, GroupId), u64>; 2],
@@ -89,7 +90,7 @@ pub struct Judged {
     pub lost_by_ban: u64,
     /// Additional lost writes that never reach an owner.
     pub(crate) lost_stranded: u64,
-    /// Acknowledged writes that would be lost had a blind overwrite not superseded them.
+    /// Acknowledged writes that are not lost only because an overwrite that had not seen them superseded them.
     pub overwritten: u64,
     /// Acknowledged writes held only by crashed or paused nodes at the end.
     pub unreachable: u64,
@@ -254,7 +255,7 @@ impl Judged {
         }
     }
 
-    /// Returns the key range for a group, a region or all groups in one window or bucket.
+    /// Returns the range of map keys for a group, a region or all groups in one window or bucket.
     fn key_range(&self, interval: u32, client: Option<GroupId>) -> RangeInclusive<(u32, GroupId)> {
         (interval, client.unwrap_or(GroupId(0)))
             ..=(interval, client.unwrap_or(GroupId(self.groups.saturating_sub(1) as u16)))

@@ -180,7 +180,7 @@ impl Measured {
         self.judged.as_ref()
     }
 
-    /// Counts failed operations that were in flight during `fault`.
+    /// Counts failed operations that overlapped `fault`, from their intended start to their failure.
     pub fn failures_during(&self, fault: &FaultResult) -> u64 {
         self.recorder.fault_failures.failures_for_fault(fault.step, fault.from, fault.to).total
     }
@@ -247,7 +247,7 @@ impl Measured {
         self.recorder.windows.get(window as usize).map_or(Span::ZERO, |window| window.length)
     }
 
-    /// Returns the `wanted` metrics that appear in result files, with their values, in catalogue order.
+    /// Returns the `wanted` metrics that appear in result files, with their values, in metric table order.
     pub fn values(&self, scope: &Scope, wanted: impl Fn(&Metric) -> bool) -> Vec<(Metric, MetricValue)> {
         self.values_among(&Vec::from_iter(Metric::all().into_iter().filter(wanted)), scope)
     }

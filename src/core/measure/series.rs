@@ -82,7 +82,7 @@ enum BucketSummary {
     Deferred,
 }
 
-/// A bucket that may still have operations in flight.
+/// A bucket that may still have unfinished operations.
 #[derive(Clone, Debug)]
 struct LiveBucket {
     /// In the order of [`SeriesRecorder::clients`].

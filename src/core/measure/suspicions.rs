@@ -47,7 +47,7 @@ pub(super) struct SuspicionCounter {
     regions: Vec<u32>,
     /// Indexed by condition.
     counts: [u64; SuspectCondition::Healthy as usize + 1],
-    /// Suspicions that began during a fault's grace period.
+    /// Suspicions explained only by a fault that had already ended, within `GRACE_PERIOD`.
     pub after_fault: u64,
 }
 

@@ -73,7 +73,7 @@ impl TallySlots {
         base_len
     }
 
-    /// Sums pair slots into group and region slots, then discards them.
+    /// Sums pair slots into group and region slots, then discards the pair slots.
     pub fn aggregate(&self, tallies: &mut Vec<Tally>) {
         let base_len = self.allocate_base_slots(tallies);
         let (sums, parts) = tallies.split_at_mut(base_len);

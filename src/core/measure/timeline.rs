@@ -106,7 +106,8 @@ impl Timeline {
         if self.current.started > 0 || self.current.ended != [[0; 2]; 2] {
             self.push(now, hints_pending);
         }
-        // Otherwise a plot could end at the latency of a fault that the run has recovered from.
+        // Give the trailing buckets a `p99_ok` from the remaining samples. Otherwise a plot could end at the latency of
+        // a fault that the run has recovered from.
         for (kind, [_, remainder]) in self.latency.iter().enumerate() {
             if self.pool_start[kind] > 0 && remainder.count() >= MIN_SUCCESSES {
                 let p99 = remainder.quantile(0.99);

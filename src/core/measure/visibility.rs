@@ -3,7 +3,7 @@
 use super::freshness::Freshness;
 use super::measured::MetricValue;
 
-/// An estimate t relies on reads from t to 2t, or over at least this many nanoseconds.
+/// An estimate t relies on reads with delays from t to 2t, or to t plus this many nanoseconds if that is later.
 const MIN_RANGE_NS: f64 = 1e6;
 
 /// Fewer stale reads could be due to chance.

@@ -73,7 +73,7 @@ impl FailureModel {
         self.odds / (1.0 + self.odds)
     }
 
-    /// Returns the failures per unit of time, including downtime.
+    /// Returns the failure rate averaged over both uptime and downtime.
     fn frequency(self) -> f64 {
         self.rate / (1.0 + self.odds)
     }
@@ -256,7 +256,7 @@ struct Shape {
 }
 
 struct ShapeCuts {
-    /// Each cut as a bit mask of parts, with the fraction of consistency levels that it breaks.
+    /// Each cut as a bit mask of parts, with the fraction of consistency levels for which it is a minimal cut.
     cuts: Vec<(u64, f64)>,
     fatal_subsets: Vec<f64>,
 }

@@ -41,8 +41,8 @@ pub struct TrialSetup {
     pub loss: f64,
 }
 
-/// Returns a single question if all groups share N, R and W, otherwise one per reading group. A read-only group uses
-/// the W of the first writing group.
+/// Returns a single question if all groups share N, R and W, otherwise one per reading group. A read-only group is
+/// assumed to read the data of the first writing group, so it uses that group's W.
 pub fn questions(config: &RunConfig) -> Vec<Question> {
     let profile = |group: &GroupConfig| config.node.profiles[usize::from(group.profile.0)];
     let Some(first) = config.groups.first().map(profile) else { return Vec::new() };

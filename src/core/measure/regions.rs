@@ -33,7 +33,7 @@ pub struct RegionBucket {
 #[derive(Clone, Debug)]
 pub(super) struct RegionTimelines {
     client_locations: Vec<crate::cluster::config::ClientLocation>,
-    region_count: usize,
+    timeline_count: usize,
     bucket_length: Span,
     /// Indexed by region, then by bucket.
     pub timelines: Vec<Vec<RegionBucket>>,
@@ -54,22 +54,24 @@ struct LatencyPool {
 
 impl RegionTimelines {
     pub fn new(config: &RunConfig) -> RegionTimelines {
-        let region_count = config.region_names.len() + 1;
+        let timeline_count = config.region_names.len() + 1;
         RegionTimelines {
             client_locations: (0..config.groups.len() + config.scripted.len())
                 .map(|group| config.client_location(group))
                 .collect(),
-            region_count,
+            timeline_count,
             bucket_length: config.measure.bucket,
-            timelines: vec![Vec::new(); region_count],
-            pools: vec![LatencyPool::default(); region_count],
+            timelines: vec![Vec::new(); timeline_count],
+            pools: vec![LatencyPool::default(); timeline_count],
             is_next_remote: false,
             fault_began_at: SimTime::ZERO,
         }
     }
 
     fn region(&self, group: GroupId, session: SessionId) -> usize {
-        self.client_locations[group.index()].region_of(session).map_or(self.region_count - 1, |region| region as usize)
+        self.client_locations[group.index()]
+            .region_of(session)
+            .map_or(self.timeline_count - 1, |region| region as usize)
     }
 
     fn bucket_at(&mut self, region: usize, time: SimTime) -> &mut RegionBucket {

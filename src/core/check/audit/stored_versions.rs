@@ -1,5 +1,6 @@
-//! Mirrors each node's table to audit its changes. A version appears only with a node event, and disappears only when
-//! superseded, expired, handed over with confirmation, or lost to a fault that may destroy it.
+//! Mirrors each node's table to audit its changes. A version appears only with a node event, and disappears only for a
+//! cause that the configuration allows: it is superseded, expires, is handed over with confirmation, or is lost to a
+//! fault that may destroy it.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -216,8 +217,8 @@ impl ShadowTable {
         let storage = &step.protocol().storage;
         let entry = self.entry(key);
         if storage.flush != Flush::BeforeAck {
-            let is_still_unflushed = storage.buffer.is_some() || entry.durable.same(&durable_before);
-            require!(step, PeriodsAreKept, is_still_unflushed, "made {name} durable before its flush");
+            let is_allowed = storage.buffer.is_some() || entry.durable.same(&durable_before);
+            require!(step, PeriodsAreKept, is_allowed, "made {name} durable before its flush");
         } else if storage.buffer.is_none() || !change.may_be_buffered {
             require!(step, ReplicasAnswerHonestly, entry.durable.same(&entry.current), "did not store {name} durably");
         }

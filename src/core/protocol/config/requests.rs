@@ -242,7 +242,7 @@ impl ReadConfig {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct QuorumSettingsId(pub u16);
 
-/// Which clock stamps a write under last write wins.
+/// The source of write timestamps under last write wins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StampClock {
     /// The coordinator's clock, which a fault can skew. The timestamps that one node issues never decrease.

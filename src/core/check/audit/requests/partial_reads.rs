@@ -174,7 +174,7 @@ impl InFlightRequest {
         }
     }
 
-    /// Checks that the step contacted more replicas exactly when required.
+    /// Checks that the step contacted more replicas when required and only with cause, and ignored no digest mismatch.
     pub(super) fn after_read_step(&self, step: &AuditedStep<'_>, previous_target_count: usize, must_hedge: bool) {
         let name = step.names().key(self.key);
         let has_new_target = self.targets.iter().len() > previous_target_count;

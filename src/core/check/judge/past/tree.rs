@@ -57,7 +57,7 @@ const SLOTS_PER_HEIGHT: usize = 1024;
 /// An operation, its operands' hashes, and its result.
 type CacheSlot = Option<((SetOp, u64, u64), BitTree)>;
 
-/// Caches recent operations on large trees. Results depend only on the operands, so all keys share one cache.
+/// Caches recent operations on large trees. Results depend only on the operands, so all keys of a run share one cache.
 #[derive(Default)]
 pub struct SetOpCache(RefCell<Vec<CacheSlot>>);
 

@@ -177,8 +177,8 @@ impl<'a> Marker<'a> {
     }
 }
 
-/// Returns which side of the partition in `step` contains `node`, or `None` if the node is on no side or the partition
-/// has no distinct sides.
+/// Returns which side of the partition in `step` contains `node`, or `None` if the node is on no side (so it reaches
+/// every side) or the partition has no distinct sides.
 fn side_of(config: &RunConfig, step: u32, node: NodeId) -> Option<usize> {
     let Action::Fault(Fault::Cut(cuts)) = &config.steps.get(step as usize)?.action else { return None };
     let [CutSpec::Between(groups)] = cuts.as_slice() else { return None };

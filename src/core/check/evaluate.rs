@@ -328,7 +328,7 @@ impl Evaluation<'_> {
     }
 }
 
-/// Combines the findings of one run. Any violation decides the verdict; an unchecked property never counts as held.
+/// Combines the findings of one run. Any violation decides the verdict; an inconclusive property never counts as held.
 fn combine_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerdict {
     let mut inconclusive: Vec<&str> = Vec::new();
     let mut reason = "";
@@ -360,7 +360,7 @@ fn combine_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> See
     (Verdict::NotJudged, message)
 }
 
-/// Combines per-seed verdicts. Also returns the first seed that violated the expectation, if any.
+/// Combines per-seed verdicts. If the combined verdict is `Broken`, also returns the first violating seed.
 fn combine_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVerdict, Option<u32>) {
     let count = |expected: Verdict| seeds.iter().filter(|(verdict, _)| *verdict == expected).count();
     let first = |expected: Verdict| {
@@ -642,7 +642,7 @@ mod tests {
         *versus = Some(Box::new(other));
         let results = evaluate_rows(expectation.clone(), vec![numbers(&[3.0, 30.0]), numbers(&[2.0, 10.0])]);
         assert_eq!(results, [(Verdict::Held, Some(2.25))], "1.5 and 3");
-        // A setting is never compared with itself.
+        // A query is never compared with itself in the same setting.
         let Subject::Metric { versus: Some(versus), .. } = &mut expectation.subject else { unreachable!() };
         versus.settings = vec![Some(0)];
         assert_eq!(evaluate_rows(expectation, vec![numbers(&[3.0])]), []);

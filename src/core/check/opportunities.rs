@@ -35,7 +35,7 @@ impl Opportunity {
         Self::Merge,
     ];
 
-    /// Returns the opportunity that `property` needs, or `None` if it does not depend on client operations.
+    /// Returns the opportunity that `property` needs, or `None` if it needs no particular client operation.
     fn required_by(property: Property) -> Option<Opportunity> {
         use Property::*;
         Some(match property {

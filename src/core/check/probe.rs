@@ -86,9 +86,9 @@ pub struct ProbeReport {
     pub was_in_flight: bool,
     /// Whether any write was acknowledged.
     pub has_acknowledged_write: bool,
-    /// Whether the last acknowledged write is stored on no node, but is still in flight.
+    /// Whether the last acknowledged write is stored on no node, but a pending message or request may still carry it.
     pub has_write_only_in_flight: bool,
-    /// Whether a new write was coordinated while `has_write_only_in_flight` was true.
+    /// Whether a new write was coordinated while `has_write_only_in_flight` was true and a message was in flight.
     pub has_overtaking_write: bool,
     /// The number of messages that the script made the network drop.
     pub lost_messages: u32,

@@ -268,7 +268,7 @@ impl Fault {
 /// The state that an `inspect` step of the script examines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Inspect {
-    /// All replicas of a key.
+    /// All copies of a key on any node, including hints.
     Key(KeyId),
     /// The membership view of a node, and the peers that the node suspects.
     Node(NodeId),

@@ -124,9 +124,9 @@ pub enum NoticeKind {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NoticeSeverity {
-    /// Shown before all other warnings.
+    /// Invalidates the results. Shown before all other warnings.
     Critical,
-    /// Shown as a warning.
+    /// Weakens the results. Shown as a warning.
     Warning,
     /// Shown with the details.
     Info,

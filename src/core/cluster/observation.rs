@@ -399,7 +399,7 @@ pub struct Totals<'a> {
     /// The statistics of each node, indexed by node.
     pub nodes: &'a [Stats],
     pub network: &'a network::TrafficTotals,
-    /// The total time for which each link with limited bandwidth has been busy.
+    /// The total time for which each node and link with limited bandwidth has been busy.
     pub links: &'a [Span],
     /// The fraction of pairs of running members that have the same membership view.
     pub agreement: f64,

@@ -85,7 +85,7 @@ impl Environment<'_> {
         self.observe_nodes(|nodes| Observation::Placed { placement: &placement, nodes });
     }
 
-    /// Notifies the observers of the final state.
+    /// Notifies the observers of the final state, if any of them is interested in data changes.
     pub fn notify_run_end(&mut self, unfinished: &[UnfinishedOperation]) {
         if !self.interest.changes {
             return;

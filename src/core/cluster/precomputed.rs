@@ -1,4 +1,5 @@
 //! A cache of seed-independent data, shared between runs. Computing this data takes a third of a short run's time.
+//! Runs that share a seed can also share the initial ring.
 //!
 //! Each entry is stored with the inputs that it was computed from. A run uses the entries that match its configuration
 //! and computes the others, so its results do not depend on the cache.

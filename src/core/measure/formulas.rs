@@ -507,13 +507,14 @@ impl<'a> MetricContext<'a> {
         stats.repairs_sent + self.client_side_work(stats.client_repairs_sent)
     }
 
-    /// Returns the largest replica count at any membership change, the common denominator for all data movement.
+    /// Returns the largest total of key copies at any membership change. Each change moves its own copies, but their
+    /// sum is divided by this total only once.
     fn total_replicas(&self) -> f64 {
         self.run().end.moves.iter().map(|change| change.copies).max().unwrap_or(0) as f64
     }
 
-    /// Returns how long the groups in scope were active in the window. Falls back to the window's length, so that
-    /// inactive groups have a rate of zero and scripted clients still have a rate.
+    /// Returns how long the groups in scope were active in the window. If they never were, returns the window's length,
+    /// so that their rates are zero and scripted clients still have a rate.
     fn active_seconds(&self, window: &WindowTotals, end: fn(&GroupActivity) -> SimTime) -> f64 {
         let activities = &self.run().end.activities;
         let in_scope =

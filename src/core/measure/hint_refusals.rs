@@ -1,4 +1,4 @@
-//! Distinguishes dropped hints from hints that a full stand-in refused but another accepted.
+//! Distinguishes dropped hints from hints that a full stand-in refused and that were then offered to another node.
 //!
 //! A node counts every hint it has no room for, since it cannot know whether the coordinator finds another stand-in.
 //! Only the last node asked should count a drop, and only if it also refuses.

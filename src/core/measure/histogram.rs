@@ -1,4 +1,5 @@
-//! A histogram for per-operation values. Recording indexes an array, and allocates only when the value range grows.
+//! A histogram for per-operation values. After the first few values, recording indexes an array without searching, and
+//! allocates only when the value range grows.
 //!
 //! Cells match an HDR histogram starting at 1: exact below 2^B, then 2^(B-1) cells per octave. B = 11 gives three
 //! significant digits. Values are assumed uniform within a cell: using its upper bound would bias results upwards, and

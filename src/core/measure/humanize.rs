@@ -113,7 +113,7 @@ pub fn with_unit(value: f64, unit: Unit) -> String {
     format_with_digits(value, unit, SIGNIFICANT_DIGITS)
 }
 
-/// Formats a configured limit with up to nine significant digits.
+/// Formats a configured limit with up to nine significant digits, so that it keeps the digits it was given with.
 pub fn exact_with_unit(value: f64, unit: Unit) -> String {
     format_with_digits(value, unit, 9)
 }
@@ -146,7 +146,7 @@ fn format_with_digits(value: f64, unit: Unit, digits: usize) -> String {
 
 fn rounded_number(digits: usize, value: f64) -> String {
     let whole_digits = format!("{:.0}", value.abs()).len();
-    // Like `compact_number`, and unlike `round_significant`, this rounds halves up.
+    // Like `compact_number`, and unlike `round_significant`, this rounds halves up when rounding to an integer.
     let rounded = if whole_digits >= digits { value.round() } else { round_significant(value, digits) };
     // Adding 0 normalises -0, which an empty sum produces.
     group_thousands(&(rounded + 0.0).to_string())

@@ -85,7 +85,7 @@ fn censored_samples<const B: u32>([completed, unfinished]: [&DurationStats<B>; 2
     Samples::Histogram(SparseHistogram::resample(completed), unfinished.count())
 }
 
-/// Builds samples in which reads that missed more writes than are tracked rank last.
+/// Builds samples in which reads that missed more writes than the checker remembers rank last.
 fn staleness_samples(tally: &Tally, select: fn(&Tally) -> SparseHistogram) -> Samples {
     let truncated = tally.truncated_reads.as_deref().map(select).unwrap_or_default();
     Samples::Histogram(select(tally).subtract(&truncated), truncated.count)

@@ -1,4 +1,4 @@
-//! Records time series of metrics. Each bucket uses the same formulas as a window with the same bounds.
+//! Records time series of metrics. A bucket has the same counts and formulas as a window with the same bounds.
 //!
 //! A bucket's histograms are freed once its last operation ends, so memory does not grow with run length.
 

@@ -81,7 +81,7 @@ impl SuspicionCounter {
     }
 
     pub fn on_fault_end(&mut self, now: SimTime, step: u32) {
-        // This occurrence supersedes earlier ones of the same step.
+        // Drop earlier occurrences of the same step: they explain no suspicion that this one does not.
         self.occurrences.retain(|occurrence| {
             occurrence.ended_at.is_none() || occurrence.step != step && is_recent(occurrence.ended_at, now)
         });
@@ -90,7 +90,8 @@ impl SuspicionCounter {
         }
     }
 
-    /// Counts a suspicion. Healthy suspects count only if `is_measured`, so that a longer `settle` adds none.
+    /// Counts a suspicion. Healthy suspects count only while the workload `is_measured`, so that a longer `settle` adds
+    /// none.
     pub fn on_suspected(&mut self, now: SimTime, observer: NodeId, suspect: NodeId, is_measured: bool) {
         let mut condition = self.condition(observer, suspect, |ended_at| ended_at.is_none());
         if condition == SuspectCondition::Healthy {

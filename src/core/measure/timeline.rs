@@ -25,7 +25,8 @@ pub struct TimelineRow {
     /// The p99 latency of ended gets and puts in nanoseconds, pooled over enough buckets for 1,000 samples. `None` in
     /// trailing buckets with fewer.
     pub p99: [Option<u64>; 2],
-    /// Like `p99`, but for successes only, and also set in trailing buckets.
+    /// The p99 latency of the successes in the same pool as `p99`, given at least `MIN_SUCCESSES`. Trailing buckets can
+    /// have one too.
     pub p99_ok: [Option<u64>; 2],
     /// Successful reads: `[stale, total]`.
     pub stale: [u64; 2],
@@ -101,7 +102,7 @@ impl Timeline {
         self.previous_traffic = traffic;
     }
 
-    /// Ends the run. Any remaining activity becomes a shorter final bucket.
+    /// Ends the run. Adds a shorter final bucket if an operation started, or a get or put ended, since the last one.
     pub fn finish(&mut self, now: SimTime, hints_pending: u64) {
         if self.current.started > 0 || self.current.ended != [[0; 2]; 2] {
             self.push(now, hints_pending);

@@ -11,7 +11,7 @@ const MIN_STALE_READS: u64 = 10;
 
 impl Freshness {
     /// Returns [`Freshness::visibility`] in milliseconds if `min_reads` reads began near that time. With fewer, the
-    /// estimate is merely the last stale read observed, which is too early.
+    /// estimate is merely the time of the last stale read that happened to be observed, which is too early.
     pub fn time_until_visible(&self, probability: f64, min_reads: u64) -> MetricValue {
         if self.reads() < min_reads {
             return MetricValue::TooFewSamples;

@@ -33,7 +33,7 @@ pub struct WindowTotals {
     pub(super) due_until: Option<SimTime>,
     pub nodes: Vec<Stats>,
     pub traffic: Traffic,
-    /// The busy time of each bandwidth-limited link.
+    /// The busy time of each bandwidth limit: those of nodes first, then those of links.
     pub link_busy_time: Vec<Span>,
     /// Whether the window ever opened.
     pub was_open: bool,

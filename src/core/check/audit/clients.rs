@@ -94,7 +94,8 @@ impl ClientAudit {
             .insert(group_id, now)
             .zip(poll_interval(group))
             .is_some_and(|(last, poll)| now < last + poll);
-        // A client also fetches the ring when a node reports a stale ring or being only a stand-in.
+        // A client also fetches the ring when a node reports that the client's ring is stale, or that the node is only
+        // a stand-in.
         if is_early && config.steps.is_empty() {
             let text = || format!("{} polled the ring early", group.name);
             violations.borrow_mut().add_at(Property::PeriodsAreKept, Some(now), &[], text);

@@ -1,5 +1,5 @@
 //! Audits failure detection (Dynamo §4.8.3): a peer is suspected exactly when the evidence reaches the configured
-//! threshold, and cleared when it is heard from. Other audits supply the timeouts.
+//! threshold, and cleared when it is heard from. Other audits supply all timeouts except those of pings.
 
 use std::collections::VecDeque;
 
@@ -177,7 +177,8 @@ impl DetectorAudit {
         }
     }
 
-    /// Checks that heartbeats or pings go to all members, and that peers above the phi threshold are suspected.
+    /// Checks that heartbeats or pings go to all members, and that peers above the phi threshold are suspected. A ping
+    /// to a trusted, reachable peer may be skipped.
     fn on_round(&mut self, step: &AuditedStep<'_>, fault_log: &FaultLog) {
         let monitored = step.placement.monitored_nodes(step.protocol().monitors_joiners());
         let detector = step.protocol().detector;

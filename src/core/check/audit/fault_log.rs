@@ -1,5 +1,5 @@
 //! Records a run's faults for the other audits. Checks that every lost message, and every stalled membership change, is
-//! explained by a fault.
+//! explained by a fault, a script or the network's configuration.
 
 use super::step::AuditContext;
 use crate::check::judge::{is_cut_between, stalled_until};
@@ -149,7 +149,8 @@ impl FaultLog {
         );
     }
 
-    /// Checks that a pending membership change progresses unless a fault affects the remaining nodes.
+    /// Checks that a pending membership change progresses, unless the network is lossy or has limited bandwidth, or a
+    /// fault other than a crash of dispensable nodes is active.
     pub fn check_membership_progress(&self, ctx: &AuditContext<'_>, ending: &Ending<'_>) {
         let config = ctx.protocol();
         let (Some(placement), Some(period)) = (ending.placement, config.membership.gossip_every) else { return };

@@ -252,7 +252,7 @@ impl<'a> Auditor<'a> {
         }
     }
 
-    /// Checks that the node has missed no deadline.
+    /// Checks that the node has missed no deadline while it was running.
     fn check_deadlines(&self, now: SimTime, node: NodeId) {
         let NodeState { process, pause, .. } = &self.nodes[node.index()];
         let ctx = &AuditContext { pause: *pause, ..self.context_at(now, Endpoint::node(node)) };

@@ -210,7 +210,7 @@ pub(super) struct PacingAudit {
 }
 
 impl PacingAudit {
-    /// Returns `None` if no group paces requests or restarts updates.
+    /// Returns `None` if no group paces requests or may restart updates.
     pub fn from_config(config: &RunConfig) -> Option<PacingAudit> {
         let restarts = config.groups.iter().any(|group| group.driver.retry.on.contains(&Outcome::Refused));
         (restarts || config.groups.iter().any(|group| group.driver.paces_requests())).then(PacingAudit::default)

@@ -11,12 +11,12 @@ use crate::node::outputs::{BackgroundTimer, Input};
 use crate::protocol::config::RecoveredNode;
 use crate::ring::MemberStatus;
 
-/// Interval between hint requests to unresponsive nodes.
+/// Interval between hint requests to nodes that have not yet answered with `NoHints`.
 const CALL_INTERVAL: Span = Span::from_secs(1);
 
 struct HintWait {
     deadline: SimTime,
-    /// When hints were last requested from unresponsive nodes.
+    /// When hints were last requested from the nodes not in `drained`.
     called_at: SimTime,
     call: u32,
     /// When `call` was first sent. It is not resent at the same instant.

@@ -328,7 +328,7 @@ fn is_service_time(step: &AuditedStep<'_>, time: Span) -> bool {
         let with_write = Vec::from_iter(times[1..].iter().map(|read| read + times[0]));
         times.extend(with_write);
     }
-    // Transfer time is added to the service time.
+    // With a throughput limit, the time to read or write the bytes is added to the service time.
     let slack = if config.storage.throughput.is_some() { f64::INFINITY } else { 1.0 };
     let is_absent_key = config.storage.keys_in_memory && time == Span::ZERO;
     is_absent_key || times.iter().any(|expected| (-1.0..=slack).contains(&(time.0 as f64 - expected)))
@@ -392,7 +392,8 @@ fn check_read_response(
     );
 }
 
-/// Returns whether `response` has exactly the versions in the table and in the hints that a stand-in serves.
+/// Returns whether `response` has the versions in the table and in the hints that a stand-in serves, and no others.
+/// When hints are included, superseded versions may be omitted.
 fn matches_stored_versions(step: &AuditedStep<'_>, key: KeyId, table: &[Version], response: &Siblings) -> bool {
     let hints = step.node.hints();
     if !hints.has_key(key) || step.protocol().coordinators_hint() {

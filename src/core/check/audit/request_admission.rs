@@ -1,5 +1,5 @@
 //! Audits coordinator admission: requests start in order, and are queued or rejected only at the concurrency limit.
-//! `requests` audits admitted requests.
+//! A stopping node also rejects new requests. `requests` audits admitted requests.
 
 use std::collections::VecDeque;
 

@@ -74,7 +74,7 @@ struct InFlightRequest {
 #[derive(Default)]
 pub(super) struct RequestAudit {
     in_flight: Map<RequestId, Box<InFlightRequest>>,
-    /// The number of requests whose client still awaits a reply.
+    /// The number of in-flight requests that have not been replied to yet.
     pub pending_replies: usize,
 }
 
@@ -412,7 +412,8 @@ impl InFlightRequest {
         }
     }
 
-    /// Handles `NotOwner`: a former owner's response does not count, and a new owner is contacted instead.
+    /// Handles `NotOwner`: a former owner's response does not count, and a new owner is contacted instead. For a write,
+    /// it does count if the sender's view lists it as an owner, or a pending owner has been contacted.
     fn on_not_owner(&mut self, step: &AuditedStep<'_>, from: (NodeId, u8), view: &View, shared: &SharedRequestState) {
         let local_placement = if from.0 == step.node_id { Some(step.placement) } else { None };
         let Some(placement) = local_placement.or_else(|| shared.placements.get(&view.hash())) else { return };

@@ -54,7 +54,7 @@ struct KeyHistory {
     reads: SmallVec<[SimTime; 2]>,
     /// When a truncated or merged clock was last acknowledged or read. Such clocks are not transitive.
     lossy_clock_at: Option<SimTime>,
-    /// Whether writes were evicted from `acked` without being superseded.
+    /// Whether writes were evicted from `acked`, possibly without being superseded.
     has_evicted_writes: bool,
     /// When the key's first delete was sent.
     deleted_at: Option<SimTime>,
@@ -178,7 +178,7 @@ impl StaleReadAudit {
         {
             is_certain &= ctx.config.min_tombstone_lifetime().is_none_or(|after| ctx.now.since(deleted_at) < after);
         }
-        // An older tombstone is as good as a later delete's own tombstone.
+        // An older tombstone shows a later delete to a read just as that delete's own tombstone would.
         let is_deleted = || history.acked.iter().any(|acked| acked.version.is_tombstone());
         is_certain &=
             is_reported_stale || !is_stale || !(finished.read.iter().any(Version::is_tombstone) && is_deleted());

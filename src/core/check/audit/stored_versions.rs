@@ -1,6 +1,6 @@
 //! Mirrors each node's table to audit its changes. A version appears only with a node event, and disappears only for a
-//! cause that the configuration allows: it is superseded, expires, is handed over with confirmation, or is lost to a
-//! fault that may destroy it.
+//! cause that the configuration allows: it is superseded, expires, is handed over with confirmation, is deleted by
+//! a cleanup, or is lost to a fault that may destroy it.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

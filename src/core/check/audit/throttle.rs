@@ -1,4 +1,4 @@
-//! Checks byte-rate limits for the handoff, anti-entropy and transfer audits.
+//! Checks rate limits, in bytes per second, for the handoff, anti-entropy and transfer audits.
 
 use super::step::AuditContext;
 use crate::kernel::time::{SimTime, Span};

@@ -287,7 +287,8 @@ impl TransferAudit {
         }
     }
 
-    /// Checks a batch's contents, size and rate. Returns `false` for a retransmission.
+    /// Checks that a batch carries what the node holds, within the configured size and rate. Returns `false` for a
+    /// retransmission.
     fn check_batch(
         &mut self,
         step: &AuditedStep<'_>,
@@ -412,7 +413,7 @@ impl TransferAudit {
     }
 }
 
-/// Checks that a change skips its transfer only if it is a join configured to start empty.
+/// Checks that a change skips its transfer only if it is a join configured to start empty, or there are no keys.
 fn check_data_transferred(step: &AuditedStep<'_>, change_id: u32) {
     let change = step.changes.get(change_id);
     let may_be_empty = matches!(change.kind, ChangeKind::Join(_)) && step.protocol().transfer.joins == JoinMode::Empty;

@@ -85,7 +85,8 @@ impl VersionAudit {
     }
 }
 
-/// Checks that a vector clock covers the client's context, and claims nothing more about other nodes.
+/// Checks that a vector clock covers the client's context, and, unless clocks are merged, claims nothing more about
+/// other nodes.
 fn check_clock(step: &AuditedStep<'_>, (key, version): (KeyId, &Version), put: &Put) {
     let Scheme::VectorClock { next, max_entries } = step.scheme() else { return };
     let name = step.names().key(key);

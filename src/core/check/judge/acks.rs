@@ -41,8 +41,8 @@ impl Judge<'_> {
         }
     }
 
-    /// Returns whether only owners count towards this quorum. False if membership changes, which makes ownership
-    /// ambiguous, or if the operation's larger N reaches beyond the owners.
+    /// Returns whether only owners count towards this quorum. False if the membership or replication factor changes,
+    /// which makes ownership ambiguous, or if the operation's larger N reaches beyond the owners.
     pub(super) fn only_owners_count(&self, profile: QuorumSettingsId) -> bool {
         let config = &self.config.node;
         self.is_strict(profile)
@@ -116,7 +116,8 @@ impl Judge<'_> {
         });
     }
 
-    /// Records `NeverStored` as the potential loss cause if a write was acknowledged without any copy.
+    /// Records `NeverStored` as the potential loss cause if a write was acknowledged at a consistency level that
+    /// requires no copy, and has none.
     fn flag_if_never_stored(&mut self, key: KeyId, version: &Version) {
         if !self.replicas.all_versions(key, |_| true).any(|stored| covers(stored, version, self.scheme)) {
             self.truth.key_mut(key).add_loss_cause(LossCause::NeverStored, version, &self.memo);

@@ -1,7 +1,7 @@
 //! Checks hint delivery (Dynamo §4.6) and range transfer (§4.9). After a batch is acknowledged, its sender may delete
 //! only the copies that the batch carried, and only if an owner has them.
 //!
-//! Each deletion is compared with the last batch sent.
+//! A deleted hint is compared with the last batch sent, and a deleted key with its most recent handovers.
 
 use smallvec::SmallVec;
 

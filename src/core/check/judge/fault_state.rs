@@ -89,7 +89,8 @@ impl FaultState {
         }
     }
 
-    /// Returns whether the run has been fault-free since one grace period before `started_at`.
+    /// Returns whether the run has been fault-free since one grace period before `started_at`. Always false on a lossy
+    /// network.
     pub fn was_fault_free_since(&self, started_at: SimTime) -> bool {
         self.lossless
             && self.faults.is_empty()

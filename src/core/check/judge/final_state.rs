@@ -53,7 +53,7 @@ impl Judge<'_> {
         self.measure_convergence(self.fault_state.last_change);
     }
 
-    /// Returns whether queued operations used up more than half of the settle period.
+    /// Returns whether queued operations used up more than half of the settle period, and more than a second.
     fn were_clients_late(&self) -> bool {
         let grace = Span(self.config.settle.0 / 2).max(Span::from_secs(1));
         !self.config.groups.is_empty()
@@ -330,8 +330,8 @@ impl Judge<'_> {
         format!("key {}: {left}, {right}{hints}", self.key_name(key))
     }
 
-    /// Finds acknowledged writes that no stored version covers, and stranded writes. Data on a crashed or paused node
-    /// is unreachable rather than lost, unless the node is banned.
+    /// Finds acknowledged writes that no stored version covers, and stranded writes, which also count as lost. Data on
+    /// a crashed or paused node is unreachable rather than lost, unless the node is banned.
     fn check_for_lost_writes(&mut self, ending: &Ending<'_>) {
         let up = ending.up;
         self.mark_banned_copies_at_risk();

@@ -333,8 +333,8 @@ impl KeyGroundTruth {
         }
     }
 
-    /// Records a coordinator's response to a write attempt, and returns whether it is the first. Reads are exempt,
-    /// since a duplicating link may deliver them twice.
+    /// Records a coordinator's response to a write attempt, and returns whether it is that coordinator's first for the
+    /// attempt. Reads are exempt, since a duplicating link may deliver them twice.
     pub fn record_response(&mut self, op: OpId, response: (NodeId, u16)) -> bool {
         self.log.find_request(op).is_none_or(|index| self.log.writes[index].record_response(response))
     }
@@ -458,7 +458,7 @@ pub(super) struct VersionAnomalies {
     pub reused_dot: bool,
     /// A version whose clock order with the new one contradicts the ground truth.
     pub misordered_with: Option<Version>,
-    /// Number of unseen writes that the clock covers. Each is counted only once.
+    /// Number of unseen writes that the clock covers. Each is counted only for the first version that covers it.
     pub falsely_dominated: u32,
 }
 
@@ -659,8 +659,8 @@ impl KeyGroundTruth {
         unseen
     }
 
-    /// Marks a write as acknowledged: it becomes live and replaces everything it had seen. Under last-write-wins,
-    /// `newest` is the version with the highest timestamp.
+    /// Marks a write as acknowledged: it replaces everything it had seen, and becomes live unless it is already
+    /// replaced or hidden. Under last-write-wins, `newest` is the version with the highest timestamp.
     pub fn on_write_acked(&mut self, version: &Version, newest: Option<&Version>, now: SimTime, memo: &SetOpCache) {
         let Some(index) = self.log.position(version) else { return };
         let WriteRecord { put, event, .. } = self.log.writes[index];

@@ -58,7 +58,7 @@ impl MergeTracker {
 }
 
 impl Judge<'_> {
-    /// Checks a client's merge of the siblings returned by the read `op`.
+    /// Checks a client's merge of the siblings returned by `op`, the read of an update.
     #[inline(never)]
     pub(super) fn on_merged(&mut self, op: OpId, key: KeyId, siblings: &[Version], merged: &Value) {
         let Some(merges) = &mut self.merges else { return };

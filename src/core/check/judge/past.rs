@@ -1,4 +1,5 @@
-//! Sets of events, used for causal pasts. The latest 64 events, which suffice for most keys, fit in one word.
+//! Sets of events, used for causal pasts. The latest 64 events, which are all that most keys have at any one time, fit
+//! in one word.
 //!
 //! A hint log keeps every version from an outage alive, each with its own past. These sets have a gap for every failed
 //! or overwritten write, but differ only near the end, so they share their earlier words.

@@ -1,6 +1,6 @@
 //! Checks readiness announcements (Dynamo §4.9). A node becomes an owner by announcing that it has received its new
-//! ranges. By then it must have every write that all former owners had when the change became known. Later writes may
-//! still be in flight to it.
+//! ranges. By then it must have every write that all former owners had when the change became known. Later writes are
+//! also sent to it, but may still be in flight.
 
 use std::collections::VecDeque;
 use std::rc::Rc;

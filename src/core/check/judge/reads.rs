@@ -92,7 +92,7 @@ impl Judge<'_> {
         self.violated(property, &[key], || format!("{name} read {key} and missed {description}, {dot}"));
     }
 
-    /// Checks that every returned version was written, and counts failed writes that become visible.
+    /// Checks that every returned version was written and not refused, and counts failed writes that become visible.
     fn check_versions_were_written(&mut self, completed: &CompletedOp, read: &[Version]) {
         let key = completed.key;
         for version in read {
@@ -129,7 +129,7 @@ impl Judge<'_> {
             !delete.resurrected
                 && delete.acked_at <= sent_at
                 && values().any(|write| delete.past.contains(write.event))
-                // Under last-write-wins, a concurrent put may have replaced the tombstone.
+                // Under last-write-wins, a put that overlapped the delete in time may have replaced the tombstone.
                 && !truth.covered_puts(self.replicas.all_versions(key, |_| true), false, &self.memo).contains(delete.put)
         });
         if let Some(index) = resurrected_delete {

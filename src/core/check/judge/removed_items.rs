@@ -154,8 +154,8 @@ impl RemovedItems {
         }
     }
 
-    /// Counts the items in `read` that were removed before it was sent, each only once. `reconciled` returns the result
-    /// of reconciling all the key's replicas.
+    /// Counts the items in `read` that were removed before it was sent. Each resurrection counts once. `reconciled`
+    /// returns the result of reconciling all the key's replicas and hints.
     #[inline]
     pub fn count_resurrected(
         &mut self,

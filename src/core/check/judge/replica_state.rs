@@ -132,7 +132,7 @@ type HintedVersions = SmallVec<[Version; 2]>;
 #[derive(Default)]
 pub(super) struct ReplicaTracker {
     layout: KeyLayout,
-    /// Whether no node joins or leaves.
+    /// Whether no step changes the membership or the replication factor.
     pub has_static_membership: bool,
     /// Segments with an owner that was not preloaded with their values.
     moved: Vec<SegmentId>,
@@ -320,7 +320,8 @@ impl ReplicaTracker {
             .chain(self.all_versions(key, move |node| active_node.is_none_or(|active_node| active_node.id() != node)))
     }
 
-    /// Rebuilds the tracked state of `tracked_keys` from the nodes.
+    /// Reloads the versions of `tracked_keys`, and all hints, from the nodes. Clears the tracked versions of other
+    /// keys.
     pub fn reload_from_nodes(&mut self, nodes: Inspector<'_>, tracked_keys: &KeyMap<impl Sized>) {
         tracked_keys.iter().for_each(|(key, _)| _ = self.key_mut(key));
         for key_replicas in self.keys.values_mut() {

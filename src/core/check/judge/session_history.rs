@@ -23,7 +23,7 @@ pub(super) struct KeyHistory {
     pub acked_at: Turn,
     pub last_read: Siblings,
     pub read_at: Turn,
-    /// Versions that earlier reads returned but the last read did not, each with the turn at which its read ended. With
+    /// Versions that earlier reads returned but the last read missed, each with the turn at which its read ended. With
     /// `last_read`, this covers everything the session has read, up to [`MAX_MISSED`].
     #[expect(clippy::box_collection, reason = "nearly always absent, and the size of an entry matters")]
     pub missed: Option<Box<Vec<(Version, Turn)>>>,

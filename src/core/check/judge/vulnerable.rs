@@ -14,8 +14,8 @@ use crate::measure::judged::Recovery;
 use crate::protocol::config::HintRetention;
 use crate::version::Version;
 
-/// A new write tries to extend only this many of the oldest and newest chains. Each blind write starts a chain, so
-/// would otherwise scan all those of an outage.
+/// A new write tries to extend only this many of the oldest chains and as many of the newest. Each blind write starts a
+/// chain, so would otherwise scan all those of an outage.
 const CHAIN_SEARCH_LIMIT: usize = 64;
 
 /// An acknowledged write with fewer than N durable copies.
@@ -34,7 +34,7 @@ pub(super) struct WriteChain {
     first: VulnerableWrite,
     /// Nearly always empty.
     rest: VecDeque<VulnerableWrite>,
-    /// An owner whose disk lacks the first write. Only a change on this node can advance the chain.
+    /// An owner whose disk lacks the first write. Storing or flushing data on another node cannot advance the chain.
     waits_for: NodeId,
     /// Number of leading writes that every owner can serve, although some have not flushed them.
     synced: u32,
@@ -42,8 +42,8 @@ pub(super) struct WriteChain {
     sync_waits_for: Option<NodeId>,
 }
 
-/// A change that may have made writes fully durable. A key may have thousands of chains, so only affected ones are
-/// rechecked.
+/// A change that may have made writes fully durable. A key may have thousands of siblings, and as many chains, so only
+/// affected chains are rechecked.
 #[derive(Clone, Copy)]
 pub(super) enum DurabilityChange<'a> {
     /// A node stored a version durably.

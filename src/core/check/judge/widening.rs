@@ -35,7 +35,8 @@ struct RegisterHistory {
 #[derive(Default)]
 pub(super) struct WideningTracker {
     keys: BTreeMap<KeyId, RegisterHistory>,
-    /// Operation start times. Writes are kept permanently, since an attempt may be coordinated late.
+    /// Operation start times. Reads are kept until they end, and writes permanently, since an attempt may be
+    /// coordinated late.
     started_at: Map<OpId, SimTime>,
 }
 

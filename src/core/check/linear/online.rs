@@ -58,7 +58,7 @@ pub enum KeyVerdict {
         /// The caller's ID for the first operation that cannot be linearized.
         witness: u64,
     },
-    /// The search exceeded its budget, or a write appeared too late.
+    /// The search exceeded its budget, a part exceeded [`Limits::part_max`], or a write appeared too late.
     Undecided,
 }
 

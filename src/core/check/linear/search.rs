@@ -51,7 +51,7 @@ pub(crate) struct Search<'a, M: Model> {
     current: SearchState<M::State>,
     /// Scratch buffer for the operations eligible to be placed next.
     eligible: Vec<usize>,
-    /// The latest return time that any partial order has reached, with the returning operation and related ones.
+    /// The latest return time that any partial linearization has reached, with its operation and related ones.
     furthest: Option<(u64, usize, SmallVec<[usize; MAX_INVOLVED]>)>,
 }
 
@@ -291,7 +291,7 @@ impl<'a, M: Model> Search<'a, M> {
         first
     }
 
-    /// Records the latest return that any partial order reaches, and the operations that block it.
+    /// Records the latest return that any partial linearization reaches, and the operations that block it.
     fn record_furthest(&mut self, first: usize, eligible: &[usize]) {
         let first = self.closed[first];
         let first_return = self.history[first].returned.expect("closed operations have a return time");

@@ -38,7 +38,7 @@ pub struct DrawnFaults {
     pub skipped: u32,
 }
 
-/// Samples random faults like [`draw`], and also counts the skipped faults.
+/// Samples random faults like [`draw`], and also counts those skipped because of [`ChaosConfig::down_at_once`].
 pub fn draw_with_skip_count(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<DrawnFaults> {
     let down = Vec::new();
     let membership = Vec::new();

@@ -1,7 +1,7 @@
 //! The nodes that client drivers have marked as down, for drivers that detect failures only through their own requests.
 //!
-//! A driver marks a node down if it refuses a connection or stays silent for too long (see `unresponsive`), and then
-//! tries to reconnect at a fixed interval. A group's sessions in one region share this state.
+//! A driver marks a node down if it refuses or closes a connection, or stays silent for too long (see `unresponsive`),
+//! and then tries to reconnect at a fixed interval. A group's sessions in one region share this state.
 
 use std::collections::BTreeMap;
 

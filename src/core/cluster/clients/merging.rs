@@ -1,4 +1,4 @@
-//! Client-side merging of set and counter siblings, for runs with a merge policy or a merge observer.
+//! Client-side merging of set and counter siblings, for runs with a merge policy, a merge observer or scripted clients.
 
 use std::rc::Rc;
 

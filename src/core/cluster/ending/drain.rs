@@ -1,7 +1,7 @@
 //! Drains a run at its end: operations in flight continue until they get a response or time out.
 //!
-//! The operations still in flight at the planned end tend to be slow or failing, so cutting them off would bias the
-//! success rate and latency. No script step starts during the drain, but faults still end as scheduled.
+//! The operations still in flight at the planned end tend to be slow or failing, so cutting them off would make the
+//! success rate and latency look too good. No script step starts during the drain, but faults still end as scheduled.
 
 use crate::kernel::agenda::{Due, Next};
 use crate::kernel::time::{SimTime, Span};

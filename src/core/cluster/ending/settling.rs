@@ -105,7 +105,7 @@ pub(crate) fn remaining_backlog(env: &Environment<'_>) -> Option<BacklogKind> {
 }
 
 /// Returns whether an event delivers a backlogged message. Periodic work always has messages in flight, so background
-/// messages count only if they are delayed.
+/// messages count only if they are delayed. Gossip and probes never count as delayed here.
 fn is_backlogged_message(env: &Environment<'_>, due: Due<&Event, &RequestTimeout>) -> bool {
     match due {
         Due::Event(Event::Deliver(Delivery { header, sent_at, .. })) => {

@@ -56,7 +56,7 @@ enum Transition {
 }
 
 impl Faults {
-    /// Begins a script step's fault, and schedules its end after `duration`, if given.
+    /// Begins a script step's fault, and schedules its end after `duration`, if given. A wipe ends immediately.
     pub fn begin(&mut self, env: &mut Environment<'_>, script: &mut Script, step: u32, duration: Option<Span>) {
         let fault_index = self.records.len() as u32;
         self.records.push(FaultRecord {

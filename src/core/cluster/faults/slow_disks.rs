@@ -33,7 +33,7 @@ impl CancelledTimers {
     }
 }
 
-/// Sets the slowdown factor of a node's disk. Returns the number of in-progress accesses affected.
+/// Sets the factor by which faults slow a node's disk down. Returns the number of in-progress accesses affected.
 pub(crate) fn set_slowdown(env: &mut Environment<'_>, node: NodeId, factor: f64) -> u64 {
     let rescheduled = env.nodes[node.index()].set_storage_fault(env.now, factor);
     let incarnation = env.processes.incarnation(node);

@@ -91,8 +91,9 @@ impl Script {
         }
     }
 
-    /// Runs a cleanup on all running members before a leave, if `cleanup_before_leave` is set. The leave may return
-    /// ranges to nodes that lost them in a join, whose stale data would resurrect deleted values.
+    /// Runs a cleanup on all running members before a leave, if `cleanup_before_leave` is set and a join came earlier.
+    /// The leave may return ranges to nodes that lost them in that join, whose stale data would resurrect deleted
+    /// values.
     pub fn clean_up_before_leave(&mut self, env: &mut Environment<'_>, command: Admin) {
         if env.config.node.transfer.cleanup_before_leave
             && matches!(command, Admin::Leave(node) if env.serving[node.index()])

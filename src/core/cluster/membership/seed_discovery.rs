@@ -18,11 +18,11 @@ const SCYLLADB_RETRY_INTERVAL: Span = Span::from_secs(1);
 pub(crate) enum Discovery {
     /// This node knows the ring, and announces the join.
     Found(NodeId),
-    /// No seed is reachable, and the next attempt follows after this delay.
+    /// No seed could introduce the node, and the next attempt follows after this delay.
     RetryAfter(Span),
-    /// No seed is reachable, so the join creates a separate ring.
+    /// No seed could introduce the node, so the join creates a separate ring.
     SeparateRing,
-    /// No seed is reachable, so the join fails.
+    /// No seed could introduce the node, so the join fails.
     Failed,
 }
 

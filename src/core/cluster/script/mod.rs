@@ -208,7 +208,7 @@ impl Script {
     }
 
     /// Schedules the clients to stop `after_recovery` from now, if that is configured, all steps have finished and the
-    /// cluster has recovered.
+    /// cluster has recovered. The delay starts no earlier than the end of the warm-up, and never extends the load.
     fn check_end_of_load(&mut self, env: &mut Environment<'_>) {
         let Some(delay) = env.config.after_recovery else { return };
         if self.unfinished_count != 0 || !self.recoveries.all_recovered() {
@@ -345,8 +345,8 @@ impl Script {
         }
     }
 
-    /// Returns the node that announces a membership command, which is `via` if that node knows the ring. Returns `None`
-    /// and adds a notice if a join fails for lack of a seed.
+    /// Returns the node that announces a membership command, which is `via` if that node knows the ring. A join that
+    /// finds no seed gets a notice, and either creates a separate ring at `via` or fails, which returns `None`.
     fn find_announcer(
         &mut self,
         env: &mut Environment<'_>,

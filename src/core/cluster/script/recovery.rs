@@ -97,7 +97,8 @@ impl RecoveryTracker {
     }
 
     /// Checks the recovery `recovery_index` and the earlier recoveries of its step. Returns the step if the cluster has
-    /// recovered from all its repetitions. Otherwise schedules the next poll, unless that would be after `end_at`.
+    /// recovered from all its repetitions. Otherwise schedules the next poll, unless that would be after `end_at` or a
+    /// later repetition has taken over the polling.
     pub(in crate::cluster) fn poll(
         &mut self,
         env: &mut Environment<'_>,

@@ -1,4 +1,4 @@
-//! Closes client connections when a process crashes, aborting their in-flight requests.
+//! When a process crashes, its machine closes the client connections, which aborts their in-flight requests.
 //!
 //! A clean shutdown also does this: Cassandra (`Server.close`) and ScyllaDB (`connection::shutdown`) close the sockets
 //! without waiting. The close travels as a message, so a partition blocks it. A response already in flight still

@@ -48,7 +48,8 @@ impl StalledConnections {
         self.blocked.values().flat_map(|stall| &stall.held).chain(self.reconnections.held_messages())
     }
 
-    /// Returns the blocked directions that still retransmit, and so still hold messages.
+    /// Returns the blocked directions that still retransmit, and so still hold messages, and those that are
+    /// reconnecting.
     pub fn retransmitting_directions(&self) -> impl Iterator<Item = Direction> {
         self.blocked
             .iter()
@@ -106,8 +107,8 @@ impl Environment<'_> {
         !is_cut
     }
 
-    /// Retransmits on a stalled connection. If the partition has healed, the held messages arrive in order; otherwise
-    /// the sender backs off.
+    /// Retransmits on a stalled connection. If the partition has healed, the held messages arrive in order, except
+    /// expired requests, which are dropped. Otherwise the sender backs off.
     pub(crate) fn retransmit(&mut self, listener: &mut impl NodeListener, direction: Direction) {
         let Some(settings) = self.config.network.connections else { return };
         self.connect_if_due(listener, direction);
@@ -198,7 +199,8 @@ impl Environment<'_> {
         }
     }
 
-    /// Returns whether either node has closed the connection, by crashing or by suspecting the other.
+    /// Returns whether either node has closed the connection, by crashing or, with `give_up_suspects`, by suspecting
+    /// the other.
     pub(crate) fn is_connection_closed(&self, settings: Connections, (from, to): Direction) -> bool {
         let has_closed = |node: NodeId, peer| {
             self.processes.is_down(node) || settings.give_up_suspects && !self.nodes[node.index()].trusts(peer)

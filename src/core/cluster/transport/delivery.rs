@@ -238,7 +238,7 @@ impl Environment<'_> {
     }
 
     /// Responds to a request for a crashed process with "connection closed" or "connection refused". Sends nothing if
-    /// the machine is powered off, or if the sender is not configured to react to refusals.
+    /// the machine is powered off, and no refusal if the sender is not configured to react to refusals.
     #[cold]
     fn refuse(&mut self, node: NodeId, delivery: &mut Delivery) {
         let Header { from, op, attempt, number, .. } = delivery.header;
@@ -313,7 +313,8 @@ impl Environment<'_> {
         (self.arrived_count, (remote.count() + self.held_messages().count()) as u64)
     }
 
-    /// Collects the writes in the `scheduled` messages, in stalled connections and in the queues of nodes.
+    /// Collects the writes in the `scheduled` messages, in stalled connections and in the queues of nodes. Messages to
+    /// crashed nodes are excluded.
     pub fn writes_in_flight(&self, scheduled: &[Delivery]) -> WritesInFlight {
         let mut writes = WritesInFlight::default();
         let mut add = |receiver: NodeId, message: &Message| {

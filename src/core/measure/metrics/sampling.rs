@@ -13,7 +13,7 @@ pub enum SamplingError {
     OfOperations,
     /// The small number of events counted, and simulated keys receiving fewer writes than real keys.
     OfKeys,
-    /// Inherits the error of the stale read count.
+    /// The metric describes stale reads, so it inherits the error of their count.
     OfStaleReads,
     /// Inherits the error of another metric.
     Like(Metric),

@@ -78,7 +78,7 @@ impl Metric {
     }
 
     /// Returns whether journals store the metric under `windows`: headline metrics, and the counts needed to pool
-    /// rates.
+    /// ratios.
     pub fn is_in_window_rows(&self) -> bool {
         self.is_headline() || matches!(self, Metric::Count(_) | Metric::MultiGetCount)
     }
@@ -101,8 +101,8 @@ impl Metric {
         matches!(stat, Stat::P50 | Stat::P99 | Stat::P999)
     }
 
-    /// For a rate or mean over operations that results already count, returns the denominator: the operation class, and
-    /// whether only successes count.
+    /// For a ratio or mean over operations that results already count, returns the denominator: the operation class,
+    /// and whether only successes count.
     pub fn counted_among(&self) -> Option<(OpClass, bool)> {
         use Metric::*;
         Some(match *self {

@@ -1,6 +1,6 @@
 //! The six Dynamo mechanisms, each with its key metrics.
 //!
-//! Run summaries, `--show`, figures and reports all take a topic's metrics from here.
+//! This is the only list of a topic's metrics. Run summaries, `--show`, figures and reports all use it.
 
 use super::{AntiEntropyTotal, HintCount, HintTotal, LoadKind, LossCause, Metric, Stat};
 
@@ -171,7 +171,7 @@ impl Topic {
         self.spec().metrics.iter().map(|(metric, _)| metric.clone()).collect()
     }
 
-    /// Returns the short label of `metric` within this topic, or `None` if it is not a member.
+    /// Returns the short label of one of this topic's metrics or its per-window form, or `None` for any other metric.
     pub fn heading(self, metric: &Metric) -> Option<&'static str> {
         let mut metrics = self.spec().metrics.iter();
         let (_, heading) = metrics.find(|(member, _)| member == metric || member.per_window() == *metric)?;

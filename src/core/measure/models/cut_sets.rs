@@ -111,7 +111,7 @@ pub struct MinimalCutSets {
 impl MinimalCutSets {
     /// Finds the minimal cuts, or returns `None` if there are too many owners or cuts. `sets` holds each range's owners
     /// and fraction of the data. Owner lists have equal lengths and may repeat a node. Requests are split evenly among
-    /// `levels`.
+    /// `levels`, and each needs all the quotas of its level. Empty `sets` also give `None`.
     pub fn find(sets: &[(&[usize], f64)], locations: &[NodeLocation], levels: &[Vec<Quota>]) -> Option<MinimalCutSets> {
         let replicas = sets.first().map(|set| set.0.len()).filter(|replicas| *replicas <= MAX_OWNERS)?;
         let by_size = vec![0.0; replicas + 1];
@@ -318,7 +318,8 @@ impl Shape {
         bits
     }
 
-    /// Adjusts the mask `down` so that owners on the same node all take the state of the first.
+    /// Adjusts the mask `down` so that owners on the same node all take the state of the first, whatever a burst draws
+    /// for the others.
     fn with_colocated_failures(&self, down: usize) -> usize {
         (0..).zip(&self.first_on_node).map(|(owner, first)| (down >> first & 1) << owner).sum::<usize>()
     }

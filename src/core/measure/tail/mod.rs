@@ -1,7 +1,7 @@
 //! The latency breakdown: where the slowest operations spent their time.
 //!
-//! [`TailRecorder`] adds the critical paths of a run to [`TailSums`]. A [`TailBand`] is computed from those sums after any
-//! number of runs have been merged.
+//! [`TailRecorder`] adds the critical paths of a run to [`TailSums`]. A [`TailBand`] is computed from those sums after
+//! any number of runs have been merged.
 
 mod band;
 mod recorder;

@@ -26,7 +26,7 @@ const CAUSE_PRIORITY: [LossCause; 11] = [
 #[derive(Default, Debug)]
 pub(super) struct LossCauses {
     by_cause: Vec<(LossCause, EventSet)>,
-    /// Puts replaced by a concurrent overwrite, which alone is not a loss.
+    /// Puts replaced by an overwrite that overlapped them in time, which alone is not a loss.
     overwritten: EventSet,
     /// Puts found missing since the last sweep and not acknowledged since.
     pub found_missing: EventSet,
@@ -62,7 +62,7 @@ impl KeyGroundTruth {
         self.loss_causes.as_deref().and_then(cause_in).unwrap_or(LossCause::Unexplained)
     }
 
-    /// Returns whether `put` was superseded by a version that had not seen it.
+    /// Returns whether `put` was superseded, in clock order, by a version that had not seen it.
     #[inline]
     pub fn is_hidden(&self, put: EventIndex) -> bool {
         use LossCause::{ClockCollision, LastWriteWins, Tombstone, Truncation};

@@ -21,7 +21,7 @@ pub enum WriteStatus {
     Acked,
     /// The write may or may not have taken effect.
     Unknown,
-    /// The write definitely had no effect.
+    /// The client was told that the write had no effect.
     Refused,
 }
 
@@ -236,7 +236,8 @@ impl WriteRecord {
         }
     }
 
-    /// Records a coordinator's response to an attempt, and returns whether it is the first.
+    /// Records a coordinator's response to an attempt, and returns whether it is that coordinator's first for the
+    /// attempt.
     #[inline]
     pub(super) fn record_response(&mut self, response: (NodeId, u16)) -> bool {
         if self.first_responder == NO_NODE

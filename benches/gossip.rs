@@ -79,7 +79,7 @@ fn config() -> Config {
         membership: Membership {
             replaced_nodes: ReplacedNodePolicy::Admitted,
             commands: AdminCommandPolicy::Forced,
-            after_restart: RestartPeerState::Trusts,
+            after_restart: InitialPeerStatus::Trusts,
             admits_clients_after: Span::ZERO,
             drain_timeout: Span::ZERO,
             replacement_wait: Span::ZERO,

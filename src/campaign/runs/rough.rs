@@ -9,7 +9,7 @@ use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
 use crate::kernel::weights::Stratum;
-pub use crate::measure::metrics::ErrorGroup;
+pub use crate::measure::metrics::SamplingErrorGroup;
 use crate::measure::metrics::{HintCount, MetricOp, SamplingError, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Deliver, HintHolder, HintRetention};
@@ -23,7 +23,7 @@ const TOLERANCE: f64 = 0.15;
 const STREAM_ERROR_KEYS: f64 = 8.0;
 
 /// The numbers of a run that may be off by more than 15 % because it is a sample. A zero is never among them.
-pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<ErrorGroup> {
+pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<SamplingErrorGroup> {
     if measured.has_full_load() {
         return Vec::new();
     }
@@ -33,23 +33,24 @@ pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<ErrorGro
     let hinted = [stats.hints_created, stats.hints_past_window].map(|count| run.error_of_events(count as f64));
     let held = run.error_of_hints(stats.hints_delivered + stats.hints_held);
     let errors = [
-        (ErrorGroup::Operations, operations),
-        (ErrorGroup::Failures, failures),
-        (ErrorGroup::StaleReads, run.error_of_events(run.number(&Metric::StaleReads))),
-        (ErrorGroup::LostWrites, run.error_of_events(run.number(&Metric::LostWrites))),
-        (ErrorGroup::Hints, hinted.into_iter().fold(held, f64::max)),
-        (ErrorGroup::Recovery, run.error_of_recovery() + run.error_of_idleness()),
-        (ErrorGroup::DifferingKeys, run.error_of_differing_keys()),
-        (ErrorGroup::Repair, run.error_of_repair()),
-        (ErrorGroup::Movement, run.error_of_movement()),
+        (SamplingErrorGroup::Operations, operations),
+        (SamplingErrorGroup::Failures, failures),
+        (SamplingErrorGroup::StaleReads, run.error_of_events(run.number(&Metric::StaleReads))),
+        (SamplingErrorGroup::LostWrites, run.error_of_events(run.number(&Metric::LostWrites))),
+        (SamplingErrorGroup::Hints, hinted.into_iter().fold(held, f64::max)),
+        (SamplingErrorGroup::Recovery, run.error_of_recovery() + run.error_of_idleness()),
+        (SamplingErrorGroup::DifferingKeys, run.error_of_differing_keys()),
+        (SamplingErrorGroup::Repair, run.error_of_repair()),
+        (SamplingErrorGroup::Movement, run.error_of_movement()),
     ];
     errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
 }
 
 pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> {
     let rough = rough_quantities(config, measured);
-    let kind = if rough.contains(&ErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
-    let words = Vec::from_iter(rough.into_iter().map(ErrorGroup::label)).join(", ");
+    let kind =
+        if rough.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
+    let words = Vec::from_iter(rough.into_iter().map(SamplingErrorGroup::label)).join(", ");
     if words.is_empty() {
         return None;
     }
@@ -65,7 +66,7 @@ pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric,
         let rough = rough_quantities(config, measured);
         // All copies are back only when the hints have arrived.
         return rough.contains(&quantity)
-            || quantity == ErrorGroup::Repair && rough.contains(&ErrorGroup::Recovery)
+            || quantity == SamplingErrorGroup::Repair && rough.contains(&SamplingErrorGroup::Recovery)
             || SampledRun::new(config, measured).error_of_part(quantity, metric, scope) > TOLERANCE;
     }
 
@@ -123,7 +124,7 @@ impl<'a> SampledRun<'a> {
     }
 
     /// The error from the few events in a window, at some nodes or of one step, however many the rest of the run has.
-    fn error_of_part(&self, quantity: ErrorGroup, metric: &Metric, scope: &Scope) -> f64 {
+    fn error_of_part(&self, quantity: SamplingErrorGroup, metric: &Metric, scope: &Scope) -> f64 {
         if *scope == (Scope { client: scope.client, ..Scope::default() }) {
             return 0.0;
         }
@@ -149,10 +150,10 @@ impl<'a> SampledRun<'a> {
             _ if metric.counts_sampled_events() => {
                 self.error_of_events(self.measured.value(metric, scope).number().unwrap_or(0.0))
             }
-            _ if quantity == ErrorGroup::Hints => of_hints(),
+            _ if quantity == SamplingErrorGroup::Hints => of_hints(),
             // Only a throttle makes the time of hints depend on their number.
             _ if self.config.node.hints.is_some_and(|hints| hints.throttle.is_some())
-                && matches!(quantity, ErrorGroup::Recovery | ErrorGroup::Repair) =>
+                && matches!(quantity, SamplingErrorGroup::Recovery | SamplingErrorGroup::Repair) =>
             {
                 of_hints()
             }

@@ -231,8 +231,8 @@ impl<'a> Probe<'a> {
     fn on_sent(&mut self, header: Header, fate: MessageFate) {
         self.report.lost_messages +=
             u32::from(matches!(fate, MessageFate::Lost(DropReason::Script | DropReason::Chance)));
-        let carries_write = matches!(header.leg, Leg::WriteRequest | Leg::ReadRepair | Leg::Forward);
-        if carries_write && !matches!(fate, MessageFate::Lost(_)) {
+        let is_on_write_path = matches!(header.leg, Leg::WriteRequest | Leg::ReadRepair | Leg::Forward);
+        if is_on_write_path && !matches!(fate, MessageFate::Lost(_)) {
             self.in_flight.push(header);
         }
         let replica = if matches!(header.leg, Leg::WriteAck | Leg::ReadResponse) { header.from } else { header.to };

@@ -336,8 +336,8 @@ impl<'a> MetricContext<'a> {
             Metric::BytesAcrossRacks => per_op(stats().bytes_across_racks),
             Metric::BytesAcrossRegions => per_op(stats().bytes_across_regions),
             Metric::NetworkUtilization => {
-                let busiest = window.link_busy_time.iter().max().map_or(0.0, |busy| busy.as_secs());
-                value_if(!window.link_busy_time.is_empty(), ratio(busiest, seconds))
+                let busiest = window.bandwidth_busy_time.iter().max().map_or(0.0, |busy| busy.as_secs());
+                value_if(!window.bandwidth_busy_time.is_empty(), ratio(busiest, seconds))
             }
             Metric::BackgroundRate => ratio(stats().background_done as f64, seconds),
             Metric::BackgroundSlices => {

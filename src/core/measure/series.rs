@@ -250,7 +250,7 @@ impl SeriesRecorder {
         };
         self.summaries[bucket as usize] = self.wanted.iter().map(summarise).collect();
         let window = &mut self.totals[bucket as usize];
-        window.link_busy_time = Vec::new();
+        window.bandwidth_busy_time = Vec::new();
         if !self.wanted.iter().any(|(metric, _)| metric.is_of_balance() && !metric.has_windows_on_request()) {
             window.nodes = Vec::new();
         }

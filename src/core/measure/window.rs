@@ -34,7 +34,7 @@ pub struct WindowTotals {
     pub nodes: Vec<Stats>,
     pub traffic: Traffic,
     /// The busy time of each bandwidth limit: those of nodes first, then those of links.
-    pub link_busy_time: Vec<Span>,
+    pub bandwidth_busy_time: Vec<Span>,
     /// Whether the window ever opened.
     pub was_open: bool,
     /// The sum and count of imbalanced fractions over load windows that ended here: for requests, requests per
@@ -110,8 +110,8 @@ impl WindowTotals {
             sum[0] += after[0] - before[0];
             sum[1] += after[1] - before[1];
         }
-        self.link_busy_time.resize(links.len(), Span::ZERO);
-        for (sum, (after, before)) in self.link_busy_time.iter_mut().zip(links.iter().zip(&links_before)) {
+        self.bandwidth_busy_time.resize(links.len(), Span::ZERO);
+        for (sum, (after, before)) in self.bandwidth_busy_time.iter_mut().zip(links.iter().zip(&links_before)) {
             *sum = *sum + Span(after.0.saturating_sub(before.0));
         }
     }

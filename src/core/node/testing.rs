@@ -81,7 +81,7 @@ pub fn config(n: u8) -> Config {
             seeds: Vec::new(),
             replaced_nodes: ReplacedNodePolicy::Admitted,
             commands: AdminCommandPolicy::Forced,
-            after_restart: RestartPeerState::Trusts,
+            after_restart: InitialPeerStatus::Trusts,
             admits_clients_after: Span::ZERO,
             drain_timeout: Span::ZERO,
             replacement_wait: Span::ZERO,

@@ -14,9 +14,9 @@ use super::policy::Pluggable;
 use crate::kernel::time::Span;
 use crate::protocol::config::{
     AdminCommandPolicy, Conflicts, CrashVisibility, Deliver, Flush, GossipMode, HeartbeatMode, HintHolder,
-    HintRetention, Idle, JoinMode, LeftoverPolicy, LocalWriteOrder, Pairs, RemoteWriteMode, RepairMode,
-    ReplacedNodePolicy, RestartPeerState, Rounds, StandIns, StreamSources, SuspectPolicy, TombstoneTtlStart,
-    Unavailable, WriteCoordinator,
+    HintRetention, Idle, InitialPeerStatus, JoinMode, LeftoverPolicy, LocalWriteOrder, Pairs, RemoteWriteMode,
+    RepairMode, ReplacedNodePolicy, Rounds, StandIns, StreamSources, SuspectPolicy, TombstoneTtlStart, Unavailable,
+    WriteCoordinator,
 };
 pub use crate::protocol::config::{
     AntiEntropy, Background, Buffer, Deletes, Detector, Hints, Queue, ReadRepair, RecoveredNode, Transfer,
@@ -268,7 +268,7 @@ object! {
         /// Whether members take the messages of a node that has been replaced, or drop them.
         replaced_nodes: ReplacedNodePolicy = "admitted",
         /// Whether a restarted node trusts members that it has not heard yet, or suspects them until they answer.
-        after_restart: RestartPeerState = "trusts",
+        after_restart: InitialPeerStatus = "trusts",
         /// How long a restarted node serves its peers before groups of clients can connect to it.
         admits_clients_after: Span = "0s",
         /// Whether a join, leave, replace or repair is always carried out, or refused where Cassandra (`"checked"`) or
@@ -514,7 +514,7 @@ words! {
     RemoteWriteMode { Direct = "direct", Relayed = "relayed" }
     CrashVisibility { Silent = "silent", Refuse = "refuse", Known = "known" }
     LocalWriteOrder { Together = "together", First = "first" }
-    RestartPeerState { Trusts = "trusts", Suspects = "suspects" }
+    InitialPeerStatus { Trusts = "trusts", Suspects = "suspects" }
     AdminCommandPolicy { Forced = "forced", Checked = "checked", Queued = "queued" }
     HeartbeatMode { Direct = "direct", Gossiped = "gossiped" }
     StreamSources { One = "one", All = "all", Nearest = "nearest" }

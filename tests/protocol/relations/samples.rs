@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use dynamo_sim::campaign::runs::rough::{ErrorGroup, rough_quantities};
+use dynamo_sim::campaign::runs::rough::{SamplingErrorGroup, rough_quantities};
 use dynamo_sim::kernel::ids::GroupId;
 use dynamo_sim::measure::{Measured, Scope};
 use dynamo_sim::scenario::metrics;
@@ -28,21 +28,21 @@ enum Limit {
 }
 
 impl Limit {
-    fn compared(self) -> &'static [(&'static str, ErrorGroup)] {
+    fn compared(self) -> &'static [(&'static str, SamplingErrorGroup)] {
         match self {
             Limit::HintThrottle => &[
-                ("recovered.after", ErrorGroup::Recovery),
-                ("hints.created", ErrorGroup::Hints),
-                ("hints.delivered", ErrorGroup::Hints),
-                ("divergent_keys.max", ErrorGroup::DifferingKeys),
+                ("recovered.after", SamplingErrorGroup::Recovery),
+                ("hints.created", SamplingErrorGroup::Hints),
+                ("hints.delivered", SamplingErrorGroup::Hints),
+                ("divergent_keys.max", SamplingErrorGroup::DifferingKeys),
             ],
             Limit::RepairThrottle => &[
-                ("recovery.time", ErrorGroup::Repair),
-                ("anti_entropy.keys", ErrorGroup::Repair),
-                ("divergent_keys.max", ErrorGroup::DifferingKeys),
+                ("recovery.time", SamplingErrorGroup::Repair),
+                ("anti_entropy.keys", SamplingErrorGroup::Repair),
+                ("divergent_keys.max", SamplingErrorGroup::DifferingKeys),
             ],
             Limit::TransferThrottle | Limit::Disk => {
-                &[("movement.time", ErrorGroup::Movement), ("movement.bytes", ErrorGroup::Movement)]
+                &[("movement.time", SamplingErrorGroup::Movement), ("movement.bytes", SamplingErrorGroup::Movement)]
             }
         }
     }
@@ -143,7 +143,7 @@ fn run_in_full(scenario: &Json, seed: u64) -> Measured {
 }
 
 /// The numbers that are compared. Shares of failures below 1 % count as 1 %, since a sample misses brief failures.
-fn numbers(run: &Measured, scenario: &Json, limit: Limit) -> Vec<(&'static str, ErrorGroup, f64)> {
+fn numbers(run: &Measured, scenario: &Json, limit: Limit) -> Vec<(&'static str, SamplingErrorGroup, f64)> {
     let number = |path: &str, client| {
         let value = run.value(&metrics::parse(path).expect("it is a metric"), &Scope { client, ..Scope::default() });
         value.number().unwrap_or_else(|| panic!("{path} is {value:?}\n{scenario}"))
@@ -151,8 +151,8 @@ fn numbers(run: &Measured, scenario: &Json, limit: Limit) -> Vec<(&'static str, 
     let mut all: Vec<_> =
         limit.compared().iter().map(|&(path, quantity)| (path, quantity, number(path, None))).collect();
     for group in (0..scenario["clients"].as_array().expect("it is a list").len() as u16).map(GroupId).map(Some) {
-        all.push(("ops.rate", ErrorGroup::Operations, number("ops.rate", group)));
-        all.push(("failed", ErrorGroup::Failures, (1.0 - number("ops.success", group)).max(0.01)));
+        all.push(("ops.rate", SamplingErrorGroup::Operations, number("ops.rate", group)));
+        all.push(("failed", SamplingErrorGroup::Failures, (1.0 - number("ops.success", group)).max(0.01)));
     }
     all
 }

@@ -64,7 +64,7 @@ use crate::kernel::ids::{Endpoint, NodeId};
 use crate::kernel::time::SimTime;
 use crate::measure::measured::Measured;
 use crate::node::outputs::Input;
-use crate::protocol::config::RestartPeerState;
+use crate::protocol::config::InitialPeerStatus;
 use crate::protocol::disk::DiskFate;
 
 use anti_entropy::{ExchangeAudit, ExchangeOutcomeAudit};
@@ -227,7 +227,7 @@ impl<'a> Auditor<'a> {
             };
             match &dequeued {
                 Some((arrived_at, input)) => {
-                    audit_request(&AuditedStep::for_admitted_request(ctx, node_step, input, *arrived_at))
+                    audit_request(&AuditedStep::for_dequeued_request(ctx, node_step, input, *arrived_at))
                 }
                 None => audit_request(step),
             }
@@ -348,7 +348,7 @@ impl<'a> Auditor<'a> {
 /// Checks that a new process inherits no in-memory state.
 fn check_clean_start(step: &AuditedStep<'_>) {
     let node = step.node;
-    let may_suspect = step.protocol().membership.after_restart == RestartPeerState::Suspects;
+    let may_suspect = step.protocol().membership.after_restart == InitialPeerStatus::Suspects;
     let is_clean =
         (may_suspect || node.suspects().next().is_none()) && node.requests_open() == 0 && node.exchanges_open() == 0;
     require!(step, IncarnationsAreSeparate, is_clean, "started with suspicions, requests or exchanges");

@@ -62,7 +62,7 @@ struct InFlightRequest {
     /// Read responses, in arrival order.
     responses: SmallVec<[(NodeId, Siblings); 3]>,
     /// The number of `responses` that form the reply, once the quorum is met.
-    quorum_size: Option<usize>,
+    responses_in_reply: Option<usize>,
     partial: PartialReadAudit,
     /// Replicas for which the coordinator had to store a hint.
     hinted: SmallVec<[NodeId; 2]>,
@@ -209,7 +209,7 @@ impl RequestAudit {
             version,
             targets,
             responses: SmallVec::new(),
-            quorum_size: None,
+            responses_in_reply: None,
             partial: PartialReadAudit::default(),
             hinted: SmallVec::new(),
             repairs: ReadRepairAudit::default(),
@@ -375,7 +375,8 @@ impl InFlightRequest {
                 {}
             Message::ReadReply { siblings: Some(versions), part, .. } => {
                 let counts = !versions.is_empty() || step.protocol().reads.not_found == NotFoundPolicy::Counts;
-                let is_late_digest = *part == ReadPart::Digest && (self.quorum_size.is_some() || self.reply.is_some());
+                let is_late_digest =
+                    *part == ReadPart::Digest && (self.responses_in_reply.is_some() || self.reply.is_some());
                 if self
                     .targets
                     .record_response(from, if counts { TargetState::Responded } else { TargetState::NotFound })
@@ -397,12 +398,12 @@ impl InFlightRequest {
             },
             _ => self.on_failure(step, from),
         }
-        if self.quorum_size.is_none()
+        if self.responses_in_reply.is_none()
             && self.reply.is_none()
             && self.targets.has_quorum(step)
             && self.are_digests_resolved()
         {
-            self.quorum_size = Some(self.responses.len());
+            self.responses_in_reply = Some(self.responses.len());
         }
     }
 
@@ -457,9 +458,9 @@ impl InFlightRequest {
     fn on_success(&mut self, step: &AuditedStep<'_>, reply: &Message, stale_reads: &mut StaleReadAudit) {
         let name = step.names().key(self.key);
         let is_exempt = if self.is_write() { self.never_fails() } else { self.may_reply_not_found(step) };
-        let has_quorum = self.quorum_size.is_some();
+        let has_quorum = self.responses_in_reply.is_some();
         require!(step, RepliesFollowAnswers, has_quorum || is_exempt, "answered `ok` for {name} without its quorum");
-        let count = self.responses.len().min(*self.quorum_size.get_or_insert(self.responses.len()));
+        let count = self.responses.len().min(*self.responses_in_reply.get_or_insert(self.responses.len()));
         let mut answered: SmallVec<[NodeId; 4]> = self.responses[..count].iter().map(|(node, _)| *node).collect();
         match reply {
             Message::GetReply { siblings, fastest, .. } => {
@@ -521,7 +522,7 @@ impl InFlightRequest {
         }
         if self.reply.is_none() {
             require!(step, RepliesFollowAnswers, is_pending, "dropped a request for {name} without a reply");
-            let is_ready = self.quorum_size.is_some() && !self.repairs.is_awaiting_acks();
+            let is_ready = self.responses_in_reply.is_some() && !self.repairs.is_awaiting_acks();
             require!(
                 step,
                 RepliesFollowAnswers,
@@ -530,7 +531,7 @@ impl InFlightRequest {
             );
             // A second round may proceed even if most replicas failed in the first.
             let may_still_succeed = self.partial.is_second_round && self.targets.may_succeed(step);
-            let is_doomed = self.quorum_size.is_none() && self.is_read_doomed(step) && !may_still_succeed;
+            let is_doomed = self.responses_in_reply.is_none() && self.is_read_doomed(step) && !may_still_succeed;
             require!(step, RepliesFollowAnswers, !is_doomed, "keeps a read of {name} open that cannot succeed");
         } else if !self.is_write() {
             self.after_reply(step, is_pending, shared);

@@ -235,7 +235,7 @@ impl<'a> AuditedStep<'a> {
 
     /// Creates a step whose input is a request dequeued from the admission queue.
     #[cold]
-    pub fn for_admitted_request(
+    pub fn for_dequeued_request(
         ctx: AuditContext<'a>,
         step: &NodeStep<'a>,
         input: &'a Input,

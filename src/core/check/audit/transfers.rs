@@ -26,7 +26,7 @@ use crate::version::{Siblings, Version};
 /// How long a receiver waits for sources that are being removed.
 const REMOVED_SOURCE_TIMEOUT: Span = Span::from_secs(30);
 /// Maximum interval between a former owner's offers of leftover keys.
-const OFFER_INTERVAL: Span = Span::from_secs(32);
+const MAX_OFFER_INTERVAL: Span = Span::from_secs(32);
 /// Minimum delay before resending a batch.
 const MIN_RESEND_DELAY: Span = Span::from_ms(1_900);
 
@@ -401,7 +401,7 @@ impl TransferAudit {
             let is_offered = self
                 .offered_at
                 .get(&segment)
-                .is_some_and(|&offered_at| ctx.now <= offered_at.max(since) + OFFER_INTERVAL);
+                .is_some_and(|&offered_at| ctx.now <= offered_at.max(since) + MAX_OFFER_INTERVAL);
             require!(
                 ctx,
                 MovesComplete,

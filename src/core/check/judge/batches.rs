@@ -112,7 +112,7 @@ impl Judge<'_> {
         // A version that reappears after its handover is deleted again immediately.
         let is_handed_over = self.batches.has_handed_over(node, key, entry_hash(key, versions_hash(stored)));
         // If tombstones expire, a key disappears with its last tombstone.
-        if self.tombstones_expire || stored.is_empty() || is_handed_over {
+        if self.deletes_are_forgotten || stored.is_empty() || is_handed_over {
             return;
         }
         let dots: Vec<String> = stored.iter().map(|version| self.dot_name(version.dot()).to_string()).collect();

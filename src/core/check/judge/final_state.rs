@@ -338,7 +338,7 @@ impl Judge<'_> {
         let mut lost = BTreeMap::new();
         let mut masked = BTreeMap::new();
         for (key, truth) in self.truth.touched_keys() {
-            let present = truth.covered_puts(self.usable_copies(key), self.tombstones_expire, &self.memo);
+            let present = truth.covered_puts(self.usable_copies(key), self.deletes_are_forgotten, &self.memo);
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
             // A tombstone may be discarded on arrival, unobserved. Under last-write-wins, assume so unless it has a
             // loss cause.
@@ -347,7 +347,7 @@ impl Judge<'_> {
                 if write.content == ContentKind::Tombstone && is_redundant && !present.contains(write.put) {
                     return false;
                 }
-                !(self.tombstones_expire && truth.is_deleted(write.put))
+                !(self.deletes_are_forgotten && truth.is_deleted(write.put))
                     || self.scheme == Scheme::LastWriteWins && truth.loss_cause(write.put) != LossCause::Unexplained
             };
             let mut stranded = BTreeSet::new();
@@ -360,7 +360,7 @@ impl Judge<'_> {
             }
             if up.contains(&false) {
                 let live_copies = self.replicas.all_versions(key, |node| up[node.index()] && !self.is_banned(node));
-                let reachable = truth.covered_puts(live_copies, self.tombstones_expire, &self.memo);
+                let reachable = truth.covered_puts(live_copies, self.deletes_are_forgotten, &self.memo);
                 let is_unreachable = |write: &&WriteRecord| {
                     present.contains(write.put) && !reachable.contains(write.put) && !stranded.contains(&write.put)
                 };
@@ -369,7 +369,7 @@ impl Judge<'_> {
                 self.metrics.unreachable += unreachable_writes.map(|write| u64::from(write.acked_count)).sum::<u64>();
             }
             if let Some(lost) = &mut self.metrics.lost_initial_values {
-                *lost += u64::from(truth.is_initial_value_lost(&present.seen, self.tombstones_expire))
+                *lost += u64::from(truth.is_initial_value_lost(&present.seen, self.deletes_are_forgotten))
                     * self.config.keys.weight(key);
             }
             for put in truth.acked_writes_not_in(&present.seen).filter(must_survive) {
@@ -408,7 +408,7 @@ impl Judge<'_> {
             }
             let stored = self.replicas.stored_versions(key).filter_map(|version| truth.find(version));
             for write in stored.filter(|write| {
-                matches!(write.status, WriteStatus::Unknown | WriteStatus::Refused) && !write.read_before_ack
+                matches!(write.status, WriteStatus::Unknown | WriteStatus::Refused) && !write.read_while_unacked
             }) {
                 if let Some(scope) = self.sessions.record_phantom_write(write) {
                     self.metrics.each_open(scope, |tally| tally.phantoms += 1);
@@ -422,7 +422,7 @@ impl Judge<'_> {
     /// Reports lost writes. `lost` maps (key, cause, hidden by an earlier delete's tombstone) to a count and the first
     /// write.
     fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
-        for ((key, cause, is_recreation), (count, dot, op)) in lost {
+        for ((key, cause, is_hidden_recreation), (count, dot, op)) in lost {
             self.metrics.record_lost(cause, count.into());
             let key = self.key_name(key);
             let dot = self.dot_name(dot);
@@ -447,7 +447,7 @@ impl Judge<'_> {
             if cause == LossCause::Truncation {
                 self.violations.add_at(Property::PruningIsSafe, None, &involved, example);
             }
-            if is_recreation {
+            if is_hidden_recreation {
                 self.violations.add_at(Property::RecreatedKeysSurvive, None, &involved, example);
             }
         }
@@ -461,7 +461,7 @@ impl Judge<'_> {
                 up[owner.index()] && !nodes.node(**owner).versions(key).iter().any(|stored| stored.same(newest))
             };
             if let Some(owner) = owners.iter().find(lacks_newest).copied()
-                && !self.tombstones_expire
+                && !self.deletes_are_forgotten
             {
                 let owner = self.node_name(owner);
                 let key = self.key_name(key);

@@ -202,7 +202,7 @@ impl KeyGroundTruth {
         (read, puts): (&[Version], Option<&EventSet>),
         version: &Version,
         scheme: Scheme,
-        tombstones_expire: bool,
+        deletes_are_forgotten: bool,
     ) -> bool {
         if puts
             .map_or_else(|| read.iter().any(|sibling| sibling.same(version)), |puts| self.is_put_in_set(puts, version))
@@ -216,8 +216,8 @@ impl KeyGroundTruth {
             !sibling.is_tombstone() && self.find(sibling).is_some_and(|sibling| write.past.contains(sibling.put))
         };
         let is_delete = version.is_tombstone()
-            && (tombstones_expire || scheme != Scheme::LastWriteWins || read.iter().all(Version::is_tombstone));
-        if (is_delete || tombstones_expire && self.was_purged(write.put)) && !read.iter().any(had_seen) {
+            && (deletes_are_forgotten || scheme != Scheme::LastWriteWins || read.iter().all(Version::is_tombstone));
+        if (is_delete || deletes_are_forgotten && self.was_purged(write.put)) && !read.iter().any(had_seen) {
             return true;
         }
         let comes_later = |sibling: &Version| {
@@ -239,10 +239,10 @@ impl KeyGroundTruth {
     }
 
     /// Returns whether the initial value is missing from `present` without having been replaced or deleted.
-    pub fn is_initial_value_lost(&self, present: &EventSet, tombstones_expire: bool) -> bool {
+    pub fn is_initial_value_lost(&self, present: &EventSet, deletes_are_forgotten: bool) -> bool {
         let initial = self.live_initial_value().and_then(|version| self.find(version));
         initial.is_some_and(|initial| {
-            !(present.contains(initial.put) || tombstones_expire && self.is_deleted(initial.put))
+            !(present.contains(initial.put) || deletes_are_forgotten && self.is_deleted(initial.put))
         })
     }
 
@@ -398,8 +398,8 @@ fn covers_distinct(newer: &Version, older: &Version, scheme: Scheme) -> bool {
 }
 
 /// Returns whether any of `stored` covers `version`. If tombstones expire, an empty key covers any tombstone.
-pub(super) fn is_covered(stored: &[Version], version: &Version, scheme: Scheme, tombstones_expire: bool) -> bool {
-    if stored.is_empty() && tombstones_expire {
+pub(super) fn is_covered(stored: &[Version], version: &Version, scheme: Scheme, deletes_are_forgotten: bool) -> bool {
+    if stored.is_empty() && deletes_are_forgotten {
         return version.is_tombstone();
     }
     any_covers(stored, version, scheme)

@@ -87,9 +87,9 @@ impl Judge<'_> {
     #[cold]
     pub(super) fn detect_early_losses(&mut self, key: KeyId) {
         let Some(truth) = self.truth.key(key) else { return };
-        let present = truth.covered_puts(self.usable_copies(key), self.tombstones_expire, &self.memo);
+        let present = truth.covered_puts(self.usable_copies(key), self.deletes_are_forgotten, &self.memo);
         // Without timestamps, a purged delete correctly leaves nothing behind.
-        let ignore_deleted = self.tombstones_expire && self.scheme != Scheme::LastWriteWins;
+        let ignore_deleted = self.deletes_are_forgotten && self.scheme != Scheme::LastWriteWins;
         let is_deleted = self.is_deleted(key);
         self.truth.key_mut(key).record_missing_writes(&present, ignore_deleted, is_deleted, &self.memo);
     }
@@ -99,7 +99,7 @@ impl Judge<'_> {
         let versions = |is_tombstone: bool| {
             self.replicas.all_versions(key, |_| true).filter(move |version| version.is_tombstone() == is_tombstone)
         };
-        (self.tombstones_expire || versions(true).next().is_some())
+        (self.deletes_are_forgotten || versions(true).next().is_some())
             && versions(false).all(|value| versions(true).any(|tombstone| covers(tombstone, value, self.scheme)))
     }
 

@@ -78,7 +78,7 @@ impl Judge<'_> {
             let stored = receiver.versions(entry.key);
             let is_present = truth.find(&entry.version).is_none_or(|write| truth.replaced.contains(write.event))
                 || truth.any_includes(stored, &entry.version)
-                || is_covered(stored, &entry.version, self.scheme, self.tombstones_expire);
+                || is_covered(stored, &entry.version, self.scheme, self.deletes_are_forgotten);
             !(is_present || entry.all_owners_leaving && self.fault_state.has_had_faults())
         };
         let missing_keys: Vec<KeyId> = required

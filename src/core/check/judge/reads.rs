@@ -36,7 +36,7 @@ impl Judge<'_> {
             None
         };
         let is_missing = |version: &&Version| {
-            !truth.is_visible_in_read((read, puts.as_ref()), version, self.scheme, self.tombstones_expire)
+            !truth.is_visible_in_read((read, puts.as_ref()), version, self.scheme, self.deletes_are_forgotten)
         };
         let missed_write = acknowledged.filter(is_missing).cloned();
         let mut opportunities = [acknowledged.is_some(), history.read_at <= turn && !history.last_read.is_empty()];
@@ -105,8 +105,8 @@ impl Judge<'_> {
                 Some(_) => None,
             };
             // An in-flight write may still fail, so remember the read.
-            if let Some(write) = write.filter(|write| write.status != WriteStatus::Acked && !write.read_before_ack) {
-                write.read_before_ack = true;
+            if let Some(write) = write.filter(|write| write.status != WriteStatus::Acked && !write.read_while_unacked) {
+                write.read_while_unacked = true;
                 if let Some(scope) = self.sessions.record_phantom_write(write) {
                     self.metrics.each_open(scope, |tally| tally.phantoms += 1);
                 }

@@ -196,7 +196,7 @@ impl Judge<'_> {
         let is_stored = stored.iter().any(|sibling| sibling.same(version));
         let is_replaced = |old: &Version| is_stored && covers(version, old, scheme) || any_covers(stored, old, scheme);
         if let Some(lost) = difference_by_ptr(&before, stored).find(|old| !is_replaced(old))
-            && !(stored.is_empty() && self.tombstones_expire)
+            && !(stored.is_empty() && self.deletes_are_forgotten)
         {
             let node = self.node_name(node);
             let key = self.key_name(key);
@@ -206,7 +206,7 @@ impl Judge<'_> {
             });
         }
         if !is_stored && !stored.contains(version) {
-            self.on_tombstone_purged(node, key, version);
+            self.on_version_dropped(node, key, version);
         }
         let durable = siblings_cover(disks.durable_versions(node, key, stored), version, scheme);
         match self.truth.key_mut(key).find_mut(version) {
@@ -238,7 +238,7 @@ impl Judge<'_> {
         }
         if is_vulnerable && durable {
             self.resolve_vulnerable(key, DurabilityChange::Version(node, version), disks);
-        } else if is_vulnerable && self.tombstones_expire {
+        } else if is_vulnerable && self.deletes_are_forgotten {
             self.resolve_purged_deletes(key, disks);
         }
     }
@@ -268,13 +268,13 @@ impl Judge<'_> {
     /// Checks that a replica applying a write has, or has had, the versions its session previously wrote and read.
     fn check_session_dependencies(&mut self, node: NodeId, key: KeyId, version: &Version, stored: &[Version]) {
         let scheme = self.scheme;
-        let tombstones_expire = self.tombstones_expire;
+        let deletes_are_forgotten = self.deletes_are_forgotten;
         let truth = self.truth.key_mut(key);
         let Some(&mut WriteRecord { op, extras: Some(ref mut extras), .. }) = truth.find_mut(version) else { return };
         let violated = [0, 1].map(|kind| {
             let is_missing = extras.session_dependencies[kind]
                 .iter()
-                .any(|version| !is_covered(stored, version, scheme, tombstones_expire));
+                .any(|version| !is_covered(stored, version, scheme, deletes_are_forgotten));
             is_missing && !std::mem::replace(&mut extras.out_of_order[kind], true)
         });
         for (violated, property, guarantee, description) in [
@@ -333,7 +333,7 @@ impl Judge<'_> {
         let before = self.replicas.key_mut(key).replace_versions(node, Siblings::from(stored));
         if is_expiry {
             for old in before.iter().filter(|old| !stored.contains(old)) {
-                self.on_tombstone_purged(node, key, old);
+                self.on_version_dropped(node, key, old);
             }
             self.prune_expired_tombstones(key, Some(nodes.node(node)), DiskView(Some(nodes)));
         } else {
@@ -351,7 +351,7 @@ impl Judge<'_> {
     }
 
     /// Records that a replica dropped a tombstone and everything it covered.
-    fn on_tombstone_purged(&mut self, node: NodeId, key: KeyId, tombstone: &Version) {
+    fn on_version_dropped(&mut self, node: NodeId, key: KeyId, tombstone: &Version) {
         let truth = self.truth.key_mut(key);
         truth.record_holder(node, tombstone, self.scheme);
         if tombstone.is_tombstone() {
@@ -575,7 +575,7 @@ impl Judge<'_> {
             for version in truth.live_writes().filter(|version| truth.is_put_in_set(&present, version)) {
                 count(1, self.replicas.key_mut(key).count_copies(version, self.scheme));
             }
-            let is_deleted = |put: EventIndex| self.tombstones_expire && truth.is_deleted(put);
+            let is_deleted = |put: EventIndex| self.deletes_are_forgotten && truth.is_deleted(put);
             for put in truth.acked_writes_not_in(&present).filter(|write| {
                 !truth.is_hidden(write.put) && !is_deleted(write.put) && !truth.replaced.contains(write.put)
             }) {
@@ -585,7 +585,7 @@ impl Judge<'_> {
             if let Some(initial) = truth.live_initial_value() {
                 if truth.is_put_in_set(&present, initial) {
                     count(0, self.replicas.key_mut(key).count_copies(initial, self.scheme));
-                } else if truth.is_initial_value_lost(&present, self.tombstones_expire) {
+                } else if truth.is_initial_value_lost(&present, self.deletes_are_forgotten) {
                     count(0, 0);
                 }
             }

@@ -11,7 +11,7 @@ use crate::kernel::session_map::SessionMap;
 use crate::kernel::time::SimTime;
 
 /// Abandoned writes per generation; two generations are kept.
-const MAX_ABANDONED: usize = 1 << 16;
+const ABANDONED_PER_GENERATION: usize = 1 << 16;
 
 /// Number of refused attempts remembered, in case they take effect anyway.
 const MAX_REFUSALS: usize = 1 << 12;
@@ -71,7 +71,7 @@ impl Sessions {
     }
 
     pub fn record_abandoned(&mut self, op: OpId, operation: InFlightOp) {
-        if self.abandoned[0].len() >= MAX_ABANDONED {
+        if self.abandoned[0].len() >= ABANDONED_PER_GENERATION {
             self.abandoned.swap(0, 1);
             self.abandoned[0].clear();
             self.phantoms.swap(0, 1);

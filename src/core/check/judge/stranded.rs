@@ -37,7 +37,7 @@ impl Judge<'_> {
             }
         }
 
-        let mut readable = truth.covered_puts(delivered.iter().copied(), self.tombstones_expire, &self.memo);
+        let mut readable = truth.covered_puts(delivered.iter().copied(), self.deletes_are_forgotten, &self.memo);
         if truth.acked_writes_not_in(&readable.seen).all(|write| readable.contains(write.put)) {
             return Vec::new();
         }
@@ -46,9 +46,9 @@ impl Judge<'_> {
             for (newest, pending) in delivered_hints {
                 delivered.extend(pending.iter().filter(|older| covers(newest, older, self.scheme)));
             }
-            readable = truth.covered_puts(delivered.iter().copied(), self.tombstones_expire, &self.memo);
+            readable = truth.covered_puts(delivered.iter().copied(), self.deletes_are_forgotten, &self.memo);
         }
-        let stored_anywhere = truth.covered_puts(self.usable_copies(key), self.tombstones_expire, &self.memo);
+        let stored_anywhere = truth.covered_puts(self.usable_copies(key), self.deletes_are_forgotten, &self.memo);
         let mut stranded = Vec::new();
         for write in truth.acked_writes_not_in(&readable.seen) {
             if stored_anywhere.contains(write.put)
@@ -75,10 +75,10 @@ impl Judge<'_> {
     fn is_loss_observable(&self, write: &WriteRecord, truth: &KeyGroundTruth, delivered: &[&Version]) -> bool {
         if write.content != ContentKind::Tombstone {
             // A deleted value leaves no successor once its tombstone has been purged.
-            return !(self.tombstones_expire && truth.is_deleted(write.put));
+            return !(self.deletes_are_forgotten && truth.is_deleted(write.put));
         }
         // The delete took effect and was purged. A leftover copy on a stand-in does not turn that into a loss.
-        if self.tombstones_expire && truth.was_purged(write.put) {
+        if self.deletes_are_forgotten && truth.was_purged(write.put) {
             return false;
         }
         // A delete is missed only if a value survives.

@@ -226,7 +226,7 @@ impl Judge<'_> {
 
     /// Resolves the key's writes that now have N durable copies.
     pub(super) fn resolve_vulnerable(&mut self, key: KeyId, change: DurabilityChange<'_>, disks: DiskView<'_>) {
-        if self.tombstones_expire {
+        if self.deletes_are_forgotten {
             self.resolve_purged_deletes(key, disks);
         }
         let mut chains = std::mem::take(&mut self.replicas.key_mut(key).vulnerable_chains);

@@ -145,7 +145,7 @@ impl Judge<'_> {
             if write.status != WriteStatus::Acked {
                 refused_but_coordinated |= write.status == WriteStatus::Refused;
                 write.extras_mut().stats_scope = Some((completed.windows, completed.group));
-                if write.read_before_ack
+                if write.read_while_unacked
                     && let Some(stats_scope) = sessions.record_phantom_write(write)
                 {
                     metrics.each_open(stats_scope, |tally| tally.phantoms += 1);
@@ -180,7 +180,7 @@ impl Judge<'_> {
         history.last_acked = Some(self.truth.key_mut(key).lightweight_handle(version, self.scheme));
         history.acked_at = self.sessions.turn;
         self.count_copies_at_ack(key, version, disks);
-        if version.is_tombstone() && self.tombstones_expire {
+        if version.is_tombstone() && self.deletes_are_forgotten {
             // The tombstone may have expired before the acknowledgement arrived.
             self.prune_expired_tombstones(key, None, disks);
         }

@@ -70,7 +70,7 @@ pub(super) struct PendingOperation {
     /// The node to which the current attempt was sent.
     pub target_node: Option<NodeId>,
     /// The nodes that earlier attempts went to, and that the next retry or hedge should avoid.
-    pub excluded_nodes: Vec<NodeId>,
+    pub avoided_nodes: Vec<NodeId>,
     /// When the operation was due to begin. Its latency counts from this time.
     pub intended_at: SimTime,
     /// When the operation's first request was sent.
@@ -130,7 +130,7 @@ impl PendingOperation {
             last_sent_at: now,
             hedged: None,
             target_node: None,
-            excluded_nodes: Vec::new(),
+            avoided_nodes: Vec::new(),
             intended_at: now,
             started_at: now,
             stage_due_at: now,
@@ -198,14 +198,14 @@ impl PendingOperation {
         match target {
             RetryTarget::Any => self.target_node = None,
             RetryTarget::Same => {}
-            RetryTarget::Next => self.excluded_nodes.extend(self.target_node.take()),
+            RetryTarget::Next => self.avoided_nodes.extend(self.target_node.take()),
         }
     }
 
     /// Prepares the next attempt as a hedge, which avoids the node of the outstanding request.
     pub fn prepare_hedge(&mut self) {
         self.hedged = Some(HedgedRequest { target_node: self.target_node });
-        self.excluded_nodes.extend(self.target_node.take());
+        self.avoided_nodes.extend(self.target_node.take());
         self.attempt += 1;
     }
 
@@ -222,7 +222,7 @@ impl PendingOperation {
             return;
         }
         self.target_node = original.target_node;
-        self.excluded_nodes.clear();
+        self.avoided_nodes.clear();
     }
 
     /// Returns the node to which an outstanding attempt was sent.
@@ -262,7 +262,7 @@ impl PendingOperation {
         self.target_node = None;
         self.is_between_parts = false;
         self.last_backoff = Span::ZERO;
-        self.excluded_nodes.clear();
+        self.avoided_nodes.clear();
         self.context = Siblings::new();
     }
 

@@ -182,7 +182,7 @@ impl Router {
         if nodes.is_empty() {
             return None;
         }
-        if !op.excluded_nodes.is_empty()
+        if !op.avoided_nodes.is_empty()
             && let Some(next) = random_untried(op, nodes.iter().copied(), bits)
         {
             return Some(next);
@@ -274,7 +274,7 @@ impl Router {
             if is_strict {
                 let replicas = ring.replicas_of(segment, n as u32);
                 let count = reachable.iter().take_while(|node| replicas.contains(node)).count();
-                if reachable[..count].iter().any(|node| !op.excluded_nodes.contains(node)) {
+                if reachable[..count].iter().any(|node| !op.avoided_nodes.contains(node)) {
                     reachable.truncate(count);
                 }
             }
@@ -282,7 +282,7 @@ impl Router {
                 return None;
             }
             let untried = self.preferred_replica(env, op, reachable.iter().copied(), bits);
-            if !op.excluded_nodes.is_empty() && untried.is_some() {
+            if !op.avoided_nodes.is_empty() && untried.is_some() {
                 return untried;
             }
             let default_choice = untried.unwrap_or(reachable[scale_to_range(bits, reachable.len() as u64) as usize]);
@@ -331,7 +331,7 @@ const NO_REGION: u32 = u32::MAX;
 
 /// Picks a random node among the `nodes` that the operation has not tried yet.
 fn random_untried(op: &PendingOperation, nodes: impl Iterator<Item = NodeId>, bits: u64) -> Option<NodeId> {
-    let untried: SmallVec<[NodeId; 8]> = nodes.filter(|node| !op.excluded_nodes.contains(node)).collect();
+    let untried: SmallVec<[NodeId; 8]> = nodes.filter(|node| !op.avoided_nodes.contains(node)).collect();
     if untried.is_empty() {
         return None;
     }

@@ -38,10 +38,10 @@ pub(crate) fn poll(env: &mut Environment<'_>, is_active: bool) {
         streaming.rate.zip(streaming.max_rate(bandwidth)).expect("a throughput limit implies a streaming rate");
     for (node, flow) in compute_flows(&receivers, rate, limit).into_iter().enumerate() {
         let hardware = &mut env.nodes[node].hardware;
-        let disk_utilisation = streaming
+        let streaming_disk_fraction = streaming
             .disk
             .map_or(0.0, |disk| ((flow.sent + flow.received) / disk).min(StreamingConfig::MAX_THROUGHPUT_FRACTION));
-        hardware.slow_down_storage(hardware.storage_fault, 1.0 / (1.0 - disk_utilisation));
+        hardware.slow_down_storage(hardware.storage_fault, 1.0 / (1.0 - streaming_disk_fraction));
         hardware.stream_stretch = flow.slowdown;
         if let Some(bandwidth) = bandwidth {
             env.transport.network.set_bandwidth(NodeId(node as u32), bandwidth - flow.sent);

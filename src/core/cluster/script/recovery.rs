@@ -306,7 +306,7 @@ impl<'e, 'a> RecoveryScope<'e, 'a> {
     fn has_stalled_connection(&self) -> bool {
         self.env
             .stalled_connections
-            .retransmitting_directions()
+            .waiting_directions()
             .chain(self.env.loss_recovery.stalled_directions())
             .any(|(node, peer)| self.covers(node, peer))
     }

@@ -50,7 +50,7 @@ impl StalledConnections {
 
     /// Returns the blocked directions that still retransmit, and so still hold messages, and those that are
     /// reconnecting.
-    pub fn retransmitting_directions(&self) -> impl Iterator<Item = Direction> {
+    pub fn waiting_directions(&self) -> impl Iterator<Item = Direction> {
         self.blocked
             .iter()
             .filter(|(_, stall)| stall.retransmits_at.is_some())

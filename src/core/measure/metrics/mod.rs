@@ -32,7 +32,7 @@ pub use path_parts::{
     After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
     RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
 };
-pub use sampling::{ErrorGroup, SamplingError};
+pub use sampling::{SamplingError, SamplingErrorGroup};
 pub use topic::Topic;
 pub use totals::{AntiEntropyTotal, HintTotal};
 pub use unit::Unit;

@@ -18,13 +18,13 @@ pub enum SamplingError {
     /// Inherits the error of another metric.
     Like(Metric),
     /// Shares the error estimate of a group.
-    Shared(ErrorGroup),
+    Shared(SamplingErrorGroup),
 }
 
 /// A group of metrics that share one estimate of their sampling error.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
-pub enum ErrorGroup {
+pub enum SamplingErrorGroup {
     /// The operation count of a client group.
     Operations,
     /// The failed operations of a client group.
@@ -45,20 +45,20 @@ pub enum ErrorGroup {
     Movement,
 }
 
-impl ErrorGroup {
+impl SamplingErrorGroup {
     /// Returns a label for use within a sentence.
     #[doc(hidden)]
     pub fn label(self) -> &'static str {
         match self {
-            ErrorGroup::Operations => "operation counts",
-            ErrorGroup::Failures => "failures",
-            ErrorGroup::StaleReads => "stale reads",
-            ErrorGroup::LostWrites => "lost writes",
-            ErrorGroup::Hints => "hints",
-            ErrorGroup::Recovery => "recovery time",
-            ErrorGroup::DifferingKeys => "differing keys",
-            ErrorGroup::Repair => "repairs",
-            ErrorGroup::Movement => "data movement",
+            SamplingErrorGroup::Operations => "operation counts",
+            SamplingErrorGroup::Failures => "failures",
+            SamplingErrorGroup::StaleReads => "stale reads",
+            SamplingErrorGroup::LostWrites => "lost writes",
+            SamplingErrorGroup::Hints => "hints",
+            SamplingErrorGroup::Recovery => "recovery time",
+            SamplingErrorGroup::DifferingKeys => "differing keys",
+            SamplingErrorGroup::Repair => "repairs",
+            SamplingErrorGroup::Movement => "data movement",
         }
     }
 }
@@ -67,7 +67,7 @@ impl AntiEntropyCount {
     pub(super) fn sampling_error(self) -> SamplingError {
         use AntiEntropyCount::*;
         match self {
-            Keys => SamplingError::Shared(ErrorGroup::Repair),
+            Keys => SamplingError::Shared(SamplingErrorGroup::Repair),
             Rounds | Hashes | TreesRebuilt => SamplingError::Unaffected,
         }
     }

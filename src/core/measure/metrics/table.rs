@@ -23,11 +23,11 @@ metrics! {
     /// Operations started per second.
     Rate(op: MetricOp) = "{}.rate" as "arrival rate of {op}s",
         Share, PerSecond, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder,
-        Operations, Shared(ErrorGroup::Operations);
+        Operations, Shared(SamplingErrorGroup::Operations);
     /// Share of started operations that succeeded.
     Success(op: MetricOp) = "{}.success" as "success rate of {op}s",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, WithOperations(*op), Recorder,
-        Operations, Shared(ErrorGroup::Failures), drawn if *op == MetricOp::Ops => "success rate of all operations";
+        Operations, Shared(SamplingErrorGroup::Failures), drawn if *op == MetricOp::Ops => "success rate of all operations";
     /// Share of operations that succeeded in the worst session.
     SuccessWorst(op: MetricOp) = "{}.success_worst" as "success rate of {op}s in the worst session",
         PerRun, Fraction, Windows, Client, LowerIsWorse, Unknown, WithOperations(*op), Recorder,
@@ -39,7 +39,7 @@ metrics! {
     /// Operations that succeeded in the window, per second, without stale reads.
     Goodput(op: MetricOp) = "{}.goodput" as "goodput of {op}s",
         Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder,
-        Operations, Shared(ErrorGroup::Operations), drawn if *op == MetricOp::Ops => "goodput of successful operations";
+        Operations, Shared(SamplingErrorGroup::Operations), drawn if *op == MetricOp::Ops => "goodput of successful operations";
     /// From the intended start to the answer; a timeout counts as its length.
     Latency(op: MetricOp, stat: Stat) = "{}.latency.{}" as "{stat} latency of {op}s",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
@@ -155,23 +155,23 @@ metrics! {
     /// End of a fault until each write acknowledged before then has N durable copies.
     RecoveryTime = "recovery.time" as "time until disks are in sync",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge,
-        Durability, Shared(ErrorGroup::Repair), moved by VoidFault | LateFault;
+        Durability, Shared(SamplingErrorGroup::Repair), moved by VoidFault | LateFault;
     /// Last end of a fault with an effect, acknowledged write or change of a view until all live replicas are equal.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
-        Durability, Shared(ErrorGroup::Repair), moved by LateFault;
+        Durability, Shared(SamplingErrorGroup::Repair), moved by LateFault;
     /// Maximum number of keys whose replicas differ.
     DivergentKeysMax = "divergent_keys.max" as "maximum divergent keys",
         Level(Max), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge,
-        Durability, Shared(ErrorGroup::DifferingKeys);
+        Durability, Shared(SamplingErrorGroup::DifferingKeys);
     /// Mean number of keys whose replicas differ.
     DivergentKeysMean = "divergent_keys.mean" as "mean divergent keys",
         Level(Mean), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge,
-        Durability, Shared(ErrorGroup::DifferingKeys), compared as Recovery.rank(2);
+        Durability, Shared(SamplingErrorGroup::DifferingKeys), compared as Recovery.rank(2);
     /// Keys whose replicas differ at the end.
     DivergentKeysEnd = "divergent_keys.end" as "divergent keys at the end",
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Weighted, Always, Judge,
-        Durability, Shared(ErrorGroup::DifferingKeys);
+        Durability, Shared(SamplingErrorGroup::DifferingKeys);
     /// Replicas that hold an acknowledged write or something newer, at its ack.
     CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} copies at the ack",
         Distribution, Count, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Judge,
@@ -191,7 +191,7 @@ metrics! {
     /// Share of acknowledged writes with fewer than N copies at the end.
     CopiesBelowNEnd = "copies.below_n_end" as "writes below N copies at the end",
         Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
-        Durability, Shared(ErrorGroup::DifferingKeys);
+        Durability, Shared(SamplingErrorGroup::DifferingKeys);
     /// From ack until N durable copies.
     Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies",
         Distribution, Ms, WindowsOnRequest, Run, HigherIsWorse, Unknown, Always, Judge,
@@ -227,23 +227,23 @@ metrics! {
     /// Hints by their result.
     Hints(what: HintCount) = "hints.{}" as "hints {what}",
         what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Maximum number of hints held.
     HintsHeldMax = "hints.held_max" as "most hints held",
         Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Maximum bytes of hints held.
     HintsBytesMax = "hints.bytes_max" as "maximum size of hints",
         Level(Max), Bytes, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Age of the oldest hint.
     HintsAgeMax = "hints.age_max" as "age of the oldest hint",
         PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Recovery), given Metric::Hints(HintCount::Created);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Recovery), given Metric::Hints(HintCount::Created);
     /// The longest time from a node's recovery until no hint for it is left, be they delivered, expired or lost.
     HintsDrainTime = "hints.drain_time" as "time to clear the hint backlog",
         PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Recovery), given Metric::Hints(HintCount::Created),
+        Mechanism(Hints), Shared(SamplingErrorGroup::Recovery), given Metric::Hints(HintCount::Created),
         compared as Hints.rank(4);
     /// Writes to stale replicas after reads.
     ReadRepairWrites = "read_repair.writes" as "read repairs",
@@ -276,15 +276,15 @@ metrics! {
     /// Copies sent for joins and leaves, as often as they were sent.
     MovementKeys = "movement.keys" as "copies sent",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Mechanism(Ring), Shared(ErrorGroup::Movement);
+        Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Keys read to find what moves.
     MovementScanned = "movement.scanned" as "keys scanned for a move",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Mechanism(Ring), Shared(ErrorGroup::Movement);
+        Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Keys sent that the receiver already had.
     MovementDuplicates = "movement.duplicates" as "copies sent needlessly",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Mechanism(Ring), Shared(ErrorGroup::Movement);
+        Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Nodes that received or gave up a range, each once.
     MovementNodesAffected = "movement.nodes_affected" as "nodes affected by moves",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder,
@@ -300,11 +300,11 @@ metrics! {
     /// Bytes moved.
     MovementBytes = "movement.bytes" as "data moved",
         Count, Bytes, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Mechanism(Ring), Shared(ErrorGroup::Movement);
+        Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Time until all copies are in place.
     MovementTime = "movement.time" as "time to move data",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder,
-        Mechanism(Ring), Shared(ErrorGroup::Movement), compared as MoveTime.rank(1);
+        Mechanism(Ring), Shared(SamplingErrorGroup::Movement), compared as MoveTime.rank(1);
     /// Gossip messages.
     GossipMessages = "gossip.messages" as "gossip messages",
         Count, Count, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
@@ -432,7 +432,7 @@ metrics! {
     /// Hints that a newer write of the same key replaced before they were delivered.
     HintsReplaced = "hints.replaced" as "hints replaced",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// From the intended start to the response, for successful operations only.
     LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}" as "{stat} latency of successful {op}s",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
@@ -456,7 +456,7 @@ metrics! {
     /// Hints that were not made because their owner had been down for longer than the window.
     HintsPastWindow = "hints.past_window" as "hints past the window",
         Count, Count, Windows, Node, Descriptive, Weighted, Always, Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Tries per operation: one, plus its retries and hedges.
     Tries(op: MetricOp) = "{}.tries" as "tries per {op}",
         Share, Ratio, Windows, Client, Descriptive, Same, WithResends(*op), Recorder,
@@ -488,7 +488,7 @@ metrics! {
     /// Operations that succeeded in the window, per second, whenever they began.
     Throughput(op: MetricOp) = "{}.throughput" as "throughput of {op}s",
         Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder,
-        Operations, Shared(ErrorGroup::Operations), compared as Throughput.ranks(op, &[(MetricOp::Ops, 1)]),
+        Operations, Shared(SamplingErrorGroup::Operations), compared as Throughput.ranks(op, &[(MetricOp::Ops, 1)]),
         drawn if *op == MetricOp::Ops => "throughput of successful operations";
     /// Utilization of the CPU of the busiest node, where requests cost any.
     CpuUtilization = "cpu.utilization" as "utilization of the busiest CPU",
@@ -509,7 +509,7 @@ metrics! {
     /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
     RecoveredAfter = "recovered.after" as "time until the cluster has recovered",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder,
-        Durability, Shared(ErrorGroup::Recovery), moved by VoidFault | LateFault;
+        Durability, Shared(SamplingErrorGroup::Recovery), moved by VoidFault | LateFault;
     /// The real keys and operations that a simulated one stands for.
     RunSample = "run.sample" as "real operations per simulated one",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Sample), Recorder,
@@ -525,7 +525,7 @@ metrics! {
     /// Share of started multi-gets whose gets all succeeded.
     MultiGetSuccess = "multi_get.success" as "success rate of multi-gets",
         Share, Fraction, Windows, Client, LowerIsWorse, Same, With(MultiGets), Recorder,
-        Operations, Shared(ErrorGroup::Failures);
+        Operations, Shared(SamplingErrorGroup::Failures);
     /// From the intended start of a multi-get to the end of its last get.
     MultiGetLatency(stat: Stat) = "multi_get.latency.{}" as "{stat} latency of multi-gets",
         Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, With(MultiGets), Recorder,
@@ -541,7 +541,7 @@ metrics! {
     /// Keys whose replicas differ at the end. It has no value if some do, and it is too early to tell.
     DivergentKeysLasting = "divergent_keys.lasting" as "keys that stay divergent",
         Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
-        Durability, Shared(ErrorGroup::DifferingKeys);
+        Durability, Shared(SamplingErrorGroup::DifferingKeys);
     /// Requests that had to wait for admission at a coordinator.
     AdmissionWaited = "admission.waited" as "requests that waited for admission",
         Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
@@ -597,11 +597,11 @@ metrics! {
     /// Hints stored for the writes of clients.
     HintsForWrites = "hints.for_writes" as "hints for writes",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Hints stored because read repair brought a stand-in up to date.
     HintsByReadRepair = "hints.by_read_repair" as "hints by read repair",
         Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Rounds that began no exchange, because earlier ones went on or peers were suspected.
     AntiEntropySkipped = "anti_entropy.skipped" as "anti-entropy rounds skipped",
         Count, Count, Windows, Node, Descriptive, Same, With(AntiEntropy), Recorder,
@@ -633,11 +633,11 @@ metrics! {
     /// Time from the end of a fault until all owners can serve every write that was acknowledged before then.
     SyncTime = "sync.time" as "time to sync acknowledged writes",
         PerRun, Ms, WholeRun, Step, Descriptive, Same, Always, Judge,
-        Durability, Shared(ErrorGroup::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
+        Durability, Shared(SamplingErrorGroup::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
     /// Keys of which an owner lacks an acknowledged write at the end of a run with a fault, without writes in flight.
     SyncKeysBehind = "sync.keys_behind" as "keys behind at the end",
         Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
-        Durability, Shared(ErrorGroup::DifferingKeys), moved by VoidFault | LateFault;
+        Durability, Shared(SamplingErrorGroup::DifferingKeys), moved by VoidFault | LateFault;
     /// Requests served by the busiest node over the mean. If the members change, it covers the window `before`.
     RequestImbalance = "imbalance.requests" as "request imbalance: maximum / mean",
         PerRun, Ratio, WholeRun, Node, Descriptive, Same, Always, Recorder,
@@ -649,11 +649,11 @@ metrics! {
     /// Copies that the completed membership changes gave a new owner.
     MovementCopies = "movement.total.reassigned" as "copies with a new owner",
         Count, Count, WholeRun, Run, Descriptive, Moved, With(Moves), Recorder,
-        Mechanism(Ring), Shared(ErrorGroup::Movement);
+        Mechanism(Ring), Shared(SamplingErrorGroup::Movement);
     /// Copies sent for joins and leaves in the whole run, as often as they were sent.
     MovementTotalKeys = "movement.total.keys" as "total copies sent",
         Count, Count, WholeRun, Node, Descriptive, Moved, With(Moves), Recorder,
-        Mechanism(Ring), Shared(ErrorGroup::Movement), compared as MoveSize.rank(3);
+        Mechanism(Ring), Shared(SamplingErrorGroup::Movement), compared as MoveSize.rank(3);
     /// Mean number of siblings in the reads that found their key.
     SiblingsWhenFound = "siblings.when_found" as "mean siblings per non-empty read",
         Share, Count, Windows, Client, Descriptive, Same, Always, Recorder,
@@ -673,21 +673,21 @@ metrics! {
     /// A count of hints, including `settle`.
     HintsTotal(what: HintTotal) = "hints.total.{}" as "total hints {what}",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints),
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints),
         compared as Hints.ranks(what, &[(HintTotal::Dropped, 1), (HintTotal::Expired, 2), (HintTotal::PastWindow, 3),
             (HintTotal::ForWrites, 5), (HintTotal::ByReadRepair, 6)]);
     /// Hints that are held when the warm-up ends.
     HintsFromWarmup = "hints.from_warmup" as "hints left from the warm-up",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Hints that are held when the run ends, after `settle`.
     HintsPendingEnd = "hints.pending_end" as "hints pending at the end",
         Count, Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder,
-        Mechanism(Hints), Shared(ErrorGroup::Hints);
+        Mechanism(Hints), Shared(SamplingErrorGroup::Hints);
     /// Keys that anti-entropy delivered to a node that already had the same or newer versions.
     AntiEntropyUnneeded = "anti_entropy.unneeded" as "keys sent needlessly",
         Count, Count, Windows, Node, Descriptive, Weighted, With(AntiEntropy), Recorder,
-        Mechanism(Merkle), Shared(ErrorGroup::Repair);
+        Mechanism(Merkle), Shared(SamplingErrorGroup::Repair);
     /// A count of anti-entropy, including `settle`.
     AntiEntropyTotal(what: AntiEntropyTotal) = "anti_entropy.total.{}" as "total anti-entropy {what}",
         Count, Count, WholeRun, Node, Descriptive, what.count().scaling(), With(AntiEntropy), Recorder,

@@ -11,7 +11,7 @@ use crate::node::context::PeriodicTask;
 use crate::node::members::{counters, detector_policy, ping};
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
-use crate::protocol::config::{Config, CrashVisibility, Detector, RestartPeerState};
+use crate::protocol::config::{Config, CrashVisibility, Detector, InitialPeerStatus};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::policy::Evidence;
@@ -144,7 +144,7 @@ pub fn start(cx: &mut Context) {
     }
     ping::start(cx);
     if cx.disk.incarnation > 0
-        && cx.shared.config.membership.after_restart == RestartPeerState::Suspects
+        && cx.shared.config.membership.after_restart == InitialPeerStatus::Suspects
         && !cx.shared.certain
     {
         suspect_all(cx);

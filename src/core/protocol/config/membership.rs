@@ -46,7 +46,7 @@ pub enum AdminCommandPolicy {
 
 /// Whether a restarted node considers a member up or down until it first receives a message from that member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum RestartPeerState {
+pub enum InitialPeerStatus {
     Trusts,
     Suspects,
 }
@@ -72,7 +72,7 @@ pub struct Membership {
     pub seeds: Vec<NodeId>,
     pub replaced_nodes: ReplacedNodePolicy,
     pub commands: AdminCommandPolicy,
-    pub after_restart: RestartPeerState,
+    pub after_restart: InitialPeerStatus,
     /// How long after a restart a node starts to accept client requests. Until then it serves only its peers.
     pub admits_clients_after: Span,
     /// The maximum time that a clean shutdown waits for in-flight requests.

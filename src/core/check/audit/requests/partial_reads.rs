@@ -34,7 +34,7 @@ impl InFlightRequest {
     }
 
     fn is_undecided(&self) -> bool {
-        self.reply.is_none() && self.quorum_size.is_none()
+        self.reply.is_none() && self.responses_in_reply.is_none()
     }
 
     /// Returns `false` for reads that need a quorum in each region, which never retry speculatively.

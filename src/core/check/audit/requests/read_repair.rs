@@ -84,7 +84,7 @@ impl InFlightRequest {
             !self.repairs.is_awaiting_acks(),
             "replied for {name} before its repairs were done"
         );
-        let count = self.quorum_size.unwrap_or(0);
+        let count = self.responses_in_reply.unwrap_or(0);
         let is_blocking = step.protocol().read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
         if is_blocking && has_quorum {
             self.check_repairs(step, count);

@@ -34,14 +34,14 @@ impl CoveredPuts {
 }
 
 impl KeyGroundTruth {
-    /// Returns the puts covered by `stored` and, if `tombstones_expire`, by discarded tombstones.
+    /// Returns the puts covered by `stored` and, if `deletes_are_forgotten`, by discarded tombstones.
     pub fn covered_puts<'a>(
         &self,
         stored: impl Iterator<Item = &'a Version>,
-        tombstones_expire: bool,
+        deletes_are_forgotten: bool,
         memo: &SetOpCache,
     ) -> CoveredPuts {
-        let deletes = if tombstones_expire { self.deletes.as_ref() } else { None };
+        let deletes = if deletes_are_forgotten { self.deletes.as_ref() } else { None };
         let mut covered = deletes.map_or_else(CoveredPuts::default, |deletes| deletes.discarded.clone());
         // Replicas usually store the identical version.
         let mut last: Option<&Version> = None;

@@ -73,7 +73,7 @@ pub struct WriteRecord {
     /// Whether the clock of a write that had not seen this one dominates it.
     pub(super) dominated: bool,
     /// Whether the write was read while unacknowledged.
-    pub read_before_ack: bool,
+    pub read_while_unacked: bool,
     /// The first nodes to store the version durably as owners.
     stored_by: [NodeId; 3],
 
@@ -148,7 +148,7 @@ impl WriteRecord {
             min_copies: None,
             seen: false,
             dominated: false,
-            read_before_ack: false,
+            read_while_unacked: false,
             stored_by: [NO_NODE; 3],
             retained_until: 0,
             request_acked: false,

@@ -16,7 +16,7 @@ const KNOWN: &[(&str, &str, usize, &str)] = &[
     (
         "core/cluster",
         "environment",
-        20,
+        18,
         "the methods of the environment are spread over files, one for each kind of event",
     ),
     ("core/measure", "measured", 9, "the methods of the measurements are spread over files, by family of metrics"),

@@ -354,7 +354,7 @@ const STORED: &[&str] = &[
     "scenario::quantity::same_label",
     "scenario::sweep::axis_called",
     "scenario::sweep::written_name",
-    "scenario::text::printable",
+    "scenario::text::escape_control_chars",
     "view::",
 ];
 

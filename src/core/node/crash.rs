@@ -74,7 +74,7 @@ impl Node {
         self.machines = StateMachines::new(self.disk.incarnation);
         self.machines.gossip.peers = peers;
         if !mutant::is(Mutant::RESETS_INCARNATION) {
-            self.memory.detector = Detector::new(self.id, self.disk.refuted_incarnation);
+            self.memory.detector = Detector::new(self.id, self.disk.refutation_number);
         }
         if mutant::is(Mutant::RESTARTS_WITH_INITIAL_VIEW) {
             self.disk.view = View::below(shared.changes.initial_count());

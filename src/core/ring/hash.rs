@@ -148,7 +148,8 @@ mod tests {
             let expected = f64::from(KEYS) / BUCKETS as f64;
             let chi2: f64 =
                 counts.iter().map(|&c| (f64::from(c) - expected) * (f64::from(c) - expected) / expected).sum();
-            // With 255 degrees of freedom, chi-square crosses each of the bounds 181 and 348 with probability 1/10,000.
+            // With 255 degrees of freedom, chi-square crosses each of the bounds 181 and 348 with a probability of
+            // about 1/10,000.
             assert!((181.0..348.0).contains(&chi2), "{kind:?} spreads keys with a chi-square of {chi2}");
         }
     }

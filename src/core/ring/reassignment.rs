@@ -43,9 +43,9 @@ impl<'a> ReassignmentPlanner<'a> {
 
     /// Assigns a partition to a node permanently.
     pub(super) fn assign(&mut self, partition: u32, node: NodeId) {
-        let is_new_owner = !self.builder.circle().contains(&node);
+        let is_new_to_circle = !self.builder.circle().contains(&node);
         self.builder.set_owner(partition as usize, node);
-        if is_new_owner {
+        if is_new_to_circle {
             // The node may be in a rack that is new to the circle, so the racks must be counted again.
             self.builder = builder(self.layout, self.builder.circle().to_vec(), self.leaving);
         }

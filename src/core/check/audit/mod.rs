@@ -114,7 +114,7 @@ struct NodeState {
     pause: Pause,
     crashes: u32,
     /// The incarnation number with which the node last refuted a suspicion.
-    refuted_incarnation: Option<u32>,
+    refutation_number: Option<u32>,
     hints: ShadowHints,
     rings: RingHistory,
     versions: VersionAudit,
@@ -177,7 +177,7 @@ impl<'a> Auditor<'a> {
     #[inline(never)]
     fn on_step(&mut self, now: SimTime, node_step: &NodeStep<'_>) {
         let node_id = node_step.node.id();
-        let NodeState { process, pause, crashes, refuted_incarnation, hints, rings, versions } =
+        let NodeState { process, pause, crashes, refutation_number, hints, rings, versions } =
             &mut self.nodes[node_id.index()];
         let ctx = AuditContext {
             config: self.config,
@@ -199,11 +199,11 @@ impl<'a> Auditor<'a> {
             require!(
                 step,
                 GossipIsExchanged,
-                step.node.number_of(node_id) >= *refuted_incarnation,
+                step.node.number_of(node_id) >= *refutation_number,
                 "has forgotten its incarnation number"
             );
         } else if step.received.is_some_and(|msg| msg.op.is_background()) {
-            *refuted_incarnation = step.node.number_of(node_id).filter(|number| *number > 0);
+            *refutation_number = step.node.number_of(node_id).filter(|number| *number > 0);
         }
         let table = &mut self.tables[node_id.index()];
         let ProcessState { periodic_tasks, requests, forwarding, replica, handoff, recovery, detector, .. } = process;
@@ -294,7 +294,7 @@ impl<'a> Auditor<'a> {
         state.hints.on_data_lost(ctx, node, crash, table);
         state.versions.on_data_lost(has_lost_data, crash);
         if crash == Some(DiskFate::Lost) {
-            state.refuted_incarnation = None;
+            state.refutation_number = None;
         }
         self.exchanges.mark_disturbed(node_id);
     }

@@ -1,5 +1,5 @@
-//! Audits periodic tasks: each first runs within one period of its start (process start, membership for gossip, or a
-//! suspicion for probes), and each later run comes exactly one period after the previous one.
+//! Audits periodic tasks: each first runs within one period of process start (for gossip, of becoming a member), and
+//! each later run comes exactly one period after the previous one. The first probe comes one period after a suspicion.
 
 use super::step::{AuditContext, AuditedStep};
 use crate::kernel::time::{SimTime, Span};

@@ -65,7 +65,7 @@ fn in_flight_message_is_dropped_even_if_cut_heals_first() {
 }
 
 #[test]
-fn healed_cut_is_retained_until_last_scripted_arrival() {
+fn healed_cut_is_retained_until_last_arrival_even_if_scripted() {
     let mut network = Network::new(&Config::simple(2, Dist::Constant(MS)), 1);
     network.charge(Leg::WriteRequest, 100, MessageFate::Deliver(ms(500)));
     network.add_cut(FaultId(0), &one_way(0, 1));

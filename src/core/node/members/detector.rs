@@ -98,12 +98,12 @@ pub struct Detector {
 }
 
 impl Detector {
-    /// Creates the detector of node `me` at the start of its process. `refuted_incarnation` is the rumour number with
+    /// Creates the detector of node `me` at the start of its process. `refutation_number` is the rumour number with
     /// which the node last denied a suspicion before the restart, or 0.
-    pub fn new(me: NodeId, refuted_incarnation: u32) -> Detector {
-        let latest = LatestRumour { incarnation: refuted_incarnation, suspected: false, disproved: false };
+    pub fn new(me: NodeId, refutation_number: u32) -> Detector {
+        let latest = LatestRumour { incarnation: refutation_number, suspected: false, disproved: false };
         let mut detector = Detector::default();
-        if refuted_incarnation > 0 {
+        if refutation_number > 0 {
             detector.latest_rumours.insert(me, latest);
         }
         detector

@@ -38,7 +38,7 @@ pub fn on_rumour(cx: &mut Context, rumour: Rumour) -> bool {
         RumourEffect::Unchanged => {}
         RumourEffect::Refuted { incarnation: number } => {
             cx.out.reach(CoveragePoint::RumourDenied);
-            cx.disk.refuted_incarnation = number;
+            cx.disk.refutation_number = number;
             cx.out.report(|| NodeEvent::Denied { number });
         }
         RumourEffect::Suspected => {

@@ -1,7 +1,5 @@
 //! Which failure becomes a regression test, and what that test takes from its base.
 
-use std::sync::OnceLock;
-
 use serde_json::{Value as Json, json};
 
 use super::project::{Project, STEADY, UNRELATED_EDITS, test_commands};
@@ -19,12 +17,7 @@ fn project_with_test() -> Project {
         "clients": [{ "name": "app", "rate": "9/s", "mix": { "get": 1, "put": 1 } }], "expect": ["read_your_writes"],
     }));
     project.edit(WEAK_READS);
-    static GENERATED: OnceLock<String> = OnceLock::new();
-    let test = GENERATED.get_or_init(|| {
-        project.folder.exits(WRITE_TESTS, 1, &[]);
-        project.folder.read(TEST)
-    });
-    project.folder.write(TEST, test);
+    project.folder.exits(WRITE_TESTS, 1, &[]);
     project
 }
 

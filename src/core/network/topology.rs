@@ -61,7 +61,7 @@ pub(super) struct RegionLink {
 /// The network graph, with its edge delays and precomputed routes.
 #[derive(Clone, Debug)]
 pub struct Topology {
-    /// The graph. [`Edge::Wire`] edges join only regions.
+    /// The graph. `Edge::Wire` edges join only regions.
     pub graph: Graph<Vertex, Edge>,
     pub delays: Vec<Delay>,
     /// The mean of each delay over all legs, in nanoseconds.

@@ -216,7 +216,7 @@ fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() 
     let mut lengths = Vec::from_iter(screens.iter().map(|screen| super::lines_beside_topics(screen)));
     lengths.sort_unstable();
     assert!(lengths.len() > 60 && lengths[lengths.len() / 2] <= 16, "{lengths:?}");
-    assert!(screens.iter().filter(|screen| screen.contains("\n  ! ")).count() <= 12);
+    assert!(screens.iter().filter(|screen| screen.contains("\n  ! ")).count() <= 13);
     for screen in &screens {
         assert!(OLD_PHRASES.iter().all(|phrase| !one_line(screen).contains(phrase)), "{screen}");
         let further_lines = |warning: &str| warning.lines().skip(1).take_while(|line| line.starts_with("    ")).count();

@@ -38,7 +38,7 @@ fn an_earlier_short_fault_does_not_change_the_detection_time() {
     let median = |earlier: &[Json]| {
         let crash = json!({ "at": "45s", "crash": "n3" });
         let runs = thirty_runs(&idle_cluster(3, &[earlier, &[crash]].concat()));
-        let mut times: Vec<f64> = runs.iter().map(|run| run["detection.latency.max_ms"].parse().unwrap()).collect();
+        let mut times: Vec<f64> = runs.iter().map(|run| run["detection.latency.mean_ms"].parse().unwrap()).collect();
         times.sort_by(f64::total_cmp);
         times[times.len() / 2]
     };

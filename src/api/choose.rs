@@ -286,7 +286,7 @@ fn kept_quorums(loaded: &Loaded) -> Vec<String> {
     let kept = own_quorums(&loaded.base).into_iter().zip(["n", "r", "w"]).filter(|((groups, _), _)| !groups.is_empty());
     let notice = |((groups, _), field): ((Vec<&str>, bool), &str)| {
         let names = truncated_list(groups.iter().copied(), 4);
-        let options = Vec::from_iter(groups.iter().map(|group| format!("--set clients.{group}.{field}=null")));
+        let options: Vec<_> = groups.iter().map(|group| format!("--set clients.{group}.{field}=null")).collect();
         format!("clients {names} keep their own `{field}` in every candidate; `{}` lets it vary", options.join(" "))
     };
     kept.map(notice).collect()

@@ -67,7 +67,7 @@ impl FigureEdits {
         if self.x_axis.is_none() && self.y_axis.is_none() {
             return Ok(());
         }
-        let outside_before = Vec::from_iter(figures.iter().map(|figure| marks_outside(figure)));
+        let outside_before: Vec<_> = figures.iter().map(|figure| marks_outside(figure)).collect();
         for (direction, option, text) in [(0, "--x-axis", &self.x_axis), (1, "--y-axis", &self.y_axis)] {
             if let Some(text) = text {
                 change_axes(figures, direction, text).map_err(|error| error.field(option))?;
@@ -88,7 +88,7 @@ impl FigureEdits {
         match figures {
             [] => Err(Error::input("--title: these results have no figure")),
             [figure] => {
-                *figure.drawing.title_mut() = Vec::from_iter(title.split_whitespace()).join(" ");
+                *figure.drawing.title_mut() = title.split_whitespace().collect::<Vec<_>>().join(" ");
                 Ok(())
             }
             several => Err(Error::input(format!(

@@ -89,9 +89,12 @@ impl Scenario {
             return Err(Error::input(format!("--out: {} cannot be the name of the scenario", path.display())));
         }
         files.iter().try_for_each(|(path, _)| may_write(path, overwrite))?;
-        write_together(&Vec::from_iter(
-            files.iter().map(|(path, bytes)| NewFile { path: path.clone(), bytes: bytes.to_vec() }),
-        ))?;
+        write_together(
+            &files
+                .iter()
+                .map(|(path, bytes)| NewFile { path: path.clone(), bytes: bytes.to_vec() })
+                .collect::<Vec<_>>(),
+        )?;
         Ok(files.into_iter().map(|(path, _)| path).collect())
     }
 }

@@ -316,7 +316,7 @@ impl Results {
             step_labels: step_labels.clone(),
             ..Figure::from_drawing(drawing)
         };
-        let mut figures = Vec::from_iter(drawings.into_iter().map(figure));
+        let mut figures: Vec<_> = drawings.into_iter().map(figure).collect();
         restyle_all(&mut Vec::from_iter(&mut figures), &mut self.shown_styles());
         figures
     }

@@ -10,12 +10,13 @@ use crate::results::summary::Summary;
 /// The directory and the file name prefix for the figures of each of the results. If two results would share both, each
 /// prefix begins with the name of its results' directory.
 pub(super) fn targets(all: &[&Results], out: Option<&Path>) -> Vec<(PathBuf, String)> {
-    let usual_targets = Vec::from_iter(all.iter().map(|results| (directory_for(results, out), plain_prefix(results))));
+    let usual_targets: Vec<_> =
+        all.iter().map(|results| (directory_for(results, out), plain_prefix(results))).collect();
     let mut targets = Vec::new();
     for (results, usual @ (directory, prefix)) in all.iter().zip(&usual_targets) {
         let path = results.path().unwrap_or(Path::new(results.name()));
         let sharing = all.iter().zip(&usual_targets).filter(|(_, target)| *target == usual);
-        let rivals = Vec::from_iter(sharing.map(|(rival, _)| rival.path()));
+        let rivals: Vec<_> = sharing.map(|(rival, _)| rival.path()).collect();
 
         let mut distinction = String::new();
         let namesakes = rivals.iter().flatten().filter(|rival| rival.file_name() == path.file_name()).count();

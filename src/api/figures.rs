@@ -244,7 +244,7 @@ impl Results {
     /// The HTML [`report`](Results::report) with a link to the file of the [`playback`](Results::playback).
     pub fn report_beside(&self, playback: Option<&str>) -> Result<String, Error> {
         let chosen = self.chosen_figures(&FigureChoice::All, &FigureScope::default(), false)?;
-        let mut leading = Vec::from_iter(chosen.figures.into_iter().map(|figure| figure.drawing));
+        let mut leading: Vec<_> = chosen.figures.into_iter().map(|figure| figure.drawing).collect();
         let mut others = leading.split_off(chosen.leading);
         others.retain(|drawing| !figures::HALVES.contains(&drawing.caption().name));
         Ok(page_of(self.tables()?, &leading, &others, &chosen.left_out, playback)?)

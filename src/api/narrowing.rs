@@ -76,7 +76,7 @@ impl Scenario {
             None => draft.understand()?.base.sweep.axes,
         };
         let written = draft.to_json()["expect"].as_array().cloned().unwrap_or_default();
-        let mut axes = Vec::from_iter(file_axes.iter().map(Decode::encode));
+        let mut axes: Vec<_> = file_axes.iter().map(Decode::encode).collect();
         let mut expectations = written.clone();
 
         for (number, (path, values)) in given.iter().enumerate() {
@@ -211,7 +211,7 @@ fn matches_point(wanted: &Json, point: &Scalar, points: &[Scalar]) -> bool {
         Json::String(label) => label.clone(),
         other => other.to_string(),
     };
-    label_meant(&wanted, &Vec::from_iter(points.iter().map(Scalar::label))) == Some(&point.label())
+    label_meant(&wanted, &points.iter().map(Scalar::label).collect::<Vec<_>>()) == Some(&point.label())
 }
 
 /// The points of one axis.

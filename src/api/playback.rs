@@ -104,9 +104,8 @@ impl Scenario {
     #[doc(hidden)]
     pub fn playback_from(&self, first: usize, most: usize) -> Result<(String, usize), Error> {
         let campaign = self.campaign()?;
-        let settings = Vec::from_iter(
-            (first.min(campaign.loaded.settings.len() - 1)..campaign.loaded.settings.len()).take(most.max(1)),
-        );
+        let settings: Vec<_> =
+            (first.min(campaign.loaded.settings.len() - 1)..campaign.loaded.settings.len()).take(most.max(1)).collect();
         let page = |settings: &[usize]| Ok((playback::page(&campaign, settings, campaign.seeds.0)?, settings.len()));
         let page =
             page(&settings).or_else(|reason| if settings.len() == 1 { Err(reason) } else { page(&settings[..1]) });

@@ -158,7 +158,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
     }
 
     let targets =
-        figure_files::targets(&Vec::from_iter(chosen.iter().map(|(results, _)| *results)), options.out.as_deref());
+        figure_files::targets(&chosen.iter().map(|(results, _)| *results).collect::<Vec<_>>(), options.out.as_deref());
     match file {
         Some(file) => require_single_figure(file, &chosen)?,
         None => require_distinct_paths(&targets, &chosen)?,
@@ -181,7 +181,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
         }
     }
 
-    let references = Vec::from_iter(edits.references.iter().map(|reference| &reference.name));
+    let references: Vec<_> = edits.references.iter().map(|reference| &reference.name).collect();
     let mut new_files = Vec::new();
     for ((results, drawn), (directory, prefix)) in chosen.iter().zip(&targets) {
         for figure in drawn {
@@ -278,7 +278,7 @@ impl Results {
             let names = drawn.iter().map(Figure::name).filter(|name| !figures::HALVES.contains(name)).take(count);
             notes.push(format!(
                 "look first at {}",
-                Vec::from_iter(names.map(|name| format!("{prefix}{name}"))).join(", ")
+                names.map(|name| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
             ));
         }
         notes.extend(tables.omissions());
@@ -365,8 +365,8 @@ fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, chosen: &Draw
 fn require_single_figure(file: &Path, chosen: &Drawings<'_>) -> Result<(), Error> {
     let names: Vec<&str> = chosen.iter().flat_map(|(_, figures)| figures).map(Figure::name).collect();
     let with_figures = chosen.iter().filter(|(_, figures)| !figures.is_empty());
-    let directories =
-        Vec::from_iter(with_figures.filter_map(|(results, _)| Some(results.path()?.display().to_string())));
+    let directories: Vec<_> =
+        with_figures.filter_map(|(results, _)| Some(results.path()?.display().to_string())).collect();
     let reason = match names.len() {
         1 => return Ok(()),
         count if directories.len() > 1 => format!(

@@ -56,7 +56,7 @@ fn add_curves(
     let axes = columns_of_axes(table, area, settings);
     let mut drawn_lines = BTreeSet::new();
     for (panel, numbers) in area.panels.iter().enumerate() {
-        let shown = Vec::from_iter(numbers.iter().filter_map(|number| settings.get(*number as usize)));
+        let shown: Vec<_> = numbers.iter().filter_map(|number| settings.get(*number as usize)).collect();
         let mut in_panel = points.clone();
         if !axes.is_empty() {
             in_panel.retain(|(point, _)| shown.iter().any(|setting| is_of_setting(point, setting, table, &axes)));

@@ -119,7 +119,7 @@ pub(super) fn mark_as_test(file: &mut Json) {
 fn take_changes(written: &mut Json, [before, after]: [&Json; 2], kept: &[&str]) {
     let names =
         [&*written, before, after].map(|json| json.as_object().into_iter().flatten().map(|(name, _)| name.clone()));
-    for name in Vec::from_iter(names.into_iter().flatten()) {
+    for name in names.into_iter().flatten().collect::<Vec<_>>() {
         match name.as_str() {
             name if kept.contains(&name) || before[name] == after[name] => {}
             // A store has defaults for some of these fields.

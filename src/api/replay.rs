@@ -122,7 +122,7 @@ impl Replay {
         let Selection { campaign, notices, config, .. } = &self.selection;
         // The combinations that a sweep skipped are of no concern to this run.
         let of_run = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
-        let notices = Vec::from_iter(of_run.map(|notice| notice.text));
+        let notices: Vec<_> = of_run.map(|notice| notice.text).collect();
         let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
 
         let mut caveats = self.caveats().to_vec();

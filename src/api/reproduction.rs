@@ -104,7 +104,7 @@ impl Results {
         campaign.sampling = self.manifest.provenance().sampling;
         let place = |number: u32| campaign.loaded.settings.iter().position(|setting| setting.number == number);
         let runs = self.digests_by_run()?.into_keys();
-        let jobs = Vec::from_iter(runs.filter_map(|(number, seed)| Some(Job { setting: place(number)?, seed })));
+        let jobs: Vec<_> = runs.filter_map(|(number, seed)| Some(Job { setting: place(number)?, seed })).collect();
         let has_long_tables = self.store.has("long.csv") || self.store.has("slices.csv");
         Ok(scenario.plan(campaign)?.sweep_of(Some(jobs), has_long_tables)?.into_results())
     }

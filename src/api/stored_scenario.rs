@@ -117,7 +117,7 @@ impl Results {
 
     #[cfg(feature = "cli")]
     fn numbers_by_run(&self) -> Result<MainNumbers, Error> {
-        let columns = Vec::from_iter(main_metrics().iter().map(|metric| metric.column()));
+        let columns: Vec<_> = main_metrics().iter().map(|metric| metric.column()).collect();
         let mut numbers = MainNumbers::new();
         match self.tables()? {
             Tables::Run(run) => {

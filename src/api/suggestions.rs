@@ -20,7 +20,7 @@ impl Results {
     pub(crate) fn next_step(&self, policies: &Policies, has_details: bool) -> String {
         let repeats = self.repeats_of_violations().into_iter().map(|command| format!("Violated: {command}"));
         let all = repeats.chain([self.usual_next_step(policies)]);
-        let mut lines = Vec::from_iter(all.take(if has_details { usize::MAX } else { 1 }));
+        let mut lines: Vec<_> = all.take(if has_details { usize::MAX } else { 1 }).collect();
         lines.extend(self.way_to_the_topics());
         if let Summary::Run(run) = &self.summary
             && run.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN)
@@ -94,7 +94,7 @@ impl Results {
     }
 
     fn usual_next_step(&self, policies: &Policies) -> String {
-        let names = Vec::from_iter(self.shown_figures().iter().map(|figure| figure.name.as_str())).join(",");
+        let names = self.shown_figures().iter().map(|figure| figure.name.as_str()).collect::<Vec<_>>().join(",");
         match &self.summary {
             _ if !names.is_empty() => format!("Draw: dynamo-sim plot {} --figure {}", self.argument(), quoted(&names)),
             Summary::Run(_) => format!("Repeat: {}", self.replay_command(policies)),

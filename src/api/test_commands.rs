@@ -73,7 +73,7 @@ impl Check {
             return None;
         }
         let words = violation.what.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-        let subject = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
+        let subject = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
         let path = self.scenario.test_folder().join(format!("{}-{}-{subject}.json", self.name, failure.seed));
         Some(format!("{} --test -o {}", self.shrink_command(failure, violation)?, quoted(&path.to_string_lossy())))
     }

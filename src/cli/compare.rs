@@ -104,7 +104,7 @@ fn directory(path: &Path) -> Result<&Path, Stop> {
 /// The results in a directory, or the only ones below it.
 pub(super) fn open(path: &Path) -> Result<Results, Stop> {
     <[Results; 1]>::try_from(Results::open_all(directory(path)?)?).map(|[only]| only).or_else(|all| {
-        let names = Vec::from_iter(all.iter().filter_map(Results::path).map(|path| path.display().to_string()));
+        let names: Vec<_> = all.iter().filter_map(Results::path).map(|path| path.display().to_string()).collect();
         refuse(format!("{}: holds several results; name one of {}", path.display(), names.join(", ")))
     })
 }

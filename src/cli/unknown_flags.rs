@@ -6,7 +6,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 /// Replaces the tips of clap, which knows only similar spellings, if the flag has a meaning here.
 pub(super) fn with_tip(mut error: clap::Error, program: &clap::Command, arguments: &[OsString]) -> clap::Error {
-    let arguments = Vec::from_iter(arguments.iter().skip(1).filter_map(|argument| argument.to_str()));
+    let arguments: Vec<_> = arguments.iter().skip(1).filter_map(|argument| argument.to_str()).collect();
     if let (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) =
         (error.kind(), error.get(ContextKind::InvalidArg))
         && let Some(command) = arguments.iter().find_map(|argument| program.find_subcommand(argument))

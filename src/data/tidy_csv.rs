@@ -118,7 +118,7 @@ impl<'a> TidyCsvWriter<'a> {
 /// Returns the number of the first line that cannot be read, or for which `visit` returns `None`.
 pub fn for_each_row(table: &mut dyn io::Read, visit: &mut dyn FnMut(&[&str]) -> Option<()>) -> Result<(), u64> {
     for (line, row) in (2u64..).zip(csv::Reader::from_reader(table).records()) {
-        row.ok().and_then(|row| visit(&Vec::from_iter(row.iter().map(unescape_formula)))).ok_or(line)?;
+        row.ok().and_then(|row| visit(&row.iter().map(unescape_formula).collect::<Vec<_>>())).ok_or(line)?;
     }
     Ok(())
 }

@@ -123,15 +123,15 @@ impl<'a> Schema<'a> {
                 mentions.push(Mention { keyspace, table: Some(name), place: &table.place });
             }
         }
-        let declared: Vec<Mention<'_>> =
-            Vec::from_iter(contents.statements.iter().filter(|statement| statement.verb != Verb::Drop).map(
-                |statement| match &statement.object {
-                    Object::Keyspace(name) => Mention { keyspace: name, table: None, place: &statement.place },
-                    Object::Table { keyspace, name } => {
-                        Mention { keyspace, table: Some(name), place: &statement.place }
-                    }
-                },
-            ));
+        let declared: Vec<Mention<'_>> = contents
+            .statements
+            .iter()
+            .filter(|statement| statement.verb != Verb::Drop)
+            .map(|statement| match &statement.object {
+                Object::Keyspace(name) => Mention { keyspace: name, table: None, place: &statement.place },
+                Object::Table { keyspace, name } => Mention { keyspace, table: Some(name), place: &statement.place },
+            })
+            .collect::<Vec<_>>();
         // Latencies of a table that the schema does not have must not hide the schema.
         let known: BTreeSet<_> = declared.iter().map(|declaration| (declaration.keyspace, declaration.table)).collect();
         mentions.retain(|mention| known.is_empty() || known.contains(&(mention.keyspace, mention.table)));
@@ -162,7 +162,7 @@ impl<'a> Schema<'a> {
             .collect();
         let table = pick("table", &tables, wanted_table, writer)?;
         let about = |is_chosen: &dyn Fn(&Object) -> bool| {
-            Vec::from_iter(contents.statements.iter().filter(|statement| is_chosen(&statement.object)))
+            contents.statements.iter().filter(|statement| is_chosen(&statement.object)).collect::<Vec<_>>()
         };
         let of_keyspace = about(&|object| matches!(object, Object::Keyspace(name) if Some(name.as_str()) == keyspace));
         let of_table = about(

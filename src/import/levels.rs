@@ -13,7 +13,7 @@ pub(super) fn warnings(spec: &Spec) -> Vec<Finding> {
     }
 
     let names = NameTable::of(spec);
-    let holders = Vec::from_iter(names.regions.iter().map(|region| names.holders_in(region) as u32));
+    let holders: Vec<_> = names.regions.iter().map(|region| names.holders_in(region) as u32).collect();
     let total_holders: u32 = holders.iter().sum();
     let demands = Demands::from_spec(spec, &names);
     let mut warnings = Vec::new();

@@ -126,7 +126,7 @@ impl<'a> Workload<'a> {
         self.writer.set("clients.0.mix", mix.clone().map(|(op, part)| (op, encoded(&part))).collect());
         self.take(
             "mix",
-            Vec::from_iter(mix.map(|(op, part)| format!("{} {op}s", precise_percent(part)))).join(", "),
+            mix.map(|(op, part)| format!("{} {op}s", precise_percent(part))).collect::<Vec<_>>().join(", "),
             &NAMES,
         );
         let is_latest = self.has("requestdistribution", "latest") == Some(true);

@@ -47,7 +47,7 @@ impl PlotArea<'_> {
     /// Returns the polygons of the interval band along a line. A point without an interval leaves a gap, since a
     /// zero-width band would imply certainty.
     pub fn interval_bands<'a>(&self, points: impl Iterator<Item = &'a Point>) -> Vec<Vec<At>> {
-        let intervals = Vec::from_iter(points.map(|point| self.interval_ends(point)));
+        let intervals: Vec<_> = points.map(|point| self.interval_ends(point)).collect();
         let mut bands = Vec::new();
         for run in intervals.split(Option::is_none) {
             let upper = run.iter().flatten().map(|[_, high]| *high);

@@ -372,9 +372,8 @@ fn is_reference(series: &Series) -> bool {
 /// Returns an offset for each series, so that dots in the same category appear side by side.
 fn dodge_offsets(panel: &Panel, panel_layout: &PanelLayout) -> Vec<(f64, f64)> {
     let mut offsets = vec![(0.0, 0.0); panel.series.len()];
-    let dodged = Vec::from_iter(
-        (0..panel.series.len()).filter(|series_index| panel.series[*series_index].mark == SeriesStyle::Dots),
-    );
+    let dodged: Vec<_> =
+        (0..panel.series.len()).filter(|series_index| panel.series[*series_index].mark == SeriesStyle::Dots).collect();
     let count = dodged.len() as f64;
     for (rank, series_index) in dodged.into_iter().enumerate() {
         let steps_from_middle = rank as f64 - (count - 1.0) / 2.0;
@@ -503,9 +502,8 @@ fn collect_labels<'a>(panel: &'a Panel, geometry: &DrawnGeometry, panel_layout: 
     let mut labels = Vec::new();
     for (series, positions) in panel.series.iter().zip(&geometry.points) {
         // Arrows come first, so that a line is named at an arrow only if it has no other point.
-        let mut drawn = Vec::from_iter(
-            arrows(series, positions, panel_layout).into_iter().map(|(point, arrow)| (point, arrow.tail())),
-        );
+        let mut drawn: Vec<_> =
+            arrows(series, positions, panel_layout).into_iter().map(|(point, arrow)| (point, arrow.tail())).collect();
         drawn.extend(
             series
                 .points

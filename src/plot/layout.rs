@@ -158,7 +158,7 @@ impl CategoryLabels {
         if !(TIGHT_LINE_HEIGHT..x_tick_spacing(axis, figure_width)).contains(&available_width) {
             return None;
         }
-        let mut lines = Vec::from_iter(names.iter().map(|name| wrapped(name, SMALL, available_width - 4.0)));
+        let mut lines: Vec<_> = names.iter().map(|name| wrapped(name, SMALL, available_width - 4.0)).collect();
         let is_rotated =
             lines.iter().any(|wrapped| wrapped.len() > 3 || wrapped.iter().any(|line| line.ends_with('…')));
         if is_rotated {

@@ -38,7 +38,7 @@ pub(crate) fn needs_legend(figure: &Figure, figure_width: f64) -> bool {
             truncate_line_name(&line.name, figure_width) != line.name
                 && named_lines(panel).any(|other| other.name != line.name)
         };
-        let lines = Vec::from_iter(named_lines(panel).map(|line| (&line.name[..], Vec::from_iter(&line.points))));
+        let lines: Vec<_> = named_lines(panel).map(|line| (&line.name[..], Vec::from_iter(&line.points))).collect();
         named_lines(panel).any(is_truncated) || has_overlapping_ends([&figure.x, &panel.y], &lines)
     };
     can_use_legend(figure) && figure.panels.iter().any(is_ambiguous)
@@ -46,7 +46,7 @@ pub(crate) fn needs_legend(figure: &Figure, figure_width: f64) -> bool {
 
 /// Returns whether any of the named lines ends on a line with a different name.
 pub(crate) fn has_overlapping_ends(axes: [&Axis; 2], lines: &[(&str, Vec<&Point>)]) -> bool {
-    let paths = Vec::from_iter(lines.iter().map(|(name, _)| name).zip(normalized_paths(axes, lines)));
+    let paths: Vec<_> = lines.iter().map(|(name, _)| name).zip(normalized_paths(axes, lines)).collect();
     paths.iter().any(|(name, path)| paths.iter().any(|(other, other_path)| name != other && ends_on(path, other_path)))
 }
 

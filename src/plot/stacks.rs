@@ -91,7 +91,7 @@ impl StackPanel {
 /// Draws the legend and the panels, and returns their bottom edge. `stretch` scales the height of the rows.
 pub(crate) fn paint(figure: &StackedBarChart, frame: &Frame, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
     let label_width = max_text_width(figure.rows.iter().map(|row| &row.label), SMALL).min(frame.width / 3.0) + 1.0;
-    let labels = Vec::from_iter(figure.rows.iter().map(|row| wrapped(&row.label, SMALL, label_width)));
+    let labels: Vec<_> = figure.rows.iter().map(|row| wrapped(&row.label, SMALL, label_width)).collect();
     let label_height = labels.iter().map(Vec::len).max().unwrap_or(1) as f64 * TIGHT_LINE_HEIGHT;
     let default_height = if figure.rows.len() > 12 { 19.0 } else { 28.0 };
     let row_height = (default_height * stretch).max(label_height);

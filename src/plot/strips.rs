@@ -78,7 +78,7 @@ pub(crate) struct Layout {
 impl Layout {
     pub fn new(figure: &StripChart, sheet: &Sheet) -> Layout {
         let frame = Frame::new(&figure.title, &figure.subtitle, &figure.notes, sheet);
-        let strips = Vec::from_iter(figure.groups.iter().flat_map(|group| &group.strips));
+        let strips: Vec<_> = figure.groups.iter().flat_map(|group| &group.strips).collect();
         let label_width =
             strips.iter().map(|strip| width(&strip.label, BODY_SIZE)).fold(0.0, f64::max).min(frame.width / 4.0);
         let left = frame.margin + label_width + 44.0;

@@ -14,7 +14,7 @@ impl SweepFiles {
         base.iter().flat_map(|base| &base.sweep.axes).filter(|declared| declared.name.0 == written_name(axis)).any(
             |axis| {
                 let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter()).map(|(path, _)| path);
-                let paths = Vec::from_iter(of_points.chain(axis.path.as_deref()));
+                let paths: Vec<_> = of_points.chain(axis.path.as_deref()).collect();
                 !paths.is_empty() && paths.iter().all(|path| path.rsplit('.').next() == Some(field))
             },
         )

@@ -33,7 +33,7 @@ fn is_idle(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep], 
     let mut pairs = Vec::new();
     for setting in &loaded.settings {
         let others = setting.values.iter().enumerate().filter(|(at, _)| *at != axis);
-        let others = Vec::from_iter(others.map(|(_, value)| value.value.label()));
+        let others: Vec<_> = others.map(|(_, value)| value.value.label()).collect();
         for run in aggregate.runs_of(setting.number) {
             let first = *first_runs.entry((others.clone(), run.seed)).or_insert(run);
             if first.digest != run.digest || run.failed.is_some() {

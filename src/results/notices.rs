@@ -62,7 +62,7 @@ fn group_keys(notices: &[Notice]) -> Vec<GroupKey> {
 }
 
 fn swept_paths(base: &Spec) -> Vec<String> {
-    let mut paths = Vec::from_iter(axis_paths(base).into_iter().map(|(_, path)| path));
+    let mut paths: Vec<_> = axis_paths(base).into_iter().map(|(_, path)| path).collect();
     for point in base.sweep.axes.iter().flat_map(|axis| axis.points.iter().flatten()) {
         paths.extend(point.set.iter().map(|(path, _)| path.to_string()));
     }
@@ -228,7 +228,7 @@ impl Group {
             details.push(format!("{} of {}", with_commas(affected as u64), pluralize(all_runs, "run")));
         }
         let named = saturated_windows(&self.notice).unwrap_or_default();
-        let others = Vec::from_iter(self.saturated_windows.iter().filter(|window| !named.contains(window)).cloned());
+        let others: Vec<_> = self.saturated_windows.iter().filter(|window| !named.contains(window)).cloned().collect();
         if !others.is_empty() {
             details.push(format!("in some runs also {}", in_windows(&others)));
         }

@@ -316,9 +316,9 @@ pub(super) fn tail_latencies(loaded: &Loaded, results: &Results) -> io::Result<V
         |metric: &Metric| results.advice.pooled.iter().all(|latencies| pooled_in(latencies, window, metric).is_some());
     let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
     let mut tails = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
-    let metrics = Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest));
+    let metrics: Vec<_> = [MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest).collect();
     tails.of_rows(&metrics, window)?;
-    tails.of_rows(&Vec::from_iter(metrics.iter().map(of_successes)), window)?;
+    tails.of_rows(&metrics.iter().map(of_successes).collect::<Vec<_>>(), window)?;
     Ok(tails.columns)
 }
 
@@ -427,7 +427,7 @@ impl Columns<'_> {
     }
 
     fn numbers(&mut self, queries: impl IntoIterator<Item = Query>) -> io::Result<()> {
-        let mut queries = Vec::from_iter(queries.into_iter().map(|query| without_all(&query)));
+        let mut queries: Vec<_> = queries.into_iter().map(|query| without_all(&query)).collect();
         queries.retain(|query| !is_harm(query) && !self.shown.contains(query));
         for (query, column) in queries.iter().zip(self.columns_of(&queries)?) {
             self.add(query, column.average, column.cells);
@@ -479,8 +479,8 @@ impl Columns<'_> {
 
     /// A column for each query. The runs are read only for what the advice has not pooled already.
     fn columns_of(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
-        let others =
-            Vec::from_iter(queries.iter().filter(|query| self.pooled_percentile_column(query).is_none()).cloned());
+        let others: Vec<_> =
+            queries.iter().filter(|query| self.pooled_percentile_column(query).is_none()).cloned().collect();
         let mut others = asked::of_sweep(self.loaded, &others, &self.results.folded)?.into_iter();
         Ok(queries.iter().filter_map(|query| self.pooled_percentile_column(query).or_else(|| others.next())).collect())
     }

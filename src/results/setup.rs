@@ -56,12 +56,12 @@ impl Setup {
         let facts =
             [store, nodes, joined([n, r, w, quorum]), delays, client_delay, worker.into(), joined([load, duration])];
         let mut steps = sentences(first);
-        let others =
-            Vec::from_iter(specs.iter().filter(|spec| spec.script != first.script).map(|spec| sentences(spec)));
+        let others: Vec<_> =
+            specs.iter().filter(|spec| spec.script != first.script).map(|spec| sentences(spec)).collect();
         steps.retain(|sentence| others.iter().all(|other| other.contains(sentence)));
         let has_several_faults = specs.iter().any(|spec| has_several_faults(spec));
         let names = specs.iter().flat_map(|spec| &spec.script).filter(|step| step.action.disturbs());
-        let names = Vec::from_iter(names.map(step_words::phase_name));
+        let names: Vec<_> = names.map(step_words::phase_name).collect();
         let during = names.first().filter(|first| !has_several_faults && names.iter().all(|name| name == *first));
         Setup {
             facts: facts.into_iter().filter(|fact| !fact.is_empty()).collect(),
@@ -86,7 +86,7 @@ impl Setup {
 }
 
 fn joined<const N: usize>(parts: [String; N]) -> String {
-    Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(" ")
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
 fn sentences(spec: &Spec) -> Vec<String> {

@@ -191,7 +191,7 @@ impl Sweep<'_> {
             level: Some(with_six_decimals(level(seeds.len()))),
             setup: Some(Setup::new(
                 loaded,
-                &Vec::from_iter(loaded.settings.iter().map(|setting| &setting.spec)),
+                &loaded.settings.iter().map(|setting| &setting.spec).collect::<Vec<_>>(),
                 &seeds,
             )),
             phases: phases::phases(&table),
@@ -249,12 +249,14 @@ impl Sweep<'_> {
         let loaded = &self.campaign.loaded;
         let Results { folded: aggregate, kept, advice, .. } = self.results;
         let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders);
-        let mut settings = Vec::from_iter(settings.map(|((loaded_setting, replication), contender)| SettingOfSweep {
-            name: contender.name.clone(),
-            runs: kept.of_setting(loaded_setting.number).len(),
-            script: script::of_setting(self.campaign, aggregate, loaded_setting.number as usize),
-            ..setting(loaded_setting, replication)
-        }));
+        let mut settings: Vec<_> = settings
+            .map(|((loaded_setting, replication), contender)| SettingOfSweep {
+                name: contender.name.clone(),
+                runs: kept.of_setting(loaded_setting.number).len(),
+                script: script::of_setting(self.campaign, aggregate, loaded_setting.number as usize),
+                ..setting(loaded_setting, replication)
+            })
+            .collect();
         add_other_harms(&mut settings, aggregate)?;
         if !loaded.shown.series.is_empty() {
             add_faults(&mut settings, aggregate)?;
@@ -266,7 +268,7 @@ impl Sweep<'_> {
         let mut violated = BTreeSet::new();
         let evidence = Vec::from_iter(evidence());
         self.results.folded.of_metrics(
-            &Vec::from_iter(evidence.iter().map(|(_, metric)| metric.clone())),
+            &evidence.iter().map(|(_, metric)| metric.clone()).collect::<Vec<_>>(),
             |metric, numbers| {
                 for (setting, _) in
                     numbers.iter().enumerate().filter(|(_, runs)| runs.iter().any(|value| *value > Some(0.0)))
@@ -428,7 +430,7 @@ fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io
         }
         for kind in CheckHarmKind::others() {
             let in_run = |seed: usize| kind.total(&|metric| *columns.get(metric)?.get(index)?.get(seed)?);
-            let counts = Vec::from_iter((0..seeds).filter_map(in_run).filter(|count| *count > 0.0));
+            let counts: Vec<_> = (0..seeds).filter_map(in_run).filter(|count| *count > 0.0).collect();
             if !counts.is_empty() {
                 setting.other_harms.0.push((kind.key().into(), counts.iter().sum::<f64>() as u64));
                 setting.runs_with_other_harms.0.push((kind.key().into(), counts.len()));

@@ -148,7 +148,7 @@ pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     let from = core::time::Duration::from_nanos(config.warmup.0);
     let to = core::time::Duration::from_nanos(measured.end().load_ended_at.unwrap_or(measured.end().ended_at).0);
     let all = Vec::from_iter(latencies(measured));
-    let tagged = Vec::from_iter(all.iter().map(|(of, spread)| (of.join("."), spread.histogram())));
+    let tagged: Vec<_> = all.iter().map(|(of, spread)| (of.join("."), spread.histogram())).collect();
     dynamo_sim_data::hlog::write(
         "latency in nanoseconds, from the intended start",
         from,

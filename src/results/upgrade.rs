@@ -148,7 +148,7 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     if sweep.values.setup.is_none() {
         let setup = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| {
             let loaded = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len())?;
-            let specs = Vec::from_iter(loaded.settings.iter().map(|setting| &setting.spec));
+            let specs: Vec<_> = loaded.settings.iter().map(|setting| &setting.spec).collect();
             Some(super::setup::Setup::new(&loaded, &specs, &sweep.values.seeds))
         });
         // Without them a screen still has the harms of whole runs, and the stored latencies.

@@ -6,7 +6,7 @@ use super::{layout, paths};
 /// A notice that says how such an override was read. `understood` gives the decoded scenario.
 pub(super) fn notice(path: &str, typed: &str, understood: impl FnOnce() -> Node) -> Option<String> {
     let list = typed.trim().strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
-    let parts = Vec::from_iter(list.unwrap_or(typed).split(',').map(str::trim));
+    let parts: Vec<_> = list.unwrap_or(typed).split(',').map(str::trim).collect();
     if parts.len() <= 1 || !parts.iter().all(|part| part.starts_with(|c: char| c.is_ascii_digit())) {
         return None;
     }

@@ -388,10 +388,12 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
             Guarantee::NotGuaranteed(_) => {
                 // Any of them may be what a run shows.
                 let threats = setting.spec.threats();
-                let reason = Vec::from_iter(
-                    property.threats().filter(|threat| threats.has(*threat)).map(|threat| threat.reason()),
-                )
-                .join("; ");
+                let reason = property
+                    .threats()
+                    .filter(|threat| threats.has(*threat))
+                    .map(|threat| threat.reason())
+                    .collect::<Vec<_>>()
+                    .join("; ");
                 checker.cx.add_notice(can_fail_notice(name, &reason));
             }
             Guarantee::Guaranteed => {}

@@ -190,7 +190,7 @@ fn read_chain(
         if let Some(first) =
             files.iter().position(|(_, known)| *known == text).filter(|at| is_same(&files[*at].0, &name))
         {
-            let cycle = Vec::from_iter(files[first..].iter().chain([&files[first]]).map(|(name, _)| name.as_str()));
+            let cycle: Vec<_> = files[first..].iter().chain([&files[first]]).map(|(name, _)| name.as_str()).collect();
             return Err(wrong(format!("a cycle: {}", cycle.join(" extends "))));
         }
         if chain.len() > BASES_MAX {
@@ -391,7 +391,7 @@ fn have_one_form(shapes: &Shapes, left: &[Entry], right: &[Entry]) -> bool {
     // An object may have thousands of free names, such as keys, which are forms only where it takes a single one.
     let is_choice = shapes.with("maxProperties").any(|most| most == 1);
     let [left, right] = [left, right].map(|entries| {
-        Vec::from_iter(entries.iter().filter(|entry| is_choice || shapes.field_name(&entry.name).is_some()))
+        entries.iter().filter(|entry| is_choice || shapes.field_name(&entry.name).is_some()).collect::<Vec<_>>()
     });
     !right.iter().any(|entry| left.iter().any(|known| are_forms(shapes, &entry.name, &known.name)))
 }
@@ -460,7 +460,7 @@ fn merge((base, written): (&mut Node, &mut Written), (mut layer, mut layer_writt
 
 /// Expands the list of faults in a merged `chaos`. The fields that stay keep the files that they came from.
 fn expand_faults(chaos: &mut Vec<Entry>, written: &mut Written) {
-    let mut before = Vec::from_iter(chaos.clone().into_iter().zip(written.parts.drain(..)));
+    let mut before: Vec<_> = chaos.clone().into_iter().zip(written.parts.drain(..)).collect();
     short_forms::expand_faults(chaos);
     for entry in chaos {
         let kept = before.iter().position(|(old, _)| old.name == entry.name && old.node == entry.node);

@@ -43,5 +43,5 @@ fn points_dropped_from(axes: &[Axis], written: &Axis) -> Option<Vec<String>> {
     let labels = points_of(written).into_iter().map(|point| point.label());
     let gone =
         labels.filter(|label| !kept.iter().any(|value| value.label() == *label || same_label(&value.label(), label)));
-    Some(Vec::from_iter(gone.map(|label| format!("{}={label}", written.name))))
+    Some(gone.map(|label| format!("{}={label}", written.name)).collect::<Vec<_>>())
 }

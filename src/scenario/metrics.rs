@@ -30,7 +30,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         return Ok(metric);
     }
     if let Some(topic) = Topic::from_name(path) {
-        let numbers = Vec::from_iter(topic.metrics().iter().map(Metric::to_string));
+        let numbers: Vec<_> = topic.metrics().iter().map(Metric::to_string).collect();
         return Err(format!("{path:?} is a topic, and one number is needed here: {}", numbers.join(", ")));
     }
     if path == "tail" {
@@ -51,7 +51,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
     let known = paths();
     let known = || known.iter().map(String::as_str);
     // Its rarest word says most about what was meant.
-    let with_word = |word: &str| Vec::from_iter(known().filter(|known| word.len() > 3 && known.contains(word)));
+    let with_word = |word: &str| known().filter(|known| word.len() > 3 && known.contains(word)).collect::<Vec<_>>();
     let related = path
         .split(['.', '_'])
         .take(8)
@@ -77,7 +77,7 @@ fn mentioned_topic(text: &str) -> Option<Topic> {
         return None;
     }
     let text = text.to_lowercase();
-    let words = Vec::from_iter(text.split(['_', '-', ' ']));
+    let words: Vec<_> = text.split(['_', '-', ' ']).collect();
     Topic::ALL.iter().copied().find(|topic| {
         let stem = topic.name().trim_end_matches('s');
         words.iter().any(|word| word.starts_with(stem))

@@ -459,7 +459,7 @@ impl<'a> Draft<'a> {
                     NoticeKind::Remark,
                     &format!(
                         "{} is left out, since it does not fit the overrides",
-                        Vec::from_iter(path.split('.').take(3)).join(".")
+                        path.split('.').take(3).collect::<Vec<_>>().join(".")
                     ),
                 )
             } else {

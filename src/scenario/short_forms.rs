@@ -34,7 +34,7 @@ pub(crate) fn long_path(path: &str) -> String {
     if let Some((distribution, name)) = path.rsplit_once(".percentiles.") {
         return format!("{distribution}.percentiles.{}", percentiles::field_name(name));
     }
-    match Vec::from_iter(path.split('.'))[..] {
+    match path.split('.').collect::<Vec<_>>()[..] {
         ["cluster", "replication", "n", region] if is_region(region) => {
             format!("cluster.replication.n.per_region.{region}")
         }
@@ -107,9 +107,8 @@ fn is_count_of_keys(shapes: &Shapes<'_>, node: &Node) -> bool {
 /// The name of an axis that is given by its path alone: as many of its last steps as tell it from the other `paths`.
 pub(crate) fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>) -> String {
     let full_path = long_path(path).to_lowercase();
-    let others = Vec::from_iter(
-        paths.into_iter().map(|path| long_path(path).to_lowercase()).filter(|other| *other != full_path),
-    );
+    let others: Vec<_> =
+        paths.into_iter().map(|path| long_path(path).to_lowercase()).filter(|other| *other != full_path).collect();
     let ends = full_path.rmatch_indices('.').map(|(at, _)| &full_path[at..]);
     let mut distinct = ends.enumerate().filter(|(_, end)| !others.iter().any(|other| other.ends_with(end)));
     let end = distinct.find(|(more, end)| *more == 0 || end[1..].starts_with(char::is_alphabetic));
@@ -166,9 +165,9 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
         {
             entries.retain(|entry| entry.node.value != Value::Null);
             // More axes than these are refused later, and comparing all their paths would take long.
-            let paths = Vec::from_iter(entries.iter().take(MAX_AXES).map(|entry| entry.name.clone()));
+            let paths: Vec<_> = entries.iter().take(MAX_AXES).map(|entry| entry.name.clone()).collect();
             let name = |entry: &Entry| axis_name(&entry.name, paths.iter().map(String::as_str));
-            let mut named = Vec::from_iter(entries.drain(..).map(|entry| (name(&entry), entry)));
+            let mut named: Vec<_> = entries.drain(..).map(|entry| (name(&entry), entry)).collect();
             // JSON objects have no order, and tools that rewrite a file may change it.
             sort::by_key(&mut named, |(name, _)| name.clone());
             node.value = Value::List(named.into_iter().map(axis).collect());
@@ -179,8 +178,8 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
 
 /// The fields of `chaos` that switch the listed classes of faults on, and all others off.
 fn only_classes(listed: &[Node], origin: &Origin) -> Vec<Entry> {
-    let mut entries =
-        Vec::from_iter(listed.iter().filter_map(|class| Some(text_entry(class.as_text()?, "on", &class.origin))));
+    let mut entries: Vec<_> =
+        listed.iter().filter_map(|class| Some(text_entry(class.as_text()?, "on", &class.origin))).collect();
     let is_listed = |name: &str| listed.iter().filter_map(Node::as_text).any(|class| class.eq_ignore_ascii_case(name));
     entries
         .extend(Chaos::USUAL.into_iter().filter(|name| !is_listed(name)).map(|name| text_entry(name, "off", origin)));
@@ -287,7 +286,7 @@ fn label(value: &Node) -> String {
         }
         Value::List(list) if !list.is_empty() => {
             let has_lists = list.iter().any(|member| matches!(member.value, Value::List(_) | Value::Map(_)));
-            Vec::from_iter(list.iter().map(label)).join(if has_lists { " / " } else { " " })
+            list.iter().map(label).collect::<Vec<_>>().join(if has_lists { " / " } else { " " })
         }
         Value::Text(text) | Value::Number(text) => text.clone(),
         _ => value.to_json().to_string(),
@@ -325,14 +324,13 @@ pub(super) fn add_to_schema(defs: &mut Json) {
     });
     also_allow(&mut defs["RegionalCopies"], by_region);
     // Cassandra's manual writes levels in capitals.
-    let capitals = Vec::from_iter(
-        defs["Level"]["oneOf"][1]["enum"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(Json::as_str)
-            .map(str::to_uppercase),
-    );
+    let capitals: Vec<_> = defs["Level"]["oneOf"][1]["enum"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Json::as_str)
+        .map(str::to_uppercase)
+        .collect();
     also_allow(&mut defs["Level"], json!({ "enum": capitals }));
     let keys = json!({ "type": "integer", "minimum": 1, "description": "So many keys, chosen uniformly." });
     also_allow(&mut defs["KeyChoice"], keys);

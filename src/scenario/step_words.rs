@@ -57,7 +57,7 @@ fn who(selector: &Selector) -> String {
             Select::Some(count, of) => format!("{} of {}", pluralize(count, "node"), one(of)),
         }
     }
-    truncated_list(Vec::from_iter(selector.0.iter().map(one)).iter().map(String::as_str), NAMED_MAX)
+    truncated_list(selector.0.iter().map(one).collect::<Vec<_>>().iter().map(String::as_str), NAMED_MAX)
 }
 
 /// The subject with the singular or the plural of its verb.
@@ -101,7 +101,7 @@ fn wipe_words(wipe: &Wipe) -> String {
 
 fn slow_words(slow: &Slow) -> String {
     let parts = [("disks", slow.storage), ("links", slow.network)].into_iter().filter(|(_, times)| *times != 1.0);
-    let parts = Vec::from_iter(parts.map(|(what, times)| format!("{} times slower {what}", compact_number(times))));
+    let parts: Vec<_> = parts.map(|(what, times)| format!("{} times slower {what}", compact_number(times))).collect();
     let how = match &parts[..] {
         [] => "the usual speed".into(),
         [disks, _] if slow.storage == slow.network => format!("{disks} and links"),
@@ -112,7 +112,7 @@ fn slow_words(slow: &Slow) -> String {
 
 fn ends(between: Option<&Vec<Selector>>, from: Option<&Selector>, to: Option<&Selector>) -> String {
     match between {
-        Some(sides) => format!("between {}", Vec::from_iter(sides.iter().map(who)).join(" | ")),
+        Some(sides) => format!("between {}", sides.iter().map(who).collect::<Vec<_>>().join(" | ")),
         None => format!("from {} to {}", from.map_or("all".into(), who), to.map_or("all".into(), who)),
     }
 }
@@ -124,7 +124,7 @@ fn link_words(link: &LinkFault) -> String {
         link.slower.map(|times| format!("are {} times slower", compact_number(times))),
         link.extra.as_ref().map(|_| "have an extra delay".into()),
     ];
-    let how = Vec::from_iter(how.into_iter().flatten()).join(" and ");
+    let how = how.into_iter().flatten().collect::<Vec<_>>().join(" and ");
     format!("links {} {how}", ends(link.between.as_ref(), link.from.as_ref(), link.to.as_ref()))
 }
 

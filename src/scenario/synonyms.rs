@@ -91,10 +91,10 @@ pub(super) fn synonyms(word: &str) -> impl Iterator<Item = &'static str> {
 /// The known name with the fewest words that has each word of `name`, or a synonym: `get.latency.p99` for `read.p99`.
 pub(crate) fn nearest_by_words<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let name = name.get(..name.len().min(200))?.to_lowercase().replace("p99.9", "p999");
-    let words = Vec::from_iter(
-        name.split(['.', '_'])
-            .map(|word| Vec::from_iter(synonyms(word).map(|synonym| -> &str { synonym }).chain([word]))),
-    );
+    let words: Vec<_> = name
+        .split(['.', '_'])
+        .map(|word| synonyms(word).map(|synonym| -> &str { synonym }).chain([word]).collect::<Vec<_>>())
+        .collect();
     let of_whole_name = Vec::from_iter(synonyms(&name));
     let has_all = |known: &&str| {
         words.iter().all(|meanings| known.split(['.', '_']).any(|word| meanings.contains(&word)))

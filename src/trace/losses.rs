@@ -41,7 +41,7 @@ pub(super) fn losses(finds: &[Find], recording: &Recording, names: TraceFormatte
     let mut losses = Vec::new();
     let mut held = BTreeMap::new();
     for stored in recording.stored.iter().filter(|stored| keys.contains(&stored.key)) {
-        let after = Vec::from_iter(stored.versions.iter().filter_map(|version| recording.index_of(version)));
+        let after: Vec<_> = stored.versions.iter().filter_map(|version| recording.index_of(version)).collect();
         let before = held.insert((stored.node, stored.key), after.clone()).unwrap_or_default();
         // A write that replaces the copy has a line of its own.
         if stored.by.is_some() {

@@ -55,10 +55,10 @@ impl Caveats {
 
     pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
         // The line about what ran has the seeds.
-        let of_seeds = Vec::from_iter(sweep.settings.iter().filter_map(|setting| few_seeds(setting.runs)));
+        let of_seeds: Vec<_> = sweep.settings.iter().filter_map(|setting| few_seeds(setting.runs)).collect();
         let of_answer =
             sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).filter(|text| !of_seeds.contains(text));
-        let warnings = Vec::from_iter(losses_beside_a_pass(sweep).into_iter().chain(of_answer));
+        let warnings: Vec<_> = losses_beside_a_pass(sweep).into_iter().chain(of_answer).collect();
         let is_said = |notice: &Notice| match notice.kind {
             // Views list skipped settings from the summary's `skipped` field instead.
             NoticeKind::Skipped => true,

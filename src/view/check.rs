@@ -156,7 +156,7 @@ impl Report<'_> {
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
         let faulty = faulty.or_else(|| all_had_no_effect.then(|| "No fault had any effect.".into()));
         let advice = "To fail on a harm, add its `assert` line to \"expect\".";
-        let notes = Vec::from_iter(faulty.into_iter().chain((!self.harms.is_empty()).then(|| advice.into())));
+        let notes: Vec<_> = faulty.into_iter().chain((!self.harms.is_empty()).then(|| advice.into())).collect();
         lines.extend(Some(notes.join(" ")).filter(|line| !line.is_empty()));
         lines
     }
@@ -307,10 +307,9 @@ impl Report<'_> {
             }
         };
         let others = || guaranteed.iter().filter(|(property, _)| !is_open(property.name()));
-        let lines =
-            Vec::from_iter(others().filter_map(|(property, seed)| {
-                Some(format!("! {}: {}", wrong_rule(*property), (self.replay)((*seed)?)))
-            }));
+        let lines: Vec<_> = others()
+            .filter_map(|(property, seed)| Some(format!("! {}: {}", wrong_rule(*property), (self.replay)((*seed)?))))
+            .collect();
         (lines, others().filter(|(_, seed)| seed.is_none()).count())
     }
 

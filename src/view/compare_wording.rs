@@ -39,7 +39,7 @@ fn lost_guarantee(changes: &Changes) -> Option<String> {
 }
 
 fn row_names<'a>(rows: impl IntoIterator<Item = &'a Change>, most: usize) -> String {
-    let names = Vec::from_iter(rows.into_iter().map(name));
+    let names: Vec<_> = rows.into_iter().map(name).collect();
     truncated_list(names.iter().map(String::as_str), most)
 }
 

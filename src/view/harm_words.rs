@@ -14,7 +14,7 @@ pub(super) fn loss_causes(of: impl Fn(&Metric) -> Option<f64>) -> String {
         LossCause::EACH.iter().filter_map(|cause| Some((of(&cause.metric()).filter(|lost| *lost > 0.0)?, *cause)));
     let mut causes = Vec::from_iter(counted);
     causes.sort_by(|a, b| b.0.total_cmp(&a.0));
-    Vec::from_iter(causes.into_iter().map(|(_, cause)| lost_to(cause))).join(" or")
+    causes.into_iter().map(|(_, cause)| lost_to(cause)).collect::<Vec<_>>().join(" or")
 }
 
 pub(super) fn lost_to(cause: LossCause) -> &'static str {

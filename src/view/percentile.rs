@@ -66,7 +66,7 @@ pub(super) struct Percentile<'a> {
 impl<'a> Percentile<'a> {
     /// The percentile that a metric path names, in one run or pooled as for bounds. `None` for other metrics.
     pub fn of_metric(path: &'a str) -> Option<Percentile<'a>> {
-        let [op, kind @ ("latency" | "latency_ok"), stat] = Vec::from_iter(path.splitn(3, '.'))[..] else {
+        let [op, kind @ ("latency" | "latency_ok"), stat] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
             return None;
         };
         let digits = stat.trim_end_matches("_ms").strip_prefix('p')?;

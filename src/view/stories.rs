@@ -202,8 +202,8 @@ impl Report {
     pub fn finish(&mut self, loaded: &Loaded, expectations: &[Expectation]) {
         let because = "stories have no such fault, and `chaos` has no other";
         let classes = &self.untried_classes;
-        let removed =
-            Vec::from_iter(classes.iter().map(|class| Omission::new(&format!("chaos.{class}"), because, Excuse::None)));
+        let removed: Vec<_> =
+            classes.iter().map(|class| Omission::new(&format!("chaos.{class}"), because, Excuse::None)).collect();
         let handling = |number: usize, setting: u32| self.handlings[&setting][number];
         let without_steps = Some("stories take the place of the script; `run` judges it");
         self.checklist =

@@ -25,7 +25,7 @@ pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
 
     let mut records = vec![header];
     for row in &table.rows {
-        let mut record = Vec::from_iter(row.setting.map(|number| number.to_string()));
+        let mut record: Vec<_> = row.setting.map(|number| number.to_string()).collect();
         record.extend_from_slice(&row.labels);
         for cell in &row.cells {
             let (low, high) = cell.interval.unzip();
@@ -41,7 +41,7 @@ pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
 /// The two lines of the header, and a line for each row.
 pub(crate) fn markdown_lines(table: &Table) -> (String, Vec<String>) {
     let line = |cells: Vec<String>| {
-        format!("| {} |", Vec::from_iter(cells.iter().map(|cell| literal(cell, "\\|"))).join(" | "))
+        format!("| {} |", cells.iter().map(|cell| literal(cell, "\\|")).collect::<Vec<_>>().join(" | "))
     };
     let cell = |cell: &Cell| {
         if cell.detail.is_empty() { cell.text.clone() } else { format!("{} ({})", cell.text, cell.detail) }

@@ -16,7 +16,7 @@ pub(super) fn by_operation<'a>(
 ) -> Vec<Vec<&'a LatencyBreakdown>> {
     let mut lists = Vec::new();
     for class in OpClass::ALL {
-        let mut list = Vec::from_iter(tail.breakdowns.iter().filter(|breakdown| breakdown.window == window));
+        let mut list: Vec<_> = tail.breakdowns.iter().filter(|breakdown| breakdown.window == window).collect();
         list.retain(|breakdown| breakdown.operation == class.as_str() && is_chosen(breakdown.setting));
         if !list.is_empty() {
             lists.push(list);
@@ -42,7 +42,7 @@ pub(super) fn ranked_components<'a>(bands: impl IntoIterator<Item = &'a LatencyB
             *weights.entry(time.component).or_default() += time.mean_ms / band.mean_ms;
         }
     }
-    let mut components = Vec::from_iter(weights.keys().copied());
+    let mut components: Vec<_> = weights.keys().copied().collect();
     sort::by(&mut components, |left, right| weights[right].total_cmp(&weights[left]));
     components
 }

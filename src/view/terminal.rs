@@ -174,7 +174,7 @@ fn step_label(name: &str, script: &[ScriptLine]) -> String {
 
 /// A screen without the blank lines that its omitted parts have left behind.
 fn without_gaps(text: &str) -> String {
-    let mut lines = Vec::from_iter(text.trim_matches('\n').lines());
+    let mut lines: Vec<_> = text.trim_matches('\n').lines().collect();
     lines.dedup_by(|next, last| next.is_empty() && last.is_empty());
     lines.iter().map(|line| format!("{line}\n")).collect()
 }

@@ -4,7 +4,7 @@ use super::statuses::{said, with};
 use crate::common::folder;
 
 fn in_one_line(text: &str) -> String {
-    Vec::from_iter(text.split_whitespace()).join(" ")
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[test]

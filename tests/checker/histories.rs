@@ -529,7 +529,7 @@ fn sessions_in_history_files_of_every_version_are_numbered_from_1_as_in_traces()
             let line = lines[recorded.lines.0 as usize - 1];
             assert!(session > 0 && line.contains(&format!("\"users/{}\"", session - shift)), "{session}: {line}");
         }
-        let clients = |history: &History| Vec::from_iter(history.operations.iter().map(|one| one.client.clone()));
+        let clients = |history: &History| history.operations.iter().map(|one| one.client.clone()).collect::<Vec<_>>();
         assert_eq!(clients(&read(&to_jsonl(&history))), clients(&history), "a conversion renumbers once");
     }
 }
@@ -564,7 +564,7 @@ fn failures_are_exported_as_jepsen_writes_them() {
 {:process 4, :type :info, :f :read, :value nil, :error :unfinished, :client "a"}
 "#;
     assert_eq!(to_edn(&read(ours)), jepsen);
-    let types = |edn: &str| Vec::from_iter(edn.lines().map(|line| line.split(", ").nth(1).unwrap().to_string()));
+    let types = |edn: &str| edn.lines().map(|line| line.split(", ").nth(1).unwrap().to_string()).collect::<Vec<_>>();
     assert_eq!(types(&to_edn(&read(jepsen))), types(jepsen), "Jepsen's own failures survive a conversion");
 }
 

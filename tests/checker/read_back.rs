@@ -29,7 +29,7 @@ fn key_names() -> Vec<String> {
 /// Only one fault of a scenario may stop nodes, since a node cannot crash while it is down.
 fn random_fault(dice: &mut Dice, may_stop_nodes: bool) -> Json {
     let first = dice.between(0, 5);
-    let nodes = Vec::from_iter((0..6).map(|offset| format!("n{}", (first + offset) % 6 + 1)));
+    let nodes: Vec<_> = (0..6).map(|offset| format!("n{}", (first + offset) % 6 + 1)).collect();
     let (hit, others) = nodes.split_at(dice.between(2, 3) as usize);
     let faults = [
         json!({ "cut": { "between": [hit, others] } }),
@@ -54,7 +54,7 @@ fn random_scenario(seed: u64) -> Json {
         json!({ "scan_every": "never" }),
         json!({ "scan_every": "never", "deliver": "recovery" }),
     ]);
-    let mut script = Vec::from_iter((0..dice.between(1, 2)).map(|index| random_fault(dice, index == 0)));
+    let mut script: Vec<_> = (0..dice.between(1, 2)).map(|index| random_fault(dice, index == 0)).collect();
     match dice.between(0, 5) {
         0 => script.push(json!({ "at": "5950ms", "join": "n7" })),
         1 => script.push(json!({ "at": "5950ms", "leave": "n6" })),
@@ -126,7 +126,7 @@ impl ClientLog {
     fn missing_writes(&self, scheme: Scheme) -> usize {
         let mut covered = BTreeSet::new();
         let mut overwritten_until = BTreeMap::new();
-        let mut pending = Vec::from_iter(self.read_back.values().flatten());
+        let mut pending: Vec<_> = self.read_back.values().flatten().collect();
         while let Some(id) = pending.pop() {
             let Some(write) = self.writes.get(id) else { continue };
             if covered.insert(id) {

@@ -97,7 +97,7 @@ fn drill_rows_do_not_wrap_and_resurrected_deletes_are_reported_first() {
     let folder = with("slices/uneven.json");
     let drill = "drill a.json --force --set clients.app.arrival.open.rate=10/s";
     let said = screen(&folder, &format!("{drill} rolling-restart=2s node-down=2s"));
-    let table = Vec::from_iter(said.lines().skip_while(|line| !line.starts_with("  none")).take(3));
+    let table: Vec<_> = said.lines().skip_while(|line| !line.starts_with("  none")).take(3).collect();
     assert!(table[1..].iter().all(|row| row.contains("worst of 2") && row.contains('.')), "{said}");
     assert!(said.lines().all(|line| line.chars().count() <= 100), "{said}");
     let said = screen(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
@@ -114,7 +114,7 @@ fn the_unknown_field_rf_gets_the_suggestion_n() {
 fn the_figures_of_a_suite_and_of_a_second_sweep_have_names_of_their_own() {
     let folder = folder(&[("a.json", DISKS), ("b.json", DISKS)]);
     let scorecards = |command: &str| {
-        Vec::from_iter(folder.ok(&format!("{command} --figure scorecard --format svg")).lines().map(String::from))
+        folder.ok(&format!("{command} --figure scorecard --format svg")).lines().map(String::from).collect::<Vec<_>>()
     };
     folder.ok("run a.json b.json -o suite");
     let together = scorecards("plot suite");

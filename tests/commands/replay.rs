@@ -70,7 +70,7 @@ fn all_runs_replay_however_they_were_asked_for() {
 #[test]
 fn an_edited_number_in_any_file_fails_the_replay() {
     let place = published(project(), &format!("{SWEEP} --long"));
-    let names = Vec::from_iter(place.files("paper").into_keys());
+    let names: Vec<_> = place.files("paper").into_keys().collect();
     let mut edited = 0;
     for name in
         names.iter().filter(|name| !["manifest.json", "scenario.json"].contains(&name.as_str()) && !name.contains('/'))

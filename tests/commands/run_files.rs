@@ -46,7 +46,7 @@ fn status_of(expect: &str) -> i32 {
 fn a_run_writes_its_metrics_to_disk() {
     let folder = pair(r#"{ "metric": "stale.reads", "equals": 0 }"#);
     folder.ok("run pair.json -o a");
-    let names = Vec::from_iter(folder.files("a").into_keys());
+    let names: Vec<_> = folder.files("a").into_keys().collect();
     let wanted = [
         "distributions.csv",
         "latency.csv",

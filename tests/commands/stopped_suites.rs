@@ -17,7 +17,7 @@ fn suite() -> Folder {
 
 fn statuses(report: &[u8]) -> Vec<i64> {
     let report: Json = serde_json::from_slice(report).expect("one document");
-    Vec::from_iter(report["scenarios"].as_array().unwrap().iter().map(|one| one["exit_status"].as_i64().unwrap()))
+    report["scenarios"].as_array().unwrap().iter().map(|one| one["exit_status"].as_i64().unwrap()).collect()
 }
 
 /// Asserts that the suite now gives the report and the files that it gives in a folder where nothing has happened.

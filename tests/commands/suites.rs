@@ -75,7 +75,7 @@ fn the_where_option_keeps_matching_settings_and_their_expectations() {
     }
     folder.ok("replay one");
     folder.exits("run s.json --where r=1 --where r=3 -o two", 1, &[]);
-    assert_eq!(Vec::from_iter(folder.table("two/runs.csv").iter().map(|run| run["r"].clone())), ["1", "3"]);
+    assert_eq!(folder.table("two/runs.csv").iter().map(|run| run["r"].clone()).collect::<Vec<_>>(), ["1", "3"]);
 }
 
 #[test]

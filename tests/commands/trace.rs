@@ -306,7 +306,7 @@ fn a_trace_of_one_key_has_each_line_of_the_whole_trace_about_that_key() {
     let lines_about_k3 = |trace: dynamo_sim::Trace| {
         let lines = trace.background(true).export(dynamo_sim::TraceFormat::Json, &Default::default()).unwrap();
         let lines = String::from_utf8(lines).unwrap();
-        Vec::from_iter(lines.lines().filter(|line| line.contains(r#""key":"k3""#)).map(String::from))
+        lines.lines().filter(|line| line.contains(r#""key":"k3""#)).map(String::from).collect::<Vec<_>>()
     };
     let wanted = lines_about_k3(busy_trace());
     assert!(wanted.len() > 100);

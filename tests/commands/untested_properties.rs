@@ -35,7 +35,8 @@ fn no_report_calls_an_untested_property_passed() {
         let said = ["2 scenarios: ", "1 with a property that was not tested"];
         folder.exits(&format!("{command} never-tested.json strict.json"), 0, &said);
         let junit = folder.ok(&format!("{command} never-tested.json --format junit"));
-        let cases = Vec::from_iter(junit.split("<testcase").filter(|case| case.contains(r#"name="read_your_writes"#)));
+        let cases: Vec<_> =
+            junit.split("<testcase").filter(|case| case.contains(r#"name="read_your_writes"#)).collect();
         assert!(cases.len() == 1 && cases[0].contains("<skipped"), "{junit}");
     }
 }

@@ -88,7 +88,7 @@ pub fn one_line(text: &str) -> String {
 
 /// The first lines of a screen, as one line.
 pub fn first_lines(lines: usize, screen: &str) -> String {
-    one_line(&Vec::from_iter(screen.lines().take(lines)).join(" "))
+    one_line(&screen.lines().take(lines).collect::<Vec<_>>().join(" "))
 }
 
 /// Asserts the exit status and the error message, and that there is no data on standard output and no panic.

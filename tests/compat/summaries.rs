@@ -19,7 +19,7 @@ fn summaries_that_a_program_rebuilds_field_by_field_get_the_same_verdicts() {
     });
     let judgements = campaign.evaluate(&RunSummaries::new(&campaign.wanted, rebuilt));
     assert_eq!(
-        Vec::from_iter(judgements.iter().map(|one| one.verdict)),
+        judgements.iter().map(|one| one.verdict).collect::<Vec<_>>(),
         [Verdict::Held, Verdict::Broken, Verdict::Held]
     );
     assert!(judgements[0].because.starts_with("not tested: ") && judgements[1].because.contains("of gets failed"));

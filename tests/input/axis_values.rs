@@ -39,7 +39,7 @@ fn compare_pairs_equal_quantities_and_lists_no_edit() {
     assert_eq!(changes.notes, old.compare(&old).unwrap().notes);
     let changes = old.compare(&fewer).unwrap();
     let missing = changes.rows.iter().filter(|row| row.reason == "missing in new");
-    assert_eq!(Vec::from_iter(missing.map(|row| &row.setting)), ["disk=1ms"]);
+    assert_eq!(missing.map(|row| &row.setting).collect::<Vec<_>>(), ["disk=1ms"]);
     assert_eq!(changes.edits.len(), 1);
 }
 

@@ -185,7 +185,7 @@ fn objects_are_values_of_an_axis() {
     let set = [("cluster.anti_entropy", r#"{"every":"5s"}"#), ("clients.0.mix", r#"{"get":95,"update":5}"#)];
     let (second, wanted) = (&sweep.settings[1], load_text(&with_keys(&json!(9)), &set).base);
     assert!(second.spec.cluster == wanted.cluster && second.spec.clients == wanted.clients);
-    assert_eq!(Vec::from_iter(second.values.iter().map(|at| at.value.label())), ["every 5s", "get 95 update 5"]);
+    assert_eq!(second.values.iter().map(|at| at.value.label()).collect::<Vec<_>>(), ["every 5s", "get 95 update 5"]);
 }
 
 #[test]
@@ -200,7 +200,7 @@ fn axes_take_values_as_they_are_typed_and_paths_that_end_alike() {
     let digest = |row: usize| &runs[row]["digest"];
     assert_ne!(digest(0), digest(1));
     let file = load_text(&with_keys(&json!(9)), &[("sweep.axes", r#"{"r":[1],"clients.users.r":[2]}"#)]);
-    assert_eq!(Vec::from_iter(file.settings[0].values.iter().map(|at| &at.axis)), ["replication_r", "users_r"]);
+    assert_eq!(file.settings[0].values.iter().map(|at| &at.axis).collect::<Vec<_>>(), ["replication_r", "users_r"]);
 }
 
 #[test]

@@ -32,7 +32,7 @@ fn guessed_files_get_one_error_for_each_mistake() {
     ];
     for (name, fragments) in files {
         let said = printed(&folder.run(&format!("validate {name}.json")));
-        let errors = Vec::from_iter(said.lines().filter(|line| line.starts_with(name) || line.starts_with("error")));
+        let errors: Vec<_> = said.lines().filter(|line| line.starts_with(name) || line.starts_with("error")).collect();
         assert!(
             errors.len() == fragments.len() && errors.iter().zip(fragments).all(|(error, part)| error.contains(part)),
             "{said}"

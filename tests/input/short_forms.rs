@@ -83,7 +83,7 @@ fn an_axis_replaces_the_one_on_its_path_and_bounds_stay_with_their_points() {
         "sweep": { "axes": [ { "name": "length", "path": "clients.users.operations", "values": [10, 20] } ] } }"#;
     let folder = folder(&[("a.json", file)]);
     folder.exits("sweep a.json --axis clients.0.operations=20,30 -o out", 0, &["leaves out 1 expectation", "1 of 1"]);
-    assert_eq!(Vec::from_iter(folder.table("out/runs.csv").iter().map(|row| &row["length"])), ["20", "30"]);
+    assert_eq!(folder.table("out/runs.csv").iter().map(|row| &row["length"]).collect::<Vec<_>>(), ["20", "30"]);
     folder.exits("sweep a.json --axis length=20,30 --require get.count<100", 0, &["1 of 1"]);
 }
 

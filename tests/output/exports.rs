@@ -204,7 +204,7 @@ fn jepsen_gets_every_timeout_as_a_failed_read_or_a_write_of_unknown_outcome() {
         }
     }
     assert!(busy.is_empty(), "never completed: {busy:?}");
-    assert_eq!(Vec::from_iter(timeouts.keys()), [&(":read", ":fail"), &(":write", ":info")]);
+    assert_eq!(timeouts.keys().collect::<Vec<_>>(), [&(":read", ":fail"), &(":write", ":info")]);
     let in_csv = traced(TIMEOUTS, &["--format", "csv"]).matches(",timeout,").count();
     assert_eq!(timeouts.values().sum::<usize>(), in_csv);
 }

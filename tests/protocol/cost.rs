@@ -273,7 +273,7 @@ fn an_interrupted_check_names_the_failing_seeds_so_far_and_those_that_are_left()
     let host = Arc::new(StopsAfter { most: 5, ..StopsAfter::default() });
     let stopped = losing(&Arc::default()).host(host.clone()).check();
     assert!(matches!(stopped, Err(Error::Interrupted(_))));
-    let said = Vec::from_iter(host.said.get().unwrap().lines());
+    let said: Vec<_> = host.said.get().unwrap().lines().collect();
     assert!(said[0].starts_with("seed 1: no_lost_acknowledged_writes") && said[0].contains("--seed 1 "), "{said:?}");
     assert_eq!(said[3..], ["5 seeds so far, 5 failing; continue with --seeds 6..1000"]);
 

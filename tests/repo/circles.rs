@@ -103,15 +103,17 @@ fn imports(prefix: &[String]) -> Imports {
 
 /// The circles of more than [`CIRCLE_MAX`] modules.
 fn large_circles(mut reaches: Imports) -> BTreeSet<Vec<Module>> {
-    let modules = Vec::from_iter(reaches.keys().cloned());
+    let modules: Vec<_> = reaches.keys().cloned().collect();
     for through in &modules {
         let beyond = reaches[through].clone();
         reaches.values_mut().filter(|own| own.contains(through)).for_each(|own| own.extend(beyond.clone()));
     }
     let circle = |one: &Module| {
-        Vec::from_iter(
-            modules.iter().filter(|other| reaches[one].contains(*other) && reaches[*other].contains(one)).cloned(),
-        )
+        modules
+            .iter()
+            .filter(|other| reaches[one].contains(*other) && reaches[*other].contains(one))
+            .cloned()
+            .collect::<Vec<_>>()
     };
     modules.iter().map(circle).filter(|circle| circle.len() > CIRCLE_MAX).collect()
 }
@@ -143,7 +145,7 @@ fn the_campaign_has_floors_and_no_circle_of_more_than_four_files() {
     let imports = imports(&["campaign".into()]);
     // The table of the folder's documentation lists the floors from the top down.
     let page = read("src/campaign/mod.rs");
-    let floors = Vec::from_iter(page.lines().filter_map(|line| line.strip_prefix("//! | ")?.split('|').next()));
+    let floors: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("//! | ")?.split('|').next()).collect();
     let floor = |name: &str| floors.iter().position(|row| row.contains(&format!("`{name}`"))).expect(name);
     for (own, others) in imports.iter().filter(|(own, _)| own.len() > 1) {
         for other in others.iter().filter(|other| other.starts_with(&own[..1]) && !other.starts_with(&own[..2])) {
@@ -156,9 +158,8 @@ fn the_campaign_has_floors_and_no_circle_of_more_than_four_files() {
 #[test]
 fn the_released_shapes_that_the_campaign_holds_do_not_lead_back_to_it() {
     let of_released = |path: &Module| path.starts_with(&["crate".into(), "released".into()]);
-    let held = Vec::from_iter(
-        rust_files_below("src/campaign").iter().flat_map(|file| paths_of(&read(file))).filter(of_released),
-    );
+    let held: Vec<_> =
+        rust_files_below("src/campaign").iter().flat_map(|file| paths_of(&read(file))).filter(of_released).collect();
     assert!(!held.is_empty() && held.iter().all(|path| path[2] == "shapes"), "{held:?}");
     for path in paths_of(&read("src/released/shapes.rs")) {
         assert!(path[0] == "std" || ["check", "measure"].contains(&path[1].as_str()), "{path:?}");
@@ -168,6 +169,6 @@ fn the_released_shapes_that_the_campaign_holds_do_not_lead_back_to_it() {
 #[test]
 fn the_scanner_reads_nested_imports_and_paths_in_expressions() {
     let text = "//! crate::a\nuse crate::b::{c, d::{e, f}};\nfn g() { super::h::i(); }";
-    let paths = Vec::from_iter(paths_of(text).iter().map(|path| path.join(" ")));
+    let paths: Vec<_> = paths_of(text).iter().map(|path| path.join(" ")).collect();
     assert_eq!(paths, ["crate b c", "crate b d e", "crate b d f", "super h i"]);
 }

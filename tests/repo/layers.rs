@@ -287,9 +287,9 @@ fn only_released_entry_points_and_the_readers_of_old_formats_reach_the_adapter()
     );
     let with = |words: &str| {
         let files = rust_files_below("src").into_iter().filter(|file| read(file).contains(words));
-        Vec::from_iter(
-            files.map(|file| file.strip_prefix(root().join("src")).unwrap().display().to_string().replace('\\', "/")),
-        )
+        files
+            .map(|file| file.strip_prefix(root().join("src")).unwrap().display().to_string().replace('\\', "/"))
+            .collect::<Vec<_>>()
     };
     assert_eq!(with("allow(deprecated"), ["released.rs", "results/journal/formats_to_13.rs"]);
     assert!(with("expect(deprecated").is_empty());
@@ -407,9 +407,13 @@ fn views_and_rankings_read_cells_and_distributions() {
         // A chain of calls may span lines.
         let code: String = read(file).lines().map(|line| line.split("//").next().unwrap().trim()).collect();
         let code = code.split("#[cfg(test)]mod tests").next().unwrap().to_owned();
-        Vec::from_iter(words.iter().filter(|one| code.contains(*one)).map(|one| format!("{}: {one}", file.display())))
+        words
+            .iter()
+            .filter(|one| code.contains(*one))
+            .map(|one| format!("{}: {one}", file.display()))
+            .collect::<Vec<_>>()
     };
-    let wrong = Vec::from_iter(files.iter().flat_map(|file| found(file, ROWS)));
+    let wrong: Vec<_> = files.iter().flat_map(|file| found(file, ROWS)).collect();
     assert!(wrong.is_empty(), "ask `results::numbers` for a cell:\n{}", wrong.join("\n"));
     assert!(found(Path::new("src/results/numbers/tables.rs"), ROWS).len() > 2, "the test finds them where they belong");
     // A script would need the columns of the files to choose a statistic.

@@ -40,7 +40,7 @@ fn code(source: &str) -> String {
 }
 
 fn retired_names(source: &str) -> Vec<String> {
-    let [retired, for_types] = [RETIRED, RETIRED_FOR_TYPES].map(|names| Vec::from_iter(names.split_whitespace()));
+    let [retired, for_types] = [RETIRED, RETIRED_FOR_TYPES].map(|names| names.split_whitespace().collect::<Vec<_>>());
     let mut found = Vec::new();
     for statement in code(source).split(';') {
         let mut previous = "";
@@ -70,21 +70,21 @@ fn retired_names_occur_only_as_aliases() {
     let of_aliases = ["released.rs", "released/api.rs", "compat/old_paths.rs"];
     let is_of_adapter = |file: &std::path::Path| file.parent().is_some_and(|it| it.ends_with("released/adapter"));
     let files = sources().filter(|file| !of_aliases.iter().any(|end| file.ends_with(end)) && !is_of_adapter(file));
-    let found = Vec::from_iter(files.map(|file| (retired_names(&read(&file)), file)).filter(|one| !one.0.is_empty()));
+    let found: Vec<_> = files.map(|file| (retired_names(&read(&file)), file)).filter(|one| !one.0.is_empty()).collect();
     assert!(found.is_empty(), "{found:?}");
 }
 
 #[test]
 fn no_comment_begins_with_the_words_the_same() {
-    let found = Vec::from_iter(sources().filter(|file| read(file).contains(concat!("// The", " same"))));
+    let found: Vec<_> = sources().filter(|file| read(file).contains(concat!("// The", " same"))).collect();
     assert!(found.is_empty(), "a comment begins with \"The same\"; name its subject: {found:?}");
 }
 
 /// Clippy bans it too, but a crate can ask for an exception.
 #[test]
 fn no_state_is_local_to_a_thread_below_the_command_line() {
-    let mut found =
-        Vec::from_iter(rust_files_below("src").into_iter().filter(|file| read(file).contains("thread_local!")));
+    let mut found: Vec<_> =
+        rust_files_below("src").into_iter().filter(|file| read(file).contains("thread_local!")).collect();
     found.retain(|file| !file.starts_with(crate::common::root().join("src/cli")));
     assert!(found.is_empty(), "{found:?}");
 }

@@ -230,7 +230,7 @@ fn saved(results: &Results, request: &Json) -> Result<Json, Error> {
 /// What `check` finds with random faults.
 fn properties(scenario: &Scenario) -> Result<Json, Error> {
     let check = scenario.check()?;
-    let failing = Vec::from_iter(check.failing().iter().map(|run| run.seed.to_string()));
+    let failing: Vec<_> = check.failing().iter().map(|run| run.seed.to_string()).collect();
     let text = without_styles(&check.text());
     Ok(json!({
         "digest": format!("{:032x}", xxh3_128(format!("{} {failing:?}", check.status()).as_bytes())), "text": text,

@@ -44,7 +44,7 @@ impl Code {
             let class = class.clone();
             move |parameters: &mut Parameters| Instance::new(&code, &class, parameters)
         };
-        let texts = Vec::from_iter(self.sources.iter().map(|(_, text)| text.as_str()));
+        let texts: Vec<_> = self.sources.iter().map(|(_, text)| text.as_str()).collect();
         let policies = Policies::new(&self.program, &texts.join("\0"));
         let policies = self.levels.iter().fold(policies, |all, class| all.levels(class, constructor(class)));
         self.selections.iter().fold(policies, |all, class| all.replica_selection(class, constructor(class)))

@@ -251,7 +251,7 @@ fn lacks_samples(
     ranking: &Ranking<'_>,
 ) -> bool {
     let open = settings.iter().filter(|judged| judged.fit != Fit::Fails && first_cases.contains(&judged.setting));
-    let open = Vec::from_iter(open.map(|judged| judged.setting));
+    let open: Vec<_> = open.map(|judged| judged.setting).collect();
     let has_rival = |setting: usize| {
         open.iter().any(|other| *other != setting && contenders[*other].load == contenders[setting].load)
     };
@@ -262,7 +262,7 @@ fn lacks_samples(
 fn is_met_by_guarantees(answer: &Answer, evidence: &Evidence) -> bool {
     let is_guaranteed = |judged: &SettingFit| {
         let readings =
-            |bound: usize| Vec::from_iter(evidence.settings[judged.setting].iter().map(|run| run.readings[bound]));
+            |bound: usize| evidence.settings[judged.setting].iter().map(|run| run.readings[bound]).collect::<Vec<_>>();
         (0..answer.bounds.len()).all(|bound| are_guaranteed_zeros(&readings(bound)))
     };
     !answer.bounds.is_empty() && answer.choice().is_some() && answer.with(Fit::Meets).all(is_guaranteed)

@@ -239,7 +239,7 @@ impl Evidence {
         let Some(query) = questions.rank_by.and_then(RankBy::query) else { return };
         let pooled =
             Percentile::from_query(query).zip(all).and_then(|(percentile, all)| Latency::cell_of(&percentile, all));
-        let runs = Vec::from_iter(self.settings[setting].iter().filter_map(|sample| sample.rank.as_deref().cloned()));
+        let runs: Vec<_> = self.settings[setting].iter().filter_map(|sample| sample.rank.as_deref().cloned()).collect();
         self.ranks[setting] =
             pooled.unwrap_or_else(|| reduce(&query.metric, &runs, Rule { skips_intervals: true, ..Rule::default() }));
     }
@@ -269,7 +269,7 @@ pub struct Latencies {
 impl Latencies {
     /// Chooses the window and the percentiles that all runs of these settings have.
     pub fn common_to(settings: &[impl AsRef<[Sample]>]) -> Latencies {
-        let samples = Vec::from_iter(settings.iter().flat_map(AsRef::as_ref).filter(|sample| !sample.failed));
+        let samples: Vec<_> = settings.iter().flat_map(AsRef::as_ref).filter(|sample| !sample.failed).collect();
         let has_any =
             |op: OpClass| samples.iter().any(|sample| sample.latency(ALL, &op.latency_metric(Stat::P50)).is_some());
         let writes = if has_any(MetricOp::Put.into()) { MetricOp::Put } else { MetricOp::Update };

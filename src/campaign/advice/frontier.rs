@@ -265,13 +265,13 @@ impl<'a> Group<'a> {
         measures: &'a [Measure],
         ranking: Option<&Ranking<'_>>,
     ) -> Group<'a> {
-        let runs = Vec::from_iter(settings.iter().map(|setting| &evidence.settings[*setting][..]));
+        let runs: Vec<_> = settings.iter().map(|setting| &evidence.settings[*setting][..]).collect();
         let contest = Contest::new(measures.iter().map(|measure| criterion(measure, &runs)).collect(), settings.len());
 
         let mut members = Vec::new();
         for (&setting, samples) in settings.iter().zip(runs) {
-            let harms =
-                HarmKind::ALL.map(|kind| Events::sum(&Vec::from_iter(samples.iter().filter_map(|run| run.harm(kind)))));
+            let harms = HarmKind::ALL
+                .map(|kind| Events::sum(&samples.iter().filter_map(|run| run.harm(kind)).collect::<Vec<_>>()));
             let shares: Vec<f64> = samples.iter().filter_map(|run| run.unavailability).collect();
             let pooled = measures.iter().map(|measure| match measure {
                 Measure::Latency(window, metric) => {

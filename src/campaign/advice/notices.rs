@@ -40,8 +40,8 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
         let up_to = if strained.len() > 1 { "up to " } else { "" };
         let busy = whole_percent(*share);
         let text = format!("the busiest {what} was in use {up_to}{busy} of the time{setting}{others}");
-        let by_setting =
-            Vec::from_iter(strained.iter().filter_map(|(_, setting)| saturated.get(&(setting.number, what.into()))));
+        let by_setting: Vec<_> =
+            strained.iter().filter_map(|(_, setting)| saturated.get(&(setting.number, what.into()))).collect();
         if *share >= SATURATED || by_setting.is_empty() {
             let text = format!("{text}: {}", saturation(what, *share));
             return Some(Notice::new(kind, text).with_subject(utilization_subject(what, *share, Vec::new())));
@@ -52,7 +52,7 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
         let text = format!("{text}: {} {when}", saturation(what, SATURATED));
         Some(Notice::new(kind, text).with_subject(utilization_subject(what, SATURATED, windows)))
     };
-    let mut notices = Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice));
+    let mut notices: Vec<_> = shares.into_iter().zip(RESOURCES).filter_map(notice).collect();
     // The table of cases reports this for each case, and so do the notices of the runs, if these are stored.
     let incomplete =
         if loaded.base.has_cases() || aggregate.has_notices { None } else { incomplete_changes(aggregate)? };
@@ -103,9 +103,8 @@ fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, shares: &
         };
         Some(format!("with {} the busiest {what} is {} busy; {relief}", best.name, whole_percent(share)))
     };
-    let warnings = Vec::from_iter(
-        answer.settings.iter().filter(|setting| answer.best.contains(&setting.setting)).filter_map(warning),
-    );
+    let warnings: Vec<_> =
+        answer.settings.iter().filter(|setting| answer.best.contains(&setting.setting)).filter_map(warning).collect();
     answer.warnings.splice(..0, warnings);
 }
 

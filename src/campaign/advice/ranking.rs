@@ -46,7 +46,7 @@ impl RankBy {
         let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
         // These labels are not numbers, so they rank last.
         let is_finite = |label: &&String| !["unlimited", "never", "forever"].contains(&label.as_str());
-        let unit = AxisUnit::of(&Vec::from_iter(labels.iter().filter(is_finite).cloned()));
+        let unit = AxisUnit::of(&labels.iter().filter(is_finite).cloned().collect::<Vec<_>>());
         let value = |label: String| match unit {
             Some(unit) => unit.number(&label),
             None => labels.iter().position(|known| *known == label).map(|value| value as f64),

@@ -73,7 +73,7 @@ impl<'a> Trial<'a> {
         let unsettled = unsettled(samples, is_last);
         let analysis = |(bound, requirement): (usize, &Requirement)| {
             let readings: Vec<Reading> = samples.iter().map(|sample| sample.readings[bound]).collect();
-            let pooling = Vec::from_iter(samples.iter().map(|sample| sample.pooling(bound, None)));
+            let pooling: Vec<_> = samples.iter().map(|sample| sample.pooling(bound, None)).collect();
             let mut whole = requirement.analyze_with(&readings, &pooling, self.tail, is_last, self.is_choice());
             // Longer runs could only confirm a value that is beyond the limit already.
             let is_within = whole.verdict.value.is_some_and(|value| requirement.allows_reading(value));
@@ -118,7 +118,7 @@ impl<'a> Trial<'a> {
         let analyses = parts.filter_map(|(at, (_, requirement))| {
             let readings: Vec<Reading> = samples.iter().map(|sample| sample.parts[bound][at]).collect();
             readings.iter().find(|reading| !matches!(reading, Reading::Absent | Reading::Exempt))?;
-            let pooling = Vec::from_iter(samples.iter().map(|sample| sample.pooling(bound, Some(at))));
+            let pooling: Vec<_> = samples.iter().map(|sample| sample.pooling(bound, Some(at))).collect();
             let mut analysis =
                 requirement.analyze_with(&readings, &pooling, self.tail, self.is_last(samples), self.is_choice());
             latencies.inspect(|latencies| requirement.convert_to_latency(&mut analysis, latencies));

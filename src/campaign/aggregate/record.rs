@@ -271,7 +271,7 @@ impl Record {
             let scope = Scope { window: number as u32, ..Scope::default() };
             measured.values_among(metrics.get_or_insert_with(window_vocabulary), &scope)
         };
-        let windows = Vec::from_iter(windows.map(|(number, window)| (window.name.clone(), values(number))));
+        let windows: Vec<_> = windows.map(|(number, window)| (window.name.clone(), values(number))).collect();
         let groups = groups::counts(config, measured);
         let pools = pools(config, result, measured, &groups);
         let mut row = Row::of_clients(config, measured);
@@ -331,7 +331,7 @@ fn pools(
         && count(*number) != count(during as u32)
     {
         let of_during = slices.iter().filter(|(window, _)| *window == "during");
-        slices.extend(Vec::from_iter(of_during.map(|(_, clients)| (only.name.as_str(), clients.clone()))));
+        slices.extend(of_during.map(|(_, clients)| (only.name.as_str(), clients.clone())).collect::<Vec<_>>());
     }
     slices.retain(|(name, _)| {
         config.windows.iter().position(|window| window.name == *name).is_some_and(|at| measured.was_open(at as u32))

@@ -88,7 +88,7 @@ impl Slice {
         let of = |setting: &SliceOfSetting| {
             setting.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &setting.runs, rule))
         };
-        let all = Vec::from_iter(self.settings.iter().map(of));
+        let all: Vec<_> = self.settings.iter().map(of).collect();
         let has_medians = all
             .iter()
             .any(|cell| cell.statistic == Statistic::Median && !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)));

@@ -91,7 +91,7 @@ impl Run<'_> {
     pub fn causes(&self, kind: CheckHarmKind, events: u64) -> Causes {
         let count = |metric| self.number(metric) as u64;
         let mut known = match kind {
-            LostWrites => Vec::from_iter(LossCause::EACH.map(|cause| (Cause::Loss(cause), count(cause.metric())))),
+            LostWrites => LossCause::EACH.map(|cause| (Cause::Loss(cause), count(cause.metric()))).collect::<Vec<_>>(),
             UnreachableWrites => vec![(Cause::HoldersDown, events)],
             ShadowedWrites => vec![(Cause::Shadowed, events)],
             LostItems => vec![(Cause::LossyMerge, events)],

@@ -87,8 +87,8 @@ fn domains_of(name_table: &NameTable, node: NodeId) -> impl Iterator<Item = Doma
 
 /// All changes of the nodes' states in a run, in order of time.
 fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
-    let mut changes =
-        Vec::from_iter(config.ring.initial_members.iter().map(|&node| (SimTime::ZERO, Change::Joins, node)));
+    let mut changes: Vec<_> =
+        config.ring.initial_members.iter().map(|&node| (SimTime::ZERO, Change::Joins, node)).collect();
     for (at, step) in end.moves.iter().filter_map(|result| Some((result.to?, result.step))) {
         let Action::Admin { command, .. } = config.steps[step as usize].action else { continue };
         match command {

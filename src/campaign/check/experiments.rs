@@ -347,9 +347,8 @@ impl Experiments<'_> {
         let mut left: Vec<(Candidate, Amount)> =
             candidates.into_iter().map(|candidate| (candidate, Amount::default())).collect();
         for run in &case.runs {
-            let trials = Vec::from_iter(
-                left.iter().map(|(candidate, _)| case.trial(run, Variation::Set(candidate.set.clone()))),
-            );
+            let trials: Vec<_> =
+                left.iter().map(|(candidate, _)| case.trial(run, Variation::Set(candidate.set.clone()))).collect();
             let amounts = self.measure(case.harm.kind, &trials)?;
             let sums =
                 left.into_iter().zip(amounts).filter_map(|((candidate, sum), more)| Some((candidate, sum + more?)));

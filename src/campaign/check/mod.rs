@@ -111,8 +111,8 @@ impl<'a> Check<'a> {
         let of_scenario = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.typed_notices() };
         // The report has these among what was not judged.
         let is_left_out = |notice: &Notice| matches!(notice.kind, NoticeKind::Skipped | NoticeKind::OfOtherSettings);
-        let mut notices =
-            Vec::from_iter(of_scenario.into_iter().filter(|notice| !is_left_out(notice)).map(|notice| notice.text));
+        let mut notices: Vec<_> =
+            of_scenario.into_iter().filter(|notice| !is_left_out(notice)).map(|notice| notice.text).collect();
         notices.extend(swarm.unnamed_classes());
         if swarm.has_added_chaos() {
             notices.push(ADDED_FAULTS.into());

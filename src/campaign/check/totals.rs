@@ -210,9 +210,11 @@ impl Seeds {
         crate::campaign::verdicts::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
         let mut rulings = self.rulings(campaign, &over_seeds, judgements);
         // Violations were already reported run by run, so only report here that no run put a property to the test.
-        let named = Vec::from_iter(
-            expectations.iter().filter(|item| !is_over_seeds(item) && untested::names_a_property(item)).cloned(),
-        );
+        let named: Vec<_> = expectations
+            .iter()
+            .filter(|item| !is_over_seeds(item) && untested::names_a_property(item))
+            .cloned()
+            .collect();
         let mut of_named = evaluate(&named, &Unviolated(self));
         // Reports of a check call such an expectation by its property.
         for judgement in &mut of_named {
@@ -248,12 +250,15 @@ impl Seeds {
         let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
         let tested = Tested { expectations, of_setting: &of_setting };
         tested.qualify(&campaign.loaded, &mut judgements);
-        Vec::from_iter(judgements.into_iter().map(|judgement| Ruling {
-            decision: tested.decision(&judgement),
-            text: judgement.text,
-            setting: judgement.setting,
-            because: judgement.because,
-        }))
+        judgements
+            .into_iter()
+            .map(|judgement| Ruling {
+                decision: tested.decision(&judgement),
+                text: judgement.text,
+                setting: judgement.setting,
+                because: judgement.because,
+            })
+            .collect()
     }
 
     fn bounds_without_a_run(&self) -> Vec<Ruling> {

@@ -148,7 +148,7 @@ impl Search<'_> {
         let tolerances = &self.found.tolerances;
         let [best, other] = [&latencies[..], other].map(|latencies| {
             let errors = errors(self.problem, latencies, tolerances);
-            let shares = Vec::from_iter(errors.iter().zip(tolerances).map(|(error, unit)| exp_m1(error * unit)));
+            let shares: Vec<_> = errors.iter().zip(tolerances).map(|(error, unit)| exp_m1(error * unit)).collect();
             (max_abs(&shares), errors.into_iter().map(loss).sum::<f64>())
         });
         self.found.compared = Some(latencies);

@@ -82,7 +82,7 @@ pub(super) fn all(
     latencies: &[Latencies],
     saturated: &[(&'static str, usize)],
 ) -> Vec<Warning> {
-    let mut warnings = Vec::from_iter(unfinished(problem, found).into_iter().chain(mismatch(problem, found, fitted)));
+    let mut warnings: Vec<_> = unfinished(problem, found).into_iter().chain(mismatch(problem, found, fitted)).collect();
     let failed =
         latencies.iter().map(|latency| latency.failures as f64 / latency.requests.max(1) as f64).fold(0.0, f64::max);
     if failed > 0.01 {

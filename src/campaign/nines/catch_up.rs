@@ -83,7 +83,7 @@ impl Owner<'_> {
 
     /// An exchange compares all that two nodes share, so one with any source is enough, whoever begins it.
     fn random_rounds(&self) -> f64 {
-        let mut chances = Vec::from_iter(self.sources().map(|source| self.chance(source, self.node)));
+        let mut chances: Vec<_> = self.sources().map(|source| self.chance(source, self.node)).collect();
         chances.push(self.sources().map(|source| self.chance(self.node, source)).sum());
         let is_behind_after = |time: f64| chances.iter().map(|chance| 1.0 - chance * time).product::<f64>();
         integral(is_behind_after) / (1.0 - is_behind_after(1.0))

@@ -280,7 +280,7 @@ impl Campaign {
         let mut advice =
             Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial(), self.needs_answer);
         let of_samples = doubts::notices(&self.loaded, &self.expectations, &kept, &judgements);
-        let mut notices = Vec::from_iter(of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)));
+        let mut notices: Vec<_> = of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)).collect();
         notices.extend(
             advice::notices::of_settings(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
         );

@@ -50,7 +50,7 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
     let rough = rough_quantities(config, measured);
     let kind =
         if rough.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
-    let words = Vec::from_iter(rough.into_iter().map(SamplingErrorGroup::label)).join(", ");
+    let words = rough.into_iter().map(SamplingErrorGroup::label).collect::<Vec<_>>().join(", ");
     if words.is_empty() {
         return None;
     }

@@ -347,7 +347,7 @@ pub(crate) fn find_violation(
     let mut reasons = Vec::new();
     let ran = case::ran(files, &single).ok_or("this setting cannot be run")?;
     let expectations = super::verdicts::expect::expectations(&ran.ready.loaded)?;
-    let mut violated = Vec::from_iter(ran.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken));
+    let mut violated: Vec<_> = ran.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
     sort::by_key(&mut violated, |judgement| is_last_resort(&expectations[judgement.expectation as usize]));
     for judgement in violated {
         let number = judgement.expectation as usize;

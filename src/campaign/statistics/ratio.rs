@@ -47,7 +47,7 @@ fn of_pairs([subject, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) ->
     let baseline = std::collections::BTreeMap::from_iter(baseline.iter().map(|run| (run.seed, run)));
     let pairs =
         subject.iter().filter_map(|run| run_value(reduce, run).zip(run_value(reduce, baseline.get(&run.seed)?)));
-    let ratios = Vec::from_iter(pairs.map(|(subject, baseline)| subject / baseline).filter(|ratio| !ratio.is_nan()));
+    let ratios: Vec<_> = pairs.map(|(subject, baseline)| subject / baseline).filter(|ratio| !ratio.is_nan()).collect();
     match median_interval(&ratios).filter(|found| found.median.is_finite()) {
         Some(found) => Cell {
             runs_without: subject.len() - ratios.len(),
@@ -83,7 +83,7 @@ fn deviations(runs: &[RunPart], seeds: &[u64], groups: usize, reduce: &dyn Fn(&[
     let mut values = Vec::new();
     for group in 0..groups {
         let kept = runs.iter().filter(|run| seeds.binary_search(&run.seed).is_ok_and(|index| index % groups != group));
-        values.push(reduce(&Vec::from_iter(kept.cloned())).value.ok()?);
+        values.push(reduce(&kept.cloned().collect::<Vec<_>>()).value.ok()?);
     }
     let mean = values.iter().sum::<f64>() / groups as f64;
     Some(values.iter().map(|value| value - mean).collect())
@@ -112,7 +112,7 @@ mod tests {
     fn of(name: &str, subject: &[f64], baseline: &[f64]) -> Cell {
         let metric = Metric::from_path(name).unwrap();
         let runs = |all: &[f64]| {
-            Vec::from_iter((1..).zip(all).map(|(seed, value)| RunPart::new(seed, MetricValue::Number(*value))))
+            (1..).zip(all).map(|(seed, value)| RunPart::new(seed, MetricValue::Number(*value))).collect::<Vec<_>>()
         };
         ratio(&metric, [&runs(subject), &runs(baseline)], &|runs, _| {
             reduce(&metric, runs, Rule { tail: Some(0.025), ..Rule::default() })

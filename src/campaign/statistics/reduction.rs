@@ -73,7 +73,7 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
         Kind::Share | Kind::Distribution => Statistic::Pooled,
         _ => Statistic::Median,
     };
-    let with_data = Vec::from_iter(runs.iter().filter(|run| run.has_data()));
+    let with_data: Vec<_> = runs.iter().filter(|run| run.has_data()).collect();
     let cell = match statistic {
         _ if !runs.is_empty() && runs.iter().all(|run| run.absence == Some(Gap::Off)) => Cell::gap(Gap::Off, statistic),
         _ if with_data.is_empty() && !runs.is_empty() && runs.iter().all(|run| run.absence.is_some()) => {
@@ -98,7 +98,7 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
         }
         _ => of_values(metric, runs, statistic, rule),
     };
-    let failed = Events::sum(&Vec::from_iter(runs.iter().filter_map(|run| run.failures))).fraction();
+    let failed = Events::sum(&runs.iter().filter_map(|run| run.failures).collect::<Vec<_>>()).fraction();
     // Operations that never ended count as failed, and are reported so.
     let unfinished = runs.iter().filter(|run| failed == 0.0 && run.value.or_infinite() == Some(f64::INFINITY)).count();
     Cell {
@@ -278,7 +278,7 @@ fn fresh_share_interval(runs: &[(u64, &Samples)], after: Span, share: f64, tail:
         Samples::Freshness(freshness) => Some(freshness.around(after)),
         _ => None,
     });
-    let fresh = Vec::from_iter(reads.map(|[count, operations]| Events { count, operations }));
+    let fresh: Vec<_> = reads.map(|[count, operations]| Events { count, operations }).collect();
     Some(exact(share, independent(&fresh, tail)?, tail))
 }
 
@@ -297,7 +297,7 @@ mod tests {
 
     fn of(name: &str, runs: &[(MetricValue, f64)]) -> Cell {
         let run = |&(value, weight)| RunPart { weight: (weight > 0.0).then_some(weight), ..RunPart::new(0, value) };
-        reduce(&Metric::from_path(name).unwrap(), &Vec::from_iter(runs.iter().map(run)), Rule::default())
+        reduce(&Metric::from_path(name).unwrap(), &runs.iter().map(run).collect::<Vec<_>>(), Rule::default())
     }
 
     #[test]

@@ -74,7 +74,7 @@ impl Finder<'_> {
         let mut cases = Vec::new();
         let mut known = BTreeSet::new();
         let mut keys = 0;
-        let roles = Vec::from_iter(all_clients.iter().flat_map(Clients::roles));
+        let roles: Vec<_> = all_clients.iter().flat_map(Clients::roles).collect();
         for key in self.keys(all_clients)? {
             let before = cases.len();
             for clients in all_clients {
@@ -110,8 +110,8 @@ impl Finder<'_> {
         let layout = self.config.layout();
         let ring = layout.initial_ring(members);
         let joined = self.joiner.map(|joiner| layout.after_join(&ring, joiner));
-        let natures =
-            Vec::from_iter((0..self.config.node_names.len() as u32).map(|node| self.nature(NodeId(node), clients)));
+        let natures: Vec<_> =
+            (0..self.config.node_names.len() as u32).map(|node| self.nature(NodeId(node), clients)).collect();
         let mut keys = Vec::new();
         let mut known = BTreeSet::new();
         for segment in (0..ring.segments()).map(SegmentId) {
@@ -123,7 +123,7 @@ impl Finder<'_> {
                 None => Vec::new(),
             };
             let described = [&list[..list.len().min(2 * owners.len())], &owners, &displaced]
-                .map(|nodes| Vec::from_iter(nodes.iter().map(describe)));
+                .map(|nodes| nodes.iter().map(describe).collect::<Vec<_>>());
             if known.insert(described) {
                 let position = Position(layout.middle_of(segment));
                 let others = [list, members].concat();
@@ -132,7 +132,7 @@ impl Finder<'_> {
         }
         // A join does nothing to the other keys, and each of them has a twin among these unless its owners differ.
         let owners =
-            |key: &Key| Vec::from_iter(key.owners.iter().map(|owner| (natures[owner.index()], key.copies(*owner))));
+            |key: &Key| key.owners.iter().map(|owner| (natures[owner.index()], key.copies(*owner))).collect::<Vec<_>>();
         let moving = BTreeSet::from_iter(keys.iter().filter(|key| !key.displaced.is_empty()).map(owners));
         keys.retain(|key| !key.displaced.is_empty() || !moving.contains(&owners(key)));
         sort::by_key(&mut keys, |key| (BTreeSet::from_iter(&key.owners).len(), key.displaced.is_empty()));

@@ -95,7 +95,7 @@ fn contacts(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> 
         Routing::RingAware(polling) | Routing::ClientDriven(polling) => polling.among == Reach::Near,
     };
     let is_there = |at: &usize| !is_near || region.is_none_or(|region| names.nodes[*at].region == *region);
-    let near = Vec::from_iter((0..names.nodes.len()).filter(is_there));
+    let near: Vec<_> = (0..names.nodes.len()).filter(is_there).collect();
     if near.is_empty() { (0..names.nodes.len()).collect() } else { near }
 }
 
@@ -105,8 +105,8 @@ impl Clients {
     pub fn all_of(spec: &Spec, names: &NameTable) -> Vec<Clients> {
         let mut all = Vec::new();
         for groups in spec.groups_by_shared_keys() {
-            let roles =
-                Vec::from_iter(groups.iter().flat_map(|group| Role::all_of(group, first_session(spec, group), names)));
+            let roles: Vec<_> =
+                groups.iter().flat_map(|group| Role::all_of(group, first_session(spec, group), names)).collect();
             for writer in roles.iter().filter(|role| role.group.writes()) {
                 let is_a_peer = |role: &Role| role.group.name != writer.group.name || writer.group.count > 1;
                 for other_writer in none_or(&roles, &|role| role != writer && role.group.writes() && is_a_peer(role)) {
@@ -155,5 +155,5 @@ fn first_session(spec: &Spec, group: &ClientGroup) -> u32 {
 
 /// The choices for a part that may stay empty.
 fn none_or<'a>(roles: &'a [Role], test: &dyn Fn(&Role) -> bool) -> Vec<Option<&'a Role>> {
-    Vec::from_iter([None].into_iter().chain(roles.iter().filter(|role| test(role)).map(Some)))
+    [None].into_iter().chain(roles.iter().filter(|role| test(role)).map(Some)).collect()
 }

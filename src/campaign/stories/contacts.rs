@@ -48,7 +48,7 @@ impl Successors<'_> {
         };
         let is_calm =
             self.outages.is_empty() && case.joiner.is_none() && self.seen.nodes.iter().all(|node| !node.has_suspects);
-        let regions = Vec::from_iter(case.participants.iter().map(|participant| u64::from(participant.region)));
+        let regions: Vec<_> = case.participants.iter().map(|participant| u64::from(participant.region)).collect();
         // Then the coordinator need not be among those that answer, and only its region matters.
         let is_any_good = is_last_read && usual.is_none() && self.scope.traits.order_is_a_choice && is_calm;
         let is_any_good = is_any_good && self.scope.any_quorum_may_answer(case, operation);

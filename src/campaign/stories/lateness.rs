@@ -85,14 +85,14 @@ impl Successors<'_> {
     pub fn chance(&self, rows: &[u64]) -> Option<(Choices, Vec<Choices>)> {
         let (operation, via) = self.story.last().operation.filter(|(operation, _)| operation.next != Next::WithIt)?;
         let joiner = if self.has_join() { self.case.joiner } else { None };
-        let owners = set_of(&Vec::from_iter(self.case.owners().chain(joiner)));
+        let owners = set_of(&self.case.owners().chain(joiner).collect::<Vec<_>>());
         let is_open = |test: fn(Choice) -> bool| self.chosen(test) == 0;
         if self.scope.traits.order_is_a_choice
             && self.may_answers_differ(operation)
             && is_open(|choice| matches!(choice, Choice::Asks(_)))
         {
             let asked = (self.seen.messages(Leg::ReadRequest) | set_of(&self.seen.read_responders)) & owners;
-            let asks = |nodes: NodeMask| Vec::from_iter(members(nodes).into_iter().map(Choice::Asks));
+            let asks = |nodes: NodeMask| members(nodes).into_iter().map(Choice::Asks).collect::<Vec<_>>();
             if asked != 0 {
                 return Some((
                     asks(asked),

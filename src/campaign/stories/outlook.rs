@@ -129,7 +129,7 @@ impl<'a> Agenda<'a> {
         if let Some(known) = self.outlooks.get(&key) {
             return Arc::clone(known);
         }
-        let outlook = Arc::new(self.after(story.case, &Vec::from_iter(story.operations().into_iter().chain(more))));
+        let outlook = Arc::new(self.after(story.case, &story.operations().into_iter().chain(more).collect::<Vec<_>>()));
         self.outlooks.insert(key, Arc::clone(&outlook));
         outlook
     }

@@ -82,7 +82,7 @@ impl Beginnings {
         let first = writes_of(clients, Session::Ann).first().copied().unwrap_or(by(Session::Ann, OpKind::Delete));
         let second = if clients.has_peers { Session::Ben } else { Session::Ann };
         let writers = &[Session::Ann, Session::Ben][..=usize::from(clients.has_peers)];
-        let mut seconds = Vec::from_iter(writers.iter().flat_map(|client| writes_of(clients, *client)));
+        let mut seconds: Vec<_> = writers.iter().flat_map(|client| writes_of(clients, *client)).collect();
         // With exact clocks, an update depends only on what it reads, and not on its session.
         if !hides_writes && !clients.keep_their_nodes && clients.other_writer.is_none() {
             seconds.retain(|second| *second != by(Session::Ben, OpKind::Update));
@@ -178,5 +178,5 @@ fn with_any_sessions(property: Property, clients: &Clients, traits: Traits) -> V
 }
 
 fn after(first: Operation, seconds: Vec<Operation>) -> Vec<Schedule> {
-    Vec::from_iter(seconds.into_iter().map(|second| vec![first, second]))
+    seconds.into_iter().map(|second| vec![first, second]).collect()
 }

@@ -134,9 +134,12 @@ impl Scope {
     /// they are with the stand-ins that are cut off, if any is.
     pub(crate) fn sides(&self, story: &Story, phase: usize) -> [Vec<String>; 2] {
         let case = &self.cases[story.case];
-        let cut_off = Vec::from_iter(
-            story.phases[phase].choices.iter().filter(|choice| choice.is_cut()).filter_map(|choice| choice.node()),
-        );
+        let cut_off: Vec<_> = story.phases[phase]
+            .choices
+            .iter()
+            .filter(|choice| choice.is_cut())
+            .filter_map(|choice| choice.node())
+            .collect();
         let are_others_far = cut_off.iter().any(|node| *node >= case.owners().end && Some(*node) != case.joiner)
             || cut_off.len() + 1 == case.nodes.len();
         let mut sides = [Vec::new(), Vec::new()];

@@ -369,7 +369,7 @@ impl<'a> Search<'a> {
         if !self.prunes {
             state.rows = (0..state.rows.len() as u64).map(|place| hash_ordered(&[place])).collect();
             let of_phase = |phase: &Arc<Phase>| state.key_within(phase, &state.rows_within(phase), &[]);
-            state.key = hash_ordered(&Vec::from_iter(of_run.story.phases.iter().map(of_phase)));
+            state.key = hash_ordered(&of_run.story.phases.iter().map(of_phase).collect::<Vec<_>>());
         }
         state
     }

@@ -215,8 +215,9 @@ impl Successors<'_> {
     fn isolations(&self, via: usize) -> Vec<Choices> {
         let far = members(self.all() & !self.out() & !(1 << via));
         let is_possible = self.case.participants[via].faults.has(FaultKind::Cut) && !far.is_empty();
-        let cut =
-            |&onset: &Onset| Vec::from_iter(far.iter().map(|&node| Choice::Out { node, how: Outage::CutOff, onset }));
+        let cut = |&onset: &Onset| {
+            far.iter().map(|&node| Choice::Out { node, how: Outage::CutOff, onset }).collect::<Vec<_>>()
+        };
         if is_possible { self.onsets().iter().map(cut).collect() } else { Vec::new() }
     }
 
@@ -314,7 +315,7 @@ impl Successors<'_> {
         let pause = self.scope.pace.pause;
         let Some((Choice::Wait(None), others)) = phase.choices.split_last() else { return Vec::new() };
         let changes = self.seen.view_changes.iter().filter(|at| **at > phase.at + pause);
-        let mut waits = Vec::from_iter(changes.map(|at| pause * (at.0 - phase.at.0).div_ceil(pause.0)));
+        let mut waits: Vec<_> = changes.map(|at| pause * (at.0 - phase.at.0).div_ceil(pause.0)).collect();
         waits.dedup();
         let shortened = |wait| {
             let mut story = self.story.clone();

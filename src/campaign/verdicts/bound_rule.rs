@@ -195,7 +195,7 @@ fn judge_worst_clients(
 pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> bool {
     let Some(whole) = bounded(expectation) else { return false };
     let clients = Clients { runs, expectation, whole, query: whole };
-    let values = Vec::from_iter((0..runs.seeds(setting)).map(|seed| clients.value(setting, seed, whole)));
+    let values: Vec<_> = (0..runs.seeds(setting)).map(|seed| clients.value(setting, seed, whole)).collect();
     values.contains(&MetricValue::TooFewSamples)
         && values.iter().all(|value| matches!(value, MetricValue::Number(_) | MetricValue::TooFewSamples))
 }
@@ -216,7 +216,7 @@ pub(crate) fn lower_bounds(expectation: &Expectation, setting: u32, runs: &dyn R
     let Subject::Metric { query, versus: None, .. } = &expectation.subject else { return None };
     let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, query: whole });
     let runs = clients.as_ref().map_or(runs as &dyn Runs, |clients| clients);
-    let values = Vec::from_iter((0..runs.seeds(setting)).map(|seed| runs.value(setting, seed, query)));
+    let values: Vec<_> = (0..runs.seeds(setting)).map(|seed| runs.value(setting, seed, query)).collect();
     let least =
         values.iter().filter_map(|value| if let MetricValue::AtLeast(least) = value { Some(*least) } else { None });
     (!values.contains(&MetricValue::Never)).then_some([least.clone().reduce(f64::min)?, least.reduce(f64::max)?])

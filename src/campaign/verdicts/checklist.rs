@@ -281,7 +281,7 @@ mod tests {
             let checklist = Checklist::new(&loaded, &expectations(&loaded).unwrap(), &command);
             (
                 checklist.status(Status::Passed),
-                Vec::from_iter(checklist.omissions.into_iter().flat_map(|omission| omission.settings)),
+                checklist.omissions.into_iter().flat_map(|omission| omission.settings).collect::<Vec<_>>(),
             )
         };
         assert_eq!(status(Handling::Judged), (Status::Passed, vec![]));

@@ -55,7 +55,7 @@ fn needs_a_fault(query: &Query) -> bool {
 
 /// The facts that runs must keep for an expectation.
 pub(super) fn facts(expectation: &Expectation) -> Vec<Fact> {
-    let mut facts = Vec::from_iter(event_count(expectation).map(Fact::ForBound));
+    let mut facts: Vec<_> = event_count(expectation).map(Fact::ForBound).collect();
     if plain_query(expectation).is_some_and(needs_a_fault) {
         facts.push(Fact::ForBound(Query { metric: SIGN_OF_FAULTS, narrow: Narrow::default() }));
     }

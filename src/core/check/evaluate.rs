@@ -263,7 +263,7 @@ impl Evaluation<'_> {
         }
 
         let (verdict, deciding_seed) = combine_seeds(&verdicts, over, false);
-        let known_values = Vec::from_iter(values.iter().flatten().copied());
+        let known_values: Vec<_> = values.iter().flatten().copied().collect();
         let mut value = deciding_seed.and_then(|seed| values[seed as usize]);
         // The median of the remaining seeds could be within the bound, and so appear to contradict the verdict.
         let would_mislead = verdict.0 != Verdict::Held && known_values.len() < values.len();

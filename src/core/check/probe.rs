@@ -171,10 +171,9 @@ impl<'a> Probe<'a> {
         let node = inspector.get(id)?;
         let versions = node.versions(self.key);
         let hints = Vec::from_iter(node.hints().iter_key(self.key));
-        let incoming = Vec::from_iter(
-            self.buffered.iter().chain(&self.in_flight).filter(|header| header.to.as_node() == Some(id)),
-        );
-        let participants = Vec::from_iter(self.nodes.iter().filter_map(|peer| inspector.get(*peer)));
+        let incoming: Vec<_> =
+            self.buffered.iter().chain(&self.in_flight).filter(|header| header.to.as_node() == Some(id)).collect();
+        let participants: Vec<_> = self.nodes.iter().filter_map(|peer| inspector.get(*peer)).collect();
         let hints_for_node = participants
             .iter()
             .flat_map(|peer| peer.hints().iter_key(self.key))
@@ -182,7 +181,7 @@ impl<'a> Probe<'a> {
         let visible_hash = hash_ordered(&[
             hash_all(versions.iter().map(|version| version.write().0)),
             hash_all(hints.iter().map(|(_, hint)| hint.version.write().0)),
-            hash_unordered(&Vec::from_iter(hints_for_node.map(|(_, hint)| hint.version.write().0))),
+            hash_unordered(&hints_for_node.map(|(_, hint)| hint.version.write().0).collect::<Vec<_>>()),
             node.suspects().count() as u64,
             u64::from(participants.iter().any(|peer| peer.suspects().any(|suspect| suspect == id))),
         ]);

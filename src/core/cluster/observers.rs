@@ -95,9 +95,8 @@ impl Environment<'_> {
         let deliveries = self.drain_scheduled_deliveries();
         let (arrived, under_way) = self.arrived_and_in_flight_counts(&deliveries);
         let writes_in_flight = self.writes_in_flight(&deliveries);
-        let crashed = Vec::from_iter(
-            (0..self.node_count as u32).map(|node| self.processes.state(NodeId(node)) == ProcessState::Down),
-        );
+        let crashed: Vec<_> =
+            (0..self.node_count as u32).map(|node| self.processes.state(NodeId(node)) == ProcessState::Down).collect();
         let up: Vec<bool> = (0..self.node_count as u32).map(|node| self.processes.is_up(NodeId(node))).collect();
         let placement = self.newest_placement();
         let mut has_stale_ring = Vec::new();

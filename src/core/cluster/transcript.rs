@@ -74,7 +74,7 @@ impl Transcript {
                 None
             };
             entry.observed =
-                Vec::from_iter(versions.iter().take(MAX_VERSIONS).map(describe).chain(overflow)).join(" | ");
+                versions.iter().take(MAX_VERSIONS).map(describe).chain(overflow).collect::<Vec<_>>().join(" | ");
         }
     }
 }

@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn shared_samples_match_inline_samples_when_nested() {
-        let values = Vec::from_iter((0..1_000).map(|index| index * 7_919 % 613));
+        let values: Vec<_> = (0..1_000).map(|index| index * 7_919 % 613).collect();
         let shared = SharedSamples::new(values.clone()).expect("there are some");
         assert_eq!(SharedSamples::new(values.clone()).map(|again| again.to_dist()), Some(shared.to_dist()));
         let wrappers: [fn(Dist) -> Dist; 4] = [
@@ -79,7 +79,7 @@ mod tests {
         for wrap in wrappers {
             let [direct, referring] = [Dist::Samples(values.clone()), shared.to_dist()].map(wrap).map(|dist| {
                 let sampler = dist.compile();
-                let draws = Vec::from_iter((0..=500).map(|index| sampler.sample(u64::MAX / 500 * index)));
+                let draws: Vec<_> = (0..=500).map(|index| sampler.sample(u64::MAX / 500 * index)).collect();
                 (dist.mean(), dist.quantile(0.9), dist.cdf(100.0), sampler.constant(), draws)
             });
             assert_eq!(direct, referring);

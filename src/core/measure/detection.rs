@@ -206,8 +206,8 @@ impl DetectionTracker {
         for peer in self.peers_suspected_by(node) {
             self.update(peer, |state| state.suspected_by = state.suspected_by + is_running - was_running);
         }
-        let pairs =
-            Vec::from_iter(self.active_suspicions.keys().filter(|pair| pair.0 == node || pair.1 == node).copied());
+        let pairs: Vec<_> =
+            self.active_suspicions.keys().filter(|pair| pair.0 == node || pair.1 == node).copied().collect();
         for pair in pairs {
             self.reclassify_suspicion(now, pair);
         }
@@ -253,13 +253,14 @@ impl DetectionTracker {
     /// Ends the run. Returns the censored durations: ongoing false suspicions and undetected crashes.
     pub fn finish(&mut self, now: SimTime) -> DetectionTotals {
         self.take_recent(now);
-        for FalseSuspicion { since, is_measured } in Vec::from_iter(self.active_suspicions.values().flatten().copied())
+        for FalseSuspicion { since, is_measured } in
+            self.active_suspicions.values().flatten().copied().collect::<Vec<_>>()
         {
             self.update_totals(is_measured, |totals| {
                 totals.false_suspicion_duration.unfinished.record(now.since(since).0)
             });
         }
-        let nodes = Vec::from_iter((0..).map(NodeId).zip(self.nodes.clone()));
+        let nodes: Vec<_> = (0..).map(NodeId).zip(self.nodes.clone()).collect();
         for &(peer, down) in nodes.iter().filter(|(_, state)| state.is_down) {
             self.end_outage(peer);
             for &(node, observer) in &nodes {

@@ -64,7 +64,7 @@ impl GaugeRecorder {
                 for (current, new) in totals.peaks.iter_mut().zip(&snapshot.peaks) {
                     *current = current.max(new);
                 }
-                let stored = Vec::from_iter(snapshot.stored_keys.iter().map(|&(node, keys)| (node, keys as f64)));
+                let stored: Vec<_> = snapshot.stored_keys.iter().map(|&(node, keys)| (node, keys as f64)).collect();
                 totals.stored_keys = (stored.clone(), stored.iter().map(|(_, keys)| keys).sum());
             }
         }

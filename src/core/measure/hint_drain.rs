@@ -85,7 +85,7 @@ impl HintDrainTracker {
 
     fn on_recovery(&mut self, now: SimTime, recovery: Recovery) {
         self.recent_recoveries.push_back((now, recovery));
-        for owner in Vec::from_iter(self.backlogs.keys().copied()) {
+        for owner in self.backlogs.keys().copied().collect::<Vec<_>>() {
             self.start_timer(now, owner);
         }
     }
@@ -109,7 +109,7 @@ impl HintDrainTracker {
     }
 
     pub fn on_data_lost(&mut self, now: SimTime, holder: Inspected<'_>) {
-        for owner in Vec::from_iter(self.backlogs.keys().copied()) {
+        for owner in self.backlogs.keys().copied().collect::<Vec<_>>() {
             self.on_hint_removed(now, holder, owner);
         }
     }

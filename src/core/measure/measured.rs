@@ -249,7 +249,7 @@ impl Measured {
 
     /// Returns the `wanted` metrics that appear in result files, with their values, in metric table order.
     pub fn values(&self, scope: &Scope, wanted: impl Fn(&Metric) -> bool) -> Vec<(Metric, MetricValue)> {
-        self.values_among(&Vec::from_iter(Metric::all().into_iter().filter(wanted)), scope)
+        self.values_among(&Metric::all().into_iter().filter(wanted).collect::<Vec<_>>(), scope)
     }
 
     /// Returns those of `metrics` that appear in result files, with their values.

@@ -48,7 +48,7 @@ impl MetricConfig {
                 (stages.write_workers, |stats| stats.write_stage_busy),
             ],
         };
-        let pools = Vec::from_iter(pools.iter().filter_map(|&(workers, busy)| Some((workers?, busy))));
+        let pools: Vec<_> = pools.iter().filter_map(|&(workers, busy)| Some((workers?, busy))).collect();
         let profiles = || config.node.profiles.iter();
         let min_w = profiles().map(|profile| u32::from(profile.copies_at_ack())).min().unwrap_or(0);
         let max_n = profiles().map(|profile| u32::from(profile.n)).max().unwrap_or(0);

@@ -480,7 +480,7 @@ impl Recorder {
         let deltas: Vec<Stats> = (0..totals.nodes.len()).map(delta).collect();
         let loads = [LoadKind::Load, LoadKind::LoadPerCapacity, LoadKind::Coordinator].map(|kind| {
             let loads = node_loads(kind, &deltas, &self.capacity, &[], &self.load_members);
-            imbalanced_fraction(&Vec::from_iter(loads.iter().map(|(_, load)| *load)), self.load_tolerance)
+            imbalanced_fraction(&loads.iter().map(|(_, load)| *load).collect::<Vec<_>>(), self.load_tolerance)
         });
         let bucket = self.series.as_mut().and_then(|series| series.open_totals_mut());
         for window in self.windows.iter_mut().filter(|window| window.is_open()).chain(bucket) {

@@ -110,7 +110,7 @@ pub(super) struct SeriesRecorder {
 
 impl SeriesRecorder {
     pub fn new(config: &RunConfig, wanted: Vec<(Metric, Scope)>, has_trials: bool) -> Option<SeriesRecorder> {
-        let mut clients = Vec::from_iter(wanted.iter().map(|(_, scope)| scope.client));
+        let mut clients: Vec<_> = wanted.iter().map(|(_, scope)| scope.client).collect();
         clients.sort_unstable();
         clients.dedup();
         Some(SeriesRecorder {

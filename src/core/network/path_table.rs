@@ -135,7 +135,7 @@ impl PathTable {
     /// Returns read round-trip times, in nanoseconds, that are exceeded with at most about probability `tail`. Rows are
     /// the coordinator's zone, plus one row for intra-rack round trips. Columns are the replica's region.
     pub fn tail_round_trips(&self, tail: f64) -> Vec<Vec<u64>> {
-        let quantiles = Vec::from_iter(self.dists.iter().map(|dist| dist.upper_quantile(tail)));
+        let quantiles: Vec<_> = self.dists.iter().map(|dist| dist.upper_quantile(tail)).collect();
         let tail_delay = |class: usize, leg: Leg| -> f64 {
             self.hops(class).iter().map(|&hop| quantiles[usize::from(self.legs[usize::from(hop)][leg.index()])]).sum()
         };

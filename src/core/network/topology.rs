@@ -137,7 +137,7 @@ impl Topology {
     /// Returns the maximum over node pairs of the given one-way delay quantile, in nanoseconds. A multi-hop route
     /// counts as the sum of its links' quantiles.
     pub fn slowest_between_nodes(&self, config: &Config, quantile: f64) -> f64 {
-        let quantiles = Vec::from_iter(self.delays.iter().map(|delay| slowest_leg_between_nodes(quantile, delay)));
+        let quantiles: Vec<_> = self.delays.iter().map(|delay| slowest_leg_between_nodes(quantile, delay)).collect();
         let regions = BTreeSet::from_iter(config.nodes.iter().map(|place| place.region));
         let racks = BTreeSet::from_iter(config.nodes.iter().map(|place| (place.region, place.rack)));
         let mut candidates = Vec::new();
@@ -244,7 +244,7 @@ impl Topology {
 
 fn slowest_leg_between_nodes(quantile: f64, delay: &Delay) -> f64 {
     let legs = Leg::ALL.into_iter().filter(|leg| !matches!(leg, Leg::ClientRequest | Leg::ClientResponse));
-    let mut dists = Vec::from_iter(legs.map(|leg| &delay.legs[leg.index()]));
+    let mut dists: Vec<_> = legs.map(|leg| &delay.legs[leg.index()]).collect();
     dists.dedup();
     dists.into_iter().map(|dist| dist.quantile(quantile)).fold(0.0, f64::max)
 }

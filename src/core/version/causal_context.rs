@@ -33,7 +33,7 @@ impl CausalContext {
     /// dots of the other versions.
     fn from_dotted_versions(versions: &[Version]) -> CausalContext {
         let mut clock = merged_clock(versions);
-        let dots = Vec::from_iter(versions.iter().map(Version::dot));
+        let dots: Vec<_> = versions.iter().map(Version::dot).collect();
         let sets = versions.iter().filter_map(Version::extra_dot_set);
         let extra_dots =
             sets.fold(DotSet::from_dots(&dots), |extra_dots, set| extra_dots.union(&set.compact_into(&mut clock)));

@@ -232,11 +232,13 @@ mod tests {
     /// Returns random sorted dot lists, from dense to empty. Some reach the maximum counter.
     fn sample_dot_lists() -> Vec<Vec<Dot>> {
         let mut draws = Stream::new(1, Purpose::Delay, 0);
-        Vec::from_iter((0..60).map(|case: u32| {
-            let counters = (1..case * 5).chain((u32::MAX - 70..=u32::MAX).filter(|_| case % 4 == 1));
-            let all = ACTORS.into_iter().flat_map(|actor| counters.clone().map(move |counter| dot(actor, counter)));
-            all.filter(|_| draws.chance([1.0, 0.98, 0.5, 0.05, 0.005, 0.9, 0.995][case as usize % 7])).collect()
-        }))
+        (0..60)
+            .map(|case: u32| {
+                let counters = (1..case * 5).chain((u32::MAX - 70..=u32::MAX).filter(|_| case % 4 == 1));
+                let all = ACTORS.into_iter().flat_map(|actor| counters.clone().map(move |counter| dot(actor, counter)));
+                all.filter(|_| draws.chance([1.0, 0.98, 0.5, 0.05, 0.005, 0.9, 0.995][case as usize % 7])).collect()
+            })
+            .collect()
     }
 
     #[test]

@@ -460,11 +460,11 @@ mod tests {
             prop_assert_eq!(&only_in, &[&their_model - &my_model, &my_model - &their_model]);
             mine.merge(&theirs);
             let all = &my_model | &their_model;
-            prop_assert_eq!(mine.elements(), Vec::from_iter(all.iter().copied()));
+            prop_assert_eq!(mine.elements(), all.iter().copied().collect::<Vec<_>>());
             prop_assert_eq!((mine.len(), &mine), (all.len(), &set_from(&all)), "shape must depend only on contents");
             let items: BTreeSet<u64> = all.iter().map(|element| unpack_item(*element)).collect();
             let by_index = (0..=mine.item_count()).filter_map(|nth| mine.nth_item(nth));
-            prop_assert_eq!(by_index.collect::<Vec<_>>(), Vec::from_iter(items.iter().copied()));
+            prop_assert_eq!(by_index.collect::<Vec<_>>(), items.iter().copied().collect::<Vec<_>>());
             for element in (0..16).chain(all.iter().flat_map(|element| [*element, element ^ 1 << 64])) {
                 prop_assert_eq!(mine.contains(element), all.contains(&element));
                 prop_assert_eq!(mine.lower_bound(element), all.range(element..).next().copied());

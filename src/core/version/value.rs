@@ -549,7 +549,7 @@ mod tests {
         };
         for (mut merged, other) in [(small.clone(), &large), (large.clone(), &small)] {
             merged.merge(other);
-            assert_eq!(merged.items(), Vec::from_iter((0..900).filter(survives)));
+            assert_eq!(merged.items(), (0..900).filter(survives).collect::<Vec<_>>());
         }
     }
 }

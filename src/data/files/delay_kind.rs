@@ -44,7 +44,7 @@ impl DelayKind {
 fn normalize(text: &str) -> String {
     let text = text.to_lowercase().replace('/', " over ");
     let words = text.split(|c: char| !c.is_alphanumeric());
-    let words = Vec::from_iter(words.filter(|word| !["", "a", "an", "the", "of", "time", "times"].contains(word)));
+    let words: Vec<_> = words.filter(|word| !["", "a", "an", "the", "of", "time", "times"].contains(word)).collect();
     format!(" {} ", words.join(" "))
         .replace("round trip", "roundtrip")
         .replace("one way", "oneway")
@@ -53,7 +53,7 @@ fn normalize(text: &str) -> String {
 
 /// Returns the terms of a normalized text in order, except negated ones.
 fn terms(text: &str) -> Vec<Term> {
-    let words = Vec::from_iter(text.split_whitespace());
+    let words: Vec<_> = text.split_whitespace().collect();
     let mut terms = Vec::new();
     for (index, &word) in words.iter().enumerate() {
         let before = &words[..index];

@@ -237,7 +237,7 @@ pub(super) fn mixed_metrics_warning(
                     names.push(name.into());
                 }
             }
-            let shown = Vec::from_iter(names.iter().take(MAX_LISTED).map(|name| excerpt(name))).join(", ");
+            let shown = names.iter().take(MAX_LISTED).map(|name| excerpt(name)).collect::<Vec<_>>().join(", ");
             let column = excerpt(&sheet.headings[index].text);
             let more = if names.len() > MAX_LISTED { ", …" } else { "" };
             if names.len() <= 1 {

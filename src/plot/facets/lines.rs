@@ -34,7 +34,8 @@ pub fn draw(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canvas)
         draw_order.sort_by_key(|line| (line.kind == LineKind::Reference, style(line).dashes() != WHOLE, line.style));
     }
     let segments: Vec<Segment> = draw_order.into_iter().flat_map(|line| stroke(placed, line, canvas)).collect();
-    let mut marks = Vec::from_iter(lines.iter().flat_map(|line| (0..line.dots.len()).map(move |index| (line, index))));
+    let mut marks: Vec<_> =
+        lines.iter().flat_map(|line| (0..line.dots.len()).map(move |index| (line, index))).collect();
     // A series gets markers only at isolated points, which no line segment reaches.
     marks.retain(|&(line, index)| {
         placed.is_visible(&line.dots[index])
@@ -103,11 +104,11 @@ fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
     let plot_area = placed.plot_area();
     for run in line.dots.split(|dot| !dot.point.y.is_finite()) {
         let corners = crate::figure::line_vertices(run.iter().map(|dot| &dot.point));
-        let dots = Vec::from_iter(corners.into_iter().map(Dot::from));
+        let dots: Vec<_> = corners.into_iter().map(Dot::from).collect();
         for band in plot_area.interval_bands(dots.iter().map(|dot| &dot.point)) {
             canvas.area(&band, style(line).color().clear(0.16));
         }
-        for part in plot_area.clip_line(&Vec::from_iter(dots.iter().map(|dot| placed.dot_position(dot))), None) {
+        for part in plot_area.clip_line(&dots.iter().map(|dot| placed.dot_position(dot)).collect::<Vec<_>>(), None) {
             legend::draw_series_line(&part, line.style, canvas);
         }
     }
@@ -116,8 +117,8 @@ fn stroke_series(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) {
 /// Draws a reference curve or a band through its non-zero dots. Returns the drawn polylines.
 fn stroke_curve(placed: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Vec<At>> {
     let plot_area = placed.plot_area();
-    let above_zero = Vec::from_iter(line.dots.iter().filter(|dot| dot.zero_band.is_none()));
-    let parts = plot_area.clip_line(&Vec::from_iter(above_zero.iter().map(|dot| placed.dot_position(dot))), None);
+    let above_zero: Vec<_> = line.dots.iter().filter(|dot| dot.zero_band.is_none()).collect();
+    let parts = plot_area.clip_line(&above_zero.iter().map(|dot| placed.dot_position(dot)).collect::<Vec<_>>(), None);
     match line.kind {
         LineKind::Reference => {
             for part in &parts {
@@ -272,7 +273,7 @@ fn draw_labels_along_lines(placed: &PlacedPanel, segments: &[Segment], canvas: &
     let lines: Vec<&Line> = placed.panel.named_lines().collect();
     let mut placer = LabelPlacer { area: placed.area, segments, paths: Vec::new(), occupied: Vec::new() };
     for line in &lines {
-        let positions = Vec::from_iter(line.dots.iter().map(|dot| placed.dot_position(dot)));
+        let positions: Vec<_> = line.dots.iter().map(|dot| placed.dot_position(dot)).collect();
         placer.paths.push(placed.plot_area().clip_line(&positions, None).concat());
     }
 

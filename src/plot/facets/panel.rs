@@ -145,8 +145,8 @@ pub fn draw(placed: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
         let from = placed.x.to_pixel(shade.from);
         fill_rect((from, top), (placed.x.to_pixel(shade.to).max(from + 1.5), bottom), crate::draw::SHADE, canvas);
     }
-    let off_axis_guides =
-        Vec::from_iter(placed.panel.guides.iter().enumerate().filter(|(_, guide)| guide.x.is_infinite()));
+    let off_axis_guides: Vec<_> =
+        placed.panel.guides.iter().enumerate().filter(|(_, guide)| guide.x.is_infinite()).collect();
     if !off_axis_guides.is_empty() {
         fill_rect((placed.off_axis_left(), top), (right, bottom), crate::draw::SHADE, canvas);
         canvas.line(&[(placed.off_axis_left(), top), (placed.off_axis_left(), bottom)], GRAY, 0.8, (2, 3));
@@ -223,8 +223,8 @@ fn draw_guides(placed: &PlacedPanel, annotations: &[Rect], canvas: &mut dyn Canv
         }
         let spare =
             (available_width + PANEL_GAP - labels.iter().map(|label| label.width).sum::<f64>()) / labels.len() as f64;
-        let preferred =
-            Vec::from_iter(labels.iter().map(|label| (label.x - label.shift, label.width + label.gap().min(spare))));
+        let preferred: Vec<_> =
+            labels.iter().map(|label| (label.x - label.shift, label.width + label.gap().min(spare))).collect();
         let centers = spread_labels(&preferred, right - available_width - PANEL_GAP, right);
 
         let label_bottom = area.y - GUIDE_BEND_HEIGHT - row as f64 * TIGHT_LINE_HEIGHT;

@@ -193,7 +193,7 @@ fn place_label_columns(card: &Scorecard, mut left: f64, max_width: f64, gap: f64
 
 /// Returns the width of each label column: that of its heading or its widest label.
 fn label_widths(card: &Scorecard, measure: fn(&str, f64) -> f64) -> Vec<f64> {
-    let mut widths = Vec::from_iter(card.label_headings.iter().map(|heading| width(heading, BODY_SIZE)));
+    let mut widths: Vec<_> = card.label_headings.iter().map(|heading| width(heading, BODY_SIZE)).collect();
     for ScorecardRow { labels, .. } in &card.rows {
         for (widest, label) in widths.iter_mut().zip(labels) {
             *widest = widest.max(measure(label, BODY_SIZE));

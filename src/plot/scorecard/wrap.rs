@@ -18,7 +18,7 @@ pub fn split(card: &Scorecard, sheet: &Sheet) -> Option<Vec<Scorecard>> {
     let columns = card.columns.len();
     for count in 2..=columns {
         let ranges = (0..count).map(|index| (index * columns).div_ceil(count)..((index + 1) * columns).div_ceil(count));
-        let tables = Vec::from_iter(ranges.map(|range| with_columns(card, range)));
+        let tables: Vec<_> = ranges.map(|range| with_columns(card, range)).collect();
         if tables.iter().all(fits) {
             return Some(tables);
         }

@@ -40,13 +40,13 @@ pub(super) struct Conditions {
 impl Conditions {
     pub fn between(old: &Spec, new: &Spec) -> Conditions {
         let groups = matched_groups(old, new);
-        let names = Vec::from_iter(groups.iter().map(|pair| pair.map(|group| group.name.to_string())));
+        let names: Vec<_> = groups.iter().map(|pair| pair.map(|group| group.name.to_string())).collect();
         let old_names = BTreeMap::from_iter(names.into_iter().map(|[old, new]| (new, old)));
         let old_name = |name: &str| old_names.get(name).map_or(name, String::as_str).to_string();
         let scripts = [Fingerprint::of(old, &str::to_string), Fingerprint::of(new, &old_name)];
         let has_same_senders = scripts[0].has_same_other_steps(&scripts[1])
             && [old, new].iter().all(|spec| spec.clients.len() == groups.len());
-        let changed = Vec::from_iter(groups.iter().filter(|[old, new]| !offer_same_load(old, new)));
+        let changed: Vec<_> = groups.iter().filter(|[old, new]| !offer_same_load(old, new)).collect();
         Conditions {
             duration: (old.warmup, old.after_recovery) != (new.warmup, new.after_recovery)
                 || old.after_recovery.is_none() && old.duration != new.duration,
@@ -67,7 +67,7 @@ impl Conditions {
     /// Names what differs, such as `duration and faults`.
     pub fn differences(&self) -> Option<String> {
         let all = [(self.duration, "duration"), (self.faults, "faults"), (self.load, "load")];
-        let names = Vec::from_iter(all.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name));
+        let names: Vec<_> = all.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name).collect();
         (!names.is_empty()).then(|| names.join(" and "))
     }
 

@@ -47,7 +47,7 @@ impl Differences {
             // The lines of another build have other columns, at other places.
             _ if !self.is_exact => {}
             extension => {
-                let [stored, now] = [stored, now].map(|bytes| Vec::from_iter(bytes.split(|byte| *byte == b'\n')));
+                let [stored, now] = [stored, now].map(|bytes| bytes.split(|byte| *byte == b'\n').collect::<Vec<_>>());
                 self.count(name, "lines", [stored.len(), now.len()]);
                 for (at, (stored, now)) in stored.into_iter().zip(now).enumerate() {
                     let place = format!("{name}, line {}", at + 1);
@@ -67,7 +67,7 @@ impl Differences {
         let now = now?;
         self.count(name, "columns", [stored.header().len(), now.header().len()]);
         self.count(name, "rows", [stored.rows().count(), now.rows().count()]);
-        let columns = Vec::from_iter(stored.header().iter().filter(|column| self.is_exact || now.has(column)));
+        let columns: Vec<_> = stored.header().iter().filter(|column| self.is_exact || now.has(column)).collect();
         for (at, (stored, now)) in stored.rows().zip(now.rows()).enumerate() {
             for column in &columns {
                 self.text(|| format!("{name}, row {}, {column}", at + 1), stored.text(column), now.text(column));

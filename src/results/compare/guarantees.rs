@@ -78,14 +78,14 @@ pub(super) fn weakening<'a>(
     if !old.guaranteed && old.reasons.is_empty() {
         return None;
     }
-    let old_kinds = Vec::from_iter(old.reasons.iter().map(threat_kind));
-    let added = Vec::from_iter(new.reasons.iter().filter(|reason| !old_kinds.contains(&threat_kind(reason))));
+    let old_kinds: Vec<_> = old.reasons.iter().map(threat_kind).collect();
+    let added: Vec<_> = new.reasons.iter().filter(|reason| !old_kinds.contains(&threat_kind(reason))).collect();
     if let Some(reason) = added.iter().find(|reason| is_relied_on(property, reason)) {
         return Some(Weakening::Lost(&reason.text));
     }
 
     // Ignore the threat of late writes here: it is nearly always present, and would hide the loss of other guarantees.
-    let lasting = Vec::from_iter(old.reasons.iter().filter(|reason| !is_about_late_writes(reason)));
+    let lasting: Vec<_> = old.reasons.iter().filter(|reason| !is_about_late_writes(reason)).collect();
     // The other threats to honest acknowledgements only keep the judge from verifying them.
     if property == Property::AcksAreHonest || lasting.iter().any(|reason| reason.origin == Origin::Configuration) {
         return None;

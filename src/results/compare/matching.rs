@@ -128,7 +128,7 @@ fn swapped_regions(settings: [&StoredSetting; 2]) -> Option<[String; 2]> {
 pub(super) fn unify_axis_spellings([old, new]: &mut [Vec<StoredSetting>; 2]) {
     let [of_old, of_new] =
         [&*old, &*new].map(|all| BTreeSet::from_iter(all.iter().flat_map(|setting| setting.values.clone())));
-    let mut unpaired = Vec::from_iter(of_new.difference(&of_old));
+    let mut unpaired: Vec<_> = of_new.difference(&of_old).collect();
     for (axis, label) in of_old.difference(&of_new) {
         let Some(at) = unpaired.iter().position(|(on, other)| on == axis && same_label(label, other)) else { continue };
         let (_, spelling) = unpaired.remove(at);

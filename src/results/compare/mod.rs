@@ -207,7 +207,8 @@ impl Changes {
     pub fn statement(&self) -> String {
         let count = |verdict: ChangeVerdict| self.rows.iter().filter(|row| row.verdict == verdict).count();
         let found = ChangeVerdict::ALL[..4].iter().filter(|verdict| count(**verdict) > 0);
-        let found = Vec::from_iter(found.map(|verdict| format!("{} {}", count(*verdict), verdict.words()))).join(", ");
+        let found =
+            found.map(|verdict| format!("{} {}", count(*verdict), verdict.words())).collect::<Vec<_>>().join(", ");
         match self.rows.iter().map(|row| row.verdict).min() {
             None => "Nothing to compare: the runs have no operations".into(),
             Some(verdict) if verdict > ChangeVerdict::Undecided && self.unfinished().is_some() => {

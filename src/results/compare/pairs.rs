@@ -96,7 +96,7 @@ impl<'a> Pairs<'a> {
 
     /// The rows that need no histograms.
     pub fn harms_and_recovery(&self) -> Vec<Measurement> {
-        let mut rows = Vec::from_iter(CheckHarmKind::ALL.into_iter().filter_map(|kind| self.harm(kind)));
+        let mut rows: Vec<_> = CheckHarmKind::ALL.into_iter().filter_map(|kind| self.harm(kind)).collect();
 
         let copies = [
             self.never_reached("copies still missing", |run| run.restored_ms),
@@ -212,7 +212,7 @@ impl<'a> Pairs<'a> {
             return None;
         }
 
-        let [old_events, new_events] = [0, 1].map(|side| Vec::from_iter(events.iter().map(|pair| pair[side])));
+        let [old_events, new_events] = [0, 1].map(|side| events.iter().map(|pair| pair[side]).collect::<Vec<_>>());
         if is_measured[0] {
             found.row.old = Some(Events::sum(&old_events).fraction());
             found.row.old_runs_with = Some(old_events.iter().filter(|run| run.count > 0).count());
@@ -262,7 +262,7 @@ impl<'a> Pairs<'a> {
     /// A row for the share of runs that ended before the event whose time `time` gives.
     fn never_reached(&self, measure: &str, time: fn(&StoredRun) -> Option<f64>) -> Option<Measurement> {
         let events_of = |run: &StoredRun| Some(Events { count: time(run)?.is_infinite().into(), operations: 1 });
-        let events = Vec::from_iter(self.pairs.iter().map(|pair| pair.map(|run| events_of(run).unwrap_or_default())));
+        let events: Vec<_> = self.pairs.iter().map(|pair| pair.map(|run| events_of(run).unwrap_or_default())).collect();
         let found =
             self.counts(self.values(Subject::Unrepaired, measure, "fraction", [None; 2]), &events, &events_of)?;
         let [(old, _), (new, (seed, noun))] = self.worst_runs(&events, &events_of);
@@ -464,7 +464,7 @@ fn has_event_count_risen(pairs: impl Iterator<Item = [Events; 2]> + Clone) -> bo
 
 /// Whether the new runs have significantly more events per run.
 fn is_count_clearly_higher(pairs: impl Iterator<Item = [Events; 2]>) -> bool {
-    let differences = Vec::from_iter(pairs.map(|[old, new]| new.count as f64 - old.count as f64));
+    let differences: Vec<_> = pairs.map(|[old, new]| new.count as f64 - old.count as f64).collect();
     if differences.len() < 2 {
         return false;
     }
@@ -524,6 +524,6 @@ fn is_harmed(run: &StoredRun, kind: CheckHarmKind) -> bool {
 }
 
 fn harmed_share(runs: &[StoredRun], kind: CheckHarmKind) -> f64 {
-    let events = Vec::from_iter(runs.iter().filter_map(|run| run.harms.get(&kind).copied()));
+    let events: Vec<_> = runs.iter().filter_map(|run| run.harms.get(&kind).copied()).collect();
     Events::sum(&events).fraction()
 }

@@ -103,7 +103,7 @@ impl StoredRun {
     /// Restricts latencies and throughput to the time of the fault. A drill lasts until it has recovered, so over the
     /// whole run a slower recovery would dilute the fault and look better.
     fn narrow_to_the_fault(&mut self, timeline: &RegionTimeline, sample: u64, latencies: &Distributions) {
-        let during = Vec::from_iter(timeline.windows().filter(|phase| phase.window == "during"));
+        let during: Vec<_> = timeline.windows().filter(|phase| phase.window == "during").collect();
         self.drill = Some((Box::new(timeline.clone()), sample));
         if during.is_empty() {
             return;

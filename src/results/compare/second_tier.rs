@@ -106,8 +106,8 @@ impl SecondTier {
                 families.iter().map(|(other, (_, row))| (*other, row.verdict)).filter(|(other, _)| *other != family);
             of_first.chain(others).any(|(other, existing)| family.is_subsumed_by(other) && existing <= verdict)
         };
-        let mut rows =
-            Vec::from_iter(families.values().filter(|(entry, row)| !is_subsumed(&entry.family, row.verdict)));
+        let mut rows: Vec<_> =
+            families.values().filter(|(entry, row)| !is_subsumed(&entry.family, row.verdict)).collect();
         rows.sort_by(|entry, other| {
             entry.1.verdict.cmp(&other.1.verdict).then(other.0.weight().total_cmp(&entry.0.weight()))
         });
@@ -146,7 +146,7 @@ impl SecondTier {
             seeds: shift.pairs,
             verdict,
             reason_is_size,
-            reason: Vec::from_iter(size.into_iter().chain(doubt.map(String::from))).join(", "),
+            reason: size.into_iter().chain(doubt.map(String::from)).collect::<Vec<_>>().join(", "),
             t: (shift.error > 0.0).then(|| shift.mean / shift.error),
             t_critical: Some(student_t_critical(tail, shift.pairs - 1)),
             worst_seed: (is_bad && doubt.is_none()).then_some(shift.worst_seed),

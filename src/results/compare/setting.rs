@@ -140,7 +140,7 @@ impl<'a> Comparison<'a> {
 
     fn add_new_notices(&mut self) {
         let [old, new] = self.settings;
-        let old_topics = Vec::from_iter(old.notices.iter().map(topic));
+        let old_topics: Vec<_> = old.notices.iter().map(topic).collect();
         for notice in &new.notices {
             // Skip the notice about partial quorums, since the comparison of guarantees covers them.
             if notice.kind != NoticeKind::PartialQuorum && !old_topics.contains(&topic(notice)) {
@@ -211,8 +211,9 @@ impl<'a> Comparison<'a> {
         let faults_differ = self.conditions.faults;
         let specs = old.spec.as_ref().zip(new.spec.as_ref());
         let groups = specs.map_or(Vec::new(), |(old, new)| matched_groups(old, new));
-        let names = [0, 1]
-            .map(|side| Vec::from_iter([None].into_iter().chain(groups.iter().map(|pair| Some(&*pair[side].name)))));
+        let names = [0, 1].map(|side| {
+            [None].into_iter().chain(groups.iter().map(|pair| Some(&*pair[side].name))).collect::<Vec<_>>()
+        });
         let given_up = LazyCell::new(|| specs.map(|(old, new)| given_up([old, new], &names, faults_differ)));
         // `clients` is an index in `names`.
         let loss = |clients: usize, property: Property, old: &PropertyGuarantee, new: &PropertyGuarantee| {
@@ -417,9 +418,9 @@ impl<'a> Comparison<'a> {
 
     fn add_groups(&mut self, runs: &[Vec<StoredRun>; 2]) {
         self.add_unmatched_groups();
-        let [old, new] = runs
-            .each_ref()
-            .map(|runs| Vec::from_iter(runs.iter().take(1).flat_map(|run| &run.groups).map(|(name, _)| name.as_str())));
+        let [old, new] = runs.each_ref().map(|runs| {
+            runs.iter().take(1).flat_map(|run| &run.groups).map(|(name, _)| name.as_str()).collect::<Vec<_>>()
+        });
         let specs = self.settings.map(|setting| setting.spec.as_ref());
         let [old_has_several, new_has_several] = specs.map(|spec| spec.is_some_and(|spec| spec.clients.len() > 1));
         if old_has_several && old.is_empty() || new_has_several && new.is_empty() {
@@ -438,7 +439,7 @@ impl<'a> Comparison<'a> {
             }
             let [old, new] = [(&runs[0], old_name), (&runs[1], name)].map(|(runs, name)| {
                 let group_runs = runs.iter().flat_map(|run| &run.groups).filter(|(group, _)| group == name);
-                Vec::from_iter(group_runs.map(|(_, part)| part.clone()))
+                group_runs.map(|(_, part)| part.clone()).collect::<Vec<_>>()
             });
             let mut pairs = Pairs::new(&old, &new, false);
             pairs.have_faults = self.settings.into_iter().all(has_faults);

@@ -32,8 +32,8 @@ pub(super) fn numbers(row: &Row) -> Numbers {
             Some(_) => part.clients.is_none(),
         };
         if is_compared {
-            let client_visible =
-                Vec::from_iter(values.iter().filter(|(metric, _)| metric.is_stored_by_part()).cloned());
+            let client_visible: Vec<_> =
+                values.iter().filter(|(metric, _)| metric.is_stored_by_part()).cloned().collect();
             add(numbers.entry(part.clone()).or_default(), &client_visible);
         }
     }
@@ -157,11 +157,11 @@ impl Shift {
         if samples.len() < SEEDS_MIN || samples.iter().all(|sample| sample.values[0] == sample.values[1]) {
             return None;
         }
-        let differences = Vec::from_iter(samples.iter().map(|sample| sample.difference(metric)));
+        let differences: Vec<_> = samples.iter().map(|sample| sample.difference(metric)).collect();
         let (mean, error) = mean_and_error(&differences);
         let worst = samples.iter().zip(&differences).rev().max_by(|left, other| left.1.total_cmp(other.1))?;
         let ended = [0, 1].map(|side| {
-            Vec::from_iter(samples.iter().map(|sample| sample.values[side]).filter(|value| value.is_finite()))
+            samples.iter().map(|sample| sample.values[side]).filter(|value| value.is_finite()).collect::<Vec<_>>()
         });
         Some(Shift {
             metric: metric.clone(),

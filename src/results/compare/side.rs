@@ -53,7 +53,7 @@ impl StoredSetting {
         stored: &[PropertyGuarantee],
         notices: Vec<Notice>,
     ) -> StoredSetting {
-        let labels = Vec::from_iter(values.iter().map(|(_, label)| label.clone()));
+        let labels: Vec<_> = values.iter().map(|(_, label)| label.clone()).collect();
         let spec = specs.remove(&labels).flatten();
         // Both sides are judged by this build's assumptions, so that a corrected one is not taken for a change.
         let mut guarantees = match &spec {
@@ -158,7 +158,7 @@ impl<'a> Side<'a> {
 
         let rows = self.rows.get(&setting).into_iter().flatten();
         let Some(journal) = &self.journal else {
-            let columns = Vec::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
+            let columns: Vec<_> = Metric::all().into_iter().map(|metric| (metric.column(), metric)).collect();
             return Ok(rows.map(|cells| run_from_table(cells, &columns)).collect());
         };
         let mut runs = Vec::new();

@@ -53,7 +53,7 @@ fn a_loss_in_a_run_without_a_partner_is_not_overlooked() {
 /// 17 of 20 against 16 of 80 would be clear, but the row has 17 against 16.
 #[test]
 fn unpaired_seeds_do_not_make_equal_pairs_worse() {
-    let harmed = |runs: u64, all: u64| losing(1, &Vec::from_iter((0..all).map(|run| u64::from(run < runs))), 1_000);
+    let harmed = |runs: u64, all: u64| losing(1, &(0..all).map(|run| u64::from(run < runs)).collect::<Vec<_>>(), 1_000);
     assert_eq!(row(&harmed(16, 80), &harmed(17, 20), false).verdict, NoChangeSeen);
 }
 
@@ -83,7 +83,7 @@ fn a_newly_appearing_harm_is_never_reported_as_no_change() {
             harms: run.harms.values().map(|harm| (CheckHarmKind::StaleReads, *harm)).collect(),
             ..run
         };
-        Vec::from_iter(losing(first_seed, counts, 1_000).into_iter().map(as_stale))
+        losing(first_seed, counts, 1_000).into_iter().map(as_stale).collect::<Vec<_>>()
     };
     let verdict = |first_seed| row(&stale(1, &[0; 5]), &stale(first_seed, &[0, 0, 1, 0, 0]), false).verdict;
     assert_eq!([1, 11].map(verdict), [Undecided, ChangeVerdict::TooRare]);
@@ -119,12 +119,12 @@ fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64
         draws.shuffle(&mut order);
         let [old, new] = [0, 1].map(|side| {
             let drawn = BTreeSet::from_iter(&order[side * seeds..][..seeds]);
-            Vec::from_iter(drawn.into_iter().map(|at| sides[side][*at].clone()))
+            drawn.into_iter().map(|at| sides[side][*at].clone()).collect::<Vec<_>>()
         });
         let pairs = Pairs::new(&old, &new, false);
         let harms = pairs.harms_and_recovery().into_iter();
         let harms = harms.filter(|measured| measured.subject != rule::Subject::Harm(CheckHarmKind::Divergence));
-        (Vec::from_iter(harms.chain(pairs.latencies())), SecondTier::from_pairs(&pairs, &conditions, false, 0.05))
+        (harms.chain(pairs.latencies()).collect::<Vec<_>>(), SecondTier::from_pairs(&pairs, &conditions, false, 0.05))
     };
     let table = |_| {
         let (first, second): (Vec<_>, Vec<_>) = settings.iter().map(&mut tiers).unzip();

@@ -146,7 +146,7 @@ impl Sides<'_> {
         }
 
         // New results that nothing is compared with may be the current ones.
-        let paired = Vec::from_iter(matching.pairs.iter().map(|(_, new)| new));
+        let paired: Vec<_> = matching.pairs.iter().map(|(_, new)| new).collect();
         for results in &matching.only_new {
             let is_covered = paired.iter().any(|other| other.has_origin_of(results));
             let are_all_current = results.is_recorded() && paired.iter().all(|other| other.is_recorded());

@@ -17,7 +17,7 @@ const FILE: &str = "distributions.csv";
 /// The name and the content of the file, with the samples that `row` was asked for and those that runs store unasked.
 pub(in crate::results) fn file(config: &RunConfig, measured: &Measured, row: &Row) -> (&'static str, Vec<u8>) {
     let mut all = std::collections::BTreeMap::from_iter(row.samples.iter().cloned());
-    let clients = Vec::from_iter([None].into_iter().chain(stored_clients(config).into_iter().map(Some)));
+    let clients: Vec<_> = [None].into_iter().chain(stored_clients(config).into_iter().map(Some)).collect();
     let has_failures = measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number() != Some(1.0);
     for distribution in Distribution::all() {
         let metric = distribution.p99();

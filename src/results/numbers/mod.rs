@@ -217,7 +217,7 @@ impl<'a> Numbers<'a> {
     fn check_measured(&self, slices: &[Slice]) -> Result<(), InputError> {
         let Some(lacking) = slices.iter().find(|slice| !self.was_measured(slice)) else { return Ok(()) };
         let further = slices.iter().filter(|slice| !self.was_measured(slice) || !self.parts.stores(&slice.query));
-        let further = Vec::from_iter(further.map(|slice| slice.query.clone()));
+        let further: Vec<_> = further.map(|slice| slice.query.clone()).collect();
         Err(self.not_stored_error(&format!("`{}`", lacking.query), &show_options(&further)))
     }
 
@@ -238,7 +238,7 @@ impl<'a> Numbers<'a> {
     /// still serve the standard figures.
     pub fn prepare(&self, queries: impl IntoIterator<Item = Query>) {
         let mut prepared = self.prepared.borrow_mut();
-        let queries = Vec::from_iter(queries.into_iter().filter(|query| !prepared.contains_key(query)));
+        let queries: Vec<_> = queries.into_iter().filter(|query| !prepared.contains_key(query)).collect();
         let slices = self.gather(&queries).unwrap_or_else(|_| self.with_stored_medians(self.empty_slices(&queries)));
         prepared.extend(slices.iter().map(|slice| (slice.query.clone(), self.cells(slice))));
     }
@@ -371,7 +371,7 @@ impl<'a> Numbers<'a> {
         let mut text = Vec::new();
         let settings = self.settings();
         let path = self.store.path_of(kind.file());
-        let axes = Vec::from_iter(settings.iter().take(1).flat_map(|values| *values).map(|(axis, _)| axis.clone()));
+        let axes: Vec<_> = settings.iter().take(1).flat_map(|values| *values).map(|(axis, _)| axis.clone()).collect();
         let mut table = kind.begin(&mut text, &axes).map_err(system(&path))?;
         self.each_run(&mut |setting, seed, row, _| {
             let labels = settings.get(setting).into_iter().flat_map(|values| *values).map(|(_, label)| label.clone());

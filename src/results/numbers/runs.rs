@@ -105,7 +105,7 @@ fn sorted(values: impl Iterator<Item = (Metric, MetricValue)>) -> Values {
 }
 
 fn of_table(sweep: &SweepFiles, columns: &BTreeMap<String, Metric>) -> BTreeMap<(usize, u64), Row> {
-    let columns = Vec::from_iter(columns.iter().filter(|(column, _)| sweep.runs.has(column)));
+    let columns: Vec<_> = columns.iter().filter(|(column, _)| sweep.runs.has(column)).collect();
     let runs = sweep.runs.rows().filter_map(|cells| {
         let values = columns.iter().filter_map(|(column, metric)| {
             // The file does not tell too few samples from none.

@@ -47,7 +47,7 @@ impl SeriesPoint {
     pub(crate) fn cell(runs: &[SeriesPoint], metric: &Metric, rule: Rule) -> Cell {
         reduce(
             metric,
-            &Vec::from_iter(runs.iter().map(|run| run_part(metric, run))),
+            &runs.iter().map(|run| run_part(metric, run)).collect::<Vec<_>>(),
             Rule { skips_intervals: true, ..rule },
         )
     }
@@ -131,11 +131,11 @@ impl Numbers<'_> {
                     < runs.range((setting_points[0].setting, 0)..=(setting_points[0].setting, u64::MAX)).count()
             })
         };
-        let lacking = Vec::from_iter(
-            all.iter()
-                .filter(|(_, points)| points.is_empty() || is_partial(points))
-                .map(|(query, _)| query.to_string()),
-        );
+        let lacking: Vec<_> = all
+            .iter()
+            .filter(|(_, points)| points.is_empty() || is_partial(points))
+            .map(|(query, _)| query.to_string())
+            .collect();
         if let Some(first) = lacking.first() {
             let series = serde_json::json!([&self.written_series[..], &lacking].concat()).to_string();
             return Err(self
@@ -157,7 +157,7 @@ pub(crate) fn gaps(all: &AllSeries) -> Option<String> {
     let suffices = |factor: &usize| {
         runs.iter().all(|(_, needed, run)| {
             let sums = run.chunks(*factor).map(|some| some.iter().map(|point| point.samples).sum::<u64>());
-            let sums = Vec::from_iter(sums.filter(|sum| *sum > 0));
+            let sums: Vec<_> = sums.filter(|sum| *sum > 0).collect();
             // The load may end within the last bucket, however long that is.
             sums.iter().take(sums.len().saturating_sub(1).max(1)).all(|sum| sum >= needed)
         })

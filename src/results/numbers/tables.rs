@@ -65,7 +65,7 @@ impl ColumnIndices {
 /// By setting: its row for whole runs, and then those of its windows.
 pub(super) fn rows(files: Files<'_>) -> Vec<Vec<(&str, Row<'_>)>> {
     let Files::Sweep(sweep) = files else { return Vec::new() };
-    let mut all = Vec::from_iter(sweep.settings.rows().map(|row| vec![(ALL, row)]));
+    let mut all: Vec<_> = sweep.settings.rows().map(|row| vec![(ALL, row)]).collect();
     for row in sweep.windows.rows() {
         let setting_rows = row.number("setting").and_then(|setting| all.get_mut(setting as usize));
         if let Some(setting_rows) = setting_rows {
@@ -117,7 +117,7 @@ impl<'a> Numbers<'a> {
     pub fn totals(&self, is_wanted: impl Fn(&str) -> bool) -> BTreeMap<usize, BTreeMap<&'a str, f64>> {
         let mut all: BTreeMap<usize, BTreeMap<&str, f64>> = BTreeMap::new();
         let Files::Sweep(sweep) = self.files else { return all };
-        let columns = Vec::from_iter(sweep.runs.header().iter().enumerate().filter(|(_, name)| is_wanted(name)));
+        let columns: Vec<_> = sweep.runs.header().iter().enumerate().filter(|(_, name)| is_wanted(name)).collect();
         for row in sweep.runs.rows() {
             let sums = all.entry(row.number("setting").unwrap_or(0.0) as usize).or_default();
             for (name, count) in columns.iter().filter_map(|(at, name)| Some((name, row.number_at(*at)?))) {

@@ -64,8 +64,9 @@ impl Numbers<'_> {
     pub fn in_window(&self, sweep: &SweepFiles, window: &str) -> Result<SweepFiles, Unanswered> {
         self.parts.check_window(window)?;
         let narrow = Narrow { window: Some(window.into()), ..Narrow::default() };
-        let slices =
-            self.gather(&Vec::from_iter(metrics().into_iter().map(|metric| Query { metric, narrow: narrow.clone() })))?;
+        let slices = self.gather(
+            &metrics().into_iter().map(|metric| Query { metric, narrow: narrow.clone() }).collect::<Vec<_>>(),
+        )?;
         let mut sweep = sweep.clone();
         let mut rows = Vec::new();
         let values = &mut sweep.values;
@@ -78,7 +79,7 @@ impl Numbers<'_> {
         values.answer = None;
         values.frontier = None;
         values.columns = Vec::new();
-        let numbers = Vec::from_iter(slices.iter().map(|slice| (&slice.query.metric, slice.cells(Rule::default()))));
+        let numbers: Vec<_> = slices.iter().map(|slice| (&slice.query.metric, slice.cells(Rule::default()))).collect();
         for setting in settings {
             let mut cells = cells(&numbers, setting);
             cells.extend([("setting".into(), setting.to_string()), ("window".into(), window.into())]);

@@ -99,7 +99,7 @@ fn events(share: f64, operations: f64) -> Events {
 
 /// `None` if no part had such operations.
 fn sum_of(parts: &[Narrow], in_part: impl Fn(&Narrow) -> Option<Events>) -> Option<Events> {
-    let sum = Events::sum(&Vec::from_iter(parts.iter().filter_map(in_part)));
+    let sum = Events::sum(&parts.iter().filter_map(in_part).collect::<Vec<_>>());
     (sum.operations > 0).then_some(sum)
 }
 

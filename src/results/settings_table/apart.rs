@@ -124,7 +124,7 @@ fn spread_of_values(mut column: Column) -> f64 {
 
 fn only_step(results: &Results) -> io::Result<Option<String>> {
     let names = results.folded.windows(0).into_iter().map(|(name, _)| name);
-    let [step] = Vec::from_iter(names.filter(|name| !PHASES.contains(name)))[..] else {
+    let [step] = names.filter(|name| !PHASES.contains(name)).collect::<Vec<_>>()[..] else {
         return Ok(None);
     };
     // Counts of operations would differ, since `during` also has the last ones before the fault.
@@ -143,7 +143,7 @@ pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
     }
     // On a tie the last window wins, so put step names last, since they are the most informative.
     let steps = windows.into_iter().filter(|name| !PHASES.contains(name));
-    let names = Vec::from_iter([DURING].into_iter().chain(steps));
+    let names: Vec<_> = [DURING].into_iter().chain(steps).collect();
     let mut sums = vec![vec![Events::default(); results.advice.contenders.len()]; names.len()];
     results.folded.visit(|run, row| {
         for (name, sums) in names.iter().zip(&mut sums) {

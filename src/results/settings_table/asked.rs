@@ -103,7 +103,7 @@ pub(in crate::results) fn without_idle(mut columns: Vec<Column>, by_name: &[Vec<
     let mut visible = Vec::new();
     for queries in by_name {
         let is_named = |column: &&Column| column.query().is_some_and(|query| queries.contains(&query));
-        let mut named = Vec::from_iter(columns.iter().filter(is_named).cloned());
+        let mut named: Vec<_> = columns.iter().filter(is_named).cloned().collect();
         hide_idle(&mut named);
         visible.extend(named.iter().filter(|column| !column.is_hidden).map(Column::query));
     }

@@ -25,7 +25,7 @@ pub(in crate::results) fn mechanisms(
     } else {
         (varying::of_axes(loaded, aggregate)?, of_steps(loaded, aggregate))
     };
-    let mut queries = Vec::from_iter(ranked.cloned());
+    let mut queries: Vec<_> = ranked.cloned().collect();
     for metric in of_axes.iter().map(|(_, metric)| metric).chain(&of_steps) {
         let query = Query { metric: metric.clone(), narrow: Narrow::default() };
         if !queries.contains(&query) {

@@ -24,7 +24,7 @@ struct Relevance {
 /// The numbers of the runs cannot be read.
 pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<String>> {
     let measured = aggregate.metrics();
-    let mut metrics = Vec::from_iter(Topic::ALL.iter().flat_map(|topic| topic.metrics()));
+    let mut metrics: Vec<_> = Topic::ALL.iter().flat_map(|topic| topic.metrics()).collect();
     metrics.retain(|metric| measured.contains(metric));
     let mut active = Vec::new();
     aggregate.of_metrics(&metrics, |metric, numbers| {
@@ -37,7 +37,7 @@ pub(in crate::results) fn active_topics(loaded: &Loaded, aggregate: &Aggregate) 
     let written_fields = loaded.written_cluster_fields();
     let mut topics = Vec::new();
     for &topic in Topic::ALL {
-        let numbers = Vec::from_iter(active.iter().filter(|number| topic.heading(&number.metric).is_some()));
+        let numbers: Vec<_> = active.iter().filter(|number| topic.heading(&number.metric).is_some()).collect();
         if numbers.is_empty() {
             continue;
         }

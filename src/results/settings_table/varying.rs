@@ -88,7 +88,7 @@ struct FamilyDifferences {
 fn differences_by_family(aggregate: &Aggregate) -> io::Result<Vec<FamilyDifferences>> {
     let families = MetricFamily::group_metrics(&aggregate.metrics());
     // One pass over the runs serves all families.
-    let metrics = Vec::from_iter(families.iter().flat_map(|(_, members)| members).cloned());
+    let metrics: Vec<_> = families.iter().flat_map(|(_, members)| members).cloned().collect();
     let mut differences = Vec::new();
     aggregate.of_metrics(&metrics, |metric, numbers| differences.push(Difference::of(metric, numbers)))?;
 
@@ -155,7 +155,7 @@ fn spread_beyond_seeds(metric: &Metric, numbers: &Numbers) -> f64 {
     let mut cells = Vec::new();
     for seeds in numbers {
         let values = seeds.iter().map(|number| number.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
-        let runs = Vec::from_iter(values.map(|value| RunPart::new(0, value)));
+        let runs: Vec<_> = values.map(|value| RunPart::new(0, value)).collect();
         cells.push(StoredCell::from_cell(&reduce(metric, &runs, Rule::default())));
     }
     let is_event_count = metric.unit() == Unit::Count && metric.is_additive();

@@ -77,8 +77,8 @@ impl ExpectationWords {
         let expectation = campaign.expectations.get(judgement.expectation as usize)?;
         let Subject::Metric { query, versus, bounds, within } = &expectation.subject else { return None };
         let index = expectation.settings.binary_search(&judgement.setting).ok()?;
-        let bounds =
-            Vec::from_iter(bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, index)?))));
+        let bounds: Vec<_> =
+            bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, index)?))).collect();
         let mut words = ExpectationWords {
             measure: query.to_string(),
             query: query.to_string(),
@@ -158,7 +158,7 @@ fn target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> St
         [(BoundKind::AtLeast, least), (BoundKind::AtMost, most)] => {
             format!("{} to {}", exact(*least, unit), exact(*most, unit))
         }
-        _ => Vec::from_iter(bounds.iter().map(bound_words)).join(" and "),
+        _ => bounds.iter().map(bound_words).collect::<Vec<_>>().join(" and "),
     }
 }
 

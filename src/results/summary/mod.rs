@@ -545,7 +545,7 @@ impl Summary {
 #[cfg(feature = "cli")]
 impl SkippedSetting {
     pub(crate) fn omission(&self) -> Omission {
-        let values = Vec::from_iter(self.values.0.iter().map(|(axis, value)| format!("{axis}={value}")));
+        let values: Vec<_> = self.values.0.iter().map(|(axis, value)| format!("{axis}={value}")).collect();
         Omission::new(&values.join(", "), &self.because, crate::campaign::verdicts::checklist::Excuse::Invalid)
     }
 }

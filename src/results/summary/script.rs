@@ -100,7 +100,7 @@ fn request(names: TraceFormatter<'_>, operation: &ScriptedOp, result: Option<&St
         ScriptedKind::Get => ("get", String::new()),
         ScriptedKind::Put { value: Literal::Text(value), .. } => ("put", format!(" = {}", text(value))),
         ScriptedKind::Put { value: Literal::Set(items), .. } => {
-            ("put", format!(" = [{}]", Vec::from_iter(items.iter().map(text)).join(", ")))
+            ("put", format!(" = [{}]", items.iter().map(text).collect::<Vec<_>>().join(", ")))
         }
         ScriptedKind::Delete { .. } => ("delete", String::new()),
         ScriptedKind::Update { add, remove, .. } => ("update", signed('+', add) + &signed('-', remove)),

@@ -63,7 +63,7 @@ impl Builder<'_> {
     pub(super) fn cast(&mut self) -> Option<BTreeMap<String, NodeId>> {
         let spec = self.spec;
         let roles = spec.roles.as_ref()?;
-        let keys = Vec::from_iter(spec.script.iter().flat_map(|step| step.action.keys()));
+        let keys: Vec<_> = spec.script.iter().flat_map(|step| step.action.keys()).collect();
         // Drills replace the script, and have no use for its roles.
         if keys.is_empty() {
             return None;

@@ -77,7 +77,7 @@ impl<'a> Events<'a> {
             };
             events.identities.push(hash(&json!([when, step.action.name(), step.action.keys()])));
         }
-        let mut operations = Vec::from_iter(spec.script.iter().enumerate().filter(|(_, step)| step.client.is_some()));
+        let mut operations: Vec<_> = spec.script.iter().enumerate().filter(|(_, step)| step.client.is_some()).collect();
         sort::by_key(&mut operations, |(at, _)| (events.timeline.begin(*at).earliest, events.identities[*at]));
         for (number, client) in operations.iter().filter_map(|(_, step)| step.client.as_deref()).enumerate() {
             events.clients.entry(client).or_insert_with(|| format!("#{number}"));

@@ -19,8 +19,8 @@ impl<'a> KeySharingClients<'a> {
 
     /// Partitions the clients of a scenario into sets with disjoint keys. There is at least one set.
     pub fn partition(spec: &'a Spec) -> Vec<KeySharingClients<'a>> {
-        let scripted =
-            Vec::from_iter(spec.script.iter().filter_map(|step| Some(step.action.operation()?.key.as_str())));
+        let scripted: Vec<_> =
+            spec.script.iter().filter_map(|step| Some(step.action.operation()?.key.as_str())).collect();
         let may_use_any_key = |group: &ClientGroup| group.is_trace() && named_keys(group).is_none();
         if spec.clients.iter().any(may_use_any_key) || spec.clients.len() + usize::from(!scripted.is_empty()) <= 1 {
             return vec![KeySharingClients::everybody(spec)];
@@ -28,11 +28,11 @@ impl<'a> KeySharingClients<'a> {
         // A sample, or an amount of data, changes the counts of keys.
         let is_scaled = spec.sample.is_some() || spec.cluster.data.is_some();
         let counted = spec.clients.iter().filter_map(counted_keys);
-        let prefixes =
-            Vec::from_iter(counted.map(|(prefix, count)| (prefix, if is_scaled { u32::MAX } else { count })));
+        let prefixes: Vec<_> =
+            counted.map(|(prefix, count)| (prefix, if is_scaled { u32::MAX } else { count })).collect();
         let of_groups = spec.clients.iter().map(|group| match named_keys(group) {
             Some(keys) => families(keys.iter().map(String::as_str), &prefixes),
-            None => Vec::from_iter(counted_keys(group).map(|(prefix, _)| prefix)),
+            None => counted_keys(group).map(|(prefix, _)| prefix).collect::<Vec<_>>(),
         });
         let of_script = if !scripted.is_empty() { Some(families(scripted.into_iter(), &prefixes)) } else { None };
         let mut parts: BTreeMap<usize, KeySharingClients<'a>> = BTreeMap::new();

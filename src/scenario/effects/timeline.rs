@@ -84,7 +84,7 @@ impl<'a> Timeline<'a> {
         // A step that waits for a later one is an error, which a rule reports.
         let awaited =
             |(at, step): (usize, &Step)| numbers.get(&**step.after.as_ref()?).copied().filter(|awaited| *awaited < at);
-        let awaited = Vec::from_iter(script.iter().enumerate().map(awaited));
+        let awaited: Vec<_> = script.iter().enumerate().map(awaited).collect();
         let mut chain_starts = Vec::with_capacity(script.len());
         let mut has_follower = vec![false; script.len()];
         for (at, awaited) in awaited.iter().enumerate() {

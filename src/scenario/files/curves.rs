@@ -94,7 +94,7 @@ fn is_called(heading: &Heading, letter: &str) -> bool {
 fn by_header(sheet: &mut Sheet<'_>, text: &str) -> Option<Columns> {
     let width = sheet.headings.len();
     let [xs, ys] =
-        ["x", "y"].map(|letter| Vec::from_iter((0..width).filter(|at| is_called(&sheet.headings[*at], letter))));
+        ["x", "y"].map(|letter| (0..width).filter(|at| is_called(&sheet.headings[*at], letter)).collect::<Vec<_>>());
     // Several columns of y may share the x before them.
     let x_of = |number: usize, y: usize| {
         if xs.len() == ys.len() { xs.get(number) } else { xs.iter().rfind(|x| **x < y).or(xs.first()) }

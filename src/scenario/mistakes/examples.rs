@@ -104,7 +104,7 @@ fn example(shapes: &Shapes<'_>, name: &str) -> Json {
         (Some("object"), "percentiles") if shapes.field("p50").is("Size") => json!({ "p50": "1kB", "p99": "20kB" }),
         (Some("object"), "percentiles") => json!({ "p50": "1ms", "p99": "5ms" }),
         (Some("object"), _) => {
-            let mut names = Vec::from_iter(required(shapes).map(|group| group[0]));
+            let mut names: Vec<_> = required(shapes).map(|group| group[0]).collect();
             if names.is_empty() {
                 let free = if shapes.with("additionalProperties").any(Json::is_object) {
                     Some(if name.contains("leg") { "write_request" } else { "a" })

@@ -109,7 +109,7 @@ impl Guess {
         let mut value = node_at(tree, &path)?;
         let mut invalid_depth = path.len();
         while let Value::Map(entries) = &value.value {
-            let overridden = Vec::from_iter(entries.iter().filter(|entry| is_override(&entry.node)));
+            let overridden: Vec<_> = entries.iter().filter(|entry| is_override(&entry.node)).collect();
             let [entry] = overridden[..] else { return None };
             path.push(entry.name.clone());
             value = &entry.node;
@@ -195,7 +195,7 @@ impl Mender<'_> {
             return candidates;
         }
 
-        let steps = Vec::from_iter(object.split('.').map(String::from));
+        let steps: Vec<_> = object.split('.').map(String::from).collect();
         let mut candidates = Vec::new();
         // Prefer the form that the scenario has, since another form would change more than this field.
         if self.root.at(&steps).is_choice() {

@@ -50,8 +50,8 @@ mod tests {
             "network": { "between_regions": "1ms" }, "clients": [{ "rate": "1/s" }], "script": [null] }"#;
         for (_, _, object, fields) in super::IDIOMS {
             let fields: serde_json::Map<_, _> = serde_json::from_str(&format!("{{{fields}}}")).unwrap();
-            let mut set =
-                Vec::from_iter(fields.iter().map(|(name, value)| (format!("{object}.{name}"), value.to_string())));
+            let mut set: Vec<_> =
+                fields.iter().map(|(name, value)| (format!("{object}.{name}"), value.to_string())).collect();
             if object == "script.0" {
                 set.push(("script.0.at".into(), "1s".into()));
             }

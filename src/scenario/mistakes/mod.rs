@@ -112,7 +112,7 @@ impl Combinations {
 
 /// The fields of an object in brackets, since an example shows only some.
 fn choices(shapes: &Shapes<'_>) -> String {
-    let fields = Vec::from_iter(shapes.fields().map(|(name, _)| name.as_str()));
+    let fields: Vec<_> = shapes.fields().map(|(name, _)| name.as_str()).collect();
     if fields.len() < 2 || shapes.is_choice() { String::new() } else { format!(" (fields: {})", fields.join(", ")) }
 }
 
@@ -265,7 +265,7 @@ impl Mender<'_> {
                     && new.problem.origin != mistake.problem.origin
             }
         };
-        let new = Vec::from_iter(mistakes.iter().filter(|new| !self.is_other_known_mistake(new, mistake)));
+        let new: Vec<_> = mistakes.iter().filter(|new| !self.is_other_known_mistake(new, mistake)).collect();
         let has_inner_mistakes = !new.is_empty();
         if !new.into_iter().all(is_inner) {
             return None;
@@ -331,7 +331,7 @@ impl Mender<'_> {
 
     /// Why a value that looks like a short form is none.
     fn about_short_form(&self, mistake: &Mistake) -> Option<String> {
-        match &Vec::from_iter(mistake.steps.iter().map(String::as_str))[..] {
+        match &mistake.steps.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             ["expect", _] => {
                 let text = node_at(&self.tree, &mistake.steps)?.as_text()?;
                 Some(if text.contains(requirement::SIGN_STARTS) {

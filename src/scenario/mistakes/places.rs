@@ -49,7 +49,7 @@ pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<
 
 fn paths_below(root: &Shapes<'_>, start: &[String], names: &[&str], depth: usize) -> Vec<Vec<String>> {
     let found = below(root.at(start), names, depth);
-    Vec::from_iter(found.into_iter().map(|rest| [start, &rest].concat()))
+    found.into_iter().map(|rest| [start, &rest].concat()).collect()
 }
 
 /// The relative paths of the fields with one of these names, down to `depth` steps, the shortest first.

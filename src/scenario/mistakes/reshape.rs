@@ -149,7 +149,7 @@ fn words_meant<'a>(text: &str, allowed: impl Iterator<Item = &'a str>) -> impl I
 pub(super) fn untagged(node: &Node, shapes: &Shapes<'_>) -> Option<Node> {
     let Value::Map(entries) = &node.value else { return None };
     let object = |entries| Node::new(Value::Map(entries), node.origin.clone());
-    let without = |name: &str| Vec::from_iter(entries.iter().filter(|entry| entry.name != name).cloned());
+    let without = |name: &str| entries.iter().filter(|entry| entry.name != name).cloned().collect::<Vec<_>>();
     if let Some(Node { value: Value::Bool(is_on), origin }) = node.get("enabled") {
         return Some(if *is_on {
             object(without("enabled"))

@@ -29,7 +29,7 @@ pub(super) fn has_overlapping_writes(spec: &Spec, timeline: &Timeline<'_>) -> bo
         let key = step.action.operation()?.key.clone();
         Some((key, timeline.begin(at).earliest, at))
     };
-    let mut writes = Vec::from_iter(spec.script.iter().enumerate().filter_map(write));
+    let mut writes: Vec<_> = spec.script.iter().enumerate().filter_map(write).collect();
     sort::ascending(&mut writes);
     let timeout = Timing::of(spec).longest_put().unwrap_or(Span::MAX);
     writes.windows(2).any(|pair| {
@@ -69,7 +69,7 @@ impl Facts<'_> {
     /// Whether some client merges by keeping one sibling, or as if the values were of another type.
     pub(super) fn merges_drop_items(&self) -> bool {
         let of_groups = self.groups().filter(|group| group.writes()).map(|group| group.data);
-        let all = Vec::from_iter(of_groups.chain(self.operations().filter_map(updated_data)));
+        let all: Vec<_> = of_groups.chain(self.operations().filter_map(updated_data)).collect();
         all.iter().any(|data| matches!(data.merge(), MergeRule::SetNewest | MergeRule::CounterNewest))
             || all.windows(2).any(|pair| std::mem::discriminant(&pair[0]) != std::mem::discriminant(&pair[1]))
     }

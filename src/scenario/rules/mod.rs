@@ -214,7 +214,7 @@ fn missing_prefix(names: &NameTable, name: &str, clients_too: bool) -> Option<&'
 
 /// Says which nodes may become members, and how to get another.
 fn spare_advice(names: &NameTable) -> String {
-    let spares = Vec::from_iter(names.nodes.iter().filter(|node| !node.member).map(|node| node.name.as_str()));
+    let spares: Vec<_> = names.nodes.iter().filter(|node| !node.member).map(|node| node.name.as_str()).collect();
     let more = format!("`\"spares\": {}` in `cluster` adds one", spares.len() + 1);
     let known = if spares.is_empty() { String::new() } else { format!(" ({})", truncated_list(spares, 4)) };
     format!("a new member must be a spare node{known}, and {more}")

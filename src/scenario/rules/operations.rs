@@ -39,7 +39,7 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
         rules.fail(format!("{path}.mix"), "all weights are 0");
     }
     let weights = [get, update, remove, put, delete, write_then_read];
-    if let [only] = Vec::from_iter(weights.into_iter().filter(|weight| *weight > 0.0))[..]
+    if let [only] = weights.into_iter().filter(|weight| *weight > 0.0).collect::<Vec<_>>()[..]
         && only < 1.0
     {
         let text =

@@ -247,7 +247,7 @@ impl CustomFigure {
         parts: &Parts,
     ) -> Result<CustomFigure, OptionError> {
         let window = options.window.as_deref();
-        let names = Vec::from_iter(axes.iter().map(|(name, _)| *name));
+        let names: Vec<_> = axes.iter().map(|(name, _)| *name).collect();
         window.iter().try_for_each(|name| parts.check_window(name)).map_err(|error| ("window", error))?;
         let y = options.y.iter().map(|text| Plotted::parse(text, window, parts));
         let y: Vec<Plotted> = y.collect::<Result<_, _>>().map_err(|error| ("y", error))?;

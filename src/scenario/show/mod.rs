@@ -208,7 +208,7 @@ impl Shown {
             parts.check_window(&window).map_err(|error| ("y", error))?;
             self.records_tail = true;
         } else if !options.y.is_empty() {
-            let axes = Vec::from_iter(base.sweep.axes.iter().map(|axis| (&*axis.name, points_of(axis).len())));
+            let axes: Vec<_> = base.sweep.axes.iter().map(|axis| (&*axis.name, points_of(axis).len())).collect();
             let figure = CustomFigure::from_options(&options, &axes, parts)?;
             match figure.x {
                 Abscissa::Time => self.add_series(figure.queries(), parts, settings).map_err(|error| ("y", error))?,
@@ -314,7 +314,7 @@ fn check_point(base: &Spec, axis: &str, value: &str) -> Result<(), InputError> {
     let names = || base.sweep.axes.iter().map(|axis| &*axis.name);
     let found = base.sweep.axes.iter().find(|known| Some(&*known.name) == axis_called(axis, names()));
     let found = found.ok_or_else(|| InputError::unknown("axis", axis, names().map(written_name)))?;
-    let labels = Vec::from_iter(points_of(found).iter().map(|point| point.label()));
+    let labels: Vec<_> = points_of(found).iter().map(|point| point.label()).collect();
     if labels.iter().any(|label| same_label(label, value)) {
         Ok(())
     } else {

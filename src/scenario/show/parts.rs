@@ -109,7 +109,7 @@ impl Parts {
         let phases = if self.is_disturbed { &PHASES[..] } else { &[] };
         let phases = phases.iter().copied();
         let named = self.lasting_faults.iter().chain(&self.other_windows).map(String::as_str);
-        known("window", name, &Vec::from_iter(["all", "settle"].into_iter().chain(phases).chain(named)))
+        known("window", name, &["all", "settle"].into_iter().chain(phases).chain(named).collect::<Vec<_>>())
     }
 
     /// Fails if no setting has a part that the query names.

@@ -57,12 +57,12 @@ impl Chaos {
     pub(crate) fn unnamed_classes(tree: &Node) -> Option<String> {
         let chaos = tree.get("chaos")?;
         Chaos::USUAL.iter().find(|class| is_switched_on_in_file(chaos, class))?;
-        let unnamed = Vec::from_iter(Chaos::USUAL.into_iter().filter(|class| chaos.get(class).is_none()));
+        let unnamed: Vec<_> = Chaos::USUAL.into_iter().filter(|class| chaos.get(class).is_none()).collect();
         let named = [&Chaos::USUAL[..], &Chaos::ON_REQUEST]
             .concat()
             .into_iter()
             .filter(|class| is_switched_on_in_file(chaos, class));
-        let named = Vec::from_iter(named.map(|class| format!("{class:?}"))).join(", ");
+        let named = named.map(|class| format!("{class:?}")).collect::<Vec<_>>().join(", ");
         // Whoever gives a class its fields may take them for a model of real failures.
         let has_fields =
             Chaos::USUAL.iter().any(|class| chaos.get(class).is_some_and(|node| matches!(node.value, Value::Map(_))));

@@ -137,7 +137,7 @@ impl WriteTracker<'_> {
         if !write.is_acknowledged_by(read.began) {
             return Cause::NotAcknowledged;
         }
-        let overlap = Vec::from_iter(read.counted.iter().copied().filter(|node| write.counted.contains(node)));
+        let overlap: Vec<_> = read.counted.iter().copied().filter(|node| write.counted.contains(node)).collect();
         if let Some(loss) = overlap.iter().find_map(|node| self.loss_at(write, *node, read.answered_at(*node))) {
             return loss;
         }

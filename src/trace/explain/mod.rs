@@ -86,7 +86,7 @@ impl WriteTracker<'_> {
         if self.rival_of(delete).is_some_and(|rival| rival.began < delete.began) {
             return Some(self.explain_loss(delete));
         }
-        let mut events = Vec::from_iter(delete.nodes().map(|node| self.absence(delete, node, time)));
+        let mut events: Vec<_> = delete.nodes().map(|node| self.absence(delete, node, time)).collect();
         events.push(self.write_event(delete));
         let cause = "the tombstones were discarded while a replica still had the old value, which then spreads again";
         Some(Explanation::new(events, cause.into()))
@@ -143,7 +143,7 @@ impl WriteTracker<'_> {
 
     fn explain_missing_initial_value(&self, read: &Operation) -> Option<Explanation> {
         let losses = read.counted.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
-        let mut events = Vec::from_iter(losses.map(|(at, node)| (at, format!("{} loses its disk", self.name(node)))));
+        let mut events: Vec<_> = losses.map(|(at, node)| (at, format!("{} loses its disk", self.name(node)))).collect();
         events.push((read.ended_at(), format!("{}, and misses the initial value", self.clause(read))));
         let cause = "each replica that answered has lost the key's initial value, or has never held it";
         read.read.iter().all(|version| !version.is_initial()).then(|| Explanation::new(events, cause.into()))

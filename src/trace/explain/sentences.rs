@@ -27,7 +27,7 @@ impl WriteTracker<'_> {
     /// What each operation on the watched key has done, with the values, in the order in which they began.
     pub fn told(&self) -> Vec<String> {
         let told = self.all().filter(|operation| operation.id == parent_op(operation.id)).map(|first| {
-            let values = Vec::from_iter(first.read.iter().map(|version| self.names.value(version.value())));
+            let values: Vec<_> = first.read.iter().map(|version| self.names.value(version.value())).collect();
             let values = if values.is_empty() { "nothing".into() } else { with_and(values) };
             let Some(put) = self.all().find(|other| other.id != first.id && parent_op(other.id) == first.id) else {
                 let is_read = first.kind == OpKind::Get && first.outcome() == Some(Outcome::Ok);
@@ -49,7 +49,7 @@ impl WriteTracker<'_> {
 
     /// Why stand-ins have counted, if the coordinator has suspected owners.
     fn suspicions(&self, operation: &Operation) -> String {
-        let suspects = Vec::from_iter(operation.suspected.iter().map(|node| self.name(*node)));
+        let suspects: Vec<_> = operation.suspected.iter().map(|node| self.name(*node)).collect();
         match operation.coordinator {
             Some(node) if !suspects.is_empty() && operation.has_stand_in() => {
                 format!("; {} suspects {}", self.name(node), with_and(suspects))

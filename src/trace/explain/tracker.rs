@@ -267,7 +267,7 @@ impl<'a> WriteTracker<'a> {
         let Some(state) = nodes.get(node) else { return };
         let stored = state.versions(key).iter().map(|version| (operation_of(version.write()), None));
         let hints = state.hints().iter_key(key).map(|(at, hint)| (operation_of(hint.version.write()), Some(at.owner)));
-        let held = Vec::from_iter(stored.chain(hints));
+        let held: Vec<_> = stored.chain(hints).collect();
         let before = self.held.insert((key, node), held.clone()).unwrap_or_default();
         let mut new = held.iter().filter(|version| !before.contains(version));
         let winner = if matches!(gone, Fate::Destroyed(_)) { None } else { new.clone().next() };
@@ -359,7 +359,7 @@ impl<'a> WriteTracker<'a> {
         if disk == DiskFate::Lost {
             self.lost_disks.push(at);
         }
-        for key in Vec::from_iter(self.by_key.keys().copied()) {
+        for key in self.by_key.keys().copied().collect::<Vec<_>>() {
             self.poll(at, key, Fate::Destroyed(disk), nodes);
         }
     }

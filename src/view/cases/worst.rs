@@ -41,7 +41,7 @@ fn worst_group(sweep: &SummaryOfSweep) -> Option<String> {
 
 /// Describes the worst case, ranked by lost writes, then failures, stale reads and P99.
 fn worst(sweep: &SummaryOfSweep) -> Option<String> {
-    let all = Vec::from_iter(sweep.cases.iter().flat_map(|table| table.rows.iter().map(move |row| (table, row))));
+    let all: Vec<_> = sweep.cases.iter().flat_map(|table| table.rows.iter().map(move |row| (table, row))).collect();
     let has_faults = all.iter().any(|(_, row)| row.name != BASELINE);
     // `max` returns the last of equal items, so the order is reversed to get the first.
     let faults = all.iter().filter(|(_, row)| row.name != BASELINE || !has_faults).rev();

@@ -28,13 +28,15 @@ impl Report<'_> {
         let harm = |(what, runs): (&str, Vec<_>)| {
             self.harm_of_violation(what).filter(|harm| harm.runs_with >= runs.len() as u64)
         };
-        let asserted = Vec::from_iter(shown.filter_map(harm));
+        let asserted: Vec<_> = shown.filter_map(harm).collect();
         let others = self.worst_harms().filter(|harm| !asserted.contains(harm));
-        let mut others = Vec::from_iter(others.map(|harm| {
-            let healthy = if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
-            let first = format!("  {}{healthy}", amount(harm));
-            Vec::from_iter([first].into_iter().chain(cause_lines(harm)))
-        }));
+        let mut others: Vec<_> = others
+            .map(|harm| {
+                let healthy = if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
+                let first = format!("  {}{healthy}", amount(harm));
+                [first].into_iter().chain(cause_lines(harm)).collect::<Vec<_>>()
+            })
+            .collect();
         let verdicts = self.short_verdicts();
         let limits = self.coverage_limits();
         let screen = |others: &[Vec<String>]| {
@@ -187,7 +189,7 @@ impl Report<'_> {
                 }
             }
         }
-        let unpassed = Vec::from_iter(self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling)));
+        let unpassed: Vec<_> = self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling)).collect();
         for ruling in unpassed.iter().take(VIOLATIONS_SHOWN) {
             lines.extend(wrapped(
                 if ruling.decision.verdict() == Verdict::Broken { "✗ " } else { "? " },

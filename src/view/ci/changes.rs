@@ -14,7 +14,7 @@ pub(crate) fn markdown(changes: &Changes) -> String {
     page.paragraph(&heading(changes, 6));
     let (notable, quiet) = changed_and_unchanged_rows(changes);
     page.table(HEADER, notable.iter().map(|row| cells_with_sign(row)));
-    page.code(&Vec::from_iter(replays(&notable).take(3)).join("\n"));
+    page.code(&replays(&notable).take(3).collect::<Vec<_>>().join("\n"));
     changes.caveat().inspect(|text| page.paragraph(text));
     page.list(sentences(&changes.left_out).iter().chain(&changes.notes));
     if !quiet.is_empty() {

@@ -55,7 +55,7 @@ pub(crate) fn suite(report: &Report<'_>) -> Suite {
         let setting = if setting.is_empty() { String::new() } else { format!(" ({setting})") };
         (format!("{}{setting}", kind.key()), format!("in {runs_with} of {}", pluralize(*runs, "run")))
     };
-    let mut properties = Vec::from_iter(report.harms.iter().map(property));
+    let mut properties: Vec<_> = report.harms.iter().map(property).collect();
     if report.has_added_faults {
         properties.push(("faults_added".into(), ADDED_FAULTS.into()));
     }
@@ -79,7 +79,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
     page.code(&report.explanation_lines().join("\n"));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
-    page.test_commands(&Vec::from_iter(report.test_commands().into_iter().map(|(_, command)| command)));
+    page.test_commands(&report.test_commands().into_iter().map(|(_, command)| command).collect::<Vec<_>>());
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
     page.collapsible("Commands, and the faults that were tried", |page| {
         page.code(&(report.survey_text() + &crate::view::check_wording::last_line(report.seeds)))

@@ -49,7 +49,7 @@ impl Markdown {
 
     /// A table of the cases that did not pass, the violated ones first.
     pub fn problems(&mut self, cases: &[TestCase]) {
-        let mut open = Vec::from_iter(cases.iter().filter_map(|case| Some((case.status?, case))));
+        let mut open: Vec<_> = cases.iter().filter_map(|case| Some((case.status?, case))).collect();
         open.retain(|(status, _)| *status != Status::Passed);
         open.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
         let row = |(status, case): (Status, &TestCase)| {
@@ -129,7 +129,7 @@ pub(in crate::view) fn line(text: &str) -> String {
 pub(in crate::view) fn literal(text: &str, pipe: &str) -> String {
     let text = escape_control_chars(text);
     let (kept, rest) = text.split_at(text.char_indices().nth(TEXT_MAX).map_or(text.len(), |(end, _)| end));
-    Vec::from_iter(kept.split_whitespace().map(|word| literal_word(pipe, word))).join(" ")
+    kept.split_whitespace().map(|word| literal_word(pipe, word)).collect::<Vec<_>>().join(" ")
         + if rest.is_empty() { "" } else { " …" }
 }
 

@@ -83,7 +83,7 @@ impl Report<'_> {
             page.code(&self.repeats.join("\n"));
         }
         let caveats = Caveats { left_out: omissions::sentences(&self.summary.omissions()), ..self.caveats() };
-        let mut notes = Vec::from_iter(caveats.affecting_answer().cloned());
+        let mut notes: Vec<_> = caveats.affecting_answer().cloned().collect();
         if !has_verdict {
             notes.push(self.verdict(&cases));
         }
@@ -195,7 +195,7 @@ impl Report<'_> {
                 });
                 let is_shown =
                     |setting| !self.is_choice || sweep.answer.iter().any(|answer| answer.best.contains(&setting));
-                let mut seen = Vec::from_iter(headline.chain(others).filter(|(_, setting, _)| is_shown(*setting)));
+                let mut seen: Vec<_> = headline.chain(others).filter(|(_, setting, _)| is_shown(*setting)).collect();
                 seen.sort();
                 seen.iter()
                     .map(|(kind, at, text)| (in_setting(kind.words(), sweep, *at), in_setting(text, sweep, *at)))

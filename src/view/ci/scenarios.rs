@@ -225,7 +225,7 @@ impl ScenarioReport {
         // A scenario that passes may still lose writes.
         let is_seen =
             |harm: &&str| suite.cases.iter().any(|case| case.name.starts_with(&TestCase::harm(harm, "").name));
-        let harms = Vec::from_iter(CheckHarmKind::ALL.into_iter().map(CheckHarmKind::words).filter(is_seen));
+        let harms: Vec<_> = CheckHarmKind::ALL.into_iter().map(CheckHarmKind::words).filter(is_seen).collect();
         let verdict = match status {
             Status::Passed if !harms.is_empty() => {
                 format!("{verdict}; seen: {}", truncated_list(harms.iter().copied(), 2))
@@ -321,7 +321,7 @@ impl SuiteReport {
     }
 
     pub fn junit(&self) -> String {
-        junit::document(&Vec::from_iter(self.0.iter().map(|report| &report.junit)))
+        junit::document(&self.0.iter().map(|report| &report.junit).collect::<Vec<_>>())
     }
 
     /// A table, and the reports of the scenarios that did not pass. The worst come first, since the output may be

@@ -116,7 +116,7 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     }
     criteria.extend(bound_criteria(drawn, bounds, None));
     if !settings.are_quorums {
-        let bounded = Vec::from_iter(bounds.iter().filter_map(|bound| Metric::from_column(bound.metric.as_ref()?)));
+        let bounded: Vec<_> = bounds.iter().filter_map(|bound| Metric::from_column(bound.metric.as_ref()?)).collect();
         for column in settings.files.values.mechanisms.iter().filter(|column| column.is_about_recovery()) {
             if bounded.iter().all(|metric| metric.to_string() != column.of) {
                 criteria.extend(named_criterion(settings, drawn, column));
@@ -240,7 +240,7 @@ fn bound_criteria(drawn: &[&Setting], bounds: &[Bound], concern: Option<Concern>
 
 /// The columns that the screen has beside what the clients saw: those that were asked for, and the mechanisms.
 fn named_columns(sweep: &SummaryOfSweep) -> Vec<&StoredColumn> {
-    let mut columns = Vec::from_iter(sweep.columns.iter().filter(|column| column.asked && !column.is_hidden));
+    let mut columns: Vec<_> = sweep.columns.iter().filter(|column| column.asked && !column.is_hidden).collect();
     if !sweep.has_show || columns.is_empty() {
         for column in &sweep.mechanisms {
             if columns.iter().all(|known| known.query() != column.query()) {
@@ -320,9 +320,8 @@ fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, concern:
     let window = settings.latency_window();
     let percentile = tail(settings, op, window, false)?;
     let metric = percentile.column();
-    let cells = Vec::from_iter(
-        drawn.iter().map(|setting| bar(&setting.column(&metric, window), &|ms| with_unit(ms, Unit::Ms))),
-    );
+    let cells: Vec<_> =
+        drawn.iter().map(|setting| bar(&setting.column(&metric, window), &|ms| with_unit(ms, Unit::Ms))).collect();
     let details = vec![format!("{} {}", percentile.label(""), window_words(window))];
     let column =
         Column { title: concern.title(), details, bounds: Vec::new(), bar_max: full_bar(&cells, None, Unit::Ms) };
@@ -347,8 +346,8 @@ fn stored_column_criterion(
         _ => return None,
     };
     let number = |value: f64| if unit == Unit::Fraction { share_text(value) } else { with_unit(value, unit) };
-    let cells =
-        Vec::from_iter(drawn.iter().map(|setting| bar(&settings.files.values.cell(stored, setting.number), &number)));
+    let cells: Vec<_> =
+        drawn.iter().map(|setting| bar(&settings.files.values.cell(stored, setting.number), &number)).collect();
     let most = full_bar(&cells, None, unit);
     let column = Column { title: concern.title(), details: vec![detail], bounds: Vec::new(), bar_max: most };
     Some(Criterion { column, cells, source: Source::Pooled, is_latency: unit == Unit::Ms, complaint: String::new() })
@@ -438,7 +437,7 @@ impl Display {
 }
 
 fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, concern: Option<Concern>) -> Option<Criterion> {
-    let fits = Vec::from_iter(drawn.iter().map(|setting| setting.fit.as_ref()?.bounds.get(at)));
+    let fits: Vec<_> = drawn.iter().map(|setting| setting.fit.as_ref()?.bounds.get(at)).collect();
     let is_zero_everywhere =
         fits.iter().all(|fit| fit.is_some_and(|fit| fit.fit != Fit::Fails && fit.value == Some(0.0)));
     if matches!(concern, None | Some(Concern::Harm(HarmKind::LostWrites))) && bound.is_upper && is_zero_everywhere {

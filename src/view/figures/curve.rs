@@ -73,7 +73,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
     let mut lines = Lines { load, lines: Vec::new(), has_bands: settings.seeds.0 >= SEEDS_MIN as u64 };
     for line_name in line_names.iter().take(LINES_MAX) {
         let members = settings.list.iter().zip(&names).filter(|(_, name)| *name == line_name);
-        let members = Vec::from_iter(members.map(|(setting, _)| setting));
+        let members: Vec<_> = members.map(|(setting, _)| setting).collect();
         lines.lines.push((line_name.clone(), settings.style_on(members[0], &others), members));
     }
 

@@ -36,7 +36,7 @@ fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
     }
     notes.extend(abbreviation_note(&file.settings));
     let sides = [Parameter::R, Parameter::W];
-    let panels = Vec::from_iter(sides.into_iter().filter_map(|side| panel(&healthy, &faults, side, &mut notes)));
+    let panels: Vec<_> = sides.into_iter().filter_map(|side| panel(&healthy, &faults, side, &mut notes)).collect();
     if panels.is_empty() {
         return None;
     }
@@ -80,8 +80,8 @@ fn abbreviation(level: &str) -> Option<String> {
 
 fn abbreviation_note(settings: &[&Setting]) -> Option<String> {
     let levels = distinct(settings.iter().flat_map(|setting| &setting.levels).map(String::as_str));
-    let meanings =
-        Vec::from_iter(levels.iter().filter_map(|level| Some(format!("{} is {level}", abbreviation(level)?))));
+    let meanings: Vec<_> =
+        levels.iter().filter_map(|level| Some(format!("{} is {level}", abbreviation(level)?))).collect();
     if meanings.is_empty() { None } else { Some(meanings.join(", ") + ".") }
 }
 

@@ -27,7 +27,7 @@ fn figure(name: &str, title: String, about: String, panels: Vec<Panel>, notes: V
 /// The latency figure of one run, with all kinds of operations.
 pub fn of_run(run: &RunFiles) -> Option<Figure> {
     let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
-        let points = Vec::from_iter(run.tail(op).into_iter().map(|[x, y]| Point { x, y, ..Point::default() }));
+        let points: Vec<_> = run.tail(op).into_iter().map(|[x, y]| Point { x, y, ..Point::default() }).collect();
         if points.is_empty() {
             return None;
         }
@@ -58,7 +58,7 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
         }
         // Failures rank last. Otherwise a setting whose slow requests fail would look fastest.
         let point = |&[x, slower]: &[f64; 2]| Point { x, y: failed + (1.0 - failed) * slower, ..setting.point() };
-        let points = Vec::from_iter(tails[setting.number].iter().map(point));
+        let points: Vec<_> = tails[setting.number].iter().map(point).collect();
         if !points.is_empty() {
             curves.push(Curve { setting, points });
         }
@@ -120,7 +120,7 @@ fn panels_in_order(settings: &Settings, curves: &[Curve], y: &Axis, notes: &mut 
 
 /// A colour for each value of `by`, or else of the last axis, and a panel for each N, or else for each value of another axis.
 fn panels_by_axis(settings: &Settings, curves: &[Curve], by: &str, y: &Axis, notes: &mut Vec<String>) -> Vec<Panel> {
-    let mut axes = Vec::from_iter(settings.axes.iter().map(String::as_str));
+    let mut axes: Vec<_> = settings.axes.iter().map(String::as_str).collect();
     let color_axis = if axes.contains(&by) { by } else { axes[axes.len() - 1] };
     axes.retain(|axis| *axis != color_axis);
     let n = super::levels::Parameter::N.axis(settings);

@@ -217,7 +217,7 @@ impl Latencies {
         for &side in sides {
             let column = self.of(side).column();
             let lacks = |setting: &&&Setting| self.tail(setting, side).is_none_or(|cell| cell.size().is_none());
-            let labels = Vec::from_iter(drawn.iter().filter(lacks).map(|setting| settings.label(setting)));
+            let labels: Vec<_> = drawn.iter().filter(lacks).map(|setting| settings.label(setting)).collect();
             let which = if labels.len() == drawn.len() { "all settings".into() } else { listed(&labels) };
             notes.extend(labels.first().map(|_| {
                 format!("No latency, because there are too few samples for the {}: {which}.", metric_words(&column))

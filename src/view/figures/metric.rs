@@ -84,7 +84,7 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
     let y = settings.as_axis()?;
     let number = Plotted::named(column, &[]).ok()?;
     let metric = number.metric()?;
-    let all = Vec::from_iter(settings.list.iter().map(|setting| (setting, setting.cell(metric.clone(), "all"))));
+    let all: Vec<_> = settings.list.iter().map(|setting| (setting, setting.cell(metric.clone(), "all"))).collect();
     let mut points = Vec::new();
     for (row, (setting, cell)) in all.iter().enumerate() {
         let point = Point { y: row as f64, ..setting.point() };
@@ -96,7 +96,7 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
             points.push(Point { x, x_interval, label: Some(metric_bar(cell, number.unit()).text), ..point });
         }
     }
-    let dots = Vec::from_iter(points.iter().filter(|point| point.x.is_finite()));
+    let dots: Vec<_> = points.iter().filter(|point| point.x.is_finite()).collect();
     if dots.is_empty() && !all.iter().any(|(_, cell)| cell.value == Err(Gap::Failures)) {
         return None;
     }
@@ -258,7 +258,7 @@ pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     let queries = leading.filter_map(|column| column.query()).filter(|query| query.narrow == Default::default());
     let longest = longest_numeric_axis(settings);
     let figures = queries.filter_map(|query| of_column(settings, &query.metric.column(), longest.as_deref()));
-    let mut figures = Vec::from_iter(figures.take(LEADING_FIGURES_MAX));
+    let mut figures: Vec<_> = figures.take(LEADING_FIGURES_MAX).collect();
     // The cost of repair must not lead without its benefit.
     if let Some(column) = recovery_column(settings)
         && let Some(recovery) = of_column(settings, &column, longest.as_deref())

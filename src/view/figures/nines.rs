@@ -55,7 +55,7 @@ fn risk_figure(scenario: &str, rows: &[SettingRisks], along: usize, labels: &[St
 
 fn line_name(row: &SettingRisks, axes: &[usize]) -> String {
     let values = axes.iter().map(|&axis| &row.values[axis]);
-    Vec::from_iter(values.map(|(axis, value)| value_label(axis, value))).join(", ")
+    values.map(|(axis, value)| value_label(axis, value)).collect::<Vec<_>>().join(", ")
 }
 
 /// The risk and the title of each panel. Risks that are equal in all rows share one.

@@ -53,7 +53,7 @@ pub fn files<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<Stages<'a>> {
 fn file<'a>(settings: &'a Settings<'a>, group: &Group<'a>, fault_axis: Option<&str>, name: String) -> Stages<'a> {
     let sweep = &settings.files.values;
     let mut rows = rows(&sweep.outcomes, group, fault_axis);
-    let drawn = Vec::from_iter(rows.iter().flat_map(Stage::outcomes));
+    let drawn: Vec<_> = rows.iter().flat_map(Stage::outcomes).collect();
     let stats = percentiles(settings, &drawn);
     for row in &mut rows {
         row.stats = stats;
@@ -107,8 +107,8 @@ fn rows<'a>(table: &'a [Outcome], group: &Group<'a>, fault_axis: Option<&str>) -
     };
     if let Some(axis) = fault_axis {
         for value in super::common::distinct(group.settings.iter().map(|setting| setting.value(axis))) {
-            let settings =
-                Vec::from_iter(group.settings.iter().copied().filter(|setting| setting.value(axis) == value));
+            let settings: Vec<_> =
+                group.settings.iter().copied().filter(|setting| setting.value(axis) == value).collect();
             let label = value_label(axis, &value);
             if is_healthy(table, settings[0]) {
                 add(label, &settings, Window::Before);

@@ -47,7 +47,7 @@ impl Plotted {
     /// A short label for its line, such as `get P99.9`.
     pub(super) fn line_label(&self) -> String {
         let path = self.metric().map_or(self.column.clone(), Metric::to_string);
-        let [op, kind @ ("latency" | "latency_ok"), ref stat @ ..] = Vec::from_iter(path.splitn(3, '.'))[..] else {
+        let [op, kind @ ("latency" | "latency_ok"), ref stat @ ..] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
             return self.label();
         };
         let stat = Percentile::of_metric(&path).map_or(stat.concat(), |percentile| percentile.lines("").remove(0));

@@ -114,7 +114,7 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
     kinds.retain(|&kind| {
         all.iter().filter_map(|setting| setting.harm(kind)).any(|harm| harm.total > 0 || kind == HarmKind::StaleReads)
     });
-    let failures = Vec::from_iter(all.iter().filter_map(|setting| worst_failures(setting)));
+    let failures: Vec<_> = all.iter().filter_map(|setting| worst_failures(setting)).collect();
     let mut notes = latencies.notes(settings, all, &[Parameter::R, Parameter::W]);
     notes.push(margin_note());
     let mut sections: Vec<Section> = Vec::new();
@@ -169,7 +169,7 @@ fn side(settings: &[&Setting], parameter: Parameter, operation: &str, margins: O
     if let Some(measures) = margins {
         for (_, members) in parameter.split(settings) {
             let tails = members.iter().filter_map(|setting| measures.tail(setting, parameter));
-            let known = Vec::from_iter(tails.filter(|cell| cell.size().is_some()));
+            let known: Vec<_> = tails.filter(|cell| cell.size().is_some()).collect();
             side.margin.push(margin(&known));
         }
     }
@@ -184,7 +184,7 @@ fn margin(tails: &[Cell]) -> String {
             if tails.iter().all(|tail| tail.failures().is_some()) { "" } else { "up to " }
         );
     }
-    let times = Vec::from_iter(tails.iter().filter_map(|tail| tail.value.ok()));
+    let times: Vec<_> = tails.iter().filter_map(|tail| tail.value.ok()).collect();
     match [f64::min, f64::max].map(|end| times.iter().copied().reduce(end)) {
         [Some(least), Some(most)] if most > SIMILAR * least => format!("{}–{}", two_digits(least), two_digits(most)),
         [Some(_), _] => two_digits(median(&times)),
@@ -235,7 +235,7 @@ fn failures_cell(setting: &Setting) -> GridCell {
 
 fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<LegendEntry> {
     let grids = sections.iter().flat_map(|section| &section.grids);
-    let cells = Vec::from_iter(grids.flat_map(|grid| &grid.cells).flatten().flatten());
+    let cells: Vec<_> = grids.flat_map(|grid| &grid.cells).flatten().flatten().collect();
     let rule = if has_named_levels(settings) { "reads and writes always overlap" } else { "R+W>N" };
     let overlap = match cells.iter().filter(|cell| cell.is_past_boundary).count() {
         0 => LegendSymbol::None.with_label("in every cell, a read may miss a write's replicas"),

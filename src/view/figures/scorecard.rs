@@ -95,7 +95,7 @@ fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec
         notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());
     }
 
-    let losses = Vec::from_iter(drawn.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites)));
+    let losses: Vec<_> = drawn.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites)).collect();
     let has_lost = losses.iter().any(|harm| harm.total > 0);
     let shown = if has_lost { &HarmKind::ALL[..] } else { &[HarmKind::StaleReads] };
     notes.extend(never_note(drawn, shown));

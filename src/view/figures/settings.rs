@@ -158,7 +158,7 @@ fn quorum(setting: &SettingOfSweep, levels: &[String; 3]) -> [String; 3] {
 
 /// What figures name lines by besides the axes: the R and W that clients use, and `N/R/W`.
 fn quorum_dimensions(all: &[Setting]) -> Vec<(String, Vec<String>)> {
-    let triples = Vec::from_iter(all.iter().map(|setting| setting.quorum.join("/")));
+    let triples: Vec<_> = all.iter().map(|setting| setting.quorum.join("/")).collect();
     let all = Vec::from_iter(all);
     let levels = [Parameter::R, Parameter::W].map(|parameter| (parameter.letter().into(), parameter.values(&all)));
     levels.into_iter().chain([(QUORUMS.into(), distinct(triples.iter().map(String::as_str)))]).collect()
@@ -326,7 +326,7 @@ impl<'a> Settings<'a> {
         if self.are_quorums {
             return self.axis_title();
         }
-        Vec::from_iter(self.axes.iter().map(|axis| qualified_axis_name(&self.numbers, axis))).join(", ")
+        self.axes.iter().map(|axis| qualified_axis_name(&self.numbers, axis)).collect::<Vec<_>>().join(", ")
     }
 
     /// The label of a setting: `3/1/2`, or its values on the axes that vary.
@@ -363,7 +363,7 @@ impl<'a> Settings<'a> {
 
     /// The style of the line that has a setting's values on `axes`.
     pub(super) fn style_on(&self, setting: &Setting, axes: &[String]) -> usize {
-        self.styles.of(&Vec::from_iter(axes.iter().map(|axis| (axis.as_str(), setting.value(axis)))))
+        self.styles.of(&axes.iter().map(|axis| (axis.as_str(), setting.value(axis))).collect::<Vec<_>>())
     }
 
     /// The subtitle of a figure that is labelled with settings.
@@ -401,11 +401,10 @@ impl<'a> Settings<'a> {
 
     /// Describes the points and intervals of some numbers of one metric.
     pub(super) fn description<'r>(&self, numbers: impl IntoIterator<Item = &'r Cell>) -> String {
-        let known = Vec::from_iter(
-            numbers
-                .into_iter()
-                .filter(|cell| !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)) && self.seeds.1 > 1),
-        );
+        let known: Vec<_> = numbers
+            .into_iter()
+            .filter(|cell| !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)) && self.seeds.1 > 1)
+            .collect();
         match known.iter().map(|cell| (cell.statistic, cell.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
             Some((Statistic::Pooled, false)) => "Pooled over the seeds.".into(),

@@ -44,7 +44,7 @@ impl Styles {
         let mut pools = Vec::<Vec<String>>::new();
         let mut first_labels = Vec::new();
         for (name, values) in axes.chain(derived).chain(of_runs) {
-            let mut labels = Vec::from_iter(values.iter().map(|value| label(&name, value)));
+            let mut labels: Vec<_> = values.iter().map(|value| label(&name, value)).collect();
             first_labels.extend(labels.first().map(|first| (name, first.clone())));
             let known = std::collections::BTreeSet::from_iter(labels.clone());
             let joined = pools.extract_if(.., |pool| pool.iter().any(|label| known.contains(label)));
@@ -65,7 +65,7 @@ impl Styles {
                     && figure.kind().is_ok_and(|kind| kind == Kind::Marks || kind == Kind::Bars && figure.x.is_some())
             })
             .flat_map(|figure| &figure.y);
-        let metrics = Vec::from_iter(shared.filter_map(|name| Some(Plotted::named(name, &[]).ok()?.line_label())));
+        let metrics: Vec<_> = shared.filter_map(|name| Some(Plotted::named(name, &[]).ok()?.line_label())).collect();
         Styles { dimensions, by_label, metrics: distinct(metrics.iter().map(String::as_str)) }
     }
 

@@ -67,7 +67,7 @@ fn add_band_bars(figure: &mut StackedBarChart, breakdowns: &[&LatencyBreakdown])
     let components = add_layers(figure, breakdowns.iter().flat_map(|breakdown| &breakdown.bands));
 
     for breakdown in breakdowns {
-        let mut bars = Vec::from_iter((0..most_bands.len()).map(|index| bar(breakdown, index, &components)));
+        let mut bars: Vec<_> = (0..most_bands.len()).map(|index| bar(breakdown, index, &components)).collect();
         for slower in bars.iter_mut().skip(1) {
             slower.warning.clear();
         }
@@ -83,7 +83,7 @@ fn add_setting_bars(figure: &mut StackedBarChart, settings: &Settings<'_>, opera
     for setting in drawn {
         figure.rows.push(StackRow { label: settings.label(setting), setting: Some(setting.number as u64) });
     }
-    let bands = Vec::from_iter(operations.iter().flat_map(|breakdowns| compared_bands(breakdowns)));
+    let bands: Vec<_> = operations.iter().flat_map(|breakdowns| compared_bands(breakdowns)).collect();
     let components = add_layers(figure, bands.iter().copied());
     if let Some(fewest) = bands.iter().map(|band| band.operations).min() {
         figure.notes.push(format!("Requests in each bar: {} or more.", with_commas(fewest)));

@@ -75,9 +75,10 @@ fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
         let by_n = Parameter::N.split(&stage.settings);
         let builder =
             PanelBuilder { styles: &settings.styles, measures: stage, all: &file.settings, flags_failures: false };
-        let panels = Vec::from_iter(
-            by_n.iter().flat_map(|(_, members)| builder.panels(members, &sides, &members[0].stored.n_label())),
-        );
+        let panels: Vec<_> = by_n
+            .iter()
+            .flat_map(|(_, members)| builder.panels(members, &sides, &members[0].stored.n_label()))
+            .collect();
         rows.push(PanelRow { title: stage.title.clone(), panels });
     }
 
@@ -163,7 +164,7 @@ fn frame(
     let mut x_axes = Vec::new();
     for (number, mut label) in x_labels.into_iter().enumerate() {
         let dots = panels.clone().filter(|panel| panel.x_axis_index == number).flat_map(Facet::dots);
-        let latencies = Vec::from_iter(dots.map(|dot| dot.point.x));
+        let latencies: Vec<_> = dots.map(|dot| dot.point.x).collect();
         if latencies.contains(&f64::INFINITY) {
             label += ", or share that fails";
         }
@@ -246,7 +247,7 @@ impl PanelBuilder<'_> {
         for (value, members) in raised.split(settings) {
             let (failing, members): (Vec<_>, Vec<_>) =
                 members.into_iter().partition(|setting| tail(setting).is_some_and(|cell| cell.failures().is_some()));
-            let times = Vec::from_iter(members.iter().filter_map(|setting| tail(setting)?.value.ok()));
+            let times: Vec<_> = members.iter().filter_map(|setting| tail(setting)?.value.ok()).collect();
             let label = if self.flags_failures && members.iter().all(has_many_failures) {
                 format!("{value}†")
             } else {
@@ -255,7 +256,7 @@ impl PanelBuilder<'_> {
             if !times.is_empty() {
                 steps.push((Guide { x: median(&times), label, tick_label: String::new() }, members));
             }
-            let foot = foot(&Vec::from_iter(failing.iter().filter_map(|setting| tail(setting)?.failures())));
+            let foot = foot(&failing.iter().filter_map(|setting| tail(setting)?.failures()).collect::<Vec<_>>());
             if let Some(foot) = foot {
                 beyond.push((Guide { x: f64::INFINITY, label: value, tick_label: foot }, failing));
             }

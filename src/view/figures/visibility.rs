@@ -210,7 +210,7 @@ fn lines(rows: &[facets::PanelRow]) -> impl Iterator<Item = &Line> {
 /// A row for each N, a panel for each W and a line for each R. Without such axes, a panel has the next few settings.
 fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: LineKind) -> Vec<facets::PanelRow> {
     let has_curve = |setting: &&Setting| curves.get(&setting.number).is_some_and(|dots| !dots.is_empty());
-    let drawn = Vec::from_iter(settings.list.iter().filter(has_curve));
+    let drawn: Vec<_> = settings.list.iter().filter(has_curve).collect();
     let groups = levels::groups(settings);
     if groups.is_empty() {
         return drawn.chunks(LINES_MAX).map(|members| plain_row(settings, members, curves, stroke)).collect();
@@ -268,7 +268,7 @@ fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<LegendEntry> {
             continue;
         }
 
-        let labels = Vec::from_iter(members.iter().map(|setting| settings.label(setting)));
+        let labels: Vec<_> = members.iter().map(|setting| settings.label(setting)).collect();
         let does_overlap_decide =
             members.iter().all(|setting| setting.overlaps()) && !others.iter().any(|setting| setting.overlaps());
         let which = if does_overlap_decide {

@@ -88,7 +88,7 @@ impl<'a> Layout<'a> {
 
     /// Adds the columns of each window, and the legend for them.
     fn add_windows(&self, sheet: &mut Sheet) {
-        let shown = Vec::from_iter(self.windows.iter().flat_map(|window| self.outcomes(*window)));
+        let shown: Vec<_> = self.windows.iter().flat_map(|window| self.outcomes(*window)).collect();
         let mut all_measures = Vec::new();
         let mut note_on_unchanged = None;
         for &window in &self.windows {
@@ -123,7 +123,7 @@ impl<'a> Layout<'a> {
         let table = &self.sweep.outcomes;
         let listed = self.clients.names(&[window]);
         let is_listed = |outcome: &&Outcome| outcome.window == window && listed.contains(&outcome.clients.as_str());
-        let outcomes = Vec::from_iter(table.iter().filter(is_listed));
+        let outcomes: Vec<_> = table.iter().filter(is_listed).collect();
         let mut classes = measure::classes(&outcomes);
         classes
             .retain(|class| outcomes.iter().all(|outcome| evidence::are_latencies_as_before(table, outcome, *class)));

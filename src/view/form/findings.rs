@@ -197,7 +197,7 @@ impl Totals<'_> {
             [] => format!("{sentence}{runs}."),
             [(_, cause)] => format!("{sentence}{cause}{runs}."),
             _ => {
-                let phrases = Vec::from_iter(causes.iter().map(|(count, cause)| format!("{count}{cause}")));
+                let phrases: Vec<_> = causes.iter().map(|(count, cause)| format!("{count}{cause}")).collect();
                 format!("{sentence}{runs}: {}.", phrases.join(", "))
             }
         }
@@ -259,7 +259,7 @@ impl<'a> Evidence<'a> {
         let reason = if seems_contradicted { format!(" ({LOST_IS_NOT_STALE})") } else { String::new() };
 
         let noun = |kind: HarmKind| if kind == HarmKind::FailedOperations { "failures" } else { kind.words() };
-        let nouns = Vec::from_iter(unseen.into_iter().map(noun));
+        let nouns: Vec<_> = unseen.into_iter().map(noun).collect();
         Some(match nouns.split_last()? {
             (only, []) => format!("No {only}{ending}{reason}."),
             (last, others) => format!("No {} or {last}{ending}{reason}.", others.join(", ")),

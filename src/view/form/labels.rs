@@ -148,7 +148,7 @@ impl Label<'_> {
             Label::Verdict => String::new(),
             Label::Number => "#".into(),
             Label::Axis(name) => written_name(name).into(),
-            Label::Quorums(quorums) => Vec::from_iter(quorums.iter().map(|quorum| quorum.letter())).join("/"),
+            Label::Quorums(quorums) => quorums.iter().map(|quorum| quorum.letter()).collect::<Vec<_>>().join("/"),
             Label::Seeds => "seeds".into(),
         }
     }
@@ -161,7 +161,7 @@ impl Label<'_> {
             },
             Label::Number => setting.setting.to_string(),
             Label::Axis(name) => setting.values.get(name).cloned().unwrap_or_default(),
-            Label::Quorums(quorums) => Vec::from_iter(quorums.iter().map(|quorum| quorum.value(setting))).join("/"),
+            Label::Quorums(quorums) => quorums.iter().map(|quorum| quorum.value(setting)).collect::<Vec<_>>().join("/"),
             Label::Seeds => setting.runs.to_string(),
         }
     }

@@ -19,7 +19,7 @@ pub(in crate::view) const CALM: &str = "after: no harm seen, P50 and P99 within 
 
 /// Stands for the latencies of some operations in `after`.
 pub(super) fn as_before(classes: &[OpClass]) -> String {
-    let operations = Vec::from_iter(classes.iter().map(|class| class_word(*class) + "s"));
+    let operations: Vec<_> = classes.iter().map(|class| class_word(*class) + "s").collect();
     format!("after: P50 and P99 of {} within 10% of before", operations.join(" and "))
 }
 
@@ -106,7 +106,7 @@ pub(in crate::view) fn despite_overlap(sweep: &SummaryOfSweep) -> Option<String>
     let lacking = guarantees.find(|guarantee| guarantee.property == property && !guarantee.guaranteed)?;
 
     // The runs do not tell which of the reasons was at work.
-    let mut reasons = Vec::from_iter(lacking.reasons.iter().map(|reason| reason.text.as_str()));
+    let mut reasons: Vec<_> = lacking.reasons.iter().map(|reason| reason.text.as_str()).collect();
     if reasons.is_empty() {
         reasons.push(&lacking.because);
     }
@@ -135,7 +135,7 @@ pub(super) fn seeds_note(sweep: &SummaryOfSweep, runs: usize) -> Option<String> 
 /// Says why a run has no column for P99.9. How to get more gets depends on its clients and its script.
 pub(super) fn p999_in_run(table: &[Outcome]) -> Option<String> {
     let outcomes = table.iter().filter(|outcome| outcome.is_of_all_clients());
-    let values = Vec::from_iter(outcomes.map(|outcome| outcome.latency(GETS, Stat::P999).value));
+    let values: Vec<_> = outcomes.map(|outcome| outcome.latency(GETS, Stat::P999).value).collect();
     let is_missing = values.contains(&Err(Gap::TooFewSamples)) && values.iter().all(Result::is_err);
     is_missing.then(|| "P99.9 needs 10,000 gets".into())
 }

@@ -171,7 +171,7 @@ impl Measure {
     }
 
     fn queries(self, rows: &[RowSource<'_>]) -> Vec<Query> {
-        let outcomes = Vec::from_iter(rows.iter().filter_map(RowSource::outcome));
+        let outcomes: Vec<_> = rows.iter().filter_map(RowSource::outcome).collect();
         let mut queries = Vec::new();
         for outcome in &outcomes {
             for metric in self.metrics(outcome.window, &outcomes) {
@@ -192,7 +192,7 @@ impl Measure {
             Measure::Failed(class) => vec![class.success_metric()],
             Measure::Stale => vec![Metric::StaleFraction, Metric::StaleReads],
             Measure::Latency(class, stat) => {
-                let mut metrics = Vec::from_iter(class.single_op().map(|op| Metric::LatencyOk(op, stat)));
+                let mut metrics: Vec<_> = class.single_op().map(|op| Metric::LatencyOk(op, stat)).collect();
                 let in_window = outcomes.iter().filter(|outcome| outcome.window == window);
                 if in_window.filter_map(|outcome| outcome.of(class)).all(|operations| operations.failed == 0) {
                     metrics.push(class.latency_metric(stat));

@@ -132,11 +132,11 @@ pub(super) fn sentence(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<St
     if !occurs(sweep, kind) {
         return None;
     }
-    let mut totals = Vec::from_iter(sweep.settings.iter().map(|setting| Total::new(sweep, setting, kind)));
+    let mut totals: Vec<_> = sweep.settings.iter().map(|setting| Total::new(sweep, setting, kind)).collect();
     totals.retain(|total| total.events > 0);
     totals.sort_by(|a, b| b.mean().total_cmp(&a.mean()));
 
-    let phrases = Vec::from_iter(totals.iter().map(Total::with_setting));
+    let phrases: Vec<_> = totals.iter().map(Total::with_setting).collect();
     let letters: usize = phrases.iter().take(NAMED_MAX).map(String::len).sum();
     let named =
         truncated_list(phrases.iter().map(String::as_str), if letters > NAMES_LETTERS_MAX { 1 } else { NAMED_MAX });

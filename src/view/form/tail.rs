@@ -120,7 +120,7 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
 
 /// One extreme operation can dominate a mean, so this sentence counts operations instead.
 fn largest_components(band: &LatencyBand, noun: &str) -> Option<String> {
-    let mut times = Vec::from_iter(band.components.iter().filter(|time| time.largest_in > 0));
+    let mut times: Vec<_> = band.components.iter().filter(|time| time.largest_in > 0).collect();
     sort::by_key(&mut times, |time| Reverse(time.largest_in));
     let (first, others) = times.split_first()?;
 
@@ -134,7 +134,7 @@ fn settings_table(sweep: &SummaryOfSweep, breakdowns: &[&LatencyBreakdown]) -> T
     let noun = operation_noun(breakdowns[0]);
     let suffix = window_suffix(&breakdowns[0].window);
     let band_index = common_band(breakdowns);
-    let bands = Vec::from_iter(breakdowns.iter().map(|breakdown| breakdown.bands.get(band_index)));
+    let bands: Vec<_> = breakdowns.iter().map(|breakdown| breakdown.bands.get(band_index)).collect();
     let mut table = TailTable::default();
     let Some(first) = bands.iter().flatten().next() else {
         table.above.push(format!("No {noun} succeeded{suffix}."));
@@ -165,7 +165,7 @@ fn settings_table(sweep: &SummaryOfSweep, breakdowns: &[&LatencyBreakdown]) -> T
 
 /// The columns for one band of each setting.
 fn band_columns(bands: &[Option<&LatencyBand>], noun: &str) -> Vec<SheetColumn> {
-    let present = Vec::from_iter(bands.iter().flatten().copied());
+    let present: Vec<_> = bands.iter().flatten().copied().collect();
     let decimals = decimals(&present);
     let cells =
         |cell: &dyn Fn(&LatencyBand) -> String| bands.iter().map(|band| band.map_or("–".into(), cell)).collect();
@@ -175,7 +175,7 @@ fn band_columns(bands: &[Option<&LatencyBand>], noun: &str) -> Vec<SheetColumn> 
         column(&["total"], cells(&|band| milliseconds(band.mean_ms, decimals))),
     ];
     for component in ranked_components(present) {
-        let heading = Vec::from_iter(component.name().split_inclusive([' ', '-']).map(str::trim_end));
+        let heading: Vec<_> = component.name().split_inclusive([' ', '-']).map(str::trim_end).collect();
         columns.push(column(&heading, cells(&|band| milliseconds(band.component_ms(component), decimals))));
     }
     columns.push(column(&["most often", "the largest"], cells(&most_often_largest)));

@@ -8,8 +8,8 @@ use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Windo
 /// The percentiles of all clients that, in some setting, the whole run has and a displayed phase lacks.
 pub(super) fn extra_percentiles(table: &[Outcome]) -> Vec<(OpClass, Stat)> {
     let shown = windows(table);
-    let phases =
-        Vec::from_iter(table.iter().filter(|outcome| outcome.is_of_all_clients() && shown.contains(&outcome.window)));
+    let phases: Vec<_> =
+        table.iter().filter(|outcome| outcome.is_of_all_clients() && shown.contains(&outcome.window)).collect();
     let mut percentiles = Vec::new();
     for class in CLASSES {
         for stat in PERCENTILES {

@@ -111,7 +111,7 @@ fn sheet(mut sheet: Sheet) -> Json {
     });
     json!({
         "labels": sheet.labels,
-        "rows": Vec::from_iter(sheet.rows.iter().map(|row| &row.labels)),
+        "rows": sheet.rows.iter().map(|row| &row.labels).collect::<Vec<_>>(),
         "columns": Vec::from_iter(columns),
         "findings": sheet.findings.harms.join(" "),
         "unseen": sheet.findings.unseen,
@@ -128,7 +128,7 @@ fn tail_tables(tables: Vec<TailTable>) -> Json {
 
 fn notices(Caveats { left_out, voiding, warnings, weakening, informing, .. }: Caveats) -> Json {
     let warnings = [left_out, voiding, warnings].concat();
-    let informing = Vec::from_iter(informing.into_iter().map(|notice| notice.text));
+    let informing: Vec<_> = informing.into_iter().map(|notice| notice.text).collect();
     json!({ "warnings": warnings, "weakening": weakening, "informing": informing })
 }
 

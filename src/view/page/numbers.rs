@@ -79,7 +79,7 @@ fn asked(column: &Column, files: Files<'_>) -> Json {
         |at: usize| if let Files::Sweep(sweep) = files { sweep.values.cell(column, at) } else { column.cell(at) };
     let metric = column.query().map(|query| query.metric);
     let mut json = entry(
-        &Vec::from_iter((0..column.cells.len()).map(cell)),
+        &(0..column.cells.len()).map(cell).collect::<Vec<_>>(),
         metric.as_ref().map_or(Unit::Fraction, Metric::unit),
         files,
     );
@@ -94,11 +94,11 @@ fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
         return Map::new();
     }
     let classes = OpClass::ALL.iter();
-    let metrics = Vec::from_iter(classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency_metric(*stat))));
+    let metrics: Vec<_> = classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency_metric(*stat))).collect();
     let windows = ["all"].into_iter().chain(run.values.windows.names());
-    let all = Vec::from_iter(
-        windows.flat_map(|window| metrics.iter().map(move |metric| (window, in_window(metric.clone(), window)))),
-    );
+    let all: Vec<_> = windows
+        .flat_map(|window| metrics.iter().map(move |metric| (window, in_window(metric.clone(), window))))
+        .collect();
     numbers.prepare(all.iter().map(|(_, query)| query.clone()));
     let cells = all.iter().map(|(window, query)| (window, query, numbers.cell(query, 0)));
     let cells = cells.filter(|(.., cell)| cell.size().is_some());
@@ -231,7 +231,7 @@ fn shown_queries(sweep: &SweepFiles, names: &[String]) -> Vec<Query> {
 fn worst_success_rates(numbers: &Numbers, settings: usize) -> impl Iterator<Item = (String, Json)> {
     numbers.prepare_success_rates();
     OpClass::ALL.iter().map(move |class| {
-        let all = Vec::from_iter((0..settings).map(|at| numbers.worst_window(&class.success_metric(), at)));
+        let all: Vec<_> = (0..settings).map(|at| numbers.worst_window(&class.success_metric(), at)).collect();
         let cells = all.iter().map(|worst| worst.map_or(Cell::gap(Gap::NoData, Statistic::Median), |(_, cell)| cell));
         let mut json = entry(&Vec::from_iter(cells), Unit::Fraction, numbers.files);
         json["windows"] = all.iter().map(|worst| worst.map(|(window, _)| window)).collect();

@@ -128,7 +128,7 @@ impl<'a> Numbers<'a> {
 
     fn messages(&self, kept: &[usize]) -> Json {
         let Recording { messages, operations, .. } = self.recording;
-        let shown = Vec::from_iter(kept.iter().map(|index| &messages[*index]));
+        let shown: Vec<_> = kept.iter().map(|index| &messages[*index]).collect();
         let mut begun = 0;
         let rows = shown.iter().map(|message| {
             while operations.get(begun).is_some_and(|operation| self.at(operation.begins) <= self.at(message.sent)) {
@@ -169,7 +169,7 @@ impl<'a> Numbers<'a> {
             let roles = shown.iter().map(|message| [message.role.map_or(0, |role| role as i64 + 1)]);
             json["role"] = encode_table([("role", Plain)], roles)["role"].take();
         }
-        let abouts = Vec::from_iter(operations.iter().map(|operation| self.reference_version(operation)));
+        let abouts: Vec<_> = operations.iter().map(|operation| self.reference_version(operation)).collect();
         json["carries"] =
             encode_lists(Signed, shown.iter().map(|message| self.carried_version_offsets(message, &abouts)));
         let mut kept_indices = vec![None; messages.len()];

@@ -72,8 +72,8 @@ impl Recorder<'_> {
         let event = json!({
             "is": "ring",
             "members": node_numbers(ring.members()),
-            "ranges": Vec::from_iter(ring.range_ends().iter().map(range)),
-            "keys": Vec::from_iter((0..keys.len()).map(KeyId).map(key)),
+            "ranges": ring.range_ends().iter().map(range).collect::<Vec<_>>(),
+            "keys": (0..keys.len()).map(KeyId).map(key).collect::<Vec<_>>(),
         });
         self.add(now, event);
     }
@@ -81,7 +81,7 @@ impl Recorder<'_> {
     fn stored(&mut self, now: SimTime, node: Inspected<'_>, keys: &Directory) {
         let held = node.table().keys_sorted();
         if self.stored.get(&node.id()) != Some(&held) {
-            let numbers = Vec::from_iter(held.iter().map(|key| key.0));
+            let numbers: Vec<_> = held.iter().map(|key| key.0).collect();
             let tree = self.tree(node, keys);
             self.add(now, json!({ "is": "stored", "node": node.id().index(), "keys": numbers, "tree": tree }));
             self.stored.insert(node.id(), held);
@@ -131,22 +131,22 @@ fn content(message: &Message) -> Option<Json> {
         }
         Message::Transfer(transfer) => match &**transfer {
             TransferMessage::Batch { keys, .. } => {
-                Some(json!({ "is": "batch", "keys": Vec::from_iter(keys.iter().map(|(key, _)| key.0)) }))
+                Some(json!({ "is": "batch", "keys": keys.iter().map(|(key, _)| key.0).collect::<Vec<_>>() }))
             }
             _ => None,
         },
         Message::Exchange(exchange) => match &**exchange {
             ExchangeMessage::Roots(_) => Some(json!({ "is": "roots" })),
             ExchangeMessage::Children { level, branches, .. } => {
-                let parents = Vec::from_iter(branches.iter().flat_map(|branch| &branch.nodes));
+                let parents: Vec<_> = branches.iter().flat_map(|branch| &branch.nodes).collect();
                 let hashes: usize = branches.iter().map(|branch| branch.hashes.len()).sum();
                 Some(json!({ "is": "children", "level": level, "parents": parents, "hashes": hashes }))
             }
             ExchangeMessage::Leaves { leaves, .. } => {
-                Some(json!({ "is": "leaves", "leaves": Vec::from_iter(leaves.iter().map(|leaf| leaf.leaf)) }))
+                Some(json!({ "is": "leaves", "leaves": leaves.iter().map(|leaf| leaf.leaf).collect::<Vec<_>>() }))
             }
             ExchangeMessage::Keys { items, .. } => {
-                Some(json!({ "is": "keys", "keys": Vec::from_iter(items.iter().map(|(key, _)| key.0)) }))
+                Some(json!({ "is": "keys", "keys": items.iter().map(|(key, _)| key.0).collect::<Vec<_>>() }))
             }
             _ => None,
         },

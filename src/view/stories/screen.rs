@@ -87,7 +87,7 @@ impl Report {
             .iter()
             .filter(|finding| finding.status == status)
             .min_by_key(|finding| finding.faults.unwrap_or(u32::MAX));
-        let named = Vec::from_iter(self.findings.iter().filter(|finding| finding.is_named));
+        let named: Vec<_> = self.findings.iter().filter(|finding| finding.is_named).collect();
         let had_faults = self.limits.faults > 0 && self.tried().next().is_some();
         let up_to = if had_faults {
             format!("with up to {}", pluralize(self.limits.faults, "fault"))
@@ -131,7 +131,7 @@ impl Report {
 
     /// The violating stories: those that fail the check first, and among them those with the fewest faults.
     pub(in crate::view) fn violations(&self) -> Vec<&StoryFinding> {
-        let mut all = Vec::from_iter(self.findings.iter().filter(|finding| finding.faults.is_some()));
+        let mut all: Vec<_> = self.findings.iter().filter(|finding| finding.faults.is_some()).collect();
         crate::kernel::sort::by_key(&mut all, |finding| {
             (finding.status != Status::Violated, !finding.is_named, finding.faults)
         });
@@ -146,7 +146,7 @@ impl Report {
         let is_due = |finding: &&&StoryFinding| {
             has_details || finding.status == Status::Violated || finding.is_named && all.len() == 1
         };
-        let told = Vec::from_iter(all.iter().take_while(is_due).take(if has_details { usize::MAX } else { TOLD }));
+        let told: Vec<_> = all.iter().take_while(is_due).take(if has_details { usize::MAX } else { TOLD }).collect();
         for finding in &told {
             if !answer.contains(&finding.sentence()) {
                 let sign = if finding.status == Status::Violated { "✗" } else { "Seen:" };
@@ -164,7 +164,7 @@ impl Report {
 
     /// The fewest faults, with a row for each setting and a column for each property if that fits.
     fn table(&self) -> Vec<String> {
-        let shown = Vec::from_iter(self.findings.iter().filter(|finding| finding.is_of_interest));
+        let shown: Vec<_> = self.findings.iter().filter(|finding| finding.is_of_interest).collect();
         if shown.len() < 2 {
             return Vec::new();
         }
@@ -175,7 +175,7 @@ impl Report {
             }
         }
 
-        let head = Vec::from_iter([""].iter().chain(&properties).map(ToString::to_string));
+        let head: Vec<_> = [""].iter().chain(&properties).map(ToString::to_string).collect();
         let mut rows = vec![head];
         for findings in shown.chunk_by(|finding, next| finding.setting == next.setting) {
             let mut row = vec![findings[0].setting.clone()];
@@ -204,8 +204,8 @@ impl Report {
             None => "one key at a time".into(),
         };
         let late = self.had.has(FaultKind::Slow).then_some("late messages");
-        let mut tried =
-            Vec::from_iter(late.into_iter().chain(self.tried().map(FaultKind::in_stories)).map(String::from));
+        let mut tried: Vec<_> =
+            late.into_iter().chain(self.tried().map(FaultKind::in_stories)).map(String::from).collect();
         if tried.is_empty() {
             tried.push("no fault".into());
         }
@@ -219,7 +219,7 @@ impl Report {
 /// Lines whose first cells are aligned to the left, and the others to the right.
 fn aligned(rows: Vec<Vec<String>>) -> Vec<String> {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let widths = Vec::from_iter((0..rows[0].len()).map(width));
+    let widths: Vec<_> = (0..rows[0].len()).map(width).collect();
     let line = |row: &Vec<String>| {
         let rest = row.iter().zip(&widths).skip(1).map(|(cell, width)| format!("  {cell:>width$}"));
         format!("  {:1$}", row[0], widths[0]) + &String::from_iter(rest)

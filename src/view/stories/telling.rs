@@ -80,8 +80,8 @@ fn own_steps(
         let Some((operation, via)) = phase.operation else { continue };
         let Some((told, &Timed { op, began, ended })) = operations.next() else { break };
         now = now.max(began);
-        let lost =
-            Vec::from_iter(seen.losses.iter().filter(|(lost_op, _)| *lost_op == op).map(|(_, words)| words.clone()));
+        let lost: Vec<_> =
+            seen.losses.iter().filter(|(lost_op, _)| *lost_op == op).map(|(_, words)| words.clone()).collect();
         if !lost.is_empty() {
             steps.push((now, format!("During the following {}, {}.", verb(operation.kind), with_and(lost))));
         }
@@ -106,8 +106,8 @@ fn own_steps(
 }
 
 fn names(scope: &Scope, story: &Story, phase: &Phase, test: impl Fn(Choice) -> bool) -> Vec<String> {
-    let mut nodes =
-        Vec::from_iter(phase.choices.iter().filter(|choice| test(**choice)).filter_map(|choice| choice.node()));
+    let mut nodes: Vec<_> =
+        phase.choices.iter().filter(|choice| test(**choice)).filter_map(|choice| choice.node()).collect();
     sort::ascending(&mut nodes);
     nodes.into_iter().map(|node| scope.name(story.case, node).into()).collect()
 }

@@ -150,7 +150,7 @@ fn heading_lines(text: &str) -> Vec<String> {
 }
 
 fn heading(text: &str, alignment: char) -> String {
-    match Vec::from_iter(heading_lines(text).iter().map(|line| escaped(line))) {
+    match heading_lines(text).iter().map(|line| escaped(line)).collect::<Vec<_>>() {
         lines if lines.len() < 2 => lines.concat(),
         lines => format!("\\begin{{tabular}}[b]{{@{{}}{alignment}@{{}}}}{}\\end{{tabular}}", lines.join("\\\\")),
     }

@@ -159,7 +159,7 @@ fn measured(bound: &Bound, fit: &BoundFit) -> String {
 fn settings(out: &mut String, all: &[&SettingFit], verbosity: Verbosity, width: usize) {
     let shown = Fit::ALL.map(|fit| {
         let most = verbosity.item_limit(if fit == Fit::Fails { 4 } else { 3 });
-        Vec::from_iter(all.iter().filter(|setting| setting.fit == fit).take(most))
+        all.iter().filter(|setting| setting.fit == fit).take(most).collect::<Vec<_>>()
     });
     let number_width = shown.iter().flatten().map(|fit| fit.setting.to_string().len()).max().unwrap_or(0);
     let name_width = shown.iter().flatten().map(|fit| columns(&fit.name)).max().unwrap_or(0);

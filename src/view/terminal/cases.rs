@@ -38,7 +38,7 @@ pub(super) fn cases(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, v
 
 /// Writes the rows with numbers aligned right. A recovery text that does not fit into its row goes below the table.
 fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
-    let names = Vec::from_iter(rows.iter().map(|row| row[0].clone()));
+    let names: Vec<_> = rows.iter().map(|row| row[0].clone()).collect();
     // If the table is too wide, the columns of the name and the target are merged.
     if rows.iter().map(|row| columns(&row[7])).max() > Some(room_for_last_column(&rows, width)) {
         for [name, target, ..] in &mut rows {

@@ -86,7 +86,7 @@ impl<'a> Grids<'a> {
     fn with_each_n(self) -> Option<Grids<'a>> {
         let n = axis_of(self.sweep, Quorum::N).filter(|n| n.values.len() > 1)?;
         let first = &self.sweep.settings[0];
-        let fixed_axes = Vec::from_iter(self.other_axes().filter(|axis| *axis != n.name).map(String::from));
+        let fixed_axes: Vec<_> = self.other_axes().filter(|axis| *axis != n.name).map(String::from).collect();
         self.with(|setting| fixed_axes.iter().all(|axis| setting.values.get(axis) == first.values.get(axis)))
     }
 
@@ -138,13 +138,13 @@ impl<'a> Grids<'a> {
 
     /// All grids, without styles.
     pub fn text(&self) -> String {
-        Vec::from_iter(self.panels.iter().map(|panel| self.panel(panel))).join("\n")
+        self.panels.iter().map(|panel| self.panel(panel)).collect::<Vec<_>>().join("\n")
     }
 
     /// The phrases that explain the grids.
     pub fn legend(&self, verbosity: Verbosity) -> Vec<String> {
         let sweep = self.sweep;
-        let outcomes = Vec::from_iter(sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients()));
+        let outcomes: Vec<_> = sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients()).collect();
         let mut phrases = Vec::new();
         if self.has_short_titles() {
             phrases.push(self.title(self.panels[0][0]));
@@ -258,7 +258,7 @@ impl<'a> Grids<'a> {
 
     fn whole_run_has_higher_percentile(&self, panel: &[&'a SettingOfSweep]) -> bool {
         let samples_needed = |window: Window, class: OpClass| {
-            let outcomes = Vec::from_iter(panel.iter().filter_map(|setting| self.outcome(setting.setting, window)));
+            let outcomes: Vec<_> = panel.iter().filter_map(|setting| self.outcome(setting.setting, window)).collect();
             evidence::common_percentile(&outcomes, class).map_or(0, |stat| class.latency_metric(stat).samples_needed())
         };
         let phases = self.windows_of(panel);
@@ -356,9 +356,9 @@ impl<'a> Grids<'a> {
     /// be compared, a higher one if this window has that, and the maximum if a fault has too few samples for P99.
     fn margins(&self, panel: &[&'a SettingOfSweep], class: OpClass, window: Window) -> Vec<Margin> {
         let in_window =
-            |window| Vec::from_iter(panel.iter().filter_map(|setting| self.outcome(setting.setting, window)));
+            |window| panel.iter().filter_map(|setting| self.outcome(setting.setting, window)).collect::<Vec<_>>();
         let shown = in_window(window);
-        let of_all_windows = Vec::from_iter(self.windows_of(panel).into_iter().flat_map(in_window));
+        let of_all_windows: Vec<_> = self.windows_of(panel).into_iter().flat_map(in_window).collect();
 
         let mut stats = Vec::new();
         if let Some(highest) = evidence::common_percentile(&shown, class) {
@@ -470,7 +470,7 @@ fn settings_by_value<'a>(panel: &[&SettingOfSweep], axis: &'a AxisOfSweep) -> Ve
     let mut groups = Vec::new();
     for value in &axis.values {
         let members = panel.iter().filter(|setting| setting.values.get(&axis.name) == Some(value));
-        let numbers = Vec::from_iter(members.map(|setting| setting.setting));
+        let numbers: Vec<_> = members.map(|setting| setting.setting).collect();
         if !numbers.is_empty() {
             groups.push((value, numbers));
         }

@@ -123,12 +123,11 @@ fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<Strin
     }
     let harmed = sweep.settings.iter().filter_map(|setting| Some((setting, *setting.other_harms.get(kind.key())?)));
     let (worst, total) = harmed.clone().max_by_key(|(_, total)| *total)?;
-    let tied = Vec::from_iter(
-        harmed
-            .clone()
-            .filter(|(setting, count)| (*count, setting.runs) == (total, worst.runs))
-            .map(|(setting, _)| setting.name.as_str()),
-    );
+    let tied: Vec<_> = harmed
+        .clone()
+        .filter(|(setting, count)| (*count, setting.runs) == (total, worst.runs))
+        .map(|(setting, _)| setting.name.as_str())
+        .collect();
     let others = if harmed.clone().count() > tied.len() {
         format!(" (worst of {})", pluralize(harmed.count(), "setting"))
     } else {

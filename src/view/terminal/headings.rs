@@ -106,7 +106,7 @@ impl<'a> Headings<'a> {
             None => {}
         }
 
-        let percentiles = Vec::from_iter(shown.iter().filter_map(|column| Percentile::in_table(column)));
+        let percentiles: Vec<_> = shown.iter().filter_map(|column| Percentile::in_table(column)).collect();
         if self.sweep.has_failures() && percentiles.iter().any(|percentile| !percentile.has_failures) {
             let mut note = String::from("percentiles of successful requests only");
             if percentiles.iter().any(|percentile| percentile.has_failures) {

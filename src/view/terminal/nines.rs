@@ -83,7 +83,7 @@ fn section(
     let is_last_empty = rows.iter().all(|row| cells(row)[header.len() - 1] == NONE);
     let header = &header[..header.len() - usize::from(is_last_empty)];
     let has_axes = !rows[0].values.is_empty();
-    let mut headings = Vec::from_iter(rows[0].values.iter().map(|(axis, _)| axis.clone()));
+    let mut headings: Vec<_> = rows[0].values.iter().map(|(axis, _)| axis.clone()).collect();
     if has_axes {
         headings.insert(0, "#".into());
     }
@@ -92,7 +92,7 @@ fn section(
 
     let mut shown = table(&headings);
     for row in rows {
-        let mut line = Vec::from_iter(row.values.iter().map(|(_, value)| value.clone()));
+        let mut line: Vec<_> = row.values.iter().map(|(_, value)| value.clone()).collect();
         if has_axes {
             line.insert(0, row.setting.to_string());
         }

@@ -35,5 +35,5 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbos
 /// A notice about skipped combinations. Those with R or W above N are omitted if a grid makes that obvious.
 fn skipped(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>) -> Vec<String> {
     let unexpected = sweep.skipped.iter().filter(|skipped| grids.is_none_or(|grids| !grids.exceeds_n(skipped)));
-    sentences(&Vec::from_iter(unexpected.map(|skipped| skipped.omission())))
+    sentences(&unexpected.map(|skipped| skipped.omission()).collect::<Vec<_>>())
 }

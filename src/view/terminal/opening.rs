@@ -172,6 +172,6 @@ fn phrases(out: &mut String, begins: &str, text: &str, width: usize, style: &str
     let whole =
         |phrase: &str| if phrase.len() < width / 2 { phrase.replace(' ', NO_BREAK_SPACE) } else { phrase.into() };
     let mut lines = String::new();
-    paragraph(&mut lines, begins, 2, &Vec::from_iter(text.split(", ").map(whole)).join(", "), width, style);
+    paragraph(&mut lines, begins, 2, &text.split(", ").map(whole).collect::<Vec<_>>().join(", "), width, style);
     out.push_str(&lines.replace(NO_BREAK_SPACE, " "));
 }

@@ -18,8 +18,8 @@ pub(super) fn operations(out: &mut String, run: &SummaryOfRun, overview: &RunOve
     }
     let header = ["", "count", "success", "p50 ms", "p99 ms", "p99.9 ms", "max ms"].map(String::from);
     let mut shown = table(if *sample > 1 { &header[..3] } else { &header[..] });
-    let lines =
-        Vec::from_iter(rows.chunk_by(|_, next| next.ok_only).flat_map(|pair| lines(run, &pair[0], pair.get(1))));
+    let lines: Vec<_> =
+        rows.chunk_by(|_, next| next.ok_only).flat_map(|pair| lines(run, &pair[0], pair.get(1))).collect();
     shown.add_rows(&lines);
     let _ = write!(out, "\n{}", align(&mut shown, 1));
     let notes = [

@@ -110,8 +110,8 @@ impl Reproduction {
         let name = name.map_or(String::new(), |name| format!("{}: ", escape_control_chars(name)));
         paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &(name + &self.verdict()), width, BOLD);
 
-        let mut lines =
-            Vec::from_iter(self.other_runs.iter().map(|(setting, seed)| format!("--setting {setting} --seed {seed}")));
+        let mut lines: Vec<_> =
+            self.other_runs.iter().map(|(setting, seed)| format!("--setting {setting} --seed {seed}")).collect();
         // The numbers of other runs differ as a matter of course.
         if self.other_runs.is_empty() {
             for Difference { place, stored, now } in &self.differences.list {

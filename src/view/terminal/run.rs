@@ -45,7 +45,7 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     if is_detailed && let Some(overview) = &run.overview {
         operations(&mut out, run, overview, width);
     }
-    let mut shown = Vec::from_iter(seen.columns.into_iter().flat_map(|column| column.queries));
+    let mut shown: Vec<_> = seen.columns.into_iter().flat_map(|column| column.queries).collect();
     // What `--show` asks for gets its line, also if the table has it.
     let asked = settings::lines_of_run(&run.columns, if run.has_show && !is_detailed { &shown } else { &[] });
     facts::write(&mut out, &asked, width);

@@ -27,7 +27,7 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
     for setting in sweep.settings.iter().filter(|setting| !setting.script.is_empty()) {
         // A list of differences cannot show a step that is missing, or one that has moved past another.
         let has_same_steps = first.iter().map(|line| &line.step).eq(setting.script.iter().map(|line| &line.step));
-        let differing = Vec::from_iter(setting.script.iter().filter(|line| !has_same_steps || !first.contains(line)));
+        let differing: Vec<_> = setting.script.iter().filter(|line| !has_same_steps || !first.contains(line)).collect();
         let which = match differing.len() {
             0 => ": as in the first setting",
             some if some < setting.script.len() => ", where it differs from the first setting:",

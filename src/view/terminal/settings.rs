@@ -71,20 +71,21 @@ pub(super) fn has_leading_columns(sweep: &SummaryOfSweep) -> bool {
 /// Writes the table of several settings, and returns the names of its numbers.
 pub(super) fn table(out: &mut String, sweep: &SummaryOfSweep, contents: Contents, width: usize) -> Vec<Query> {
     // The details have a table of all columns, and a script shows all that its clients saw.
-    let added = Vec::from_iter(
-        named(sweep).into_iter().filter(|column| contents != Contents::All && (column.asked || !sweep.is_script())),
-    );
+    let added: Vec<_> = named(sweep)
+        .into_iter()
+        .filter(|column| contents != Contents::All && (column.asked || !sweep.is_script()))
+        .collect();
     write(out, sweep, sweep_sheet(sweep, contents), &added, contents, width)
 }
 
 /// Writes the columns that were asked for, beside a grid or another table of what the clients saw.
 pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanisms: bool, width: usize) -> Vec<Query> {
     let is_wanted = |column: &&Column| column.asked || has_mechanisms && sweep.mechanisms.contains(column);
-    let wanted = Vec::from_iter(named(sweep).into_iter().filter(is_wanted));
+    let wanted: Vec<_> = named(sweep).into_iter().filter(is_wanted).collect();
     let Sheet { labels, mut rows, legend, .. } = sweep_sheet(sweep, Contents::Harms);
     rows.retain(|row| row.setting.is_some());
     let are_rows_left_out = rows.len() < sweep.settings.len();
-    let legend = if are_rows_left_out { Vec::from_iter(legend.last().cloned()) } else { Vec::new() };
+    let legend = if are_rows_left_out { legend.last().cloned().collect::<Vec<_>>() } else { Vec::new() };
     if wanted.is_empty() {
         Vec::new()
     } else {
@@ -94,7 +95,7 @@ pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanism
 
 /// Writes every stored column for every setting.
 pub(super) fn details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
-    let mut all = Vec::from_iter(sweep.columns.iter().filter(|column| !column.is_hidden));
+    let mut all: Vec<_> = sweep.columns.iter().filter(|column| !column.is_hidden).collect();
     for column in &sweep.mechanisms {
         if all.iter().all(|known| known.query() != column.query()) {
             all.push(column);
@@ -120,7 +121,7 @@ fn write(
     contents: Contents,
     width: usize,
 ) -> Vec<Query> {
-    let queries = Vec::from_iter(added.iter().filter_map(|column| column.query()));
+    let queries: Vec<_> = added.iter().filter_map(|column| column.query()).collect();
     let has_groups = sheet.rows.iter().any(|row| row.setting.is_none());
     sheet.columns.retain(|column| {
         has_groups && column.queries.iter().any(|query| query.narrow.client.is_some())
@@ -272,12 +273,12 @@ fn grid_across(
     headings: &Headings<'_>,
     across: &AxisOfSweep,
 ) -> Option<String> {
-    let others = Vec::from_iter(sweep.axes.iter().map(|axis| &axis.name).filter(|name| **name != across.name));
-    let mut header = Vec::from_iter(others.iter().map(|name| written_name(name).to_string()));
+    let others: Vec<_> = sweep.axes.iter().map(|axis| &axis.name).filter(|name| **name != across.name).collect();
+    let mut header: Vec<_> = others.iter().map(|name| written_name(name).to_string()).collect();
     header.extend(across.values.iter().map(|value| format!("{}={value}", written_name(&across.name))));
     let mut rows: Vec<Vec<String>> = Vec::new();
     for setting in &sweep.settings {
-        let key = Vec::from_iter(others.iter().map(|name| setting.values.get(name).cloned().unwrap_or_default()));
+        let key: Vec<_> = others.iter().map(|name| setting.values.get(name).cloned().unwrap_or_default()).collect();
         let row = rows.iter().position(|row| row.starts_with(&key)).unwrap_or(rows.len());
         if row >= SETTINGS_ON_A_SCREEN {
             return None;
@@ -294,9 +295,10 @@ fn grid_across(
 
 /// Writes the numbers that a sweep of one setting names, one on each line, and returns their names.
 pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[Query], width: usize) -> Vec<Query> {
-    let asked = Vec::from_iter(
-        named(sweep).into_iter().filter(|column| (column.asked || !sweep.is_script()) && is_new(column, shown)),
-    );
+    let asked: Vec<_> = named(sweep)
+        .into_iter()
+        .filter(|column| (column.asked || !sweep.is_script()) && is_new(column, shown))
+        .collect();
     let line = |column: &&Column| {
         let runs = sweep.settings[0].runs;
         let value = cell_with_unit(column, &sweep.cell(column, 0), has_units(sweep, column));
@@ -313,7 +315,7 @@ pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[
         };
         (label, value + &remark)
     };
-    super::facts::write(out, &Vec::from_iter(asked.iter().map(line)), width);
+    super::facts::write(out, &asked.iter().map(line).collect::<Vec<_>>(), width);
     if omits_a_fault(sweep, &asked) {
         paragraph(out, "  ", 2, ENDLESS_FAULT, width, super::DIM);
     }

@@ -40,7 +40,7 @@ pub(in crate::view) fn table(sheet: &Sheet, width: usize) -> String {
         number_long_labels(&mut out, &mut labels, width);
         all = blocks(&sheet.columns, width.saturating_sub(margin(&labels)));
     }
-    out + &Vec::from_iter(all.into_iter().map(|block| lines(&labels, block))).join("\n")
+    out + &all.into_iter().map(|block| lines(&labels, block)).collect::<Vec<_>>().join("\n")
 }
 
 fn label_widths(labels: &[Vec<String>]) -> Vec<usize> {

@@ -188,7 +188,7 @@ pub fn wait_for_faults(draws: &mut Draws, script: &mut [Json]) {
 
 /// Replaces the mix of a group by a trace with the same kinds of operations, keys and sessions. Returns its name and text.
 pub fn replay_as_trace(draws: &mut Draws, group: &mut Json) -> Option<(String, String)> {
-    let kinds = Vec::from_iter(group["mix"].as_object()?.keys().cloned());
+    let kinds: Vec<_> = group["mix"].as_object()?.keys().cloned().collect();
     let prefix = group["key_prefix"].as_str().unwrap_or("k");
     let keys: Vec<String> = match group["keys"]["uniform"]["count"].as_u64() {
         Some(count) => (1..=count).map(|number| format!("{prefix}{number}")).collect(),
@@ -256,7 +256,7 @@ fn two_regions(draws: &mut Draws, file: &mut Json) {
 pub fn scenario(draws: &mut Draws, target: Property) -> Json {
     let is_rare = target == Property::Linearizable;
     let count = draws.number(4..=6);
-    let mut nodes = Vec::from_iter((1..=count).map(|node| json!({ "name": format!("n{node}") })));
+    let mut nodes: Vec<_> = (1..=count).map(|node| json!({ "name": format!("n{node}") })).collect();
     if one_in(draws, 12) {
         nodes[0]["capacity"] = draws.one_of(&[0.1, 0.005]).into();
     }

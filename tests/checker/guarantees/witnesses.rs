@@ -41,7 +41,7 @@ fn the_example_of_each_condition_that_voids_a_guarantee_violates_it_for_that_rea
         for property in names(&row["violates"]) {
             let guarantee = summary["guarantees"].as_array().unwrap().iter().find(|one| one["property"] == property);
             let kinds = guarantee.unwrap()["reasons"].as_array().unwrap().iter().map(|reason| &reason["kind"]);
-            assert_eq!(Vec::from_iter(kinds.filter(|kind| **kind != row["with"])), [&row["threat"]], "{row}");
+            assert_eq!(kinds.filter(|kind| **kind != row["with"]).collect::<Vec<_>>(), [&row["threat"]], "{row}");
         }
     }
 }

@@ -86,7 +86,7 @@ fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
             "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
             "expect": ["no_lost_acknowledged_writes", "stale.reads = 0"],
         });
-        let fewest = Vec::from_iter(stories(&file, 5).findings().iter().map(|finding| finding.faults));
+        let fewest: Vec<_> = stories(&file, 5).findings().iter().map(|finding| finding.faults).collect();
         assert_eq!(fewest, [Some(n), Some((r + w).saturating_sub(n))], "N={n} R={r} W={w}");
     }
 }
@@ -128,9 +128,9 @@ fn the_grid_of_the_course_is_what_stories_and_arithmetic_give() {
     let check = stories(&read_json("tests/data/check/crashes.json"), 3);
     for (quorum, findings) in ["strict", "sloppy"].into_iter().zip(check.findings().chunks(9)) {
         let shared = (1..=3u32).flat_map(|r| (1..=3).map(move |w| (r + w).saturating_sub(3)));
-        let fewest = Vec::from_iter(shared.map(|shared| (quorum == "sloppy" || shared == 0).then_some(shared)));
-        assert_eq!(Vec::from_iter(findings.iter().map(|finding| finding.faults)), fewest);
-        let cells = Vec::from_iter(fewest.iter().map(|faults| faults.map_or(">3".into(), |it| it.to_string())));
+        let fewest: Vec<_> = shared.map(|shared| (quorum == "sloppy" || shared == 0).then_some(shared)).collect();
+        assert_eq!(findings.iter().map(|finding| finding.faults).collect::<Vec<_>>(), fewest);
+        let cells: Vec<_> = fewest.iter().map(|faults| faults.map_or(">3".into(), |it| it.to_string())).collect();
         assert!(read("docs/course.md").contains(&format!("|{quorum}|{}|", cells.join("|"))));
     }
 }
@@ -142,7 +142,7 @@ fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) 
     for seed in 1..=configurations {
         let store =
             [None, Some("cassandra-4.1"), Some("cassandra-5.0"), Some("scylladb-6"), Some("riak-3")][seed as usize % 5];
-        let set = Vec::from_iter(store.map(|store| ("store".to_string(), store.to_string())));
+        let set: Vec<_> = store.map(|store| ("store".to_string(), store.to_string())).collect();
         let (loaded, _) = swarm::load(&swarm::built_in(), &set, Some(seed)).unwrap();
         let mut file: Json = serde_json::from_str(&loaded.settings[0].spec.single(seed).to_string()).unwrap();
         file["expect"] = json!(["all"]);

@@ -76,7 +76,7 @@ fn small_violation(place: &Folder, file: &Json) -> Result<Vec<Json>, &'static st
     let test = test.ok_or("not shrunk")?;
     let mut script = test["script"].as_array().filter(|_| test["clients"].is_null()).ok_or("not shrunk")?.clone();
     script.retain(|step| !step["name"].as_str().is_some_and(|name| name.starts_with("control")));
-    let operations = Vec::from_iter(script.iter().filter_map(operation));
+    let operations: Vec<_> = script.iter().filter_map(operation).collect();
     let keys = BTreeSet::from_iter(operations.iter().map(|it| it["key"].as_str().or(it.as_str())));
     (operations.len() <= 3 && keys.len() == 1).then_some(script).ok_or("larger")
 }

@@ -29,7 +29,7 @@ fn project() -> Folder {
 
 /// Runs a command beside the scenario. Blanks separate the overrides.
 fn invoke(command: &str, overrides: &str) -> Invocation {
-    Invocation::of(command, SCENARIO, &Vec::from_iter(overrides.split_whitespace()))
+    Invocation::of(command, SCENARIO, &overrides.split_whitespace().collect::<Vec<_>>())
 }
 
 fn run(overrides: &str) -> Invocation {

@@ -30,7 +30,7 @@ fn clock_skew_is_injected_into_the_clocks_that_assign_timestamps() {
     let skewed = |set: &[(&str, &str)]| {
         let steps = config(SKEW, set, 1).steps;
         let Action::Fault(Fault::Skew { nodes, clients, .. }) = &steps[0].action else { panic!("{steps:?}") };
-        (nodes.len(), Vec::from_iter(clients.iter().map(|group| group.index())))
+        (nodes.len(), clients.iter().map(|group| group.index()).collect::<Vec<_>>())
     };
     assert_eq!(skewed(&[]), (1, vec![1]));
     assert_eq!(skewed(&[("cluster.versioning.last_write_wins.clock", "node")]), (1, vec![]));

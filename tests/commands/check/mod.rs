@@ -304,7 +304,7 @@ fn check_audits_invariants_on_some_seeds_and_all_failing_ones_without_changing_r
         ["", r#"{"property":"all"}"#, r#"{"property":"cuts_hold"}"#, r#"{"metric":"ops.count","equals":0}"#].map(check);
     assert_eq!([&some, &all, &named, &failing].map(|check| check["audited_runs"].as_u64().unwrap()), [21, 31, 31, 31]);
     let totals =
-        |check: &Json| Vec::from_iter(check["harms"].as_array().unwrap().iter().map(|harm| harm["total"].clone()));
+        |check: &Json| check["harms"].as_array().unwrap().iter().map(|harm| harm["total"].clone()).collect::<Vec<_>>();
     assert_eq!((&some["digest"], totals(&some)), (&all["digest"], totals(&all)));
 }
 

@@ -74,9 +74,9 @@ fn a_sweep_names_its_first_violating_seeds_with_their_commands() {
       "network": { "within_region": { "exponential": { "mean": "5ms" } } }, "clients": [ { "rate": "60/s", "keys": 2 } ], "expect": [ "stale.reads = 0" ] }"#;
     let folder = folder(&[("s.json", scenario)]);
     let screen = folder.exits("sweep s.json --seeds 20 -o out --details", 1, &[]);
-    let violating = Vec::from_iter(
-        (1..=20).filter(|seed| !folder.run(&format!("run s.json --seed {seed} -o one --force")).status.success()),
-    );
+    let violating: Vec<_> = (1..=20)
+        .filter(|seed| !folder.run(&format!("run s.json --seed {seed} -o one --force")).status.success())
+        .collect();
     assert!((3..20).contains(&violating.len()), "{violating:?}");
     let markdown = folder.exits("sweep s.json --seeds 20 -o out --force --format markdown", 1, &[]);
     folder.ok("report out -o page.html");

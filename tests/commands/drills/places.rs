@@ -43,7 +43,7 @@ fn assert_fails(scenario: &Json, drill: &str) {
 #[test]
 fn a_symmetric_cluster_gets_one_fault_target_per_drill() {
     let drills = "node-down rack-down region-down region-cut";
-    assert_eq!(cases(&cluster(&["east", "west"], 100, 1_000), drills).0, Vec::from_iter(drills.split(' ')));
+    assert_eq!(cases(&cluster(&["east", "west"], 100, 1_000), drills).0, drills.split(' ').collect::<Vec<_>>());
 }
 
 /// The node that is alone in its rack is the fullest. The other rack has two of the three copies of every key.

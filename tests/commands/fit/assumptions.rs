@@ -32,7 +32,7 @@ fn fit_warns_of_assumed_inputs_that_its_uncertainty_ranges_do_not_cover() {
     let scenario = Import::load(&files).unwrap().scenario().set("warmup", "0s").unwrap();
     let fit = scenario.fit_with(&Measurements::load(&files[2]).unwrap(), &options(&["network"], 1)).unwrap();
     let assumed = fit.warnings().iter().filter(|warning| warning.kind == FitWarningKind::Assumed);
-    let named = Vec::from_iter(assumed.map(|own| own.text.split_once(": ").unwrap().1.split_once(". ").unwrap().0));
+    let named: Vec<_> = assumed.map(|own| own.text.split_once(": ").unwrap().1.split_once(". ").unwrap().0).collect();
     let conditions = "cluster.replication.r, cluster.replication.w, clients.app.arrival.open.rate";
     assert_eq!(named, ["cluster.storage.read, cluster.storage.write", conditions]);
     // The coordinator has timed these requests, so the delay of clients is not free.

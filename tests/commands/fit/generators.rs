@@ -20,7 +20,7 @@ fn measured(folder: &Folder, options: &str) -> String {
     let one = |one: &Json| {
         format!("{} {}", one["name"].as_str().unwrap(), one["quantiles"][0]["measured_ms"].as_f64().unwrap())
     };
-    Vec::from_iter(series.iter().map(one)).join(", ")
+    series.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
 fn largest_error(folder: &Folder, options: &str) -> f64 {

@@ -88,7 +88,7 @@ fn a_fit_to_one_consistency_level_gives_a_range_around_the_truth_and_asks_for_a_
     let medians = |level: &str| {
         let scenario = Scenario::from_text(&fit.range_json(None).unwrap()).unwrap().set("duration", "300ms").unwrap();
         let sweep = scenario.set("cluster.replication.r", level).unwrap().sweep().unwrap();
-        Vec::from_iter(sweep.settings().iter().map(|setting| setting.metric("get.latency.p50").unwrap()))
+        sweep.settings().iter().map(|setting| setting.metric("get.latency.p50").unwrap()).collect::<Vec<_>>()
     };
     let (quorum, one) = (medians("quorum"), medians("one"));
     assert!(quorum.len() == 9 && quorum.iter().all(|ms| (ms / 2.763 - 1.0).abs() < 0.1), "{quorum:?}");
@@ -177,7 +177,7 @@ fn latencies_are_compared_at_the_coordinator_or_client_where_they_were_measured(
     let simulated = |text: &str| {
         let fit = compared(&scenario, text);
         assert!(fit.delays().is_empty());
-        (Vec::from_iter(fit.series().iter().map(|series| series.quantiles[0].simulated_ms)), kinds(&fit))
+        (fit.series().iter().map(|series| series.quantiles[0].simulated_ms).collect::<Vec<_>>(), kinds(&fit))
     };
     assert_eq!(
         simulated("proxy histograms\nPercentile Read Latency Write Latency\n50% 2300 2000\n"),

@@ -11,7 +11,7 @@ type Report = fn(usize, usize) -> String;
 
 fn samples(head: &str, (good, bad): (usize, usize), row: impl Fn(usize, bool) -> String) -> String {
     let of_good = (0..good).map(|number| row(if number % 50 == 49 { 9 } else { 2 }, true));
-    format!("{head}{}\n", Vec::from_iter(of_good.chain((0..bad).map(|_| row(2000, false)))).join("\n"))
+    format!("{head}{}\n", of_good.chain((0..bad).map(|_| row(2000, false))).collect::<Vec<_>>().join("\n"))
 }
 
 fn percent(part: usize, rest: usize) -> f64 {

@@ -63,6 +63,6 @@ fn a_forecast_warns_if_a_node_is_saturated() {
     let fit = scenario.fit(&measured(&[("", table)]), &["cluster.storage.read"]).unwrap();
     let mut saturated = fit.warnings().iter().filter(|warning| warning.kind == FitWarningKind::Saturated);
     assert!(saturated.any(|warning| warning.level == Some("all")), "{:?}", fit.warnings());
-    let levels = Vec::from_iter(fit.forecasts().iter().step_by(3).map(|forecast| forecast.level));
+    let levels: Vec<_> = fit.forecasts().iter().step_by(3).map(|forecast| forecast.level).collect();
     assert_eq!(levels, ["quorum", "all"]);
 }

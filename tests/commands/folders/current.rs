@@ -132,7 +132,7 @@ fn like_is_paired_with_like_whatever_its_number() {
     lose_the_guarantee(&folder, "a.json");
     run_both();
     let commands = advised_comparisons(&folder.exits("compare baseline results", 3, &[SEVERAL]));
-    assert_eq!(Vec::from_iter(commands.iter().map(|command| status(&folder.run(command)))), [1, 1, 0, 0]);
+    assert_eq!(commands.iter().map(|command| status(&folder.run(command))).collect::<Vec<_>>(), [1, 1, 0, 0]);
 
     for outdated in ["results/a/run-1", "results/a/sweep"] {
         fs::remove_dir_all(folder.join(outdated)).unwrap();

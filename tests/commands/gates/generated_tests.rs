@@ -61,7 +61,7 @@ fn reports_have_a_command_for_each_violation_in_its_setting() {
         let (code, output) = project.run_printed(&format!("{command} --budget 1"));
         assert_eq!(code, 0, "{output}");
     }
-    let tests = Vec::from_iter(project.tests().iter().map(|test| project.folder.json(test)));
+    let tests: Vec<_> = project.tests().iter().map(|test| project.folder.json(test)).collect();
     assert_eq!(tests[0]["expect"][0]["metric"], "get.count");
     assert_eq!(tests[1]["expect"][0]["property"], "read_your_writes");
 }

@@ -121,7 +121,7 @@ fn try_formats(folder: &Folder, command: &str, formats: &[&str], (planted, word)
         let output = run(folder, &format!("{command} {option}"));
         assert!(status(&output) < 4, "{planted}, {command}: {}", printed(&output));
         if status(&output) == 0 && !names(&output, format, word) {
-            let verb = Vec::from_iter(command.split(' ').filter(|word| !word.starts_with('-') || word.len() > 10));
+            let verb: Vec<_> = command.split(' ').filter(|word| !word.starts_with('-') || word.len() > 10).collect();
             found
                 .entry(format!("{planted}: {} as {format}", verb.join(" ")))
                 .or_insert_with(|| first_lines(12, &printed(&output)));
@@ -224,7 +224,7 @@ fn sabotage_results(number: u64, found: &mut Found) {
 
 /// The table with a digit appended to the first run's number of gets.
 fn with_a_greater_count(table: &str) -> String {
-    let mut rows = Vec::from_iter(table.lines().map(|line| Vec::from_iter(line.split(',').map(String::from))));
+    let mut rows: Vec<_> = table.lines().map(|line| line.split(',').map(String::from).collect::<Vec<_>>()).collect();
     let column = rows[0].iter().position(|name| name == "get.count").unwrap();
     rows[1][column].push('1');
     rows.iter().map(|row| row.join(",") + "\n").collect()
@@ -239,7 +239,7 @@ fn assert_nothing_is_found(inputs: u64, sabotage: fn(u64, &mut Found)) {
     assert!(
         found.is_empty(),
         "green and silent:\n{}\nThe first:\n{first}",
-        Vec::from_iter(found.into_keys()).join("\n")
+        found.into_keys().collect::<Vec<_>>().join("\n")
     );
 }
 

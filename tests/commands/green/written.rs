@@ -188,9 +188,8 @@ fn each_value_of_drawn_files_is_in_a_run_or_in_a_notice() {
         let written = drawn_files(&mut Dice::new(seed), &folder);
         let scenario = dynamo_sim::Scenario::load(folder.join("0.json")).unwrap();
         let Ok(loaded) = load(scenario.source(), &[]) else { continue };
-        let runs = Vec::from_iter(
-            loaded.settings.iter().map(|it| serde_json::from_str::<Json>(&it.spec.to_string()).unwrap()),
-        );
+        let runs: Vec<_> =
+            loaded.settings.iter().map(|it| serde_json::from_str::<Json>(&it.spec.to_string()).unwrap()).collect();
         for Written { file, axis, leaf: (path, value), .. } in &written {
             let is_run = runs.iter().any(|run| path.split('.').fold(run, |json, step| &json[step]) == value);
             let replaces = |other: &&Written| {

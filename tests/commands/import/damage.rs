@@ -50,7 +50,7 @@ fn damaged(line: &str) -> Vec<(String, bool)> {
 fn assert_accounted_for(stride: usize) {
     let mut wrong = Vec::new();
     for (sample, read) in SAMPLES {
-        let (lines, (clean, usual)) = (Vec::from_iter(sample.lines()), read(sample).unwrap());
+        let (lines, (clean, usual)) = (sample.lines().collect::<Vec<_>>(), read(sample).unwrap());
         for (at, line) in lines.iter().enumerate().skip(stride / 2).step_by(stride).filter(|(_, line)| !line.is_empty())
         {
             let with = |own: &str| read(&[&lines[..at], &[own], &lines[at + 1..]].concat().join("\n"));

@@ -56,7 +56,7 @@ fn fixture(name: &str) -> String {
 /// The rack of each node.
 fn racks(text: &str) -> String {
     let nodes = cluster(&[text])["nodes"].take();
-    Vec::from_iter(nodes.as_array().unwrap().iter().map(|node| node["rack"].as_str().unwrap())).join(" ")
+    nodes.as_array().unwrap().iter().map(|node| node["rack"].as_str().unwrap()).collect::<Vec<_>>().join(" ")
 }
 
 #[test]

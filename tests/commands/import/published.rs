@@ -49,7 +49,10 @@ fn shipped_configurations_have_the_known_defaults() {
         import("cassandra-4.1.yaml", &[&both[..], &[("tokens", "16 for each node"), ("snitch badness", "1")]].concat());
     assert!(text_of(new.taken(), "token allocation").contains("for 3 copies"));
     assert!(text_of(new.not_simulated(), "SimpleSnitch").contains("ring order"));
-    assert_eq!(Vec::from_iter(tree(&new)["cluster"].as_object().unwrap().keys()), ["nodes", "replication", "storage"]);
+    assert_eq!(
+        tree(&new)["cluster"].as_object().unwrap().keys().collect::<Vec<_>>(),
+        ["nodes", "replication", "storage"]
+    );
     let old = import(
         "cassandra-3.11.yaml",
         &[&both[..], &[("tokens", "256 for each node"), ("snitch badness", "0.1")]].concat(),
@@ -93,7 +96,10 @@ fn rings_give_their_printed_shares_to_the_last_digit() {
     let ring = config(import("ring-16-tokens.txt", &taken).scenario_json(), &[], 1).ring;
     let layout = Layout::new(ring.clone());
     let first = shares_primary(&layout, &layout.initial_ring(&ring.initial_members));
-    assert_eq!(Vec::from_iter(first.iter().map(|share| format!("{:.2}", 100.0 * share))), ["31.64", "35.71", "32.65"]);
+    assert_eq!(
+        first.iter().map(|share| format!("{:.2}", 100.0 * share)).collect::<Vec<_>>(),
+        ["31.64", "35.71", "32.65"]
+    );
     let sixths = "n1 16.67%, n2 16.67%, n3 16.67%, n4 16.67%, n5 16.67%, n6 16.67%, as printed";
     let old = tree(&import("ring-1.0-random-partitioner.txt", &[("shares", sixths)]));
     assert_eq!(column(&old["cluster"]["nodes"], "region"), ["dc1", "dc1", "dc1", "dc2", "dc2", "dc2"]);
@@ -140,8 +146,8 @@ fn proxyhistograms_are_compared_and_never_taken_as_storage_times() {
         assert_eq!(import.unknown_delays(), ["network", "storage"]);
         let fit = import.scenario().fit(&Measurements::load(path(name)).unwrap(), &[]).unwrap();
         let micros = |series: &dynamo_sim::ComparedSeries| {
-            Vec::from_iter(series.quantiles.iter().map(|own| (own.bucket_ms.unwrap().1 * 1e5).round() / 100.0))
+            series.quantiles.iter().map(|own| (own.bucket_ms.unwrap().1 * 1e5).round() / 100.0).collect::<Vec<_>>()
         };
-        assert_eq!(Vec::from_iter(fit.series().iter().map(micros)), expected);
+        assert_eq!(fit.series().iter().map(micros).collect::<Vec<_>>(), expected);
     }
 }

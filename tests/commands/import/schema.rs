@@ -20,7 +20,7 @@ fn a_replication_rack_list_is_reported_as_not_simulated_unless_it_has_all_racks(
     let listed = |schema: &str| {
         let import = import(&[&fixture("status-two-centres.txt"), schema]);
         let own = import.not_simulated().iter().filter(|finding| finding.subject == "list of racks");
-        Vec::from_iter(own.map(|finding| finding.text.split(';').next().unwrap().to_string()))
+        own.map(|finding| finding.text.split(';').next().unwrap().to_string()).collect::<Vec<_>>()
     };
     let schema = fixture("rack-list.cql");
     assert_eq!(listed(&schema), ["the copies of dc1 are only in r1, r2", "the copies of dc2 are only in r3"]);

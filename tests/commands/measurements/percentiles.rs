@@ -25,7 +25,7 @@ fn a_million_draws_exceed_each_percentile_as_often_as_it_says() {
     let sampler = dist(dashboard()).compile();
     let mut dice = Dice::new(1);
     let mut half = || dice.between(0, u32::MAX.into());
-    let draws = Vec::from_iter((0..1_000_000).map(|_| sampler.sample(half() << 32 | half())));
+    let draws: Vec<_> = (0..1_000_000).map(|_| sampler.sample(half() << 32 | half())).collect();
     for (ns, share) in [(800_000, 0.5_f64), (9_000_000, 0.01), (35_000_000, 0.001)] {
         let above = draws.iter().filter(|draw| **draw > ns).count() as f64 / 1e6;
         assert!((above - share).abs() < 4.0 * (share * (1.0 - share) / 1e6).sqrt(), "{above} above {ns} ns");

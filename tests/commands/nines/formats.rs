@@ -50,7 +50,7 @@ fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats()
     ] {
         let earlier = names(&released.join(sample));
         assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");
-        assert_eq!(Vec::from_iter(earlier.difference(&today)), [""; 0], "{sample}");
+        assert_eq!(earlier.difference(&today).collect::<Vec<_>>(), [""; 0], "{sample}");
         // Nines of the same scenario are known by their summary, and replaced.
         copy(&released.join(sample), &directory.join("earlier"));
         let own = Some(released.join(sample).with_file_name("failing.json")).filter(|path| path.exists());

@@ -35,7 +35,7 @@ fn a_bound_on_events_that_did_not_happen_is_judged_as_their_count() {
         let found = answer(&folder, &format!("sweep off.json --require {bound}"));
         let off =
             found["settings"].as_array().unwrap().iter().filter(|one| one["name"].to_string().contains("repair=off"));
-        assert_eq!(Vec::from_iter(off.map(|one| &one["fit"])), [with_off; 2], "{found}");
+        assert_eq!(off.map(|one| &one["fit"]).collect::<Vec<_>>(), [with_off; 2], "{found}");
     }
 }
 
@@ -77,7 +77,7 @@ fn compare_has_the_values_of_the_tables() {
         }
     });
     let changes: Json = serde_json::from_str(&wide(&folder, "compare old new --format json")).unwrap();
-    let rows = Vec::from_iter(["rows", "also_changed"].iter().flat_map(|list| changes[list].as_array().unwrap()));
+    let rows: Vec<_> = ["rows", "also_changed"].iter().flat_map(|list| changes[list].as_array().unwrap()).collect();
     for (measure, metric) in [("recovered after", "recovered.after"), ("siblings.p90", "siblings.p90")] {
         let row =
             rows.iter().find(|row| row["measure"] == measure).unwrap_or_else(|| panic!("no {measure}: {changes}"));
@@ -96,7 +96,7 @@ fn a_percentile_that_failures_reach_is_not_better_and_one_that_they_leave_is_not
     let row = |command: &str| {
         let table = wide(&folder, &format!("{command} --format markdown"));
         let line = table.lines().find(|line| line.starts_with("| get P99 |")).unwrap_or_else(|| panic!("{table}"));
-        Vec::from_iter(line.split('|').skip(1).map(|cell| cell.trim().to_owned()))
+        line.split('|').skip(1).map(|cell| cell.trim().to_owned()).collect::<Vec<_>>()
     };
     let (there, back) = (row("compare hedged plain"), row("compare plain hedged"));
     assert!(there[2].ends_with("% fail") && there[3].contains("worse; failures reach it"), "{there:?}");
@@ -160,12 +160,13 @@ fn each_kind_of_cell_has_one_text_in_all_views() {
     let sweep = "sweep cells.json --axis cluster.hints=on,off --axis cluster.ring.random_tokens.per_node=8,16";
     let screen = wide(&folder, &format!("{sweep} -o new"));
     let rows = screen.lines().filter(|line| line.split_whitespace().take(2).eq(["on", "8"]));
-    let mut on_screen = Vec::from_iter(rows.flat_map(|line| cells_of(line).split_off(2)).filter(|cell| *cell != "all"));
+    let mut on_screen: Vec<_> =
+        rows.flat_map(|line| cells_of(line).split_off(2)).filter(|cell| *cell != "all").collect();
     // The harms come before the numbers of `show`.
     on_screen.drain(..on_screen.len() - folder.table("cells.csv").len());
     let report = wide(&folder, &format!("{sweep} --format markdown"));
-    let in_report =
-        Vec::from_iter(report.lines().find(|line| line.starts_with("| on | 8 |")).expect(&report).split(" | ").skip(2));
+    let in_report: Vec<_> =
+        report.lines().find(|line| line.starts_with("| on | 8 |")).expect(&report).split(" | ").skip(2).collect();
     folder.ok("report new -o page.html");
     let page = crate::output::page::browser::data(&folder.read("page.html"));
     let plot = |number: &str, kind: &str, file: &str| {
@@ -204,7 +205,7 @@ fn compare_has_the_same_texts() {
     ));
     folder.ok("sweep cells.json -o new");
     let screen = wide(&folder, "compare old new --details");
-    let cells = Vec::from_iter(screen.lines().flat_map(cells_of));
+    let cells: Vec<_> = screen.lines().flat_map(cells_of).collect();
     for row in folder.table("cells.csv") {
         let is_in_a_note =
             row["text"] == "too few" && one_line(&screen).contains("too few operations to compare get P99");

@@ -128,7 +128,7 @@ impl Name {
             "latency_ok.mean" => return Value::Number(all.map(|one| one.ms).sum::<f64>() / count),
             percentile => percentile.rsplit(".p").next().unwrap().parse().unwrap(),
         };
-        let mut times = Vec::from_iter(all.clone().filter(|one| one.outcome == "ok").map(|one| one.ms));
+        let mut times: Vec<_> = all.clone().filter(|one| one.outcome == "ok").map(|one| one.ms).collect();
         times.sort_by(f64::total_cmp);
         match times.get((percent * count as usize).div_ceil(100) - 1) {
             None => Value::Failed(1.0 - with("ok") / count),
@@ -153,7 +153,7 @@ impl Case {
                        latency_ok.mean latency_sent.p50";
         let name = Name {
             op: dice.pick(&["get", "get", "put", "ops"]),
-            metric: dice.pick(&Vec::from_iter(metrics.split(' '))),
+            metric: dice.pick(&metrics.split(' ').collect::<Vec<_>>()),
             window: dice.pick(&["", "down", "mid"]),
             group: dice.pick(&["", "", "closed", "open"]),
         };
@@ -317,7 +317,7 @@ impl Case {
             }
             let success = Name { metric: "success", ..whole };
             let of_run = |run| if let Value::Number(share) = success.value(run) { Some(share) } else { None };
-            let mut shares = Vec::from_iter(self.runs[setting].chunks(1).filter_map(of_run));
+            let mut shares: Vec<_> = self.runs[setting].chunks(1).filter_map(of_run).collect();
             shares.sort_by(f64::total_cmp);
             let median = Value::Number(shares[(shares.len() - 1) / 2].midpoint(shares[shares.len() / 2]));
             self.compare("median", number(&success.text()), median);

@@ -7,7 +7,7 @@ use crate::common::{Dice, copy_of, folder, one_line, printed, root, search_size}
 
 fn files(results: &Results) -> Vec<(String, String)> {
     let text = |name: &str| String::from_utf8_lossy(&results.file(name).unwrap()).into_owned();
-    let mut all = Vec::from_iter(results.file_names().map(|name| (name.to_string(), text(name))));
+    let mut all: Vec<_> = results.file_names().map(|name| (name.to_string(), text(name))).collect();
     all.sort();
     all
 }
@@ -94,7 +94,7 @@ fn drawn(seed: u64) -> (Scenario, String) {
     );
     let scenario = Scenario::from_text(&text).unwrap();
     let rare = ["fresh_at(3ms)", "visibility.p90", "stale.age.p50", "get.latency.p95"].map(String::from);
-    let usual = Vec::from_iter(Metric::all().iter().map(Metric::to_string));
+    let usual: Vec<_> = Metric::all().iter().map(Metric::to_string).collect();
     let mut number = || {
         loop {
             let all = dice.pick(&[&rare[..], &usual, &usual]);

@@ -26,7 +26,7 @@ fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_res
     assert_eq!(advised.matches(".svg").count(), 3);
     let [before, after] = [&plain, &shown].map(|folder| folder.ok("plot out --format csv"));
     assert!(before.lines().filter(|line| line.ends_with(".csv")).all(|file| after.contains(file)), "{after}");
-    let mut axes = Vec::from_iter(shown.table("figures/speed.csv").into_iter().map(|row| row["y_label"].clone()));
+    let mut axes: Vec<_> = shown.table("figures/speed.csv").into_iter().map(|row| row["y_label"].clone()).collect();
     axes.dedup();
     assert!(axes.len() == 2 && axes[0] == "Latency (ms)", "{axes:?}");
     shown.ok("report out");
@@ -70,7 +70,7 @@ fn an_invalid_show_section_is_refused_with_its_line_before_any_run() {
 
 #[test]
 fn the_show_section_accepts_the_name_of_every_built_in_figure() {
-    let figures = Vec::from_iter(dynamo_sim::figure_names().map(|name| format!("{{ \"figure\": \"{name}\" }}")));
+    let figures: Vec<_> = dynamo_sim::figure_names().map(|name| format!("{{ \"figure\": \"{name}\" }}")).collect();
     let text = cut_with(&format!("\"show\": {{ \"figures\": [{}] }}", figures.join(",")));
     says(&folder(&[("cut.json", &text)]), "validate cut.json", 0, &["valid"]);
 }

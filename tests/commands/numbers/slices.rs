@@ -52,7 +52,7 @@ fn a_count_requested_with_show_reports_how_much_of_it_accrued_after_the_load_end
     says(&folder, command, 0, &["`anti_entropy.bytes in settle` has"]);
     let summary = folder.json("out/summary.json");
     let asked = summary["columns"].as_array().expect("a list").iter().filter(|column| column["asked"] == true);
-    assert_eq!(Vec::from_iter(asked.map(|column| &column["average"])), ["mean", "mean"]);
+    assert_eq!(asked.map(|column| &column["average"]).collect::<Vec<_>>(), ["mean", "mean"]);
     // The crashed node missed three fifths of 700 updates, of 1 kB each.
     let bytes = numbers(&folder, "out/slices.csv", &[("window", "settle"), ("metric", "anti_entropy.bytes")], "value");
     assert!(bytes.len() == 3 && bytes.iter().all(|bytes| *bytes > 300e3), "{bytes:?}");
@@ -100,8 +100,8 @@ fn settings_are_ranked_by_the_number_of_a_region() {
 #[test]
 #[ignore = "slow"]
 fn results_of_every_release_return_stored_metrics_and_name_the_missing_ones() {
-    let releases =
-        Vec::from_iter(entries(crate::common::released("")).into_iter().filter(|one| one.join("sweep").exists()));
+    let releases: Vec<_> =
+        entries(crate::common::released("")).into_iter().filter(|one| one.join("sweep").exists()).collect();
     assert!(releases.len() >= 14);
     for release in releases {
         let folder = folder(&[]);

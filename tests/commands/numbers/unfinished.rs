@@ -111,7 +111,7 @@ fn disagreements(draw: u64) -> (Vec<String>, bool) {
     let mut dice = Dice::new(draw);
     let names = "hints.drain_time hints.age_max vulnerability.max vulnerability.mean vulnerability.p90 convergence.time \
                  recovery.time movement.time gossip.convergence.time detection.mistake.max detection.latency.mean";
-    let name = dice.pick(&Vec::from_iter(names.split_whitespace()));
+    let name = dice.pick(&names.split_whitespace().collect::<Vec<_>>());
     let (limit, folder) = (dice.pick(&[300.0, 1e3, 1e5]), folder(&[("s.json", &ending_early(&mut dice).to_string())]));
     let bound = format!("{name} < {limit}ms");
     says(&folder, &format!("sweep s.json --show {name} -o plain"), 0, &[]);
@@ -122,7 +122,7 @@ fn disagreements(draw: u64) -> (Vec<String>, bool) {
     let rounded = |out: &str| {
         let numbers =
             |cell: &Json| ["value", "at_least", "runs_unfinished"].map(|key| cell[key].as_f64().map(|it| it as f32));
-        Vec::from_iter(cells(out).as_array().unwrap().iter().map(numbers))
+        cells(out).as_array().unwrap().iter().map(numbers).collect::<Vec<_>>()
     };
     let (mut wrong, mut is_cut_off) = (Vec::new(), false);
     for command in [&["sweep"][..], &["choose", "--budget", "6"]] {
@@ -304,7 +304,7 @@ fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
     folder.ok("sweep s.json --seeds 8 -o old");
     folder.ok("sweep s.json --seeds 8 --set cluster.hints.scan_every=never -o new");
     let changes: Json = serde_json::from_str(&folder.exits("compare old new --format json", 1, &[])).unwrap();
-    let rows = Vec::from_iter(["rows", "also_changed"].iter().flat_map(|key| changes[key].as_array().unwrap()));
+    let rows: Vec<_> = ["rows", "also_changed"].iter().flat_map(|key| changes[key].as_array().unwrap()).collect();
     for name in ["all copies back after", "hints.age_max"] {
         let row = rows.iter().find(|row| row["measure"] == name).expect(name);
         assert!(row["old"].is_number() && row["new"].is_null(), "{row}");

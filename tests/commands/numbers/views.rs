@@ -241,15 +241,16 @@ fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
     folder.ok("run busy.json -o out");
     folder.ok("plot out --format csv -o drawn");
     let (summary, files) = (folder.json("out/summary.json"), folder.files("drawn"));
-    let measured =
-        Vec::from_iter((0..figures.len()).filter(|at| summary["metrics"][metrics[*at].column()].is_number()));
-    let missing = Vec::from_iter(
-        measured.iter().filter(|at| !files.keys().any(|name| name.ends_with(&format!("figure-{}.csv", **at + 1)))),
-    );
+    let measured: Vec<_> =
+        (0..figures.len()).filter(|at| summary["metrics"][metrics[*at].column()].is_number()).collect();
+    let missing: Vec<_> = measured
+        .iter()
+        .filter(|at| !files.keys().any(|name| name.ends_with(&format!("figure-{}.csv", **at + 1))))
+        .collect();
     assert!(
         measured.len() > 200 && missing.is_empty(),
         "{:?}",
-        Vec::from_iter(missing.iter().map(|at| figures[**at].to_string()))
+        missing.iter().map(|at| figures[**at].to_string()).collect::<Vec<_>>()
     );
 }
 
@@ -284,7 +285,7 @@ fn each_option_of_plot_changes_the_figure_or_gets_an_answer() {
     let flags = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
     let others = ["format", "figure", "y", "color", "max-memory", "mutant"];
     assert_eq!(
-        Vec::from_iter(flags.filter(|flag| !options.contains(&format!("--{flag}")) && !others.contains(flag))),
+        flags.filter(|flag| !options.contains(&format!("--{flag}")) && !others.contains(flag)).collect::<Vec<_>>(),
         [""; 0]
     );
     let figures = "sweep --figure availability|sweep --figure failures|sweep --figure latency-get|sweep --y get.success|sweep --y get.latency|\

@@ -122,8 +122,8 @@ fn compare_table(screen: &str, summary: &Json) -> usize {
 fn compare_grids(screen: &str, summary: &Json) -> usize {
     let mut count = 0;
     for grid in screen.split("\n  N=3, ").skip(1) {
-        let header =
-            Vec::from_iter(grid.lines().next().unwrap().split("  ").map(str::trim).filter(|it| !it.is_empty()));
+        let header: Vec<_> =
+            grid.lines().next().unwrap().split("  ").map(str::trim).filter(|it| !it.is_empty()).collect();
         for r in 0..3 {
             let of_w = |w: usize| outcome(summary, 3 * r + w, window(header[0]), "");
             let mut harm = "stale reads";

@@ -23,7 +23,7 @@ fn scenario(dice: &mut Dice) -> Json {
         json!({ "name": name, "rate": "700/s", "keys": dice.pick(&[5, 500]), "timeout": dice.pick(&["40ms", "1s"]),
             "mix": { "get": 4, "put": 1 } })
     };
-    let clients = Vec::from_iter(["a", "b", "c"][..dice.between(1, 3) as usize].iter().map(|name| group(name, dice)));
+    let clients: Vec<_> = ["a", "b", "c"][..dice.between(1, 3) as usize].iter().map(|name| group(name, dice)).collect();
     let mut file = json!({ "version": 2, "duration": "6s", "clients": clients, "script": [step],
         "cluster": { "nodes": 5, "replication": { "r": dice.between(1, 3), "w": dice.between(1, 3), "quorum": dice.pick(&["strict", "sloppy"]) } },
         "network": { "within_region": { "exponential": { "mean": "1ms" } }, "client": "1ms" } });
@@ -61,7 +61,8 @@ fn needed(own: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64>>
         let values = || all.get(metric).into_iter().flatten().copied();
         values().reduce(f64::min).zip(values().reduce(f64::max))
     };
-    let mut all = Vec::from_iter(ends(own, "stale.fraction").map(|(least, most)| ("stale reads".into(), least, most)));
+    let mut all: Vec<_> =
+        ends(own, "stale.fraction").map(|(least, most)| ("stale reads".into(), least, most)).collect();
     for op in ["get", "put"] {
         let Some((worst, best)) = ends(own, &format!("{op}.success")) else { continue };
         all.push((format!("failed {op}s"), 1.0 - best, 1.0 - worst));

@@ -119,7 +119,7 @@ fn trial(seed: u64) -> Trial {
     let cells = entries(&screen);
     let mut trial = Trial::default();
     for (setting, label) in VALUES.into_iter().enumerate() {
-        let row = Vec::from_iter(cells.iter().filter(|cell| cell.row[1] == label || cell.is_collapsed()));
+        let row: Vec<_> = cells.iter().filter(|cell| cell.row[1] == label || cell.is_collapsed()).collect();
         trial.latencies(&row, &more, setting);
         if row.iter().any(|cell| cell.heading == "stale reads" && cell.text == "never") {
             let stale = &outcome(&more, setting, "all", "")["stale"];
@@ -147,7 +147,7 @@ fn trial(seed: u64) -> Trial {
 #[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how many claims were tried")]
 fn more_evidence_refutes_no_claim_of_a_drawn_screen() {
     let trials: Vec<Trial> = (0..search_size(15, 200)).into_par_iter().map(trial).collect();
-    let refuted = Vec::from_iter(trials.iter().flat_map(|trial| trial.refuted.clone()));
+    let refuted: Vec<_> = trials.iter().flat_map(|trial| trial.refuted.clone()).collect();
     assert!(refuted.is_empty(), "{}", refuted.join("\n"));
     for kind in ["unchanged", "never in sync", "longer than", "in sync"] {
         let count = trials.iter().flat_map(|trial| &trial.claims).filter(|claim| **claim == kind).count();

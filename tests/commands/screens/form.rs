@@ -202,7 +202,7 @@ const OLD_PHRASES: [&str; 11] = [
 fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() {
     let listing = folder(&[]).ok("example --all");
     let names = listing.lines().filter_map(|line| Some(line.split_once("  ")?.0)).filter(|name| !name.contains(' '));
-    let names = Vec::from_iter(names.filter(|name| !SLOW.split_whitespace().any(|slow| slow == *name)));
+    let names: Vec<_> = names.filter(|name| !SLOW.split_whitespace().any(|slow| slow == *name)).collect();
     let run = |name: &&str| {
         let place = folder(&[]);
         let screen = place.ok(&format!("run {name} -j 1 -o out"));
@@ -213,7 +213,7 @@ fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() 
     let (screens, compared): (Vec<String>, Vec<[usize; 2]>) = names.par_iter().map(run).unzip();
     let totals = [0, 1].map(|kind| compared.iter().map(|counts| counts[kind]).sum::<usize>());
     assert!(totals[0] > 200 && totals[1] > 100, "{totals:?}");
-    let mut lengths = Vec::from_iter(screens.iter().map(|screen| super::lines_beside_topics(screen)));
+    let mut lengths: Vec<_> = screens.iter().map(|screen| super::lines_beside_topics(screen)).collect();
     lengths.sort_unstable();
     assert!(lengths.len() > 60 && lengths[lengths.len() / 2] <= 16, "{lengths:?}");
     assert!(screens.iter().filter(|screen| screen.contains("\n  ! ")).count() <= 13);

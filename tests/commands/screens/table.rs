@@ -49,7 +49,7 @@ fn is_value(text: &str) -> bool {
 pub fn entries(screen: &str) -> Vec<Entry> {
     let mut all = Vec::new();
     for block in screen.split("\n\n") {
-        let lines = Vec::from_iter(block.lines().map(pieces));
+        let lines: Vec<_> = block.lines().map(pieces).collect();
         // A heading may take several lines. Values follow the last.
         let header = lines.windows(2).position(|pair| {
             pair[0].iter().any(|(.., text)| is_heading(text)) && pair[1].iter().any(|(.., text)| is_value(text))
@@ -68,10 +68,11 @@ pub fn entries(screen: &str) -> Vec<Entry> {
         let labels_end = first_column.unwrap().1;
         let mut parent = String::new();
         for line in &lines[header + 1..] {
-            let labels = Vec::from_iter(line.iter().take_while(|(_, end, _)| *end < labels_end));
+            let labels: Vec<_> = line.iter().take_while(|(_, end, _)| *end < labels_end).collect();
             let label = labels.last().map_or("", |(.., text)| text);
             if labels.first().is_some_and(|(start, ..)| *start == 2) {
-                parent = Vec::from_iter(labels.iter().map(|(.., text)| &text[..]).filter(|it| *it != "all")).join(" ");
+                parent =
+                    labels.iter().map(|(.., text)| &text[..]).filter(|it| *it != "all").collect::<Vec<_>>().join(" ");
             }
             for (_, end, text) in &line[labels.len()..] {
                 let Some((_, heading)) = headings.iter().find(|(own, _)| own == end) else { continue };

@@ -14,7 +14,7 @@ fn whole_run_is_shown_when_it_has_a_percentile_that_a_phase_lacks() {
     let folder = folder(&[("x.json", SLOW_THIRD)]);
     let output = folder.ok("run x.json");
     let row = output.lines().find_map(|line| line.trim().strip_prefix("whole run")).expect(&output);
-    assert_eq!(Vec::from_iter(row.split_whitespace())[1..3], ["2", "77"], "{output}");
+    assert_eq!(row.split_whitespace().collect::<Vec<_>>()[1..3], ["2", "77"], "{output}");
 
     let grid = "--axis r=1,2,3 --axis w=1,2,3 --set clients.0.mix.put=0.2";
     for axes in ["--axis r=2,3", grid] {

@@ -48,9 +48,8 @@ fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
             [("stale_reads", "stale reads"), ("put.latency_ok.p50", "put P50"), ("failed_operations", "failed puts")];
         let is_shown = match heading.iter().find(|(own, _)| *own == metric) {
             Some((_, heading)) => {
-                let cells = Vec::from_iter(
-                    entries(&screen).into_iter().filter(|one| one.heading == *heading && !one.is_collapsed()),
-                );
+                let cells: Vec<_> =
+                    entries(&screen).into_iter().filter(|one| one.heading == *heading && !one.is_collapsed()).collect();
                 cells.chunks(2).any(|two| two[0].text != two[1].text)
             }
             None => {

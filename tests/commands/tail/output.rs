@@ -62,7 +62,7 @@ fn sampled_run_says_that_it_has_no_breakdown() {
 #[test]
 fn trace_of_the_slowest_operation_has_its_components() {
     let trace = slow_disk().ok("trace disk.json --slowest 1 --format json");
-    let lines = Vec::from_iter(trace.lines().map(|line| line.parse::<serde_json::Value>().unwrap()));
+    let lines: Vec<_> = trace.lines().map(|line| line.parse::<serde_json::Value>().unwrap()).collect();
     let line = |event| lines.iter().find(|line| line["event"] == event).expect(&trace);
     assert_eq!(line("critical_wait")["node"], "n2");
     assert_eq!(line("latency")["latency_ms"], 37.0);

@@ -22,7 +22,7 @@ fn the_screen_and_the_reports_of_a_partition_have_all_six_mechanisms() {
 #[test]
 fn a_mechanism_that_is_off_or_idle_has_no_line() {
     let screen = inputs().ok("run join.json --set script=null --set duration=2s --set clients.0.mix={\"get\":1}");
-    let shown = Vec::from_iter(TOPICS.into_iter().filter(|topic| !line(&screen, topic).is_empty()));
+    let shown: Vec<_> = TOPICS.into_iter().filter(|topic| !line(&screen, topic).is_empty()).collect();
     assert_eq!(shown, ["ring"], "{screen}");
 }
 

@@ -59,7 +59,7 @@ impl Trace {
         let early = |name| self.events(name).filter(move |event| at(event) < first_fault);
         let answers = early("sent").filter(|message| ["read_response", "write_ack"].contains(&field(message, "leg")));
         let answers = answers.filter(|message| !field(message, "text").starts_with("connection"));
-        let mut nodes = Vec::from_iter(answers.map(|message| field(message, "from")));
+        let mut nodes: Vec<_> = answers.map(|message| field(message, "from")).collect();
         nodes.extend(early("own_answer").chain(early("own_ack")).map(|event| field(event, "node")));
         nodes
     }
@@ -130,7 +130,7 @@ impl Trace {
     fn vector_clocks(&self) -> Vec<String> {
         let gets = self.events("finished").filter(|operation| operation["operation"] == "get");
         let siblings = gets.filter_map(|get| get["versions"].as_array().map(Vec::len));
-        let siblings = Vec::from_iter(siblings.filter(|siblings| *siblings > 0));
+        let siblings: Vec<_> = siblings.filter(|siblings| *siblings > 0).collect();
         let mean = siblings.iter().sum::<usize>() as f64 / siblings.len() as f64;
         let entries = self.events("coordinated").map(|put| {
             let words = field(put, "version").split([' ', '{']);

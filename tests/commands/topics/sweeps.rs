@@ -14,7 +14,7 @@ fn advised_screen(place: &Folder, sweep: &str) -> String {
 fn values(place: &Folder, topic: &str, column: &str) -> Vec<f64> {
     place.ok(&format!("plot out --y {topic} --kind table -o table.csv"));
     let table = place.read("table.csv");
-    let mut rows = table.lines().map(|row| Vec::from_iter(row.split(',')));
+    let mut rows = table.lines().map(|row| row.split(',').collect::<Vec<_>>());
     let index = rows.next().unwrap().iter().position(|name| *name == column).unwrap_or_else(|| panic!("{table}"));
     rows.map(|row| row[index].parse().unwrap()).collect()
 }

@@ -53,8 +53,8 @@ fn numbers(text: &str) -> Vec<(String, String)> {
         let mut headings: BTreeMap<usize, String> = BTreeMap::new();
         let (mut op, mut row, mut phases, mut is_numbered) = ("", "", Vec::new(), false);
         for line in table.lines() {
-            let cells =
-                Vec::from_iter(line.split("  ").map(str::trim).filter(|cell| !["", "✓", "✗", "?"].contains(cell)));
+            let cells: Vec<_> =
+                line.split("  ").map(str::trim).filter(|cell| !["", "✓", "✗", "?"].contains(cell)).collect();
             let end = |cell: &str| line[..cell.as_ptr() as usize - line.as_ptr() as usize + cell.len()].chars().count();
             let is_heading = row.is_empty() && !cells.iter().any(|cell| cell.parse::<f64>().is_ok());
             if !is_heading && cells.len() > 1 && cells[0] != "with failures" {

@@ -8,7 +8,7 @@ use super::trade_offs::{fixture, number, swept};
 fn the_balance_figure_finds_the_token_axis_by_its_path() {
     let folder = swept(&fixture("vn", 1));
     folder.ok("plot out --format csv");
-    let tokens = Vec::from_iter(folder.table("figures/balance.csv").iter().map(|mark| number(mark, "x")));
+    let tokens: Vec<_> = folder.table("figures/balance.csv").iter().map(|mark| number(mark, "x")).collect();
     assert_eq!(tokens, [1.0, 4.0, 16.0, 64.0, 256.0].map(|per_node| 20.0 * per_node));
 }
 

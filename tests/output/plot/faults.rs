@@ -87,7 +87,7 @@ fn all_default_figures_fit_a_slide_unless_the_font_is_fixed() {
     folder.refused(&format!("plot out {SLIDE} --font-size 20pt"), 2, "--height");
 
     let slide = Sheet { width: 1280.0, height: Some(720.0), text: 11.0 / 0.75, ..Sheet::default() };
-    let flaws = Vec::from_iter(drawings(&folder).iter().flat_map(|drawing| flaws(drawing, &slide)));
+    let flaws: Vec<_> = drawings(&folder).iter().flat_map(|drawing| flaws(drawing, &slide)).collect();
     assert!(flaws.is_empty(), "{flaws:?}");
 }
 
@@ -131,7 +131,7 @@ fn an_unfinished_time_is_drawn_beyond_its_lower_bound() {
 fn a_mean_of_five_seeds_has_a_confidence_interval_and_a_unit() {
     let folder = swept(&lost_disk(&["200ms", "1h"], 5));
     let runs = folder.table("out/runs.csv").into_iter().filter(|run| run["setting"] == "0");
-    let sizes = Vec::from_iter(runs.map(|run| number(&run, "anti_entropy.bytes")));
+    let sizes: Vec<_> = runs.map(|run| number(&run, "anti_entropy.bytes")).collect();
     let mean = sizes.iter().sum::<f64>() / 5.0;
     let variance = sizes.iter().map(|size| (size - mean) * (size - mean)).sum::<f64>() / 4.0;
     // Student's t for 4 degrees of freedom.

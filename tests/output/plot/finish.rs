@@ -188,7 +188,7 @@ fn one_metric_against_another_is_a_curve_along_the_remaining_axis() {
     let plot = "plot out --y harms.stale_reads.fraction --x ops.throughput --by r --rename r=";
     folder.exits(&format!("{plot} --no-title -o f.csv"), 0, &["Along each curve, rate is 100/s, 200/s, 400/s."]);
     let (marks, settings) = (folder.table("f.csv"), folder.table("out/summary.csv"));
-    let along = Vec::from_iter(marks.iter().map(|row| format!("{} {}", row["series"], row["rate"])));
+    let along: Vec<_> = marks.iter().map(|row| format!("{} {}", row["series"], row["rate"])).collect();
     assert_eq!(along, ["1 100/s", "1 200/s", "1 400/s", "2 100/s", "2 200/s", "2 400/s"]);
     assert!(marks.iter().any(|mark| number(mark, "y") > 0.0));
     for mark in &marks {

@@ -9,7 +9,7 @@ use crate::common::{Folder, folder};
 /// 25 labels by four rates, with six numbers each.
 fn hundred_settings() -> Folder {
     let labels = ["zażółć".into(), "λ=1".into()].into_iter().chain((3..=25).map(|number| format!("row{number}x")));
-    let points = Vec::from_iter(labels.map(|label: String| json!({ "label": label, "set": { "r": 1 } })));
+    let points: Vec<_> = labels.map(|label: String| json!({ "label": label, "set": { "r": 1 } })).collect();
     swept(
         &json!({ "version": 2, "duration": "300ms", "settle": "0s", "cluster": { "nodes": 3 }, "clients": [{ "name": "app", "rate": "100/s" }],
         "network": { "within_region": { "exponential": { "mean": "1ms" } } },
@@ -94,7 +94,7 @@ fn show_gives_all_its_figures_a_size_and_a_format() {
     let results = swept(&levels(json!([1, 2]), show.clone()));
     results.ok("plot out --figure a --figure b --figure t");
     let files = results.files("figures");
-    assert_eq!(Vec::from_iter(files.keys()), ["a.pdf", "b.svg", "t.csv", "t.md", "t.tex"]);
+    assert_eq!(files.keys().collect::<Vec<_>>(), ["a.pdf", "b.svg", "t.csv", "t.md", "t.tex"]);
     // 84 mm are 238.1 pt, and 60 mm are 170.1.
     assert!(String::from_utf8_lossy(&files["a.pdf"]).contains(" 238.1"));
     assert!(!results.read("figures/t.tex").contains("caption"));

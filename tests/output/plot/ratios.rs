@@ -69,7 +69,7 @@ fn each_setting_is_divided_by_the_baseline_with_its_other_values() {
         folder.ok(&format!("plot out --y get.latency.mean --x disk --by trip -o f.csv {options}"));
         let mut rows = folder.table("f.csv");
         rows.sort_by_key(|row| row["setting"].clone());
-        Vec::from_iter(rows.iter().map(|row| (number(row, "y") * 1e3).round() / 1e3))
+        rows.iter().map(|row| (number(row, "y") * 1e3).round() / 1e3).collect::<Vec<_>>()
     };
     for kind in ["", "--kind bars", "--kind heatmap"] {
         assert_eq!(ratios(kind), [1.0, 2.0, 4.0, 5.0, 8.0, 9.0], "{kind}");

@@ -75,7 +75,8 @@ fn each_label_has_one_style_in_all_figures_of_drawn_sweeps() {
         let results = Results::open(folder.join("out")).expect("they were written");
         let mut filters = vec![Vec::new()];
         for (name, values) in names.iter().zip(&values) {
-            let pairs = |from: usize| Vec::from_iter(values[from..].iter().map(|one| (name.to_string(), one.clone())));
+            let pairs =
+                |from: usize| values[from..].iter().map(|one| (name.to_string(), one.clone())).collect::<Vec<_>>();
             filters.extend([pairs(1), pairs(values.len() - 1)]);
         }
         let mut seen = BTreeMap::<String, BTreeMap<usize, String>>::new();

@@ -27,8 +27,8 @@ fn the_table_has_the_numbers_of_the_screen() {
     let folder = swept(&odd_labels());
     folder.ok("plot out --kind table");
     let (rows, summary) = (folder.table("figures/table.csv"), folder.json("out/summary.json"));
-    let columns =
-        Vec::from_iter(summary["columns"].as_array().expect("a list").iter().filter(|one| one["is_hidden"] != true));
+    let columns: Vec<_> =
+        summary["columns"].as_array().expect("a list").iter().filter(|one| one["is_hidden"] != true).collect();
     assert!(columns.len() > 3 && rows.len() == 3 && rows[0].len() == 2 + 3 * columns.len(), "{rows:?}");
     for column in columns {
         let (of, narrowed) = (column["of"].as_str().expect("a name"), column["narrowed"].as_str().unwrap_or(""));
@@ -92,7 +92,7 @@ fn the_artifact_of_the_guide_has_six_figures_and_a_table_that_a_reviewer_redraws
     let folder = folder(&[("hedging.json", &blocks[0].replace("\"seeds\": 8", "\"seeds\": 2"))]);
     tool(&folder, "bash", &["-ec", &blocks[1].replace("dynamo-sim", "\"$0\""), PROGRAM]);
     let files = folder.files("results/hedging/figures");
-    let names = Vec::from_iter(files.keys().map(String::as_str)).join(" ");
+    let names = files.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
     assert_eq!(
         names,
         "cost.pdf fault.pdf gain.pdf knee.pdf numbers.csv numbers.md numbers.tex percentiles.pdf tail.pdf"
@@ -119,7 +119,7 @@ fn results_keep_a_reference_and_an_edit_of_it_keeps_the_runs() {
     let ends = || {
         folder.exits("plot out --figure tail", 0, &["tail: "]);
         let rows = folder.table("figures/tail.csv");
-        Vec::from_iter(rows.iter().filter(|row| row["series"] == "theory").map(|row| number(row, "x")))
+        rows.iter().filter(|row| row["series"] == "theory").map(|row| number(row, "x")).collect::<Vec<_>>()
     };
     folder.ok("sweep s.json -o out");
     assert_eq!(ends(), [1.0, 9.0]);

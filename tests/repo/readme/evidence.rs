@@ -53,7 +53,7 @@ fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
         [(healthy, &cassandra), (stress, &cassandra), (faults, &cassandra), (independent, &cassandra), (of_riak, &riak)]
     {
         let (_, numbers) = row[3].split_once(": ").expect("a miss has numbers");
-        let numbers = Vec::from_iter(numbers.split(", ").filter_map(|number| number.split(' ').next()));
+        let numbers: Vec<_> = numbers.split(", ").filter_map(|number| number.split(' ').next()).collect();
         let [simulated, real] = numbers[..] else { panic!("two numbers: {numbers:?}") };
         let is_gap = reference.contains(&format!("real {real}, simulated {simulated} ("));
         // A range may follow the simulated value.

@@ -17,9 +17,8 @@ fn the_index_of_a_folder_names_each_entry() {
                 .iter()
                 .any(|it| index.contains(it))
         };
-        let missing = Vec::from_iter(
-            names.filter(|name| !name.starts_with(['.', '_']) && name != "README.md" && !is_named(name)),
-        );
+        let missing: Vec<_> =
+            names.filter(|name| !name.starts_with(['.', '_']) && name != "README.md" && !is_named(name)).collect();
         assert!(missing.is_empty(), "{folder}/README.md does not name {missing:?}");
     }
 }

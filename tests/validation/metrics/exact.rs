@@ -103,7 +103,7 @@ fn add_expected(json: &Json, all: &mut Vec<(String, Json)>) {
 
 /// By metric: the different values that cases give it.
 fn proved_values() -> BTreeMap<Metric, BTreeSet<String>> {
-    let mut all = Vec::from_iter(cases().iter().flat_map(|case| case["values"].as_object().unwrap().clone()));
+    let mut all: Vec<_> = cases().iter().flat_map(|case| case["values"].as_object().unwrap().clone()).collect();
     json_files(root().join("tests/data/mechanisms")).iter().for_each(|path| add_expected(&read_json(path), &mut all));
     let mut values: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for (name, value) in all.iter().filter(|(_, value)| !matches!(value.as_str(), Some("none" | "too few" | "off"))) {
@@ -115,7 +115,7 @@ fn proved_values() -> BTreeMap<Metric, BTreeSet<String>> {
 
 /// Whether a path belongs to a row such as `<op>.latency.<stat>` or `fresh_at(T)`.
 fn is_of_row(metric: &Metric, row: &str) -> bool {
-    let parts = |path: &str| Vec::from_iter(path.split(['.', '(', '@', ')']).map(String::from));
+    let parts = |path: &str| path.split(['.', '(', '@', ')']).map(String::from).collect::<Vec<_>>();
     let path = metric.to_string();
     let (own, wanted) = (parts(&path), parts(row));
     let is_free = |part: &str| part.starts_with('<') || part == "T" || part == "K";
@@ -163,10 +163,10 @@ fn each_time_and_each_count_of_versions_has_a_large_case() {
         (size >= 1.0 && (is_percentile || metric.distribution().is_none())).then_some(metric)
     };
     let values = cases.as_array().unwrap().iter().flat_map(|case| case["values"].as_object().unwrap());
-    let large = Vec::from_iter(values.filter_map(is_large));
+    let large: Vec<_> = values.filter_map(is_large).collect();
     let counts_versions =
         |row: &str| row.contains("versions") || ["siblings.<stat>", "siblings.share(K)"].contains(&row);
     let rows = Metric::rows().into_iter().filter(|(row, unit, _)| *unit == Unit::Ms || counts_versions(row));
-    let lacking = Vec::from_iter(rows.filter(|(row, ..)| !large.iter().any(|metric| is_of_row(metric, row))));
+    let lacking: Vec<_> = rows.filter(|(row, ..)| !large.iter().any(|metric| is_of_row(metric, row))).collect();
     assert!(lacking.is_empty(), "add cases to tests/data/metrics/large.json for {lacking:?}");
 }

@@ -114,7 +114,7 @@ fn broken_relations(draw: u64) -> Vec<String> {
         }
         if let (true, MetricValue::Number(whole)) = (metric.has_groups(), whole) {
             let parts = [0, 1, 2].map(|group| of(&metric, Scope { client: Some(GroupId(group)), ..Scope::default() }));
-            let numbers = Vec::from_iter(parts.iter().filter_map(|part| part.number()));
+            let numbers: Vec<_> = parts.iter().filter_map(|part| part.number()).collect();
             let are_known = !parts.iter().any(|it| matches!(it, MetricValue::TooFewSamples | MetricValue::AtLeast(_)));
             check(!are_known || fits_the_groups(&metric, whole, &numbers), format!("{parts:?} in the groups"));
         }

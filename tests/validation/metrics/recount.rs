@@ -100,7 +100,7 @@ impl Observer for Masking {
         match *observation {
             Observation::Started { op, kind: OpKind::Put, key, part, .. } => {
                 let acked = self.writes.iter().filter(|(_, own)| own.key == Some(key) && own.is_acked && !own.was_gone);
-                let gone = Vec::from_iter(acked.map(|(op, _)| *op).filter(|op| !self.is_held(*op)));
+                let gone: Vec<_> = acked.map(|(op, _)| *op).filter(|op| !self.is_held(*op)).collect();
                 gone.iter().for_each(|op| self.writes.get_mut(op).unwrap().was_gone = true);
                 self.writes
                     .insert(op, Write { key: Some(key), place: begun, read: part.then_some(None), ..Write::default() });

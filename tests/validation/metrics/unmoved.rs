@@ -114,7 +114,8 @@ fn moves(draw: u64) -> Vec<(NeutralEdit, Metric, String)> {
 
 fn assert_only_declared_moves(draws: u64) -> Vec<(NeutralEdit, Metric, String)> {
     let found: Vec<_> = (1..=draws).into_par_iter().flat_map(moves).collect();
-    let wrong = Vec::from_iter(found.iter().filter(|(edit, metric, _)| !metric.is_moved_by(*edit)).map(|it| &it.2[..]));
+    let wrong: Vec<_> =
+        found.iter().filter(|(edit, metric, _)| !metric.is_moved_by(*edit)).map(|it| &it.2[..]).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     found
 }

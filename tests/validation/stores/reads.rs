@@ -173,7 +173,7 @@ fn with_two_regions_the_snitch_prefers_the_faster_local_replica_however_little_f
     }]);
     let story = story(scenario, &[json!({ "at": "0s", "slow": { "nodes": "E2", "storage": 1.2 } })]);
     let later = story.sent.iter().filter(|sent| sent.leg == Leg::ReadRequest && sent.at.0 > 1_000_000_000);
-    let asked = Vec::from_iter(later.map(|sent| &sent.to[..]));
+    let asked: Vec<_> = later.map(|sent| &sent.to[..]).collect();
     assert!(asked.len() > 150 && asked.iter().filter(|node| **node == "E2").count() < 10, "{asked:?}");
 }
 

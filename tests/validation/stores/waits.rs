@@ -104,7 +104,7 @@ fn riak_refuses_the_put_that_would_make_a_hundred_and_one_siblings() {
         let blind = || with(put("n1", 3), "put.context", "none");
         let expects = |step, at: &str, outcome: &str| with(with(step, "at", at), "expect.outcome", outcome);
         // The initial value is the first sibling.
-        let mut steps = Vec::from_iter((0..99).map(|at| expects(blind(), &format!("{}ms", 1_000 + 10 * at), "ok")));
+        let mut steps: Vec<_> = (0..99).map(|at| expects(blind(), &format!("{}ms", 1_000 + 10 * at), "ok")).collect();
         steps.extend([
             expects(blind(), "3s", "refused"),
             expects(get("n1", 3), "4s", "ok"),

@@ -92,7 +92,7 @@ impl Requirement {
             && (self.judges_each_run() || self.over.is_some() || readings.iter().all(has_no_event))
         {
             let zero = |reading: &Reading| if *reading == Reading::NoEvent { Reading::Value(0.0) } else { *reading };
-            return self.analyze_with(&Vec::from_iter(readings.iter().map(zero)), &[], tail, is_last, is_choice);
+            return self.analyze_with(&readings.iter().map(zero).collect::<Vec<_>>(), &[], tail, is_last, is_choice);
         }
 
         let violated_runs = readings.iter().filter(|reading| self.is_violated_by(**reading)).count();
@@ -249,8 +249,8 @@ impl Requirement {
     }
 
     fn judged(&self, readings: &[Reading], parts: &[Option<&RunPart>], tail: f64) -> Judged {
-        let values = Vec::from_iter(readings.iter().filter_map(|reading| self.value(*reading)));
-        let events = Vec::from_iter(readings.iter().filter_map(|reading| reading.events()));
+        let values: Vec<_> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
+        let events: Vec<_> = readings.iter().filter_map(|reading| reading.events()).collect();
         let plain = |Estimate { value, interval }| Judged {
             value: Some(value),
             interval,
@@ -285,7 +285,7 @@ impl Requirement {
     }
 
     fn of_cell(&self, cell: &Cell, runs: &[RunPart], tail: f64) -> Judged {
-        let values = Vec::from_iter(runs.iter().filter_map(|run| run.value.or_infinite()));
+        let values: Vec<_> = runs.iter().filter_map(|run| run.value.or_infinite()).collect();
         let pools_samples = !self.judges_each_run() && runs.iter().all(|run| run.samples.is_some() || !run.has_data());
         let count = if pools_samples { runs.iter().filter(|run| run.has_data()).count() } else { values.len() };
         let beyond_all = Some((f64::INFINITY, f64::INFINITY));
@@ -325,7 +325,7 @@ impl Requirement {
 
     /// For sampled runs: the reason why they cannot show that the bound is met, if any.
     fn doubt(&self, readings: &[Reading], is_last: bool) -> Option<Doubt> {
-        let bases = Vec::from_iter(readings.iter().filter_map(|reading| reading.basis()));
+        let bases: Vec<_> = readings.iter().filter_map(|reading| reading.basis()).collect();
         let doubt = match &self.target {
             Target::Metric { query, kind, limit, .. } => Doubt::about_bound(&query.metric, (*kind, *limit), &bases),
             Target::Properties { .. } => bases.first().map(|_| Doubt::NoneSeen),

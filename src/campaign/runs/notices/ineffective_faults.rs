@@ -17,7 +17,7 @@ const NAMED_MAX: usize = 5;
 
 pub(crate) fn names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
     let idle = end.faults.iter().filter(|fault| fault.hits == 0);
-    let mut names = Vec::from_iter(idle.map(|fault| step_name(config, fault.step)));
+    let mut names: Vec<_> = idle.map(|fault| step_name(config, fault.step)).collect();
     names.dedup();
     names
 }
@@ -29,7 +29,7 @@ fn is_after_the_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> b
 }
 
 pub(crate) fn notice_of_late_ones(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
-    let late = Vec::from_iter(end.faults.iter().filter(|fault| is_after_the_load(config, end, fault)));
+    let late: Vec<_> = end.faults.iter().filter(|fault| is_after_the_load(config, end, fault)).collect();
     let first = step_words(config, late.first()?.step);
     let all = pluralize(end.faults.len(), "fault");
     let remedy = match config.after_recovery {

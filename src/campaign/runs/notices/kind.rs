@@ -94,7 +94,7 @@ const KEYS: [(NoticeKind, &str); 17] = [
 impl Encoded for NoticeKinds {
     fn encode(&self) -> Json {
         let of_kind = |(kind, key): (NoticeKind, &'static str)| {
-            let notices = Vec::from_iter(self.iter().filter(|(_, listed)| *listed == kind).map(|(text, _)| text));
+            let notices: Vec<_> = self.iter().filter(|(_, listed)| *listed == kind).map(|(text, _)| text).collect();
             (!notices.as_slice().is_empty()).then_some((key, notices))
         };
         let mut by_subject = BTreeMap::<String, Vec<&str>>::new();

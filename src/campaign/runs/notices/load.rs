@@ -46,7 +46,7 @@ pub(crate) fn utilization_subject(resource: &str, share: f64, windows: Vec<Strin
 
 /// Names windows in a sentence: `in windows backup, power`. The window `during` stands for faults without a name.
 pub(crate) fn in_windows(windows: &[String]) -> String {
-    let named = Vec::from_iter(windows.iter().map(String::as_str).filter(|name| *name != DURING));
+    let named: Vec<_> = windows.iter().map(String::as_str).filter(|name| *name != DURING).collect();
     let mut phrases = Vec::new();
     if named.len() < windows.len() {
         phrases.push("during a fault".into());
@@ -82,7 +82,7 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
     });
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
     let waits = config.groups.iter().zip(0..).filter_map(|(group, id)| waiting_rows(group, GroupId(id), measured));
-    let idle = Vec::from_iter(idle_groups(config, measured).map(|text| Notice::new(NoticeKind::Untested, text)));
+    let idle: Vec<_> = idle_groups(config, measured).map(|text| Notice::new(NoticeKind::Untested, text)).collect();
     let others = full_coordinators(config, measured)
         .into_iter()
         .chain(stand_in_load(config, measured))
@@ -117,7 +117,7 @@ fn strained(
     };
     let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
     let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
-    let mut strains = Vec::from_iter(lasting.filter_map(|(_, number)| strain_in(number)));
+    let mut strains: Vec<_> = lasting.filter_map(|(_, number)| strain_in(number)).collect();
     let overall = strain_in(0);
     let is_strained_overall = overall.is_some();
     // If the resource is busy throughout, only saturated windows stand out.
@@ -164,8 +164,8 @@ fn window_name(config: &RunConfig, window: u32) -> &str {
 /// The distinct names of the windows with a utilization of at least `threshold`. `during` is omitted if a fault's own
 /// window is more specific, and `recovery` if `after` includes it.
 fn busy_window_names(config: &RunConfig, strains: &[Strain], threshold: f64) -> Vec<String> {
-    let busy = Vec::from_iter(strains.iter().filter(|strain| strain.share >= threshold).map(|strain| strain.window));
-    let spans = Vec::from_iter(busy.iter().map(|window| config.windows[*window as usize].span));
+    let busy: Vec<_> = strains.iter().filter(|strain| strain.share >= threshold).map(|strain| strain.window).collect();
+    let spans: Vec<_> = busy.iter().map(|window| config.windows[*window as usize].span).collect();
     let mut names = Vec::new();
     for (window, span) in busy.into_iter().zip(&spans) {
         let is_redundant = match span {

@@ -22,7 +22,7 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
     }
     let is_on = |to: Option<SimTime>| to.is_none_or(|to| to >= load_ends);
 
-    let faults = Vec::from_iter(end.faults.iter().filter(|fault| fault.from < load_ends && fault.hits > 0));
+    let faults: Vec<_> = end.faults.iter().filter(|fault| fault.from < load_ends && fault.hits > 0).collect();
     for fault in &faults {
         let is_meant_to_end = fault.to.is_some() || config.steps[fault.step as usize].lasts.is_some();
         if is_meant_to_end && is_on(fault.to) {

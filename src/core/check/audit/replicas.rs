@@ -325,7 +325,7 @@ fn is_service_time(step: &AuditedStep<'_>, time: Span) -> bool {
         times.push(*constant as f64 * factor);
     }
     if config.storage.reads_before_writes {
-        let with_write = Vec::from_iter(times[1..].iter().map(|read| read + times[0]));
+        let with_write: Vec<_> = times[1..].iter().map(|read| read + times[0]).collect();
         times.extend(with_write);
     }
     // With a throughput limit, the time to read or write the bytes is added to the service time.

@@ -204,7 +204,7 @@ mod tests {
     use super::*;
 
     fn tracker(members: u32) -> ViewTracker {
-        ViewTracker::from_hashes([View::below(7).hash(); 5].into_iter(), &Vec::from_iter((0..members).map(NodeId)))
+        ViewTracker::from_hashes([View::below(7).hash(); 5].into_iter(), &(0..members).map(NodeId).collect::<Vec<_>>())
     }
 
     #[test]

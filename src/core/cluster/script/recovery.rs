@@ -171,13 +171,13 @@ impl RecoveryTracker {
         let members_in = |side: &EndpointSet| {
             let members =
                 (0..env.node_count as u32).map(NodeId).filter(|node| env.serving[node.index()] && was_running(*node));
-            Vec::from_iter(
-                members.filter(|node| side.contains_node(*node, env.config.network.nodes[node.index()].region)),
-            )
+            members
+                .filter(|node| side.contains_node(*node, env.config.network.nodes[node.index()].region))
+                .collect::<Vec<_>>()
         };
         let mut separated = BTreeSet::new();
         for cut in cuts {
-            let sides = Vec::from_iter(cut.sides().into_iter().map(members_in).filter(|side| !side.is_empty()));
+            let sides: Vec<_> = cut.sides().into_iter().map(members_in).filter(|side| !side.is_empty()).collect();
             // A partition between clients and nodes causes no hints.
             if sides.len() > 1 {
                 separated.extend(sides.concat());

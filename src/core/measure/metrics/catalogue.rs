@@ -33,7 +33,7 @@ pub fn catalogue() -> Vec<Section> {
     use Subject::*;
     let topics = Topic::ALL.iter().copied().map(Mechanism);
     let subjects = topics.chain([Operations, Consistency, Durability, Resources, Simulation]);
-    let mut sections = Vec::from_iter(subjects.map(Subject::section));
+    let mut sections: Vec<_> = subjects.map(Subject::section).collect();
     sections.push(placeholder_section());
     sections
 }
@@ -124,6 +124,6 @@ fn placeholder_section() -> Section {
 }
 
 fn placeholder_entry<Part: PathPart>(values: &[Part]) -> (String, String) {
-    let names = Vec::from_iter(values.iter().map(Part::text));
+    let names: Vec<_> = values.iter().map(Part::text).collect();
     (Part::PLACE.into(), names.join(", "))
 }

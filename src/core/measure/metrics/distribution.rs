@@ -59,7 +59,7 @@ impl Distribution {
 
     /// Returns all distributions, in metric table order.
     pub fn all() -> Vec<Distribution> {
-        let mut all = Vec::from_iter(Metric::all().iter().filter_map(Metric::distribution));
+        let mut all: Vec<_> = Metric::all().iter().filter_map(Metric::distribution).collect();
         all.dedup();
         all
     }

@@ -57,7 +57,7 @@ impl MetricFamily {
 
     /// Groups `metrics` by family. Families and their members are sorted by rank.
     pub fn group_metrics(metrics: &[Metric]) -> Vec<(MetricFamily, Vec<Metric>)> {
-        let mut ranked = Vec::from_iter(metrics.iter().filter_map(|metric| Some((metric.rank()?, metric))));
+        let mut ranked: Vec<_> = metrics.iter().filter_map(|metric| Some((metric.rank()?, metric))).collect();
         crate::kernel::sort::by_key(&mut ranked, |(rank, _)| *rank);
 
         let mut families: Vec<(MetricFamily, Vec<Metric>)> = Vec::new();

@@ -57,7 +57,7 @@ impl OperationSums {
             operations = with_bucket;
         }
 
-        let mut components = Vec::from_iter(Component::ALL.iter().map(|&component| total(component, &buckets)));
+        let mut components: Vec<_> = Component::ALL.iter().map(|&component| total(component, &buckets)).collect();
         components.retain(|total| total.time_ns > 0);
         sort::by_key(&mut components, |total| Reverse(total.time_ns));
         Some(TailBand { operations, components })

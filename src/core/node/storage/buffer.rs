@@ -259,7 +259,7 @@ mod tests {
         world.put(0, key, 2, Siblings::new());
         world.run_for(Span::from_ms(50));
         let values: Vec<&Value> =
-            Vec::from_iter(world.nodes[1].versions(key).iter().map(crate::version::Version::value));
+            world.nodes[1].versions(key).iter().map(crate::version::Version::value).collect::<Vec<_>>();
         assert_eq!(values, [&Value::Blob(1), &Value::Blob(2)], "both are there, as siblings");
     }
 }

@@ -26,7 +26,7 @@ impl Node {
         }
         let new_end = |remaining: Span| now + Span((remaining.0 as f64 * factor / old_factor) as u64).min(Span::MAX);
         let moved = |(slot, remaining)| RescheduledAccess { slot, from: now + remaining, to: new_end(remaining) };
-        let moved = Vec::from_iter(storage.in_progress(now).map(moved));
+        let moved: Vec<_> = storage.in_progress(now).map(moved).collect();
         for &RescheduledAccess { slot, from, to } in &moved {
             storage.set_end_time(slot, to);
             self.stats

@@ -411,7 +411,7 @@ impl Columns {
         // The other columns of k6 are tags.
         let is_complete = ignored.is_empty() || self.tool == Some(LoadGenerator::K6);
         let ignored_suffix = if is_complete { String::new() } else { format!("; left out: {ignored}") };
-        let cells = Vec::from_iter(self.required.iter().map(|(_, cell)| excerpt(cell))).join(" and ");
+        let cells = self.required.iter().map(|(_, cell)| excerpt(cell)).collect::<Vec<_>>().join(" and ");
         let rows = if cells.is_empty() { cells } else { format!(" in the rows with {cells}") };
         if selected.is_empty() {
             return None;

@@ -71,7 +71,7 @@ pub(super) fn parse_vegeta_csv(text: &str) -> Option<Sheet<'_>> {
     const NAMES: &str = "timestamp status latency_ns out_bytes in_bytes error body attack seq method url headers";
     let is_row =
         |row: &TableLine<'_>| (0..5).all(|column| is_numeric(row.cell(column))) && row.cell(10).contains("://");
-    Sheet::parse_headerless(text, &Vec::from_iter(NAMES.split(' ')), is_row)
+    Sheet::parse_headerless(text, &NAMES.split(' ').collect::<Vec<_>>(), is_row)
 }
 
 /// Joins each multi-line row of a JMeter table into one line; the message of a failed assertion spans several lines.

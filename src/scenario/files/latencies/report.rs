@@ -41,7 +41,7 @@ impl Report {
         let mut report = Report::default();
         let mut errors = FileErrors::default();
         for (number, line) in lines(text) {
-            read(&mut report, number, &Vec::from_iter(line.split_whitespace()))
+            read(&mut report, number, &line.split_whitespace().collect::<Vec<_>>())
                 .unwrap_or_else(|error| errors.add(number, error));
         }
         errors.into_result(report)

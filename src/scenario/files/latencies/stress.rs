@@ -31,7 +31,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         // A log may have a time before each line.
         let line =
             line.trim().strip_prefix('[').and_then(|rest| rest.split_once("] ")).map_or(&*line, |(_, rest)| rest);
-        report.level_of_command(&Vec::from_iter(line.split_whitespace()), "cl", number);
+        report.level_of_command(&line.split_whitespace().collect::<Vec<_>>(), "cl", number);
         totals.count_timeout(line);
         let (key, value) = line.split_once(':').unwrap_or((line, ""));
         let key = key.to_lowercase();

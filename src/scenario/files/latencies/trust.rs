@@ -56,7 +56,7 @@ fn usable(rows: &[QuantileRow]) -> impl Iterator<Item = &QuantileRow> {
 
 /// Removes the quantiles of a series that chance or failures may decide. Its samples must be sorted.
 pub(super) fn keep_trusted(cells: &mut RawSeries) -> Result<LeftOut, Unusable> {
-    let rows = Vec::from_iter(usable(&cells.quantiles).copied());
+    let rows: Vec<_> = usable(&cells.quantiles).copied().collect();
     let Some(lowest) = rows.iter().map(|row| row.value.0).filter(|ns| *ns > 0).min() else {
         return Err(Unusable::new(NO_LATENCY.into()));
     };
@@ -78,7 +78,7 @@ pub(super) fn keep_trusted(cells: &mut RawSeries) -> Result<LeftOut, Unusable> {
 
     let mut left_out = LeftOut::default();
     if !rare.is_empty() && cells.samples.is_empty() {
-        let names = Vec::from_iter(rare.iter().map(|row| format!("P{}", (row.fraction * 1e5).round() / 1e3)));
+        let names: Vec<_> = rare.iter().map(|row| format!("P{}", (row.fraction * 1e5).round() / 1e3)).collect();
         let names = truncated_list(names.iter().map(String::as_str), 6);
         left_out.notes.push(format!("left out, with fewer than ten of {requests} beyond: {names}"));
     }

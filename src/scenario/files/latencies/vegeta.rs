@@ -22,7 +22,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         }
         let rest = words[1..].concat();
         let Some((names, values)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) else { return Ok(()) };
-        let [names, values] = [names, values].map(|list| Vec::from_iter(list.split(',')));
+        let [names, values] = [names, values].map(|list| list.split(',').collect::<Vec<_>>());
         match words[0] {
             "Requests" => (all, report.load) = (Some(count(values[0])?), Some(line)),
             "Success" => {

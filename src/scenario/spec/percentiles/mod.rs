@@ -94,7 +94,7 @@ impl<T: Quantity> Percentiles<T> {
     /// From ascending points, of which those at 0 and 1 are `min` and `max`.
     fn new(points: &[QuantilePoint<T>]) -> Result<Percentiles<T>, &'static str> {
         let is_inner = |point: &QuantilePoint<T>| FRACTIONS.contains(&point.at.0) && point.value.amount() > 0;
-        let inner = Vec::from_iter(points.iter().copied().filter(is_inner));
+        let inner: Vec<_> = points.iter().copied().filter(is_inner).collect();
         let [lowest, .., highest] = inner[..] else {
             return Err("at least two percentiles are needed, such as `p50` and `p99`");
         };

@@ -120,6 +120,6 @@ impl<'a> Baseline<'a> {
             let which = if others.is_empty() { "Ratios" } else { "Where runs are not pooled, ratios" };
             format!("{which} are those of paired seeds: {}", lower(&self.settings.description(medians.iter().copied())))
         });
-        Vec::from_iter(of_others.into_iter().chain(of_medians)).join(" ")
+        of_others.into_iter().chain(of_medians).collect::<Vec<_>>().join(" ")
     }
 }

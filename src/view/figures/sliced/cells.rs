@@ -86,10 +86,10 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
             .map(|(side, dimension)| side.labels.iter().take_while(|label| *label != subject.value(dimension)).count());
         grids[at].cells[row][column] = Some(cell(value, unit, subject.setting));
     }
-    let not_drawn = not_drawn_note(&Vec::from_iter(grids.iter().map(|grid| grid.title.clone())), GRIDS_MAX);
+    let not_drawn = not_drawn_note(&grids.iter().map(|grid| grid.title.clone()).collect::<Vec<_>>(), GRIDS_MAX);
     grids.truncate(GRIDS_MAX);
 
-    let cells = Vec::from_iter(grids.iter().flat_map(|grid| &grid.cells).flatten().flatten());
+    let cells: Vec<_> = grids.iter().flat_map(|grid| &grid.cells).flatten().flatten().collect();
     let known = cells.iter().filter_map(|cell| cell.value).filter(|value| value.is_finite());
     let key = if cells.iter().any(|cell| !cell.detail.is_empty()) { "; below each value is its interval" } else { "" };
     let has_unbounded = cells.iter().any(|cell| cell.value.is_some_and(f64::is_infinite));
@@ -100,7 +100,7 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
         scale_min: known.reduce(f64::min).unwrap_or(0.0),
         is_percent: unit == Unit::Fraction,
         legend: vec![LegendSymbol::None.with_label(format!("Darker is higher{key}.{hatched}"))],
-        notes: Vec::from_iter(not_drawn.map(|note| note + " --where chooses them.")),
+        notes: not_drawn.map(|note| note + " --where chooses them.").collect(),
         sections: vec![Section { title, margin_note: String::new(), grids }],
         ..Grids::default()
     })
@@ -134,7 +134,7 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
     let mut rows = Vec::new();
     let mut numbered = BTreeMap::new();
     for (at, subject) in subjects.iter().enumerate() {
-        let labels = Vec::from_iter(keys.iter().map(|key| subject.value(key).to_string()));
+        let labels: Vec<_> = keys.iter().map(|key| subject.value(key).to_string()).collect();
         let row = *numbered.entry(labels.clone()).or_insert(rows.len());
         if row == rows.len() {
             let setting = if is_sweep && across.is_none() { Some(subject.setting as u64) } else { None };

@@ -129,10 +129,10 @@ fn line(samples: &Samples, of: Distribution, is_tail: bool) -> Vec<(f64, f64)> {
     let tail = std::iter::successors(Some(0.1), |left| Some(left * ratio))
         .take_while(|left| *left > (1.0 - last).max(0.5 / count));
     let body = (1..SHARES).map(|step| f64::from(step) / f64::from(SHARES));
-    let mut shares = Vec::from_iter(body.chain(tail.map(|left| 1.0 - left)).filter(|q| *q < last).chain([last]));
+    let mut shares: Vec<_> = body.chain(tail.map(|left| 1.0 - left)).filter(|q| *q < last).chain([last]).collect();
     shares.sort_by(f64::total_cmp);
-    let mut points =
-        Vec::from_iter(shares.into_iter().map(|q| (samples.quantile(of, q), q)).filter(|(x, _)| x.is_finite()));
+    let mut points: Vec<_> =
+        shares.into_iter().map(|q| (samples.quantile(of, q), q)).filter(|(x, _)| x.is_finite()).collect();
     points.splice(..0, points.first().map(|(x, _)| (*x, 0.0)));
     points
 }

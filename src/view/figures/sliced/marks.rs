@@ -31,7 +31,7 @@ pub(super) fn content<'a>(
         Abscissa::Number(x) => (
             x.axis(),
             SeriesStyle::Dots,
-            Vec::from_iter(values.absolute[figure.y.len()].iter().map(|cell| estimate(x, cell))),
+            values.absolute[figure.y.len()].iter().map(|cell| estimate(x, cell)).collect::<Vec<_>>(),
         ),
         Abscissa::Numbers => {
             let names =

@@ -113,7 +113,7 @@ fn drawing(
 ) -> Result<(Drawing, Vec<String>), Unanswered> {
     let chosen = settings.map_or(vec![0], |all| all.list.iter().map(|setting| setting.number).collect());
     let values = numbers.settings();
-    let chosen = Vec::from_iter(chosen.into_iter().filter_map(|number| Some((number, *values.get(number)?))));
+    let chosen: Vec<_> = chosen.into_iter().filter_map(|number| Some((number, *values.get(number)?))).collect();
     // Each axis, with the number of its values among the chosen settings.
     let mut axes = Vec::new();
     for (index, (name, _)) in values.first().copied().unwrap_or_default().iter().enumerate() {
@@ -168,7 +168,7 @@ fn drawing(
         }
     }
     if !figure.baseline.is_empty() {
-        let values = Vec::from_iter(figure.baseline.iter().map(|(_, value)| value.as_str())).join(" ");
+        let values = figure.baseline.iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(" ");
         *drawing.name_mut() += &format!("-{}", file_name(&format!("relative to {values}")));
     }
     Ok((drawing, warnings))
@@ -295,7 +295,7 @@ fn of_marks(
 
     // The figure shows the warnings as its first notes.
     let mut warnings = std::mem::take(&mut content.warnings);
-    let unfinished = Vec::from_iter(content.notes.iter().filter(|note| content.open_ended.contains(note)).cloned());
+    let unfinished: Vec<_> = content.notes.iter().filter(|note| content.open_ended.contains(note)).cloned().collect();
     content.notes.splice(..0, warnings.clone());
     // Unfinished times become warnings too, since a table of the data lacks the notes.
     warnings.extend(unfinished);
@@ -316,7 +316,7 @@ fn of_marks(
 fn nothing_to_draw(figure: &CustomFigure, content: &Content) -> InputError {
     let notes = if figure.x == Abscissa::Time { &[][..] } else { &content.notes };
     let sentences = content.warnings.iter().chain(notes);
-    let reasons = Vec::from_iter(sentences.map(|sentence| lower(sentence.trim_end_matches('.'))));
+    let reasons: Vec<_> = sentences.map(|sentence| lower(sentence.trim_end_matches('.'))).collect();
     let hint = if reasons.is_empty() { "no run has enough data for it".into() } else { reasons.join("; ") };
     InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(hint)
 }
@@ -358,7 +358,7 @@ fn name_and_title(numbers: &Numbers, figure: &CustomFigure, baseline: Option<&St
     let by = figure.by.as_ref().map_or(String::new(), |by| format!(", by {}", by.name()));
     let y = figure.y.iter().map(Plotted::to_string);
     let labels = figure.y.iter().enumerate().map(|(at, y)| (at, label_along(&figure.x, y.label())));
-    let labels = Vec::from_iter(labels.map(|(at, label)| if at > 0 { lower(&label) } else { label }));
+    let labels: Vec<_> = labels.map(|(at, label)| if at > 0 { lower(&label) } else { label }).collect();
     let subject = match &labels[..] {
         [first, other] => format!("{first} and {other}"),
         all => listed(all),

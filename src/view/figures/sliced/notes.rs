@@ -57,7 +57,8 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
         }
     }
     let sentence = |note: String| {
-        let marks = Vec::from_iter(all.iter().filter(|entry| entry.0 == note).map(|entry| entry.1.trim().to_string()));
+        let marks: Vec<_> =
+            all.iter().filter(|entry| entry.0 == note).map(|entry| entry.1.trim().to_string()).collect();
         format!("{note}: {}", listed(&marks)).trim_end_matches([':', ' ']).to_string() + "."
     };
     distinct(all.iter().map(|(note, _)| note.as_str())).into_iter().map(sentence).collect()

@@ -130,8 +130,8 @@ fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
         }
     }
     let sentence = |note: String| {
-        let spans =
-            Vec::from_iter(stretches.iter().filter(|stretch| stretch.0 == note).map(|stretch| stretch.1.clone()));
+        let spans: Vec<_> =
+            stretches.iter().filter(|stretch| stretch.0 == note).map(|stretch| stretch.1.clone()).collect();
         format!("{note}: {}.", listed(&spans))
     };
     distinct(stretches.iter().map(|stretch| stretch.0.as_str()))
@@ -146,7 +146,7 @@ fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Su
     let points = all[all.partition_point(|point| point.setting < subject.setting)..]
         .iter()
         .take_while(|point| point.setting == subject.setting);
-    let mut points = Vec::from_iter(points.filter(|point| point.at_ms < end_ms).copied());
+    let mut points: Vec<_> = points.filter(|point| point.at_ms < end_ms).copied().collect();
     points.sort_by(|left, other| left.at_ms.total_cmp(&other.at_ms));
     let bucket = |runs: &[SeriesPoint]| {
         let cell = SeriesPoint::cell(runs, &query.metric, numbers.rule);
@@ -187,12 +187,12 @@ fn counting(series: &AllSeries) -> &'static str {
 
 /// What the lines and bands of several seeds are.
 fn statistic(lines: &[Line], figure: &CustomFigure) -> String {
-    let all =
-        Vec::from_iter(figure.y.iter().enumerate().filter_map(|(y, number)| Some((statistic_word(lines, y)?, number))));
+    let all: Vec<_> =
+        figure.y.iter().enumerate().filter_map(|(y, number)| Some((statistic_word(lines, y)?, number))).collect();
     let words = match &distinct(all.iter().map(|(word, _)| *word))[..] {
         [] => return String::new(),
         [word] => word.clone(),
-        _ => listed(&Vec::from_iter(all.iter().map(|(word, number)| format!("{word} for {number}")))),
+        _ => listed(&all.iter().map(|(word, number)| format!("{word} for {number}")).collect::<Vec<_>>()),
     };
     format!(" Lines are {words}, and bands span the seeds.")
 }

@@ -60,7 +60,7 @@ impl<'a> Arrangement<'a> {
     fn new(figure: &'a CustomFigure, content: &'a Content<'a>, styles: &'a Styles) -> Arrangement<'a> {
         let count =
             |dimension: &Dimension| distinct(content.traces.iter().map(|trace| trace.subject.value(dimension))).len();
-        let mut others = Vec::from_iter(content.traces[0].subject.values.iter().map(|(dimension, _)| dimension));
+        let mut others: Vec<_> = content.traces[0].subject.values.iter().map(|(dimension, _)| dimension).collect();
         // More values than colours become panels.
         let by = figure.by.as_ref().filter(|by| count(by) <= SERIES_MAX);
         others.retain(|dimension| figure.x != Abscissa::Dimension((*dimension).clone()) && by != Some(dimension));
@@ -129,7 +129,7 @@ impl<'a> Arrangement<'a> {
             self.metrics_beside(trace).map(|_| super::label_along(self.x, self.content.y[trace.y].line_label()));
         let values =
             Some(trace.subject.label(|dimension| self.of_lines.contains(&dimension))).filter(|label| !label.is_empty());
-        let mut parts = Vec::from_iter(number.into_iter().chain(values));
+        let mut parts: Vec<_> = number.into_iter().chain(values).collect();
         // A legend truncates long names, so the part that distinguishes the lines goes first.
         let is_long =
             |y: &usize| super::label_along(self.x, self.content.y[*y].line_label()).chars().count() > LONG_LABEL;
@@ -141,13 +141,13 @@ impl<'a> Arrangement<'a> {
 
     fn style(&self, trace: &Trace) -> usize {
         let metric = self.metrics_beside(trace).and_then(|metrics| {
-            let labels = Vec::from_iter(metrics.iter().map(|y| self.content.y[*y].line_label()));
+            let labels: Vec<_> = metrics.iter().map(|y| self.content.y[*y].line_label()).collect();
             Some(self.styles.numbers_of(&labels)[metrics.iter().position(|y| *y == trace.y)?])
         });
         let values = trace.subject.values.iter().filter(|(dimension, _)| self.of_lines.contains(&dimension));
-        let values = Vec::from_iter(values.map(|(dimension, value)| (dimension.key(), value.as_str())));
+        let values: Vec<_> = values.map(|(dimension, value)| (dimension.key(), value.as_str())).collect();
         self.styles
-            .of_metric(metric.unwrap_or(0), &Vec::from_iter(values.iter().map(|(key, value)| (&key[..], *value))))
+            .of_metric(metric.unwrap_or(0), &values.iter().map(|(key, value)| (&key[..], *value)).collect::<Vec<_>>())
     }
 
     /// The axis along which the marks of one metric against another are joined, if only one is left and it is numeric.
@@ -173,8 +173,8 @@ impl<'a> Arrangement<'a> {
         let style = self.content.style;
         let mut lines = Vec::new();
         for name in names {
-            let members = Vec::from_iter(traces.iter().filter(|trace| self.line_name(trace) == *name));
-            let mut points = Vec::from_iter(members.iter().flat_map(|trace| self.labelled_points(trace)));
+            let members: Vec<_> = traces.iter().filter(|trace| self.line_name(trace) == *name).collect();
+            let mut points: Vec<_> = members.iter().flat_map(|trace| self.labelled_points(trace)).collect();
             if style != SeriesStyle::Dots {
                 points.sort_by(|a, b| a.x.total_cmp(&b.x));
             }
@@ -201,7 +201,7 @@ impl<'a> Arrangement<'a> {
 
     /// Builds a vertical axis, whose scale all its panels share.
     fn y_axis(&self, axis: usize) -> Axis {
-        let numbers = Vec::from_iter(self.axes[axis].iter().map(|y| &self.content.y[*y]));
+        let numbers: Vec<_> = self.axes[axis].iter().map(|y| &self.content.y[*y]).collect();
         let traces = self.content.traces.iter().filter(|trace| self.axes[axis].contains(&trace.y));
         let points = traces.flat_map(|trace| &trace.points).filter(|point| point.y.is_finite());
         if let Abscissa::Values { is_tail } = *self.x {
@@ -302,7 +302,7 @@ pub(super) fn drawing(
     let mut cells = arrangement.cells();
     let mut notes = content.notes.clone();
     let x = content.x.clone();
-    let names = Vec::from_iter(cells.iter().flat_map(|cell| &cell.traces).map(|trace| arrangement.line_name(trace)));
+    let names: Vec<_> = cells.iter().flat_map(|cell| &cell.traces).map(|trace| arrangement.line_name(trace)).collect();
     let mut names = distinct(names.iter().map(String::as_str));
     notes.extend(along.map(|(axis, values)| format!("Along each curve, {} is {}.", axis.name(), values.join(", "))));
     notes.extend(not_drawn_note(&names, SERIES_MAX * arrangement.axes.len()));
@@ -320,7 +320,7 @@ pub(super) fn drawing(
             && content.style == SeriesStyle::Line;
     let most = if is_grid { GRID_PANELS_MAX } else { PANELS_MAX.max(arrangement.axes.len()) };
     notes.extend(
-        not_drawn_note(&Vec::from_iter(cells.iter().map(Cell::title)), most)
+        not_drawn_note(&cells.iter().map(Cell::title).collect::<Vec<_>>(), most)
             .map(|note| note + " --where chooses them."),
     );
     cells.truncate(most);

@@ -25,7 +25,7 @@ pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<
     for range in figure.topics.clone() {
         let mut attempts = Vec::new();
         for index in range.clone() {
-            let queries = Vec::from_iter(figure.splits.iter().filter_map(|split| figure.y[index].within(split)));
+            let queries: Vec<_> = figure.splits.iter().filter_map(|split| figure.y[index].within(split)).collect();
             if figure.x == Abscissa::Time
                 && let Err(error) = numbers.series(&queries)
             {
@@ -38,7 +38,7 @@ pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<
         hide_idle(&mut stored);
 
         let shown = indices.into_iter().zip(&stored).filter(|(_, column)| !column.is_hidden);
-        let shown = Vec::from_iter(shown.map(|(index, _)| index));
+        let shown: Vec<_> = shown.map(|(index, _)| index).collect();
         idle.extend(range.filter(|index| !shown.contains(index)));
         columns.extend(stored);
     }

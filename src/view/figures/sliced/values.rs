@@ -49,7 +49,7 @@ fn of_subjects(
 }
 
 fn notes(number: &Plotted, subjects: &[Subject], values: &[Cell], slices: &[Slice]) -> Vec<String> {
-    let marks = Vec::from_iter(subjects.iter().zip(values).map(|(subject, value)| (subject.label(|_| true), *value)));
+    let marks: Vec<_> = subjects.iter().zip(values).map(|(subject, value)| (subject.label(|_| true), *value)).collect();
     let first = subjects.first().and_then(|subject| number.within(subject.split));
     let slice = slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.in_settle().is_some());
     let of_settle = slice.and_then(|slice| Some(settle_note(&Column::of_slice(slice))? + "."));
@@ -58,7 +58,7 @@ fn notes(number: &Plotted, subjects: &[Subject], values: &[Cell], slices: &[Slic
 
 fn open_ended_note(number: &Plotted, subjects: &[Subject], values: &[Cell]) -> Option<String> {
     let unfinished = subjects.iter().zip(values).filter(|(_, cell)| cell.value == Err(Gap::Never));
-    let marks = Vec::from_iter(unfinished.map(|(subject, cell)| (subject.label(|_| true), *cell)));
+    let marks: Vec<_> = unfinished.map(|(subject, cell)| (subject.label(|_| true), *cell)).collect();
     // The first note on a mark without a value says why it has none.
     super::notes::of_marks(number, &marks).into_iter().next()
 }
@@ -72,8 +72,8 @@ impl Values {
     ) -> Result<Values, Unanswered> {
         let slices = numbers.slices(&figure.queries())?;
         let cells = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, numbers.cells(slice))));
-        let all =
-            Vec::from_iter(figure.numbers().map(|number| (number, of_subjects(number, subjects, &cells, numbers))));
+        let all: Vec<_> =
+            figure.numbers().map(|number| (number, of_subjects(number, subjects, &cells, numbers))).collect();
         let is_median = |cell: &Cell| cell.value.is_ok() && cell.statistic == Statistic::Median;
         if let Some((number, _)) =
             all.iter().find(|(number, values)| number.is_pooled() && values.iter().any(is_median))
@@ -84,8 +84,8 @@ impl Values {
 
         let mut statistic =
             settings.filter(|all| all.seeds.1 > 1).map_or(String::new(), |settings| statistic(&all, settings));
-        let mut notes =
-            Vec::from_iter(all.iter().flat_map(|(number, values)| notes(number, subjects, values, &slices)));
+        let mut notes: Vec<_> =
+            all.iter().flat_map(|(number, values)| notes(number, subjects, values, &slices)).collect();
         let mut relative = None;
         if !figure.baseline.is_empty() {
             let baseline = Baseline::new(&figure.baseline, settings)?;
@@ -134,5 +134,5 @@ fn statistic(all: &[(&Plotted, Vec<Cell>)], settings: &Settings) -> String {
         1 => text.clone(),
         _ => format!("{}: {}", listed(names), lower(text)),
     };
-    Vec::from_iter(kinds.iter().map(sentence)).join(" ")
+    kinds.iter().map(sentence).collect::<Vec<_>>().join(" ")
 }

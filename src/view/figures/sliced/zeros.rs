@@ -21,7 +21,7 @@ pub(super) fn notes(
 ) -> Vec<String> {
     let cells = || all.iter().flat_map(|(_, cells)| subjects.iter().zip(cells));
     let guaranteed = cells().filter(|(_, cell)| cell.zero() == Some(Zero::Guaranteed));
-    let guaranteed = Vec::from_iter(guaranteed.map(|(subject, _)| subject.label(|_| true)));
+    let guaranteed: Vec<_> = guaranteed.map(|(subject, _)| subject.label(|_| true)).collect();
     let limit = limit_of_zeros(cells().map(|(_, cell)| cell)).map(|limit| limit + ".");
     // Marks and bars of both kinds look alike.
     let which = if limit.is_some() && !guaranteed.is_empty() && matches!(figure.kind, Kind::Marks | Kind::Bars) {
@@ -29,7 +29,7 @@ pub(super) fn notes(
     } else {
         None
     };
-    let kinds = Vec::from_iter(all.iter().filter_map(|(number, _)| kind_of(&number.column)));
+    let kinds: Vec<_> = all.iter().filter_map(|(number, _)| kind_of(&number.column)).collect();
     let never = guaranteed.first().map(|_| assumptions(&Vec::from_iter(&settings.list), &kinds));
     [limit, which, never].into_iter().flatten().collect()
 }

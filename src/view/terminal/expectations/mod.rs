@@ -75,7 +75,7 @@ fn asserted(subject: Option<&ExpectationSubject>) -> Option<&str> {
 
 /// The row for properties that passed without a guarantee, each with the number of its runs.
 fn not_violated(all: &[(&str, usize)]) -> Option<(ExpectationRow, String)> {
-    let names = Vec::from_iter(all.iter().map(|(name, _)| *name));
+    let names: Vec<_> = all.iter().map(|(name, _)| *name).collect();
     let runs = all.iter().map(|(_, runs)| *runs).min()?;
     let subject = format!("{}: not violated in {}", names.join(", "), pluralize(runs, "run"));
     Some((

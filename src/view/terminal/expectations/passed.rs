@@ -52,7 +52,7 @@ pub(super) fn can_fail(property: &str, guarantees: &[PropertyGuarantee], notices
         _ => None,
     })?;
     let guarantee = guarantees.iter().find(|guarantee| guarantee.property == property && !guarantee.reasons.is_empty());
-    let reasons =
-        guarantee.map(|guarantee| Vec::from_iter(guarantee.reasons.iter().map(|reason| &reason.text[..])).join("; "));
+    let reasons = guarantee
+        .map(|guarantee| guarantee.reasons.iter().map(|reason| &reason.text[..]).collect::<Vec<_>>().join("; "));
     Some(format!("{CAN_FAIL}: {}", reasons.as_deref().unwrap_or(of_any_setting)))
 }

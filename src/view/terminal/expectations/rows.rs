@@ -125,7 +125,7 @@ pub(super) fn of_sweep(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Ve
 
 fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: &SummaryOfSweep) -> ExpectationRow {
     let (first, words) = &group[0];
-    let settings = Vec::from_iter(group.iter().map(|(verdict, _)| verdict.setting));
+    let settings: Vec<_> = group.iter().map(|(verdict, _)| verdict.setting).collect();
     let values = || {
         group
             .iter()
@@ -162,7 +162,7 @@ fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: 
 
 /// The axis values that identify these settings, such as `quorum=strict` or `w=2|3`. Empty if all settings are meant.
 fn selection(settings: &[usize], except: &[String], sweep: &SummaryOfSweep) -> Vec<String> {
-    let selected = Vec::from_iter(settings.iter().filter_map(|index| sweep.settings.get(*index)));
+    let selected: Vec<_> = settings.iter().filter_map(|index| sweep.settings.get(*index)).collect();
     let by_count = vec![format!("in {}", pluralize(settings.len(), "setting"))];
 
     let mut conditions = Vec::new();

@@ -46,7 +46,7 @@ pub(super) fn find_column_by_name(headings: &[Heading], name: &str) -> Result<(u
 
 /// Returns whether a column rises in even steps, as elapsed time does. The last interval of a run may be shorter.
 fn is_clock(sheet: &Sheet<'_>, column: usize) -> bool {
-    let steps = Vec::from_iter(numbers(sheet, column).windows(2).map(|pair| pair[1] - pair[0]));
+    let steps: Vec<_> = numbers(sheet, column).windows(2).map(|pair| pair[1] - pair[0]).collect();
     let uneven = steps.iter().filter(|step| (*step / steps[0] - 1.0).abs() > 0.1).count();
     steps.len() >= 2 && steps.iter().all(|step| *step > 0.0) && uneven <= steps.len() / 3
 }
@@ -124,7 +124,7 @@ impl Columns {
             .filter(|(_, role)| self.quantile.is_none() || !matches!(role.content, ColumnContent::Percentile(_)))
             .collect();
         let candidates_where = |is_wanted: &dyn Fn(usize, ColumnRole) -> bool| {
-            Vec::from_iter(candidates.iter().copied().filter(|(index, role)| is_wanted(*index, *role)))
+            candidates.iter().copied().filter(|(index, role)| is_wanted(*index, *role)).collect::<Vec<_>>()
         };
         let per_operation = candidates_where(&|_, role| role.content == ColumnContent::Values && role.kind.is_some());
         let plain = candidates_where(&|_, role| role.content == ColumnContent::Values && role.kind.is_none());
@@ -181,7 +181,7 @@ fn reject_ambiguous_columns(
     first: &TableLine<'_>,
 ) -> Result<(), InputError> {
     let candidates_where = |is_wanted: &dyn Fn(usize, ColumnRole) -> bool| {
-        Vec::from_iter(candidates.iter().copied().filter(|(index, role)| is_wanted(*index, *role)))
+        candidates.iter().copied().filter(|(index, role)| is_wanted(*index, *role)).collect::<Vec<_>>()
     };
     let percentiles = candidates_where(&|_, role| matches!(role.content, ColumnContent::Percentile(_)));
     let durations = candidates_where(&|index, role| {
@@ -217,7 +217,7 @@ fn reject_ambiguous_columns(
         };
         ambiguous.extend(others.filter(is_competitor).flat_map(|(other, _)| [*index, *other]));
     }
-    let names = Vec::from_iter(ambiguous.iter().map(|index| excerpt(&headings[*index].text)));
+    let names: Vec<_> = ambiguous.iter().map(|index| excerpt(&headings[*index].text)).collect();
     let Some((last, others)) = names.split_last() else { return Ok(()) };
     let others = truncated_list(others.iter().map(String::as_str), 12);
     let error = InputError::new(format!("the columns {others} and {last} may each be the latency"));

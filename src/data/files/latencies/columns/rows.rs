@@ -64,7 +64,7 @@ impl Columns {
         match mixed_metrics_warning(
             sheet,
             values,
-            &Vec::from_iter(self.metadata_columns().chain(self.request)),
+            &self.metadata_columns().chain(self.request).collect::<Vec<_>>(),
             &is_included,
         ) {
             Some(reason) => Err(InputError::new(reason).hint("choose the rows of one, as in `tag:NAME=FILE`")),
@@ -181,7 +181,7 @@ pub(super) fn parse_failure_rate(cell: &str, total: Option<u64>, mark: DecimalMa
 
 /// Extracts the failure rate from a title such as `Samples count: 940, 14.89% failures`.
 pub(super) fn failure_rate_from_title(title: &str) -> Option<f64> {
-    let words = Vec::from_iter(title.split_whitespace().map(|word| word.trim_matches([',', '.', '(', ')'])));
+    let words: Vec<_> = title.split_whitespace().map(|word| word.trim_matches([',', '.', '(', ')'])).collect();
     let pair = words.windows(2).find(|pair| pair[0].ends_with('%') && is_one_of(pair[1], "failures failed errors"))?;
     parse_failure_rate(pair[0], None, DecimalMark::Unknown).ok()
 }

@@ -15,7 +15,7 @@ pub(super) fn count_as_answers(
     fastest: &mut BTreeMap<String, Span>,
     tag: Option<&str>,
 ) {
-    let names = Vec::from_iter(report.operations.iter().map(|(name, _)| name.clone()));
+    let names: Vec<_> = report.operations.iter().map(|(name, _)| name.clone()).collect();
     for name in names.iter().filter(|name| Some(name.as_str()) != tag) {
         let Some((operation, status)) = name.rsplit_once('-') else { continue };
         let returns = returns.get(operation.trim_start_matches("Intended-")).copied().unwrap_or_default();

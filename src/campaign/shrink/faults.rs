@@ -1,4 +1,4 @@
-//! Converts the random faults that chaos drew into script steps, which give the same run without randomness.
+//! Converts the random faults of `chaos` into script steps, which reproduce the run without randomness.
 
 use std::collections::BTreeMap;
 
@@ -14,20 +14,20 @@ use crate::scenario::spec::{
     Spec, Step, Wipe,
 };
 
-/// The scenario with the faults of this run as steps, and without chaos. The steps have no names, as drawn faults are
-/// no windows.
+/// Replaces `chaos` with script steps for the faults of this run. The steps have no names, since random faults are not
+/// measurement windows.
 ///
-/// A ring of majorities takes several cuts that begin and end together. Otherwise the run is the same event by event.
+/// A ring of majorities needs several cuts that begin and end together. Otherwise the run is identical, event by event.
 pub fn without_chaos(spec: &Spec, built: &Built) -> Spec {
     let mut spec = spec.clone();
     if let Some(chaos) = spec.chaos.take() {
-        let drawn = &built.config.steps[built.script_steps as usize..];
-        spec.script.extend(drawn.iter().flat_map(|step| written(&built.config, step, &chaos)));
+        let chaos_steps = &built.config.steps[built.script_steps as usize..];
+        spec.script.extend(chaos_steps.iter().flat_map(|step| written(&built.config, step, &chaos)));
     }
     spec
 }
 
-/// One drawn fault as steps.
+/// Converts one random fault or membership change into script steps.
 fn written(config: &RunConfig, step: &config::Step, chaos: &Chaos) -> Vec<Step> {
     let When::At(at) = step.when else { unreachable!("chaos names its times") };
     let name = |node: &NodeId| Name(config.node_names[node.index()].clone());
@@ -57,20 +57,20 @@ fn written_length(step: &config::Step, action: &Action) -> Option<Span> {
 fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
     let nodes = |nodes: &[NodeId]| selector(config, &EndpointSet { nodes: nodes.to_vec(), ..EndpointSet::default() });
     vec![match fault {
-        Fault::Crash { nodes: which, disk, announced, silent } => {
-            Action::Crash(Crash { nodes: nodes(which), disk: *disk, announced: *announced, silent: *silent })
+        Fault::Crash { nodes: ids, disk, announced, silent } => {
+            Action::Crash(Crash { nodes: nodes(ids), disk: *disk, announced: *announced, silent: *silent })
         }
-        Fault::Wipe { nodes: which, what } => {
+        Fault::Wipe { nodes: ids, what } => {
             let fraction = match what {
                 WipeWhat::All => None,
                 WipeWhat::Fraction(fraction) => Some(Fraction(*fraction)),
                 WipeWhat::Keys(_) => unreachable!("chaos names no keys"),
             };
-            Action::Wipe(Wipe { nodes: nodes(which), keys: None, fraction })
+            Action::Wipe(Wipe { nodes: nodes(ids), keys: None, fraction })
         }
-        Fault::Pause { nodes: which } => Action::Pause(NodesOnly { nodes: nodes(which) }),
-        Fault::Slow { nodes: which, storage, network } => {
-            Action::Slow(Slow { nodes: nodes(which), storage: *storage, network: *network })
+        Fault::Pause { nodes: ids } => Action::Pause(NodesOnly { nodes: nodes(ids) }),
+        Fault::Slow { nodes: ids, storage, network } => {
+            Action::Slow(Slow { nodes: nodes(ids), storage: *storage, network: *network })
         }
         Fault::Skew { nodes, clients, by } => {
             let ends = EndpointSet { nodes: nodes.clone(), groups: clients.clone(), ..EndpointSet::default() };
@@ -92,7 +92,7 @@ fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
                 loss: Some(Fraction(degrade.loss)),
                 duplicate: Some(Fraction(degrade.duplicate)),
                 slower: Some(degrade.slower).filter(|slower| *slower != 1.0),
-                // The extra delay is drawn per message, so its distribution is copied from the scenario.
+                // The extra delay is sampled per message, so its distribution is copied from the scenario.
                 extra: chaos.link.as_on().and_then(|link| link.extra.clone()),
             })
         }
@@ -103,31 +103,33 @@ fn actions(config: &RunConfig, fault: &Fault, chaos: &Chaos) -> Vec<Action> {
 /// Rewrites a ring of overlapping majorities as a few two-sided cuts. Each cut separates one node from those of its
 /// unreachable nodes that no earlier cut covers. Other cuts are returned unchanged.
 fn cuts(specs: &[CutSpec]) -> Vec<CutSpec> {
-    let mut far: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
+    let mut unreachable: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
     for spec in specs {
         match spec {
             CutSpec::OneWay { from, to } if specs.len() > 1 && from.groups.is_empty() && to.groups.is_empty() => {
-                far.insert(from.nodes[0], to.nodes.clone());
+                unreachable.insert(from.nodes[0], to.nodes.clone());
             }
             _ => return specs.to_vec(),
         }
     }
     let mut cuts = Vec::new();
-    while let Some((&node, others)) = far.iter().filter(|(_, others)| !others.is_empty()).max_by_key(|(_, o)| o.len()) {
+    while let Some((&node, others)) =
+        unreachable.iter().filter(|(_, others)| !others.is_empty()).max_by_key(|(_, peers)| peers.len())
+    {
         let others = others.clone();
         let set = |nodes: &[NodeId]| EndpointSet { nodes: nodes.to_vec(), ..EndpointSet::default() };
         cuts.push(CutSpec::Between(vec![set(&[node]), set(&others)]));
-        far.remove(&node);
+        unreachable.remove(&node);
         for other in &others {
-            if let Some(theirs) = far.get_mut(other) {
-                theirs.retain(|far| *far != node);
+            if let Some(their_peers) = unreachable.get_mut(other) {
+                their_peers.retain(|peer| *peer != node);
             }
         }
     }
     cuts
 }
 
-/// The `between`, `from` and `to` fields of a step for this cut.
+/// Returns the `between`, `from` and `to` fields of a step for this cut.
 fn ends(config: &RunConfig, spec: &CutSpec) -> (Option<Vec<Selector>>, Option<Selector>, Option<Selector>) {
     match spec {
         CutSpec::Between(groups) => (Some(groups.iter().map(|group| selector(config, group)).collect()), None, None),
@@ -135,7 +137,7 @@ fn ends(config: &RunConfig, spec: &CutSpec) -> (Option<Vec<Selector>>, Option<Se
     }
 }
 
-/// A set of nodes and clients by name.
+/// Converts a set of endpoints into a selector that names them.
 fn selector(config: &RunConfig, ends: &EndpointSet) -> Selector {
     let nodes = ends.nodes.iter().map(|node| Select::Node(Name(config.node_names[node.index()].clone())));
     let groups = ends.groups.iter().map(|id| Select::Client(Name(group_name(config, id.index()))));

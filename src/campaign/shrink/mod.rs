@@ -39,25 +39,25 @@ pub use search::{Judge, Verdict};
 /// The search for the smallest scenario.
 type Search<'a> = search::Search<'a, Spec>;
 
-/// The maximum number of requests to write out as steps, since the script is parsed again for each candidate.
+/// The maximum number of requests to convert into steps, since the script is parsed again for each candidate.
 const MOST_REQUESTS: usize = 2_000;
 
 /// The part of the run budget reserved for the final passes, which make the result readable.
 const LAST_RUNS: u64 = 8;
 
-/// Runs of the budget that are kept for writing delays out.
+/// The part of the run budget reserved for making message delays explicit.
 const DELAY_RUNS: u64 = 2;
 
-/// How large a scenario is.
+/// The size of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Size {
-    /// Nodes, spares included.
+    /// The number of nodes, including spares.
     pub nodes: usize,
-    /// Requests of clients: an update is two.
+    /// The number of client requests. An update counts as two.
     pub operations: usize,
-    /// Faults and changes of the members.
+    /// The number of faults and membership changes.
     pub faults: usize,
-    /// How long clients and faults go on.
+    /// The length of the run, excluding the time to settle.
     pub duration: Span,
 }
 
@@ -72,7 +72,7 @@ pub struct ShrinkResult {
     pub example: String,
     /// The size of the original scenario.
     pub before: Size,
-    /// The size of the shrunk scenario; all 0 if a stop left no time to measure it.
+    /// The size of the shrunk scenario; all zero if shrinking was cancelled before it could be measured.
     pub after: Size,
     /// The number of runs that shrinking took.
     pub runs: u64,
@@ -83,7 +83,7 @@ pub struct ShrinkResult {
 /// Shrinks the failing scenario `start`, from which [`Case::new`] built `case`, within a budget of runs.
 ///
 /// # Errors
-/// The result cannot be written as a scenario that expects its own failure.
+/// Returns an error if the result cannot be written as a scenario that expects its own failure.
 pub fn shrink(
     case: &Case<'_>,
     start: &Spec,
@@ -91,11 +91,11 @@ pub fn shrink(
     judge: &mut Judge<'_>,
     progress: &mut dyn FnMut(u64, &Spec),
 ) -> Result<ShrinkResult, String> {
-    let measured = case.ready(start).and_then(|ready| Some((case.requests(&ready)?, ready)));
-    let before = measured.map(|((recorder, end), ready)| size(&ready, &recorder, &end)).unwrap_or_default();
-    let runs = budget.saturating_sub(DELAY_RUNS + LAST_RUNS);
+    let initial_run = case.ready(start).and_then(|candidate| Some((case.requests(&candidate)?, candidate)));
+    let before = initial_run.map(|((recorder, end), candidate)| size(&candidate, &recorder, &end)).unwrap_or_default();
+    let main_budget = budget.saturating_sub(DELAY_RUNS + LAST_RUNS);
     let is_stopped = || case.is_stopped();
-    let mut search = Search::new(start.clone(), runs, judge, progress).stopping_when(&is_stopped);
+    let mut search = Search::new(start.clone(), main_budget, judge, progress).stopping_when(&is_stopped);
     if case.is_seen_on_the_way() {
         passes::shorter_settle(&mut search);
     }
@@ -104,7 +104,7 @@ pub fn shrink(
     write_clients_out(&mut search, case);
     let mut is_smallest = false;
     while !search.is_spent() && !is_smallest {
-        let last = search.best.clone();
+        let previous = search.best.clone();
         passes::shorten_run(&mut search);
         passes::fewer_keys(&mut search);
         passes::fewer_faults(&mut search);
@@ -122,11 +122,11 @@ pub fn shrink(
         passes::smaller_faults(&mut search);
         passes::shorter_gaps(&mut search);
         passes::rounder_times(&mut search);
-        is_smallest = search.best == last && !search.is_spent();
+        is_smallest = search.best == previous && !search.is_spent();
     }
     search.allow(budget.saturating_sub(search.runs + LAST_RUNS));
     delays::write_out(&mut search, case);
-    // With the delays written out, operations that only shifted other operations' random draws can be removed.
+    // With explicit delays, operations that only shifted the random draws of other operations can be removed.
     is_smallest &= stretches::delete_all(&mut search);
     is_smallest &= delays::drop_replaced_faults(&mut search, case);
     search.allow(LAST_RUNS.min(budget));
@@ -146,27 +146,27 @@ pub fn shrink(
 
 /// Runs the smallest scenario once more, to describe its failure and make it the expectation.
 fn conclude(case: &Case<'_>, spec: Spec, before: Size, runs: u64, is_smallest: bool) -> Result<ShrinkResult, String> {
-    let Some((ran, recorder)) = case.ran(&spec) else {
+    let Some((result, recorder)) = case.ran(&spec) else {
         case.is_stopped().then_some(()).ok_or("the shrunk scenario is invalid")?;
         let broken = case.short(&spec);
         let example = String::new();
         let spec = Spec { about: format!("Violates {broken}."), ..spec };
         return Ok(ShrinkResult { spec, broken, example, before, after: Size::default(), runs, is_smallest: false });
     };
-    let (broken, example) = case.describe(&ran);
+    let (broken, example) = case.describe(&result);
     let about =
         if example.is_empty() { format!("Violates {broken}.") } else { format!("Violates {broken}: {example}") };
-    let spec = Spec { about: one_line(&about), ..with_failure(case, &spec, &ran)? };
-    let digest = delays::depends_on_seed(case, &spec).then_some(Digest(ran.played.end.digest));
+    let spec = Spec { about: one_line(&about), ..with_failure(case, &spec, &result)? };
+    let digest = delays::depends_on_seed(case, &spec).then_some(Digest(result.played.end.digest));
     let spec = Spec { digest, ..spec };
-    let after = size(&ran.ready, &recorder, &ran.played.end);
+    let after = size(&result.ready, &recorder, &result.played.end);
     Ok(ShrinkResult { spec, broken, example, before, after, runs, is_smallest })
 }
 
-/// The size of a scenario, from its run.
-fn size(ready: &case::Candidate, recorder: &Recorder, end: &RunEnd) -> Size {
-    let config = &ready.built.config;
-    let settled = end.ended_at.0.saturating_sub(config.settle.0);
+/// Measures the size of a scenario from its run.
+fn size(candidate: &case::Candidate, recorder: &Recorder, end: &RunEnd) -> Size {
+    let config = &candidate.built.config;
+    let duration_ns = end.ended_at.0.saturating_sub(config.settle.0);
     let is_fault = |step: &&cluster::config::Step| {
         matches!(step.action, cluster::config::Action::Fault(_) | cluster::config::Action::Admin { .. })
     };
@@ -174,22 +174,22 @@ fn size(ready: &case::Candidate, recorder: &Recorder, end: &RunEnd) -> Size {
         nodes: config.node_names.len(),
         operations: recorder.requests.len(),
         faults: config.steps.iter().filter(is_fault).count(),
-        duration: Span(settled),
+        duration: Span(duration_ns),
     }
 }
 
 /// Turns random faults into script steps, and merges each crash and its restart into a crash with a duration.
 fn write_faults_out(search: &mut Search<'_>, case: &Case<'_>) {
     if search.best.failures.is_some()
-        && let Some(ready) = case.ready(&search.best)
+        && let Some(candidate) = case.ready(&search.best)
     {
-        let written = without_failures(&search.best, ready.built.config.seed, &ready.loaded.files);
-        search.take(written.expect("its run was built").spec);
+        let expanded = without_failures(&search.best, candidate.built.config.seed, &candidate.loaded.files);
+        search.take(expanded.expect("its run was built").spec);
     }
     if search.best.chaos.is_some()
-        && let Some(ready) = case.ready(&search.best)
+        && let Some(candidate) = case.ready(&search.best)
     {
-        search.take(faults::without_chaos(&search.best, &ready.built));
+        search.take(faults::without_chaos(&search.best, &candidate.built));
     }
     search.take(without_restarts(&search.best));
 }
@@ -197,57 +197,58 @@ fn write_faults_out(search: &mut Search<'_>, case: &Case<'_>) {
 /// Replaces each timed crash and the later restart of the same nodes by a crash with a duration.
 fn without_restarts(spec: &Spec) -> Spec {
     let mut spec = spec.clone();
-    let mut gone = std::collections::BTreeSet::new();
-    for number in 0..spec.script.len() {
-        let crash = &spec.script[number];
-        let (Some(nodes), Some(from), None) = (passes::crashed(crash), crash.at, crash.for_) else { continue };
-        let mut later = spec.script.iter().enumerate().filter(|(_, step)| case::restarts(step, nodes));
-        let restart = later.find_map(|(other, step)| {
-            let to = step.at.filter(|to| *to > from && !gone.contains(&other))?;
-            Some((other, Span(to.0 - from.0)))
+    let mut removed = std::collections::BTreeSet::new();
+    for index in 0..spec.script.len() {
+        let crash = &spec.script[index];
+        let (Some(nodes), Some(crash_time), None) = (passes::crashed(crash), crash.at, crash.for_) else { continue };
+        let mut restart_steps = spec.script.iter().enumerate().filter(|(_, step)| case::restarts(step, nodes));
+        let restart = restart_steps.find_map(|(restart_index, step)| {
+            let restart_time =
+                step.at.filter(|restart_time| *restart_time > crash_time && !removed.contains(&restart_index))?;
+            Some((restart_index, Span(restart_time.0 - crash_time.0)))
         });
-        if let Some((other, lasts)) = restart {
-            gone.insert(other);
-            spec.script[number].for_ = Some(lasts);
+        if let Some((restart_index, downtime)) = restart {
+            removed.insert(restart_index);
+            spec.script[index].for_ = Some(downtime);
         }
     }
-    if gone.is_empty() { spec } else { script::without_steps(&spec, &gone) }
+    if removed.is_empty() { spec } else { script::without_steps(&spec, &removed) }
 }
 
-/// Requests of clients become steps. If there are too many, the run is made shorter and smaller first.
+/// Converts the requests of client groups into script steps. If there are too many, shrinks the run first.
 fn write_clients_out(search: &mut Search<'_>, case: &Case<'_>) {
     passes::plain_clients(search);
     while !search.best.clients.is_empty() && !search.is_spent() {
-        let Some(ready) = case.ready(&search.best) else { return };
-        let Some((recorder, _)) = case.requests(&ready) else { return };
+        let Some(candidate) = case.ready(&search.best) else { return };
+        let Some((recorder, _)) = case.requests(&candidate) else { return };
         if recorder.requests.len() <= MOST_REQUESTS {
-            search.take(requests::without_clients(&search.best, &ready.built, &recorder));
+            search.take(requests::without_clients(&search.best, &candidate.built, &recorder));
             return;
         }
-        let last = search.best.clone();
+        let previous = search.best.clone();
         passes::fewer_clients(search);
         passes::smaller_groups(search);
         passes::shorten_run(search);
-        if search.best == last {
+        if search.best == previous {
             return;
         }
     }
 }
 
 /// Rewrites the scenario to expect the failing result of its run.
-fn with_failure(case: &Case<'_>, spec: &Spec, ran: &case::CandidateResult) -> Result<Spec, InputError> {
+fn with_failure(case: &Case<'_>, spec: &Spec, result: &case::CandidateResult) -> Result<Spec, InputError> {
     let mut spec = spec.clone();
     match &case.target {
         Target::Property(_) => {}
         Target::Metric => {
-            let judgement = ran.judgements.first().filter(|judgement| judgement.verdict == Judged::Broken);
+            let judgement = result.judgements.first().filter(|judgement| judgement.verdict == Judged::Broken);
             let judgement = judgement.ok_or_else(|| InputError::new("the expectation holds"))?;
-            // A time that has not ended is no value to expect, so the file keeps its violated bound.
-            let Some(seen) = judgement.value.filter(|seen| seen.is_finite()) else { return Ok(spec) };
+            // A duration that never ended has no finite value to expect, so the file keeps its violated bound.
+            let Some(observed) = judgement.value.filter(|observed| observed.is_finite()) else { return Ok(spec) };
             spec.expect
                 .first_mut()
                 .ok_or_else(|| InputError::new("the expectation is gone"))?
-                .expect_value(seen, judgement.unit);
+                .expect_value(observed, judgement.unit);
         }
         Target::Step(name) => {
             let step = spec
@@ -255,7 +256,7 @@ fn with_failure(case: &Case<'_>, spec: &Spec, ran: &case::CandidateResult) -> Re
                 .iter_mut()
                 .find(|step| is_named(step, name))
                 .ok_or_else(|| InputError::new("the step is gone"))?;
-            step.expect = Some(seen_at(step, name, ran)?);
+            step.expect = Some(seen_at(step, name, result)?);
         }
     }
     Ok(spec)
@@ -265,25 +266,25 @@ fn is_named(step: &Step, name: &str) -> bool {
     step.name.as_deref() == Some(name)
 }
 
-/// A step's actual result as an expectation, with the fields that the step's old expectation checked.
-fn seen_at(step: &Step, name: &str, ran: &case::CandidateResult) -> Result<StepExpect, InputError> {
+/// Converts a step's actual result into an expectation, with the fields that its old expectation checked.
+fn seen_at(step: &Step, name: &str, run: &case::CandidateResult) -> Result<StepExpect, InputError> {
     let result =
-        case::step_result(&ran.ready, &ran.played.end, name).ok_or_else(|| InputError::new("the step is gone"))?;
+        case::step_result(&run.ready, &run.played.end, name).ok_or_else(|| InputError::new("the step is gone"))?;
     let outcome = result.outcome.ok_or_else(|| InputError::new("the result of an `inspect` cannot be shrunk"))?;
-    let node = |node: crate::kernel::ids::NodeId| Name(ran.ready.built.config.node_names[node.index()].clone());
-    let old = step.expect.clone().unwrap_or_else(defaults);
+    let node = |node: crate::kernel::ids::NodeId| Name(run.ready.built.config.node_names[node.index()].clone());
+    let old_expect = step.expect.clone().unwrap_or_else(defaults);
     let is_read = matches!(step.action, Action::Get(_)) && outcome == Outcome::Ok;
     Ok(StepExpect {
         outcome: Some(outcome),
-        latency: old.latency.and(result.latency).map(LatencyBound::exactly),
-        stale: old.stale.and(result.stale),
-        coordinator: old.coordinator.and(result.coordinator.map(node)),
+        latency: old_expect.latency.and(result.latency).map(LatencyBound::exactly),
+        stale: old_expect.stale.and(result.stale),
+        coordinator: old_expect.coordinator.and(result.coordinator.map(node)),
         values: is_read.then(|| result.values.iter().map(|text| value(text)).collect()),
         ..defaults()
     })
 }
 
-/// Parses a value as results print it: a text, or the items of a set in brackets.
+/// Parses a value as it is printed in results: a string, or the items of a set in brackets.
 fn value(text: &str) -> ItemValue {
     match text.strip_prefix('[').and_then(|items| items.strip_suffix(']')) {
         Some("") => OneOrMany::Many(Vec::new()),
@@ -297,7 +298,7 @@ fn one_line(text: &str) -> String {
     const LENGTH: usize = 300;
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
     match line.char_indices().nth(LENGTH) {
-        Some((at, _)) => format!("{}…", &line[..at]),
+        Some((offset, _)) => format!("{}…", &line[..offset]),
         None => line,
     }
 }
@@ -305,11 +306,12 @@ fn one_line(text: &str) -> String {
 /// Finds the failure to shrink. Returns it with a scenario whose only expectation is the violated one.
 ///
 /// # Errors
-/// Nothing is violated, or the violations cannot be shrunk.
+/// Returns an error if nothing is violated, or if the violations cannot be shrunk.
 pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Result<(Target, Spec), String> {
     find_violation(files, single, wanted, &|_| false)?.ok_or_else(|| no_violation(wanted))
 }
 
+/// Returns the error message for a run that has no violation to shrink.
 pub(crate) fn no_violation(wanted: Option<Property>) -> String {
     match wanted {
         Some(property) => format!("{} is not violated in this run", property.name()),
@@ -317,8 +319,8 @@ pub(crate) fn no_violation(wanted: Option<Property>) -> String {
     }
 }
 
-/// Like [`find`], but a run without a violation is no error. An expectation for which `is_last_resort` returns true is
-/// chosen only if no other can be shrunk.
+/// Like [`find`], but returns `Ok(None)` if the run has no violation. An expectation for which `is_last_resort` returns
+/// true is chosen only if no other can be shrunk.
 pub(crate) fn find_violation(
     files: &dyn Source,
     single: &Spec,
@@ -326,42 +328,42 @@ pub(crate) fn find_violation(
     is_last_resort: &dyn Fn(&Expectation) -> bool,
 ) -> Result<Option<(Target, Spec)>, String> {
     let mut single = single.clone();
-    // The search replaces the values that these describe.
+    // Shrinking replaces the values that these fields describe.
     single.origins.0.clear();
     single.addresses.0.clear();
     single.regression = None;
     // The search shortens `settle` by itself.
     single.measure.until_settled = false;
     // Name the steps that have expectations, since their indices change during shrinking.
-    for (number, step) in single.script.iter_mut().enumerate().filter(|(_, step)| step.expect.is_some()) {
-        step.name.get_or_insert_with(|| Name(format!("step-{number}")));
+    for (index, step) in single.script.iter_mut().enumerate().filter(|(_, step)| step.expect.is_some()) {
+        step.name.get_or_insert_with(|| Name(format!("step-{index}")));
     }
-    let broken_as = |target: Target, expect: Vec<spec::Expectation>| {
+    let try_target = |target: Target, expect: Vec<spec::Expectation>| {
         let spec = Spec { expect, ..single.clone() };
         Case::new(files, target.clone(), &spec).map(|_| (target, spec))
     };
-    let of_property = |property: Property| broken_as(Target::Property(property), vec![must_break(property)]);
+    let try_property = |property: Property| try_target(Target::Property(property), vec![must_break(property)]);
     if let Some(property) = wanted {
-        return Ok(of_property(property));
+        return Ok(try_property(property));
     }
     let mut reasons = Vec::new();
-    let ran = case::ran(files, &single).ok_or("this setting cannot be run")?;
-    let expectations = super::verdicts::expect::expectations(&ran.ready.loaded)?;
-    let mut violated: Vec<_> = ran.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
+    let run = case::ran(files, &single).ok_or("this setting cannot be run")?;
+    let expectations = super::verdicts::expect::expectations(&run.ready.loaded)?;
+    let mut violated: Vec<_> = run.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken).collect();
     sort::by_key(&mut violated, |judgement| is_last_resort(&expectations[judgement.expectation as usize]));
     for judgement in violated {
-        let number = judgement.expectation as usize;
-        let found = match &expectations[number].subject {
+        let index = judgement.expectation as usize;
+        let found = match &expectations[index].subject {
             Subject::Property { must_break: true, .. } => {
                 reasons.push(format!("{}: there is no violation to shrink", judgement.text));
                 continue;
             }
-            Subject::Property { .. } => super::verdicts::expect::asserted_in(&ran.played, [&expectations[number]])
+            Subject::Property { .. } => super::verdicts::expect::asserted_in(&run.played, [&expectations[index]])
                 .into_iter()
-                .find_map(of_property),
+                .find_map(try_property),
             Subject::Metric { .. } => {
-                let alone = case::metric_alone(&single.expect[number], &expectations[number], judgement.setting);
-                alone.and_then(|alone| broken_as(Target::Metric, vec![alone]))
+                let isolated = case::metric_alone(&single.expect[index], &expectations[index], judgement.setting);
+                isolated.and_then(|isolated| try_target(Target::Metric, vec![isolated]))
             }
         };
         match found {
@@ -370,12 +372,12 @@ pub(crate) fn find_violation(
         }
     }
     for name in single.script.iter().filter(|step| step.expect.is_some()).filter_map(|step| step.name.as_deref()) {
-        match case::step_result(&ran.ready, &ran.played.end, name).filter(|result| !case::broken(result).is_empty()) {
+        match case::step_result(&run.ready, &run.played.end, name).filter(|result| !case::broken(result).is_empty()) {
             Some(result) if result.outcome.is_none() => {
                 reasons.push(format!("step {name}: only the expectations of operations can be shrunk"));
             }
             Some(_) => {
-                if let Some(found) = broken_as(Target::Step(name.to_string()), Vec::new()) {
+                if let Some(found) = try_target(Target::Step(name.to_string()), Vec::new()) {
                     return Ok(Some(found));
                 }
             }
@@ -388,7 +390,7 @@ pub(crate) fn find_violation(
     Err(format!("these failures cannot be shrunk:\n{}", reasons.join("\n")))
 }
 
-/// An expectation that `property` is violated, which makes each candidate's run check the property.
+/// Returns an expectation that `property` is violated, which makes each candidate's run check the property.
 fn must_break(property: Property) -> spec::Expectation {
     spec::Expectation::of_property(property.name(), Some(spec::Must::Break))
 }

@@ -1,4 +1,4 @@
-//! Removes nodes from a scenario, after fixing the ring's order so that keys keep their owners.
+//! Removes nodes from a scenario, after pinning the ring order so that keys keep their owners.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::scenario::spec::{
     Ring, Routing, RunTask, Select, Spec, Update,
 };
 
-/// Names of the listed nodes; none if they are only counted.
+/// Returns the names of the listed nodes, or an empty list if the scenario gives only a node count.
 pub(super) fn names(spec: &Spec) -> Vec<Name> {
     match &spec.cluster.nodes {
         Nodes::List(nodes) => nodes.iter().map(|NodeEntry(node)| node.name.clone()).collect(),
@@ -20,7 +20,7 @@ pub(super) fn names(spec: &Spec) -> Vec<Name> {
     }
 }
 
-/// The entry of the key `name`, which is added if it is missing.
+/// Returns the entry of the key `name`, inserting a default one if it is missing.
 pub(super) fn key_mut<'a>(keys: &'a mut Map<KeySpec>, name: &str) -> &'a mut KeySpec {
     let index = keys.names().position(|known| known == name).unwrap_or(keys.0.len());
     if index == keys.0.len() {
@@ -34,7 +34,7 @@ pub(super) fn key_mut<'a>(keys: &'a mut Map<KeySpec>, name: &str) -> &'a mut Key
 pub(super) fn with_owners(spec: &Spec, config: &RunConfig, key: &str, keys: &[String]) -> Option<Spec> {
     let layout = config.layout();
     let ring = layout.initial_ring(&config.ring.initial_members);
-    let list_of = |key: &str| {
+    let preference_list = |key: &str| {
         let position = match config.keys.place(config.keys.id(key)?) {
             Place::Hash => layout.position(key.as_bytes()),
             Place::At(position) => position,
@@ -44,9 +44,9 @@ pub(super) fn with_owners(spec: &Spec, config: &RunConfig, key: &str, keys: &[St
     };
     let name = |node: &NodeId| Name(config.node_names[node.index()].clone());
     let mut spec = spec.clone();
-    spec.cluster.ring = Ring::Owners(list_of(key)?.iter().map(name).collect());
+    spec.cluster.ring = Ring::Owners(preference_list(key)?.iter().map(name).collect());
     for key in keys {
-        let first = name(list_of(key)?.first()?);
+        let first = name(preference_list(key)?.first()?);
         let key = key_mut(&mut spec.keys, key);
         key.at = None;
         key.first = Some(first);
@@ -54,7 +54,7 @@ pub(super) fn with_owners(spec: &Spec, config: &RunConfig, key: &str, keys: &[St
     Some(spec)
 }
 
-/// What happens to operations that were sent to a removed node.
+/// The policy for operations that were sent to a removed node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Orphans {
     /// The operations are removed too.
@@ -65,73 +65,73 @@ pub(super) enum Orphans {
     To(usize),
 }
 
-/// The scenario without these nodes. Faults and admin commands that concern only these nodes are removed too.
-pub(super) fn without(spec: &Spec, gone: &BTreeSet<Name>, orphans: Orphans) -> Spec {
+/// Returns the scenario without the given nodes, and without the faults and admin commands that concern only them.
+pub(super) fn without(spec: &Spec, removed: &BTreeSet<Name>, orphans: Orphans) -> Spec {
     let mut spec = spec.clone();
     let cluster = &mut spec.cluster;
     if let Nodes::List(nodes) = &mut cluster.nodes {
-        nodes.retain(|NodeEntry(node)| !gone.contains(&node.name));
+        nodes.retain(|NodeEntry(node)| !removed.contains(&node.name));
     }
     let mut successor = None;
     match &mut cluster.ring {
         Ring::Owners(owners) => {
-            owners.retain(|owner| !gone.contains(owner));
+            owners.retain(|owner| !removed.contains(owner));
             successor = owners.first().cloned();
         }
-        Ring::Tokens(tokens) => tokens.0.retain(|(name, _)| !gone.contains(name.as_str())),
+        Ring::Tokens(tokens) => tokens.0.retain(|(name, _)| !removed.contains(name.as_str())),
         _ => {}
     }
-    retain(&mut cluster.membership.seeds, gone);
-    let left = names(&spec);
+    retain(&mut cluster.membership.seeds, removed);
+    let remaining = names(&spec);
     for (_, key) in &mut spec.keys.0 {
-        if key.first.as_ref().is_some_and(|first| gone.contains(first)) {
-            key.first = successor.clone().or_else(|| left.first().cloned());
+        if key.first.as_ref().is_some_and(|first| removed.contains(first)) {
+            key.first = successor.clone().or_else(|| remaining.first().cloned());
         }
     }
-    let is_gone = |part: &Select| matches!(part, Select::Node(name) if gone.contains(name));
-    select(&mut spec, &mut |part| if is_gone(part) { Vec::new() } else { vec![part.clone()] });
+    let is_removed = |part: &Select| matches!(part, Select::Node(name) if removed.contains(name));
+    select(&mut spec, &mut |part| if is_removed(part) { Vec::new() } else { vec![part.clone()] });
     for group in &mut spec.clients {
         if let Routing::LoadBalancer(balancer) = &mut group.routing
             && let Among::Of(among) = &mut balancer.among
         {
-            among.0.retain(|part| !is_gone(part));
+            among.0.retain(|part| !is_removed(part));
             if among.0.is_empty() {
                 balancer.among = Among::Near;
             }
         }
     }
     let mut dropped = BTreeSet::new();
-    for (number, step) in spec.script.iter_mut().enumerate() {
+    for (index, step) in spec.script.iter_mut().enumerate() {
         if let Some(Picks { asks, forwards_to, .. }) = &mut step.picks {
             for nodes in [asks, forwards_to] {
-                nodes.retain(|node| !gone.contains(node));
+                nodes.retain(|node| !removed.contains(node));
             }
         }
-        if !without_in_action(&mut step.action, gone, &left, orphans) {
-            dropped.insert(number);
+        if !without_in_action(&mut step.action, removed, &remaining, orphans) {
+            dropped.insert(index);
         }
     }
     without_steps(&spec, &dropped)
 }
 
-/// Removes the nodes in `gone` from an optional list, and sets the list to `None` if it becomes empty.
-fn retain(list: &mut Option<Vec<Name>>, gone: &BTreeSet<Name>) {
+/// Drops the `removed` nodes from an optional list, and sets the list to `None` if it becomes empty.
+fn retain(list: &mut Option<Vec<Name>>, removed: &BTreeSet<Name>) {
     if let Some(nodes) = list {
-        nodes.retain(|node| !gone.contains(node));
+        nodes.retain(|node| !removed.contains(node));
     }
     *list = list.take().filter(|nodes| !nodes.is_empty());
 }
 
-/// Removes the nodes in `gone` from an action that is not a fault. Returns whether to keep the action.
-fn without_in_action(action: &mut Action, gone: &BTreeSet<Name>, left: &[Name], orphans: Orphans) -> bool {
+/// Drops the `removed` nodes from an action that is not a fault. Returns whether to keep the action.
+fn without_in_action(action: &mut Action, removed: &BTreeSet<Name>, remaining: &[Name], orphans: Orphans) -> bool {
     if let Action::Get(Get { reaches, legs, .. })
     | Action::Put(Put { reaches, legs, .. })
     | Action::Delete(Delete { reaches, legs, .. }) = action
     {
-        retain(reaches, gone);
+        retain(reaches, removed);
         for (_, fates) in legs.iter_mut().flat_map(|legs| &mut legs.0) {
             if let LegFates::ByNode(nodes) = fates {
-                nodes.0.retain(|(node, _)| !gone.contains(node.as_str()));
+                nodes.0.retain(|(node, _)| !removed.contains(node.as_str()));
             }
         }
     }
@@ -140,26 +140,26 @@ fn without_in_action(action: &mut Action, gone: &BTreeSet<Name>, left: &[Name], 
         | Action::Put(Put { via, .. })
         | Action::Delete(Delete { via, .. })
         | Action::Update(Update { via, .. }) => {
-            if via.as_ref().is_some_and(|via| gone.contains(via)) {
+            if via.as_ref().is_some_and(|via| removed.contains(via)) {
                 *via = match orphans {
                     Orphans::Dropped => return false,
-                    Orphans::To(index) => left.get(index).cloned(),
+                    Orphans::To(index) => remaining.get(index).cloned(),
                     Orphans::Anywhere => None,
                 };
             }
             true
         }
-        Action::Inspect(Inspect { node: Some(node), .. }) => !gone.contains(node),
+        Action::Inspect(Inspect { node: Some(node), .. }) => !removed.contains(node),
         Action::Join(Admin { node, via }) | Action::Leave(Admin { node, via }) => {
-            *via = via.take().filter(|via| !gone.contains(via));
-            !gone.contains(node)
+            *via = via.take().filter(|via| !removed.contains(via));
+            !removed.contains(node)
         }
         Action::Replace(Replace { node, with, via }) => {
-            *via = via.take().filter(|via| !gone.contains(via));
-            !gone.contains(node) && !gone.contains(with)
+            *via = via.take().filter(|via| !removed.contains(via));
+            !removed.contains(node) && !removed.contains(with)
         }
         Action::Run(RunTask { node, with, .. }) => {
-            !gone.contains(node) && !with.as_ref().is_some_and(|with| gone.contains(with))
+            !removed.contains(node) && !with.as_ref().is_some_and(|with| removed.contains(with))
         }
         Action::Inspect(_)
         | Action::Crash(_)
@@ -198,8 +198,8 @@ mod tests {
             ],
         });
         let spec: Spec = decoded(&tree).expect("it is a scenario");
-        let gone = BTreeSet::from([Name("c".into())]);
-        let left = without(&spec, &gone, Orphans::To(1));
+        let removed = BTreeSet::from([Name("c".into())]);
+        let remaining = without(&spec, &removed, Orphans::To(1));
         let expected = json!({
             "version": 1,
             "cluster": { "nodes": ["a", "b"], "ring": { "owners": ["a", "b"] } },
@@ -209,7 +209,7 @@ mod tests {
                 { "at": "2s", "cut": { "between": ["a", "b"] } },
             ],
         });
-        assert_eq!(left.encode(), expected);
-        assert_eq!(without(&spec, &gone, Orphans::Dropped).script.len(), 1);
+        assert_eq!(remaining.encode(), expected);
+        assert_eq!(without(&spec, &removed, Orphans::Dropped).script.len(), 1);
     }
 }

@@ -1,4 +1,4 @@
-//! Ways to make a failing scenario smaller. Each tries its candidates and keeps what still fails.
+//! The shrinking passes. Each generates smaller candidates and keeps those that still fail.
 
 use std::collections::BTreeSet;
 
@@ -36,9 +36,9 @@ pub(super) fn fewer_keys(search: &mut Search<'_>) {
     if keys.len() < 2 {
         return;
     }
-    search.take_away(keys.len(), |whole, gone| {
-        let numbers = gone.iter().flat_map(|key| keys[*key].1.iter().copied()).collect();
-        without_steps(whole, &numbers)
+    search.take_away(keys.len(), |original, removed| {
+        let indices = removed.iter().flat_map(|key| keys[*key].1.iter().copied()).collect();
+        without_steps(original, &indices)
     });
 }
 
@@ -72,10 +72,10 @@ fn with_all_groups_changed(spec: &Spec, change: &dyn Fn(&mut ClientGroup)) -> Sp
 
 /// Removes client groups, and scripted clients with all their steps.
 pub(super) fn fewer_clients(search: &mut Search<'_>) {
-    search.take_away(search.best.clients.len(), |whole, gone| {
-        let mut spec = whole.clone();
-        let mut numbers = 0..;
-        spec.clients.retain(|_| !numbers.next().is_some_and(|number| gone.contains(&number)));
+    search.take_away(search.best.clients.len(), |original, removed| {
+        let mut spec = original.clone();
+        let mut indices = 0..;
+        spec.clients.retain(|_| !indices.next().is_some_and(|index| removed.contains(&index)));
         script::remove_unknown_clients(&mut spec);
         spec
     });
@@ -83,9 +83,9 @@ pub(super) fn fewer_clients(search: &mut Search<'_>) {
     if clients.len() < 2 {
         return;
     }
-    search.take_away(clients.len(), |whole, gone| {
-        let is_theirs = |step: &Step| gone.iter().any(|client| step.client.as_ref() == Some(&clients[*client]));
-        without_steps(whole, &numbers_of(whole, is_theirs))
+    search.take_away(clients.len(), |original, removed| {
+        let is_removed = |step: &Step| removed.iter().any(|client| step.client.as_ref() == Some(&clients[*client]));
+        without_steps(original, &numbers_of(original, is_removed))
     });
 }
 
@@ -94,22 +94,23 @@ pub(super) fn fewer_faults(search: &mut Search<'_>) {
     fewer_steps(search, |step| step.action.disturbs());
 }
 
-/// Fewer operations, inspections and rounds of background work.
+/// Removes operations, inspections and rounds of background work.
 pub(super) fn fewer_operations(search: &mut Search<'_>) {
     fewer_steps(search, |step| !step.action.disturbs());
 }
 
-fn fewer_steps(search: &mut Search<'_>, test: impl Fn(&Step) -> bool) {
-    let numbers: Vec<usize> = numbers_of(&search.best, test).into_iter().collect();
-    search.take_away(numbers.len(), |whole, gone| {
-        let mut gone: BTreeSet<usize> = gone.iter().map(|index| numbers[*index]).collect();
-        let crashed: Vec<&Selector> = gone.iter().filter_map(|number| crashed(&whole.script[*number])).collect();
-        gone.extend(numbers_of(whole, |step| crashed.iter().any(|nodes| restarts(step, nodes))));
-        without_steps(whole, &gone)
+fn fewer_steps(search: &mut Search<'_>, predicate: impl Fn(&Step) -> bool) {
+    let indices: Vec<usize> = numbers_of(&search.best, predicate).into_iter().collect();
+    search.take_away(indices.len(), |original, removed| {
+        let mut removed: BTreeSet<usize> = removed.iter().map(|index| indices[*index]).collect();
+        let crashed_nodes: Vec<&Selector> =
+            removed.iter().filter_map(|index| crashed(&original.script[*index])).collect();
+        removed.extend(numbers_of(original, |step| crashed_nodes.iter().any(|nodes| restarts(step, nodes))));
+        without_steps(original, &removed)
     });
 }
 
-/// The nodes that a step crashes.
+/// Returns the nodes that a step crashes.
 pub(super) fn crashed(step: &Step) -> Option<&Selector> {
     match &step.action {
         Action::Crash(crash) => Some(&crash.nodes),
@@ -126,7 +127,7 @@ const COUNTS: [Count; 3] = [
     (|group| group.keys.count().map(u64::from), |group, count| group.keys.set_count(count as u32)),
 ];
 
-/// Smaller groups of clients: fewer sessions, operations and keys.
+/// Reduces the number of sessions, operations and keys of each client group.
 pub(super) fn smaller_groups(search: &mut Search<'_>) {
     for group in 0..search.best.clients.len() {
         for (get, set) in COUNTS {
@@ -164,13 +165,13 @@ pub(super) fn fewer_nodes(search: &mut Search<'_>, case: &Case<'_>) {
         return;
     }
     let mut keys = script::keys(&search.best);
-    sort::by_key(&mut keys, |(_, numbers)| std::cmp::Reverse(numbers.len()));
+    sort::by_key(&mut keys, |(_, steps)| std::cmp::Reverse(steps.len()));
     let names: Vec<String> = keys.into_iter().map(|(key, _)| key).collect();
-    let Some(ready) = case.ready(&search.best) else { return };
+    let Some(candidate) = case.ready(&search.best) else { return };
     let best = search.best.clone();
-    let rings = names.iter().take(4).flat_map(|main| {
-        [names.as_slice(), std::slice::from_ref(main)]
-            .map(|keys| nodes::with_owners(&best, &ready.built.config, main, keys))
+    let rings = names.iter().take(4).flat_map(|main_key| {
+        [names.as_slice(), std::slice::from_ref(main_key)]
+            .map(|keys| nodes::with_owners(&best, &candidate.built.config, main_key, keys))
     });
     if search.take_first(rings).is_some() {
         one_rack(search);
@@ -188,58 +189,59 @@ fn lists_each_node(spec: &Spec) -> bool {
 /// Tries to put all nodes into one rack and one region.
 fn one_rack(search: &mut Search<'_>) {
     for field in ["rack", "region"] {
-        let all = format!("/cluster/{field}s");
+        let list_path = format!("/cluster/{field}s");
         let suffix = format!("/{field}");
-        leave_out(search, |path| path == all || path.starts_with("/cluster/nodes/") && path.ends_with(&suffix));
+        leave_out(search, |path| path == list_path || path.starts_with("/cluster/nodes/") && path.ends_with(&suffix));
     }
 }
 
-/// Removes all fields whose path satisfies `test`, if the scenario still fails without them.
-pub(super) fn leave_out(search: &mut Search<'_>, test: impl Fn(&str) -> bool) {
+/// Removes all fields whose path satisfies `predicate`, if the scenario still fails without them.
+pub(super) fn leave_out(search: &mut Search<'_>, predicate: impl Fn(&str) -> bool) {
     if search.is_spent() {
         return;
     }
-    let fields: Vec<String> = search.best.said().into_iter().filter(|path| test(path)).collect();
+    let fields: Vec<String> = search.best.said().into_iter().filter(|path| predicate(path)).collect();
     search.take(search.best.without(&fields));
 }
 
 fn drop_nodes(search: &mut Search<'_>) {
     for orphans in [Orphans::Dropped, Orphans::To(0), Orphans::To(1), Orphans::To(2), Orphans::Anywhere] {
         let names = nodes::names(&search.best);
-        search.take_away(names.len(), |whole, gone| {
-            let gone = gone.iter().map(|node| names[*node].clone()).collect();
-            nodes::without(whole, &gone, orphans)
+        search.take_away(names.len(), |original, removed| {
+            let removed = removed.iter().map(|node| names[*node].clone()).collect();
+            nodes::without(original, &removed, orphans)
         });
     }
 }
 
-/// Faults that last less, and cuts of fewer nodes.
+/// Shortens faults, and removes endpoints from cuts and link faults.
 pub(super) fn smaller_faults(search: &mut Search<'_>) {
-    for number in numbers_of(&search.best, |step| step.action.disturbs()) {
+    for step_index in numbers_of(&search.best, |step| step.action.disturbs()) {
         if search.is_spent() {
             return;
         }
-        while let Some(lasts) = search.best.script[number].for_.filter(|lasts| lasts.0 > 1_000) {
+        while let Some(duration) = search.best.script[step_index].for_.filter(|duration| duration.0 > 1_000) {
             let best = search.best.clone();
-            let shorter = [lasts.0 / 16, lasts.0 / 4, lasts.0 / 2, lasts.0 / 4 * 3].map(|ns| {
+            let shorter = [duration.0 / 16, duration.0 / 4, duration.0 / 2, duration.0 / 4 * 3].map(|ns| {
                 let mut spec = best.clone();
-                spec.script[number].for_ = Some(Span(ns));
+                spec.script[step_index].for_ = Some(Span(ns));
                 spec
             });
             if search.take_first(shorter).is_none() {
                 break;
             }
         }
-        let sizes: Vec<usize> = ends(&mut search.best.script[number].action).map(|end| end.0.len()).collect();
+        let sizes: Vec<usize> = ends(&mut search.best.script[step_index].action).map(|side| side.0.len()).collect();
         let parts = sizes.into_iter().enumerate().filter(|(_, size)| *size > 1);
-        let parts: Vec<(usize, usize)> = parts.flat_map(|(end, size)| (0..size).map(move |part| (end, part))).collect();
-        search.take_away(parts.len(), |whole, gone| {
-            let mut spec = whole.clone();
+        let parts: Vec<(usize, usize)> =
+            parts.flat_map(|(side, size)| (0..size).map(move |part| (side, part))).collect();
+        search.take_away(parts.len(), |original, removed| {
+            let mut spec = original.clone();
             // Remove from the back, so that the earlier indices stay valid.
-            for (end, part) in gone.iter().rev().map(|index| parts[*index]) {
-                let end = ends(&mut spec.script[number].action).nth(end)?;
-                if end.0.len() > 1 {
-                    end.0.remove(part);
+            for (side, part) in removed.iter().rev().map(|index| parts[*index]) {
+                let side = ends(&mut spec.script[step_index].action).nth(side)?;
+                if side.0.len() > 1 {
+                    side.0.remove(part);
                 }
             }
             Some(spec)
@@ -247,7 +249,7 @@ pub(super) fn smaller_faults(search: &mut Search<'_>) {
     }
 }
 
-/// The selectors of a cut or a link.
+/// Returns the endpoint selectors of a cut or a link fault.
 fn ends(action: &mut Action) -> impl Iterator<Item = &mut Selector> {
     let ends = match action {
         Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
@@ -289,7 +291,7 @@ pub(super) fn plainer_steps(search: &mut Search<'_>, case: &Case<'_>) {
     leave_out_some(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
         ["", "script", _, name] => ["draws", "picks", "repeat", "plus", "expect"].contains(&name),
         ["", "script", _, "expect", _] => false,
-        // The clients of a test must behave like those of the user, or it could still fail after the fix.
+        // A regression test's clients must behave like the user's, or it could still fail after the fix.
         ["", "script", _, _, "context" | "timeout"] if case.is_test => false,
         ["", "script", _, _, name] => {
             let needed = ["key", "value", "via", "node", "nodes", "between", "from", "to", "by", "with", "task"];
@@ -306,7 +308,7 @@ pub(super) fn plainer_config(search: &mut Search<'_>, case: &Case<'_>) {
     leave_out_some(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
         ["", "warmup" | "measure" | "windows" | "network"] => true,
         ["", "network", "within_region"] | ["", "cluster", "nodes" | "ring", ..] => false,
-        // A test whose groups had other levels or locations would fail for a different reason.
+        // A regression test whose groups had other levels or locations would fail for a different reason.
         ["", "clients", ..] if case.is_test => false,
         // Removing these fields would only increase a group's work.
         ["", "clients", _, "arrival" | "keys" | "operations" | "count" | "mix" | "stop", ..] => false,
@@ -317,63 +319,64 @@ pub(super) fn plainer_config(search: &mut Search<'_>, case: &Case<'_>) {
         _ => false,
     });
     if may_change {
-        let off: [fn(&mut Spec); 3] = [
+        let disablers: [fn(&mut Spec); 3] = [
             |spec| spec.cluster.hints = Mechanism::Off,
             |spec| spec.cluster.read_repair = Mechanism::Off,
             |spec| spec.cluster.anti_entropy = Mechanism::Off,
         ];
-        for off in off {
+        for disable in disablers {
             let mut spec = search.best.clone();
-            off(&mut spec);
+            disable(&mut spec);
             search.take(spec);
         }
     }
 }
 
-/// Removes as many as possible of the fields whose path satisfies `test`.
-fn leave_out_some(search: &mut Search<'_>, test: impl Fn(&str) -> bool) {
+/// Removes as many as possible of the fields whose path satisfies `predicate`.
+fn leave_out_some(search: &mut Search<'_>, predicate: impl Fn(&str) -> bool) {
     if search.is_spent() {
         return;
     }
-    let mut fields: Vec<String> = search.best.said().into_iter().filter(|path| test(path)).collect();
+    let mut fields: Vec<String> = search.best.said().into_iter().filter(|path| predicate(path)).collect();
     // Try outer fields first, since removing one also removes the fields inside it.
     sort::by_key(&mut fields, |path| path.matches('/').count());
-    search.take_away(fields.len(), |whole, gone| whole.without(gone.iter().map(|field| &fields[*field])));
+    search.take_away(fields.len(), |original, removed| original.without(removed.iter().map(|field| &fields[*field])));
 }
 
+/// The units to round times to, in nanoseconds, from coarsest to finest.
 const ROUND: [u64; 7] = [1_000_000_000, 100_000_000, 10_000_000, 1_000_000, 100_000, 10_000, 1_000];
 
-/// Times in coarser units: all together, then step by step.
+/// Rounds times to coarser units, first for all steps together and then for each step.
 pub(super) fn rounder_times(search: &mut Search<'_>) {
     let best = search.best.clone();
     search.take_first(ROUND.iter().map(|&unit| rounded(&best, unit, None)));
-    for number in 0..search.best.script.len() {
+    for index in 0..search.best.script.len() {
         if search.is_spent() {
             return;
         }
         let best = search.best.clone();
-        search.take_first(ROUND.iter().map(|&unit| rounded(&best, unit, Some(number))));
+        search.take_first(ROUND.iter().map(|&unit| rounded(&best, unit, Some(index))));
     }
 }
 
-/// All times, or those of one step, as multiples of a unit.
-fn rounded(spec: &Spec, unit: u64, only: Option<usize>) -> Spec {
+/// Rounds all times to multiples of `unit`, or only those of the step with index `only_step`.
+fn rounded(spec: &Spec, unit: u64, only_step: Option<usize>) -> Spec {
     let nearest = |span: Span| Span(span.0.saturating_add(unit / 2) / unit * unit);
     let mut spec = spec.clone();
     let mut end = Span::ZERO;
-    for (number, step) in spec.script.iter_mut().enumerate() {
-        if only.is_none_or(|only| only == number) {
+    for (index, step) in spec.script.iter_mut().enumerate() {
+        if only_step.is_none_or(|only_step| only_step == index) {
             step.at = step.at.map(nearest);
-            step.for_ = step.for_.map(|lasts| nearest(lasts).max(Span(unit)));
+            step.for_ = step.for_.map(|length| nearest(length).max(Span(unit)));
             if let Some(DistSpec::Constant(plus)) = &mut step.plus {
                 *plus = nearest(*plus);
             }
         }
-        // A step begins before the end, and its fault is over by then.
-        let lasts = step.for_.unwrap_or(Span(1));
-        end = end.max(Span(step.at.unwrap_or_default().0.saturating_add(lasts.0)));
+        // Each step must begin before the end of the run, and its fault must be over by then.
+        let length = step.for_.unwrap_or(Span(1));
+        end = end.max(Span(step.at.unwrap_or_default().0.saturating_add(length.0)));
     }
-    if let Some(duration) = spec.duration.filter(|duration| only.is_none() || end > *duration) {
+    if let Some(duration) = spec.duration.filter(|duration| only_step.is_none() || end > *duration) {
         spec.duration = Some(Span(duration.max(end).0.div_ceil(unit) * unit));
     }
     spec
@@ -382,35 +385,36 @@ fn rounded(spec: &Spec, unit: u64, only: Option<usize>) -> Spec {
 /// Shortens the gaps between steps by moving all later steps earlier.
 pub(super) fn shorter_gaps(search: &mut Search<'_>) {
     let times: BTreeSet<Span> = search.best.script.iter().filter_map(|step| step.at).collect();
-    let mut earlier = 0;
-    let mut last = Span::ZERO;
+    let mut total_shift = 0;
+    let mut previous = Span::ZERO;
     for time in times {
         if search.is_spent() {
             return;
         }
-        let now = Span(time.0 - earlier);
-        let gap = now.0 - last.0;
+        let now = Span(time.0 - total_shift);
+        let gap = now.0 - previous.0;
         let smaller = [0, 1_000_000, 10_000_000, 100_000_000, 1_000_000_000, gap / 2];
-        let smaller: Vec<u64> = smaller.into_iter().filter(|left| *left < gap && gap - left >= 1_000_000).collect();
+        let smaller: Vec<u64> =
+            smaller.into_iter().filter(|new_gap| *new_gap < gap && gap - new_gap >= 1_000_000).collect();
         let best = if !smaller.is_empty() { Some(search.best.clone()) } else { None };
-        let taken = search.take_first(smaller.iter().map(|left| {
-            let by = gap - left;
+        let accepted = search.take_first(smaller.iter().map(|new_gap| {
+            let shift = gap - new_gap;
             let mut spec = best.clone()?;
             for at in spec.script.iter_mut().filter_map(|step| step.at.as_mut()).filter(|at| **at >= now) {
-                *at = Span(at.0 - by);
+                *at = Span(at.0 - shift);
             }
             spec.duration =
-                spec.duration.map(|duration| if duration.0 > by { Span(duration.0 - by) } else { duration });
+                spec.duration.map(|duration| if duration.0 > shift { Span(duration.0 - shift) } else { duration });
             Some(spec)
         }));
-        if let Some(index) = taken {
-            earlier += gap - smaller[index];
+        if let Some(index) = accepted {
+            total_shift += gap - smaller[index];
         }
-        last = Span(time.0 - earlier);
+        previous = Span(time.0 - total_shift);
     }
 }
 
-/// Less time to settle at the end.
+/// Shortens the time to settle at the end of the run.
 pub(super) fn shorter_settle(search: &mut Search<'_>) {
     let best = search.best.clone();
     let settle = best.settle.0;

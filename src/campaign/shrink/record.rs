@@ -24,30 +24,30 @@ pub struct Request {
     pub key: KeyId,
     pub began_at: SimTime,
     pub ended: Option<(SimTime, Outcome)>,
-    /// The node contacted; none if nobody took the request.
+    /// The node that the client contacted; `None` if no node took the request.
     pub via: Option<NodeId>,
     /// For the request and for its response: the node that received or sent the message, and its delay. `None` if the
     /// message was lost.
     pub ways: [Option<(NodeId, Span)>; 2],
-    /// What was written.
+    /// The value that was written.
     pub value: Option<Value>,
-    /// Whether it is a get whose siblings the client merged without some of their items.
+    /// Whether this is a get whose merge of the siblings dropped some of their items.
     pub drops_items: bool,
 }
 
 impl Request {
-    /// Whether it is the second request of an operation.
+    /// Returns whether this is the second request of an operation.
     pub(super) fn is_second(&self) -> bool {
         self.op.number() % 2 == 1
     }
 }
 
-/// Watches a run and remembers all requests, in the order in which they began.
+/// An observer that records all requests, in the order in which they began.
 #[derive(Default)]
 pub struct Recorder {
     /// The recorded requests.
     pub requests: Vec<Request>,
-    /// The operation that each step of the script began.
+    /// The operation that each script step started, by step index.
     pub(super) of_steps: BTreeMap<u32, OpId>,
     indices: Map<OpId, usize>,
     step: Option<u32>,
@@ -95,18 +95,18 @@ impl Observer for Recorder {
                 if matches!(header.leg, Leg::ClientRequest | Leg::ClientResponse) =>
             {
                 let Some(request) = self.request(header.op) else { return };
-                let took = match fate {
+                let delay = match fate {
                     MessageFate::Deliver(at) | MessageFate::Twice(at, _) => Some(at.since(now)),
                     MessageFate::Lost(_) => None,
                 };
-                let end = header.to.as_node().or(header.from.as_node());
-                let taken = end.zip(took);
+                let node = header.to.as_node().or(header.from.as_node());
+                let delivery = node.zip(delay);
                 if header.leg == Leg::ClientResponse {
-                    request.ways[1] = taken;
+                    request.ways[1] = delivery;
                     return;
                 }
-                request.via = end;
-                request.ways[0] = taken;
+                request.via = node;
+                request.ways[0] = delivery;
                 if let Message::Put { put, .. } = message {
                     request.value = Some(put.value.clone());
                 }

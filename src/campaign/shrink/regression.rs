@@ -1,4 +1,4 @@
-//! Turns a counterexample into a regression test, which fails until the cluster is mended.
+//! Turns a counterexample into a regression test, which fails until the cluster is fixed.
 
 use super::case::{Case, Target};
 use super::search::Verdict;
@@ -9,35 +9,37 @@ use crate::measure::Metric;
 use crate::scenario::spec::*;
 use crate::workload::config::ContextRule;
 
-/// The time that the control operations have before the first step of the counterexample.
+/// The time reserved for the control operations before the first step of the counterexample.
 const CONTROL: Span = Span::from_secs(1);
 
-/// The time that the first control write gets to reach all replicas, so that weak or local levels read it too.
+/// The time allowed for the first control write to reach all replicas, so that weak or local levels read it too.
 const REPLICATION: Span = Span(250_000_000);
 
-/// `smallest` has the user's own expectation, and `result` describes its violation.
+/// Builds the regression test. `smallest` has the user's own expectation, and `result` describes its violation.
 pub(super) fn test(case: &Case<'_>, smallest: &Spec, result: &ShrinkResult) -> Spec {
-    let ending =
+    let suffix =
         if result.example.is_empty() { ".".into() } else { format!(", which had failed with: {}", result.example) };
-    let about = one_line(&format!("A regression test for {}{ending}", result.broken));
+    let about = one_line(&format!("A regression test for {}{suffix}", result.broken));
     let metric = smallest.expect.first().and_then(|expectation| Metric::from_path(expectation.metric.as_deref()?));
     let expect = match case.target {
         Target::Property(property) => vec![Expectation::of_property(property.name(), None)],
         Target::Metric if metric.is_some_and(|metric| ruled_out_by(&metric).is_some()) => smallest.expect.clone(),
-        // More operations would change any other number.
+        // Control operations would change the value of any other metric.
         Target::Metric | Target::Step(_) => return Spec { about, ..smallest.clone() },
     };
     let with_control = with_control(smallest).filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
     Spec { about, expect, ..with_control.unwrap_or_else(|| smallest.clone()) }
 }
 
-/// A fix may make the operations of the counterexample fail, and then nothing would test the property. So the script
-/// begins with each kind of them on another key, before any fault.
+/// Prepends control operations, which exercise each kind of operation on another key before any fault.
+///
+/// A fix may make the operations of the counterexample fail, and then nothing else would test the property. Returns
+/// `None` if the scenario has client groups or chaos.
 pub(crate) fn with_control(spec: &Spec) -> Option<Spec> {
     if !spec.clients.is_empty() || spec.chaos.is_some() {
         return None;
     }
-    let has = |kind: &str| spec.script.iter().any(|step| step.action.name() == kind);
+    let has_action = |kind: &str| spec.script.iter().any(|step| step.action.name() == kind);
     let name = |number: usize| Name(format!("control-{number}"));
     let key = String::from("control");
     let (n, r, w, read_level, write_level, quorum, timeout) = (None, None, None, None, None, None, None);
@@ -55,13 +57,15 @@ pub(crate) fn with_control(spec: &Spec) -> Option<Spec> {
             via: None, r, read_level, w, write_level, timeout, n, quorum, legs: None,
         }),
     ];
-    let rare = [delete, update].into_iter().filter(|action| has(action.name()));
-    let control = [put.clone(), get.clone(), get, put].into_iter().chain(rare).enumerate().map(|(at, action)| {
-        let step = Step { name: Some(name(at + 1)), client: Some(Name("zoe".into())), ..Step::at(Span::ZERO, action) };
-        let plus = if at == 1 { Some(DistSpec::Constant(REPLICATION)) } else { None };
-        if at == 0 { step } else { Step { at: None, after: Some(name(at)), plus, ..step } }
-    });
-    let later = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL), ..step.clone() });
-    let script = control.chain(later).collect();
+    let optional = [delete, update].into_iter().filter(|action| has_action(action.name()));
+    let control =
+        [put.clone(), get.clone(), get, put].into_iter().chain(optional).enumerate().map(|(index, action)| {
+            let step =
+                Step { name: Some(name(index + 1)), client: Some(Name("zoe".into())), ..Step::at(Span::ZERO, action) };
+            let plus = if index == 1 { Some(DistSpec::Constant(REPLICATION)) } else { None };
+            if index == 0 { step } else { Step { at: None, after: Some(name(index)), plus, ..step } }
+        });
+    let shifted = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL), ..step.clone() });
+    let script = control.chain(shifted).collect();
     Some(Spec { script, duration: spec.duration.map(|duration| duration + CONTROL), ..spec.clone() })
 }

@@ -25,8 +25,8 @@ use crate::version::{Scheme, Value};
 use crate::workload::OpKind;
 use crate::workload::config::{Data, Routing};
 
-/// The scenario with every request of this run as a step, and without groups of clients. `None` if a group coordinates
-/// by itself or chooses levels, which a scripted client cannot.
+/// Replaces the client groups with one script step for each request of this run. Returns `None` if a group coordinates
+/// its own requests or chooses levels, which a scripted client cannot do.
 pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Option<Spec> {
     let config = &built.config;
     if config.groups.iter().any(|group| matches!(group.routing, Routing::ClientDriven { .. }) || group.levels.is_some())
@@ -36,23 +36,27 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
     let names = client_names(spec, config, recorder);
     let taken = spec.script.iter().filter_map(|step| step.name.clone()).collect();
     let writer = Writer { config, groups: &spec.clients, names: &names, taken, pairs: pairs(recorder) };
-    let mut written = Spec { clients: Vec::new(), ..spec.clone() };
+    let mut scripted = Spec { clients: Vec::new(), ..spec.clone() };
     for (step, op) in &recorder.of_steps {
         // Scripted clients are renumbered, so pin the random draws that their steps had.
-        written.script[*step as usize].draws.get_or_insert_with(|| draws(*op));
+        scripted.script[*step as usize].draws.get_or_insert_with(|| draws(*op));
     }
     for request in recorder.requests.iter().filter(|request| !request.op.is_scripted()) {
         let is_within_update = writer.pairs.get(&request.op).is_some_and(|get| writer.is_update(get));
         if !is_within_update {
-            written.script.push(writer.step(request));
+            scripted.script.push(writer.step(request));
         }
     }
-    outlast_requests(&mut written, recorder);
-    keep_first_values(&mut written, config, recorder);
-    select(&mut written, &mut |part| {
+    outlast_requests(&mut scripted, recorder);
+    keep_first_values(&mut scripted, config, recorder);
+    select(&mut scripted, &mut |part| {
         let group = |name: &Name| config.groups.iter().position(|group| group.name == name.0);
-        let clients = |test: &dyn Fn(SessionId) -> bool| -> Vec<Select> {
-            names.iter().filter(|(session, _)| test(**session)).map(|(_, name)| Select::Client(name.clone())).collect()
+        let clients = |predicate: &dyn Fn(SessionId) -> bool| -> Vec<Select> {
+            names
+                .iter()
+                .filter(|(session, _)| predicate(**session))
+                .map(|(_, name)| Select::Client(name.clone()))
+                .collect()
         };
         match part {
             Select::Client(name) if group(name).is_some() => {
@@ -64,19 +68,19 @@ pub fn without_clients(spec: &Spec, built: &Built, recorder: &Recorder) -> Optio
             _ => vec![part.clone()],
         }
     });
-    Some(written)
+    Some(scripted)
 }
 
 /// Extends the duration to cover all requests. An operation may send its second request after the planned end, when no
 /// script step would begin.
-fn outlast_requests(written: &mut Spec, recorder: &Recorder) {
+fn outlast_requests(spec: &mut Spec, recorder: &Recorder) {
     let last = recorder.requests.iter().map(|request| request.began_at.0).max();
-    if let (Some(duration), Some(last)) = (&mut written.duration, last) {
-        duration.0 = duration.0.max((last + 1).saturating_sub(written.settle.0));
+    if let (Some(duration), Some(last)) = (&mut spec.duration, last) {
+        duration.0 = duration.0.max((last + 1).saturating_sub(spec.settle.0));
     }
 }
 
-/// The value of `draws` that gives a step the same random draws as this request.
+/// Returns the value of `draws` that gives a step the same random draws as this request.
 fn draws(op: OpId) -> String {
     let session = op.session().0 + 1;
     let number = op.number();
@@ -98,7 +102,7 @@ fn client_names(spec: &Spec, config: &RunConfig, recorder: &Recorder) -> BTreeMa
     names
 }
 
-/// The group of `original` from which [`client_names`] derived a name; `None` for a client of its own script.
+/// Returns the group of `original` from which `client_names` derived `client`; `None` for a client of its script.
 pub(crate) fn group_of_client(original: &Spec, client: &str) -> Option<String> {
     if scripted_clients(original).iter().any(|name| name.0 == client) {
         return None;
@@ -122,11 +126,12 @@ fn pairs(recorder: &Recorder) -> BTreeMap<OpId, &Request> {
     seconds.filter_map(|request| Some((request.op, *by_op.get(&first(request.op))?))).collect()
 }
 
+/// Converts recorded requests into script steps.
 struct Writer<'a> {
     config: &'a RunConfig,
     groups: &'a [ClientGroup],
     names: &'a BTreeMap<SessionId, Name>,
-    /// Names of other steps.
+    /// The names of the existing steps, which new steps must avoid.
     taken: BTreeSet<Name>,
     pairs: BTreeMap<OpId, &'a Request>,
 }
@@ -151,8 +156,10 @@ impl Writer<'_> {
         step
     }
 
-    /// Whether a get and its put stay one update. A put of the merged value would hide what a policy has dropped, and
-    /// under last write wins a put may overwrite what it has not read, while an update may not.
+    /// Returns whether a get and its put must remain a single update.
+    ///
+    /// A put of the merged value would hide the items that a merge policy dropped. Under last write wins, a put may
+    /// overwrite a value that it has not read, while an update may not.
     fn is_update(&self, get: &Request) -> bool {
         let has_put = || self.pairs.contains_key(&OpId::of_session(get.session, get.op.number() + 1));
         let has_timestamps = self.config.node.versioning.scheme == Scheme::LastWriteWins;
@@ -160,7 +167,7 @@ impl Writer<'_> {
             || has_timestamps && get.kind == OpKind::Get && !get.is_second() && has_put()
     }
 
-    /// The name of a request's step.
+    /// Returns the name of a request's step.
     fn name(&self, request: &Request) -> Name {
         free_name(format!("{}-{}", self.names[&request.session], request.op.number() / 2), &self.taken)
     }
@@ -212,15 +219,16 @@ impl Writer<'_> {
         }
     }
 
-    /// The explicit delays of a request and its response, if they crossed regions. Lost messages are left for the
-    /// faults to drop again.
+    /// Returns the explicit delays of a request and its response, if they crossed regions. Lost messages are left for
+    /// the faults to drop again.
     fn legs(&self, request: &Request) -> Option<Map<LegFates>> {
-        let legs = [Leg::ClientRequest, Leg::ClientResponse].into_iter().zip(request.ways).filter_map(|(leg, way)| {
-            // The answer may come from another node than the one that was asked.
-            let (node, took) = way.filter(|(node, _)| self.is_far(request, *node))?;
-            let fates = LegFates::ByNode(Map(vec![(self.node_name(node).0, LegFate::Takes(took))]));
-            Some((leg.name().to_string(), fates))
-        });
+        let legs =
+            [Leg::ClientRequest, Leg::ClientResponse].into_iter().zip(request.ways).filter_map(|(leg, delivery)| {
+                // The response may come from a different node than the one that was contacted.
+                let (node, delay) = delivery.filter(|(node, _)| self.is_far(request, *node))?;
+                let fates = LegFates::ByNode(Map(vec![(self.node_name(node).0, LegFate::Takes(delay))]));
+                Some((leg.name().to_string(), fates))
+            });
         Some(Map(legs.collect::<Vec<_>>())).filter(|legs| !legs.is_empty())
     }
 
@@ -228,10 +236,10 @@ impl Writer<'_> {
         Name(self.config.node_names[node.index()].clone())
     }
 
-    /// Whether a node is in another region than the request's client.
+    /// Returns whether a node is in a different region than the request's client.
     fn is_far(&self, request: &Request, node: NodeId) -> bool {
-        let there = self.config.network.nodes.get(node.index()).map(|place| place.region);
-        region_of(self.config, request.session).is_some_and(|here| there != Some(here))
+        let node_region = self.config.network.nodes.get(node.index()).map(|place| place.region);
+        region_of(self.config, request.session).is_some_and(|client_region| node_region != Some(client_region))
     }
 }
 
@@ -239,7 +247,7 @@ fn group_of(config: &RunConfig, session: SessionId) -> Option<usize> {
     config.groups.iter().position(|group| session.0 < group.first_session.0 + group.sessions)
 }
 
-/// The region of a session, if it has a location.
+/// Returns the region of a session, if it has a location.
 fn region_of(config: &RunConfig, session: SessionId) -> Option<u32> {
     match config.network.groups[group_of(config, session)?] {
         Site::Region(region) => Some(region),
@@ -250,22 +258,24 @@ fn region_of(config: &RunConfig, session: SessionId) -> Option<u32> {
     }
 }
 
-/// Whether a session is in this region or rack.
+/// Returns whether a session is in the given region or rack.
 fn is_at(built: &Built, session: SessionId, location: &Select) -> bool {
     let config = &built.config;
     match location {
         Select::Region(region) => {
-            region_of(config, session).is_some_and(|here| config.region_names[here as usize] == region.0)
+            region_of(config, session).is_some_and(|index| config.region_names[index as usize] == region.0)
         }
         Select::Rack(rack) => match group_of(config, session).map(|group| config.network.groups[group]) {
-            Some(Site::Rack(at)) => built.world.racks.get(at.rack as usize).is_some_and(|(name, _)| *name == rack.0),
+            Some(Site::Rack(place)) => {
+                built.world.racks.get(place.rack as usize).is_some_and(|(name, _)| *name == rack.0)
+            }
             _ => false,
         },
         _ => false,
     }
 }
 
-/// A value as a script writes it.
+/// Converts a stored value into its script representation.
 fn written(config: &RunConfig, value: &Value) -> ItemValue {
     let item = |item: &u32| config.texts.get(*item as usize).cloned().unwrap_or_else(|| format!("i{item}"));
     match value {
@@ -279,8 +289,8 @@ fn written(config: &RunConfig, value: &Value) -> ItemValue {
 
 /// Writes out the initial values that client groups had preloaded, for the keys that the steps use.
 fn keep_first_values(spec: &mut Spec, config: &RunConfig, recorder: &Recorder) {
-    let of_script = spec.script.iter().flat_map(|step| step.action.keys()).filter_map(|name| config.keys.id(name));
-    let mut used: BTreeSet<KeyId> = of_script.collect();
+    let script_keys = spec.script.iter().flat_map(|step| step.action.keys()).filter_map(|name| config.keys.id(name));
+    let mut used: BTreeSet<KeyId> = script_keys.collect();
     used.extend(recorder.requests.iter().map(|request| request.key));
     for key in used {
         let Some(FirstValue::OfGroup(group)) = config.keys.first_value(key) else { continue };

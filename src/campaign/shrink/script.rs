@@ -1,4 +1,4 @@
-//! Steps taken out of a script, with all that depends on them.
+//! Script queries and edits for the shrinking passes, such as removing steps together with their dependents.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,18 +9,18 @@ use crate::scenario::spec::{
     Skew, Slow, Spec, Step, Wipe,
 };
 
-/// How many operations and how many faults the script has.
+/// Returns the number of operations and the number of faults in the script.
 pub fn counts(spec: &Spec) -> (usize, usize) {
-    let count = |test: fn(&Action) -> bool| spec.script.iter().filter(|step| test(&step.action)).count();
+    let count = |predicate: fn(&Action) -> bool| spec.script.iter().filter(|step| predicate(&step.action)).count();
     (count(Action::is_operation), count(Action::disturbs))
 }
 
-/// The indices of the steps that satisfy `test`.
-pub(super) fn numbers_of(spec: &Spec, test: impl Fn(&Step) -> bool) -> BTreeSet<usize> {
-    spec.script.iter().enumerate().filter(|(_, step)| test(step)).map(|(number, _)| number).collect()
+/// Returns the indices of the steps that satisfy `predicate`.
+pub(super) fn numbers_of(spec: &Spec, predicate: impl Fn(&Step) -> bool) -> BTreeSet<usize> {
+    spec.script.iter().enumerate().filter(|(_, step)| predicate(step)).map(|(index, _)| index).collect()
 }
 
-/// The step that this one depends on: the one it waits for, or whose answer it replays.
+/// Returns the step that `step` depends on: the one it waits for, or else the one whose context it reuses.
 fn needs(step: &Step) -> Option<&Name> {
     let context = match &step.action {
         Action::Put(Put { context, .. }) | Action::Delete(Delete { context, .. }) => Some(context),
@@ -32,26 +32,25 @@ fn needs(step: &Step) -> Option<&Name> {
     })
 }
 
-/// The scenario without these steps, without the steps that depend on them, and without references to clients that no
-/// longer exist.
-pub(super) fn without_steps(spec: &Spec, numbers: &BTreeSet<usize>) -> Spec {
+/// Returns the scenario without the given steps, their dependents, and references to clients that no longer exist.
+pub(super) fn without_steps(spec: &Spec, indices: &BTreeSet<usize>) -> Spec {
     let mut spec = spec.clone();
-    let mut gone: BTreeSet<Name> = BTreeSet::new();
-    let mut number = 0;
+    let mut removed_names: BTreeSet<Name> = BTreeSet::new();
+    let mut index = 0;
     // One pass is enough, since a step comes after the step that it depends on.
     spec.script.retain(|step| {
-        let goes = numbers.contains(&number) || needs(step).is_some_and(|needed| gone.contains(needed));
-        number += 1;
-        if goes {
-            gone.extend(step.name.clone());
+        let is_removed = indices.contains(&index) || needs(step).is_some_and(|needed| removed_names.contains(needed));
+        index += 1;
+        if is_removed {
+            removed_names.extend(step.name.clone());
         }
-        !goes
+        !is_removed
     });
     remove_unknown_clients(&mut spec);
     spec
 }
 
-/// Names of scripted clients, in the order of the script.
+/// Returns the names of the scripted clients, in script order.
 pub(super) fn scripted_clients(spec: &Spec) -> Vec<Name> {
     let mut names: Vec<Name> = Vec::new();
     for name in spec.script.iter().filter_map(|step| step.client.as_ref()) {
@@ -122,31 +121,31 @@ fn select_ends(
 
 /// Applies `replace` to each part of a selector. Returns whether any part remains.
 fn select_one(selector: &mut Selector, replace: &mut dyn FnMut(&Select) -> Vec<Select>) -> bool {
-    let mut chosen: Vec<Select> = Vec::new();
+    let mut parts: Vec<Select> = Vec::new();
     for part in selector.0.iter().flat_map(replace) {
-        if !chosen.contains(&part) {
-            chosen.push(part);
+        if !parts.contains(&part) {
+            parts.push(part);
         }
     }
-    selector.0 = chosen;
+    selector.0 = parts;
     !selector.0.is_empty()
 }
 
-/// Keys that operations name, with the numbers of their steps, in the order of the script.
+/// Returns the keys that operations use, each with the indices of its steps, in script order.
 pub(super) fn keys(spec: &Spec) -> Vec<(String, BTreeSet<usize>)> {
     let mut keys: Vec<(String, BTreeSet<usize>)> = Vec::new();
-    for (number, step) in spec.script.iter().enumerate().filter(|(_, step)| step.action.is_operation()) {
+    for (index, step) in spec.script.iter().enumerate().filter(|(_, step)| step.action.is_operation()) {
         for key in step.action.keys() {
             match keys.iter_mut().find(|(known, _)| known == key) {
-                Some((_, numbers)) => _ = numbers.insert(number),
-                None => keys.push((key.clone(), BTreeSet::from([number]))),
+                Some((_, indices)) => _ = indices.insert(index),
+                None => keys.push((key.clone(), BTreeSet::from([index]))),
             }
         }
     }
     keys
 }
 
-/// The scenario without keys that no step names, unless groups of clients may touch them.
+/// Returns the scenario without the keys that no step names, unless client groups may use them.
 pub(super) fn without_unused_keys(spec: &Spec) -> Spec {
     let mut spec = spec.clone();
     if !spec.clients.is_empty() {
@@ -155,8 +154,8 @@ pub(super) fn without_unused_keys(spec: &Spec) -> Spec {
     let mut used: BTreeSet<String> = spec.script.iter().flat_map(|step| step.action.keys()).cloned().collect();
     select(&mut spec, &mut |part| {
         let mut inner = part;
-        while let Select::Some(_, of) = inner {
-            inner = of;
+        while let Select::Some(_, nested) = inner {
+            inner = nested;
         }
         if let Select::Replicas(key) = inner {
             used.insert(key.clone());
@@ -167,7 +166,7 @@ pub(super) fn without_unused_keys(spec: &Spec) -> Spec {
     spec
 }
 
-/// The scenario cut off at a time: later steps are gone, faults and clients stop there.
+/// Truncates the scenario at `end`: later steps are removed, and faults and clients stop there.
 pub(super) fn until(spec: &Spec, end: Span) -> Spec {
     let mut spec = without_steps(spec, &numbers_of(spec, |step| step.at.is_some_and(|at| at >= end)));
     spec.duration = Some(end);
@@ -175,25 +174,25 @@ pub(super) fn until(spec: &Spec, end: Span) -> Spec {
         group.stop = group.stop.filter(|stop| *stop <= end);
     }
     for step in &mut spec.script {
-        if let (Some(at), Some(lasts)) = (step.at, &mut step.for_) {
-            *lasts = (*lasts).min(Span(end.0 - at.0));
+        if let (Some(at), Some(duration)) = (step.at, &mut step.for_) {
+            *duration = (*duration).min(Span(end.0 - at.0));
         }
     }
     spec
 }
 
-/// The scenario with its steps in the order of their times; those that wait for others come right after them.
+/// Sorts the steps by start time. A step that waits for another sorts as if it had that step's start time.
 pub(super) fn sorted(spec: &Spec) -> Spec {
     let mut start_times: BTreeMap<&Name, Span> = BTreeMap::new();
     let mut order: Vec<(Span, usize)> = Vec::new();
-    for (number, step) in spec.script.iter().enumerate() {
+    for (index, step) in spec.script.iter().enumerate() {
         let after = || start_times.get(step.after.as_ref()?).copied();
         let start = step.at.or_else(after).unwrap_or(Span::ZERO);
         start_times.extend(step.name.as_ref().map(|name| (name, start)));
-        order.push((start, number));
+        order.push((start, index));
     }
     sort::ascending(&mut order);
-    let script = order.into_iter().map(|(_, number)| spec.script[number].clone()).collect();
+    let script = order.into_iter().map(|(_, index)| spec.script[index].clone()).collect();
     Spec { script, ..spec.clone() }
 }
 
@@ -233,7 +232,7 @@ mod tests {
 
     #[test]
     fn removing_a_step_removes_its_dependents() {
-        let whole = spec(json!([
+        let original = spec(json!([
             { "name": "g", "at": "1s", "client": "a", "get": { "key": "K" } },
             { "name": "p", "at": "2s", "client": "a", "put": { "key": "K", "value": "x", "context": "g" } },
             { "after": "p", "client": "b", "get": { "key": "K" } },
@@ -241,21 +240,21 @@ mod tests {
             { "at": "4s", "cut": { "between": ["n1", ["client:a", "client:b"]] } },
             { "at": "5s", "cut": { "between": ["n1", ["client:a", "n2"]] } },
         ]));
-        let left = without_steps(&whole, &BTreeSet::from([0]));
+        let shrunk = without_steps(&original, &BTreeSet::from([0]));
         let expected = json!([
             { "at": "3s", "client": "c", "get": { "key": "L" } },
             { "at": "5s", "cut": { "between": ["n1", "n2"] } },
         ]);
-        assert_eq!(left.script.encode(), expected, "a cut of clients that exist no more is gone too");
-        assert_eq!(keys(&whole), [("K".into(), BTreeSet::from([0, 1, 2])), ("L".into(), BTreeSet::from([3]))]);
+        assert_eq!(shrunk.script.encode(), expected, "a cut of clients that exist no more is gone too");
+        assert_eq!(keys(&original), [("K".into(), BTreeSet::from([0, 1, 2])), ("L".into(), BTreeSet::from([3]))]);
     }
 
     #[test]
     fn steps_after_the_new_end_are_removed() {
-        let whole = spec(json!([
+        let original = spec(json!([
             { "at": "1s", "for": "5s", "crash": { "nodes": "n1" } }, { "at": "2s", "restart": { "nodes": "n1" } } ]));
-        let left = until(&whole, Span::from_secs(2));
-        assert_eq!((left.duration, left.script.len()), (Some(Span::from_secs(2)), 1));
-        assert_eq!(left.script[0].for_, Some(Span::from_secs(1)));
+        let shrunk = until(&original, Span::from_secs(2));
+        assert_eq!((shrunk.duration, shrunk.script.len()), (Some(Span::from_secs(2)), 1));
+        assert_eq!(shrunk.script[0].for_, Some(Span::from_secs(1)));
     }
 }

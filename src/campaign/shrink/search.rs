@@ -1,15 +1,15 @@
 //! Searches for the smallest failing candidate by delta debugging (Zeller and Hildebrandt 2002), within a budget of
 //! runs.
 //!
-//! The search sees candidates only as text, and runs only as verdicts. Candidates are judged in a fixed order and the
-//! first that fails is taken, so the result does not depend on how many are judged in parallel.
+//! The search sees candidates only as text, and runs only as verdicts. Candidates are checked in a fixed order and the
+//! first that fails is taken, so the result does not depend on how many are checked in parallel.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use xxhash_rust::xxh3::xxh3_128;
 
-/// How a candidate was judged.
+/// The outcome of checking a candidate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
     /// The candidate still has the original violation.
@@ -20,14 +20,14 @@ pub enum Verdict {
     NoScenario,
 }
 
-/// Judges candidate texts in order, at least up to the first that fails. Returning no verdicts stops the search.
+/// Checks candidate texts in order, at least up to the first that fails. Returning no verdicts stops the search.
 pub type Judge<'a> = dyn FnMut(&[String]) -> Vec<Verdict> + 'a;
 
-/// Judges candidates in chunks of `at_once`, until a chunk has one that fails.
-pub fn judge_by(at_once: usize, candidates: &[String], judge: impl Fn(&[String]) -> Vec<Verdict>) -> Vec<Verdict> {
+/// Checks candidates in chunks of `chunk_size`, until a chunk has one that fails.
+pub fn judge_by(chunk_size: usize, candidates: &[String], judge: impl Fn(&[String]) -> Vec<Verdict>) -> Vec<Verdict> {
     let mut verdicts = Vec::with_capacity(candidates.len());
-    for together in candidates.chunks(at_once) {
-        verdicts.extend(judge(together));
+    for chunk in candidates.chunks(chunk_size) {
+        verdicts.extend(judge(chunk));
         if verdicts.contains(&Verdict::Fails) {
             break;
         }
@@ -35,7 +35,7 @@ pub fn judge_by(at_once: usize, candidates: &[String], judge: impl Fn(&[String])
     verdicts
 }
 
-/// The number of candidates passed to the judge in one call.
+/// The maximum number of candidates passed to the [`Judge`] in one call.
 const BATCH: usize = 8;
 
 /// The state of a search: the smallest failing candidate so far, and the runs used.
@@ -43,7 +43,7 @@ pub struct Search<'a, T> {
     /// The smallest candidate known to fail.
     pub best: T,
     best_hash: u128,
-    /// Runs so far.
+    /// The number of runs so far.
     pub runs: u64,
     budget: u64,
     is_stopped: bool,
@@ -55,7 +55,8 @@ pub struct Search<'a, T> {
 }
 
 impl<'a, T: Clone + Display> Search<'a, T> {
-    /// A search that begins at a candidate known to fail. `progress` is told the number of runs and the best so far.
+    /// Creates a search from a candidate that is known to fail. `progress` receives the run count and the best
+    /// candidate.
     pub fn new(start: T, budget: u64, judge: &'a mut Judge<'a>, progress: &'a mut dyn FnMut(u64, &T)) -> Search<'a, T> {
         let best_hash = xxh3_128(start.to_string().as_bytes());
         Search {
@@ -71,12 +72,12 @@ impl<'a, T: Clone + Display> Search<'a, T> {
         }
     }
 
-    /// Also stops between two candidates, since writing out one large scenario can take longer than its run.
+    /// Adds a cancellation check between candidates, since serializing a large scenario can take longer than its run.
     pub(super) fn stopping_when(self, is_cancelled: &'a dyn Fn() -> bool) -> Search<'a, T> {
         Search { is_cancelled, ..self }
     }
 
-    /// Whether no more runs may be made.
+    /// Returns whether the budget is exhausted or the search was stopped.
     pub fn is_spent(&self) -> bool {
         self.is_stopped || self.runs >= self.budget || (self.is_cancelled)()
     }
@@ -91,10 +92,10 @@ impl<'a, T: Clone + Display> Search<'a, T> {
         let candidates = candidates.into_iter().enumerate();
         let mut candidates = candidates.filter_map(|(index, candidate)| Some((index, candidate.into()?))).peekable();
         while !self.is_spent() && candidates.peek().is_some() {
-            let room = (self.budget - self.runs).min(BATCH as u64) as usize;
-            let mut batch: Vec<(usize, T, u128)> = Vec::with_capacity(room);
-            let mut texts = Vec::with_capacity(room);
-            while batch.len() < room
+            let capacity = (self.budget - self.runs).min(BATCH as u64) as usize;
+            let mut batch: Vec<(usize, T, u128)> = Vec::with_capacity(capacity);
+            let mut texts = Vec::with_capacity(capacity);
+            while batch.len() < capacity
                 && !self.is_spent()
                 && let Some((index, candidate)) = candidates.next()
             {
@@ -123,7 +124,7 @@ impl<'a, T: Clone + Display> Search<'a, T> {
         None
     }
 
-    /// Returns to an earlier best candidate.
+    /// Restores an earlier best candidate.
     pub(super) fn go_back(&mut self, earlier: T) {
         self.best_hash = xxh3_128(earlier.to_string().as_bytes());
         self.best = earlier;
@@ -141,34 +142,34 @@ impl<'a, T: Clone + Display> Search<'a, T> {
         if self.is_spent() {
             return false;
         }
-        let whole = self.best.clone();
-        let mut left: Vec<usize> = (0..count).collect();
-        let mut size = count;
-        while size > 0 && !left.is_empty() && !self.is_spent() {
-            let before = left.len();
+        let original = self.best.clone();
+        let mut remaining: Vec<usize> = (0..count).collect();
+        let mut chunk_size = count;
+        while chunk_size > 0 && !remaining.is_empty() && !self.is_spent() {
+            let previous_len = remaining.len();
             let mut from = 0;
-            while from < left.len() && !self.is_spent() {
-                let gone = |start: usize| -> BTreeSet<usize> {
-                    let kept = |thing: &usize| {
-                        let index = left.binary_search(thing);
-                        index.is_ok_and(|index| index < start || index >= start + size)
+            while from < remaining.len() && !self.is_spent() {
+                let removed_with = |start: usize| -> BTreeSet<usize> {
+                    let is_kept = |item: &usize| {
+                        let index = remaining.binary_search(item);
+                        index.is_ok_and(|index| index < start || index >= start + chunk_size)
                     };
-                    (0..count).filter(|thing| !kept(thing)).collect()
+                    (0..count).filter(|item| !is_kept(item)).collect()
                 };
-                let starts: Vec<usize> = (from..left.len()).step_by(size).collect();
-                let candidates = starts.iter().map(|start| without(&whole, &gone(*start)));
+                let starts: Vec<usize> = (from..remaining.len()).step_by(chunk_size).collect();
+                let candidates = starts.iter().map(|start| without(&original, &removed_with(*start)));
                 let Some(index) = self.take_first(candidates) else { break };
                 let start = starts[index];
-                left.drain(start..(start + size).min(left.len()));
+                remaining.drain(start..(start + chunk_size).min(remaining.len()));
                 from = start;
             }
-            if size > 1 {
-                size = size.div_ceil(2);
-            } else if left.len() == before {
+            if chunk_size > 1 {
+                chunk_size = chunk_size.div_ceil(2);
+            } else if remaining.len() == previous_len {
                 break;
             }
         }
-        left.len() < count
+        remaining.len() < count
     }
 }
 
@@ -184,19 +185,19 @@ mod tests {
         numbers.into_iter().map(|number| format!("{number} ")).collect()
     }
 
-    fn without(whole: &str, gone: &BTreeSet<usize>) -> String {
-        text(numbers(whole).into_iter().filter(|number| !gone.contains(&(*number as usize))))
+    fn without(original: &str, removed: &BTreeSet<usize>) -> String {
+        text(numbers(original).into_iter().filter(|number| !removed.contains(&(*number as usize))))
     }
 
-    /// Shrinks the list 0 … count − 1 under a predicate; returns what is left, and how many runs it took.
+    /// Shrinks the list `0..count` under a predicate. Returns the remaining items and the number of runs.
     fn shrunk(count: u64, budget: u64, fails: impl Fn(&[u64]) -> bool) -> (Vec<u64>, u64) {
         let mut judge = |candidates: &[String]| -> Vec<Verdict> {
             let verdict = |text: &String| if fails(&numbers(text)) { Verdict::Fails } else { Verdict::Holds };
             candidates.iter().map(verdict).collect()
         };
-        let mut silent = |_, _: &String| {};
-        let mut search = Search::new(text(0..count), budget, &mut judge, &mut silent);
-        search.take_away(count as usize, |whole, gone| without(whole, gone));
+        let mut no_progress = |_, _: &String| {};
+        let mut search = Search::new(text(0..count), budget, &mut judge, &mut no_progress);
+        search.take_away(count as usize, |original, removed| without(original, removed));
         (numbers(&search.best), search.runs)
     }
 
@@ -233,10 +234,10 @@ mod tests {
     fn the_result_does_not_depend_on_the_batch_size() {
         let fails = |list: &[u64]| list.contains(&11) && list.iter().sum::<u64>() > 60;
         let results: Vec<_> = [1, 3, 100]
-            .map(|together: usize| {
+            .map(|chunk_size: usize| {
                 let mut judge = |candidates: &[String]| -> Vec<Verdict> {
                     let mut verdicts = Vec::new();
-                    for chunk in candidates.chunks(together) {
+                    for chunk in candidates.chunks(chunk_size) {
                         let verdict =
                             |text: &String| if fails(&numbers(text)) { Verdict::Fails } else { Verdict::Holds };
                         verdicts.extend(chunk.iter().map(verdict));
@@ -246,9 +247,9 @@ mod tests {
                     }
                     verdicts
                 };
-                let mut silent = |_, _: &String| {};
-                let mut search = Search::new(text(0..50), 1000, &mut judge, &mut silent);
-                search.take_away(50, |whole, gone| without(whole, gone));
+                let mut no_progress = |_, _: &String| {};
+                let mut search = Search::new(text(0..50), 1000, &mut judge, &mut no_progress);
+                search.take_away(50, |original, removed| without(original, removed));
                 (search.best.clone(), search.runs)
             })
             .to_vec();

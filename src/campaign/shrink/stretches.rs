@@ -9,13 +9,13 @@ use super::Search;
 use super::script::{self, numbers_of, without_steps};
 use crate::scenario::spec::Spec;
 
-/// Deletes sequences of operations until none can be removed. Returns whether the budget was enough.
+/// Removes sequences of operations until none can be removed. Returns whether it finished within the budget.
 pub(super) fn delete_all(search: &mut Search<'_>) -> bool {
     search.take(script::sorted(&search.best));
     loop {
         let best = search.best.clone();
-        let numbers: Vec<usize> = numbers_of(&best, |step| !step.action.disturbs()).into_iter().collect();
-        let sequences = (1..=numbers.len()).rev().flat_map(|length| numbers.windows(length));
+        let indices: Vec<usize> = numbers_of(&best, |step| !step.action.disturbs()).into_iter().collect();
+        let sequences = (1..=indices.len()).rev().flat_map(|length| indices.windows(length));
         let candidates = sequences.map(|sequence| without_sequence(&best, &sequence.iter().copied().collect()));
         if search.take_first(candidates).is_none() {
             return !search.is_spent();
@@ -23,16 +23,17 @@ pub(super) fn delete_all(search: &mut Search<'_>) -> bool {
     }
 }
 
-/// The scenario without these steps. A step that waited for a removed step inherits that step's start.
-fn without_sequence(spec: &Spec, gone: &BTreeSet<usize>) -> Spec {
+/// Returns the scenario without the steps in `removed`. A step that waited for a removed step inherits its start.
+fn without_sequence(spec: &Spec, removed: &BTreeSet<usize>) -> Spec {
     let mut spec = spec.clone();
-    for &number in gone {
-        let step = spec.script[number].clone();
-        for later in spec.script.iter_mut().filter(|later| step.name.is_some() && later.after == step.name) {
-            later.at = step.at;
-            later.after = step.after.clone();
-            later.awaits_recovery = step.awaits_recovery;
+    for &index in removed {
+        let step = spec.script[index].clone();
+        for dependent in spec.script.iter_mut().filter(|dependent| step.name.is_some() && dependent.after == step.name)
+        {
+            dependent.at = step.at;
+            dependent.after = step.after.clone();
+            dependent.awaits_recovery = step.awaits_recovery;
         }
     }
-    without_steps(&spec, gone)
+    without_steps(&spec, removed)
 }

@@ -1,6 +1,6 @@
-//! The cases of a search: each key that differs from the others in its nodes, with each combination of clients.
+//! The cases of a search: each key with a distinct placement, paired with each combination of clients.
 //!
-//! Two cases are alike if they only swap nodes or regions that the same faults can hit and the same clients can contact.
+//! Two cases are equivalent if they only swap nodes or regions that have the same faults and the same clients.
 
 use std::collections::BTreeSet;
 
@@ -15,50 +15,51 @@ use crate::protocol::config::{Fanout, Quorum, WriteCoordinator};
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Position, Spec};
 
-/// The most keys of a search.
+/// The maximum number of keys in a search.
 const KEYS_MAX: usize = 32;
 
-/// A node that can take part in a story.
+/// A node that can take part in an execution.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Participant {
-    /// How many of the key's copies it owns.
+    /// The number of the key's replicas that the node owns.
     pub copies: usize,
-    /// Nodes of one class can swap their parts without changing a story.
+    /// Nodes of the same class can be swapped without changing an execution.
     pub(super) class: u64,
     pub(super) region: u32,
     pub(super) faults: Kinds,
 }
 
+/// A key and its participating nodes, with a combination of clients.
 pub(crate) struct StoryCase {
     pub(super) position: Position,
     pub(super) clients: Clients,
-    /// The owners of the key in the order of its preference list, then other nodes.
+    /// The key's owners in preference list order, followed by other nodes.
     pub nodes: Vec<NodeId>,
     pub participants: Vec<Participant>,
-    /// The place of the node that may join.
+    /// The participant index of the node that may join.
     pub(super) joiner: Option<usize>,
-    /// By session: the participants that it may contact.
+    /// The participants that each session may contact.
     pub(super) contacts: [NodeMask; 3],
 }
 
-/// A key by its preference list.
+/// A key, described by its preference list.
 struct Key {
     position: Position,
-    /// Each as often as it has a replica.
+    /// The owners, each repeated once per replica.
     owners: Vec<NodeId>,
     others: Vec<NodeId>,
-    /// The owners that a join takes the key from.
+    /// The owners that lose the key when a node joins.
     displaced: Vec<NodeId>,
 }
 
-/// What tells a node from others, wherever it is in a preference list: its region, its faults, and which clients contact it.
+/// A node's region, its faults, and the clients that contact it. This is independent of any preference list.
 type Nature = (u32, Kinds, u64);
 
-/// An owner in the outline of a case: its nature, its copies, and whether a join displaces it.
+/// An owner's faults, the clients that contact it, its replica count, and whether a join displaces it.
 type Owner = (Kinds, u64, usize, bool);
 
-/// What remains of a case without the names of its nodes and regions: the owners and the nodes of each region, and the faults
-/// of the other participants.
+/// A case without the identities of its nodes and regions: the owners and members of each region, and the faults of the
+/// other participants.
 type Outline = (Vec<(Vec<Owner>, Vec<(Kinds, u64)>)>, Vec<Kinds>);
 
 pub(super) struct Finder<'a> {
@@ -69,25 +70,26 @@ pub(super) struct Finder<'a> {
 }
 
 impl Finder<'_> {
-    /// The cases, those whose copies are on the fewest nodes first, and whether any keys were too many.
+    /// Returns the cases, starting with those whose replicas are on the fewest nodes, and whether keys had to be left
+    /// out.
     pub fn cases(&self, all_clients: &[Clients]) -> Result<(Vec<StoryCase>, bool), InputError> {
         let mut cases = Vec::new();
-        let mut known = BTreeSet::new();
-        let mut keys = 0;
+        let mut seen = BTreeSet::new();
+        let mut key_count = 0;
         let roles: Vec<_> = all_clients.iter().flat_map(Clients::roles).collect();
         for key in self.keys(all_clients)? {
-            let before = cases.len();
+            let previous_len = cases.len();
             for clients in all_clients {
                 let case = self.case(&key, clients)?;
-                let kinds = clients.roles().map(|role| roles.iter().position(|known| known.group == role.group));
+                let role_indices = clients.roles().map(|role| roles.iter().position(|other| other.group == role.group));
                 let pairing = (clients.other_writer.is_some(), clients.other_reader.is_some());
-                if known.insert((kinds, pairing, self.outline(&key, &case))) {
+                if seen.insert((role_indices, pairing, self.outline(&key, &case))) {
                     cases.push(case);
                 }
             }
-            keys += usize::from(cases.len() > before);
-            if keys > KEYS_MAX {
-                cases.truncate(before);
+            key_count += usize::from(cases.len() > previous_len);
+            if key_count > KEYS_MAX {
+                cases.truncate(previous_len);
                 return Ok((cases, true));
             }
         }
@@ -97,11 +99,11 @@ impl Finder<'_> {
     fn nature(&self, node: NodeId, clients: &[Clients]) -> Nature {
         let roles = clients.iter().flat_map(Clients::roles);
         let contacts =
-            roles.fold(0, |all: u64, role| all.wrapping_mul(3) + u64::from(role.contacts.contains(&node.index())));
+            roles.fold(0, |code: u64, role| code.wrapping_mul(3) + u64::from(role.contacts.contains(&node.index())));
         (self.config.network.nodes[node.index()].region, self.faults.at(node), contacts)
     }
 
-    /// One key for each sequence of natures in a preference list.
+    /// Returns one key for each distinct sequence of node signatures in a preference list.
     fn keys(&self, clients: &[Clients]) -> Result<Vec<Key>, InputError> {
         let members = &self.config.ring.initial_members;
         if members.is_empty() {
@@ -110,36 +112,38 @@ impl Finder<'_> {
         let layout = self.config.layout();
         let ring = layout.initial_ring(members);
         let joined = self.joiner.map(|joiner| layout.after_join(&ring, joiner));
-        let natures: Vec<_> =
+        let signatures: Vec<_> =
             (0..self.config.node_names.len() as u32).map(|node| self.nature(NodeId(node), clients)).collect();
         let mut keys = Vec::new();
-        let mut known = BTreeSet::new();
+        let mut seen = BTreeSet::new();
         for segment in (0..ring.segments()).map(SegmentId) {
             let owners = ring.votes_of(segment, ring.replicas());
             let list = ring.list(segment);
-            let describe = |node: &NodeId| (natures[node.index()], list.iter().position(|listed| listed == node));
+            let describe = |node: &NodeId| (signatures[node.index()], list.iter().position(|listed| listed == node));
             let displaced = match &joined {
                 Some(after) => owners.iter().copied().filter(|node| !after.holds(*node, segment)).collect(),
                 None => Vec::new(),
             };
-            let described = [&list[..list.len().min(2 * owners.len())], &owners, &displaced]
+            let description = [&list[..list.len().min(2 * owners.len())], &owners, &displaced]
                 .map(|nodes| nodes.iter().map(describe).collect::<Vec<_>>());
-            if known.insert(described) {
+            if seen.insert(description) {
                 let position = Position(layout.middle_of(segment));
                 let others = [list, members].concat();
                 keys.push(Key { position, owners, others, displaced });
             }
         }
-        // A join does nothing to the other keys, and each of them has a twin among these unless its owners differ.
-        let owners =
-            |key: &Key| key.owners.iter().map(|owner| (natures[owner.index()], key.copies(*owner))).collect::<Vec<_>>();
+        // A join does not affect the other keys, and each of those is equivalent to a moving key unless its owners
+        // differ.
+        let owners = |key: &Key| {
+            key.owners.iter().map(|owner| (signatures[owner.index()], key.copies(*owner))).collect::<Vec<_>>()
+        };
         let moving = BTreeSet::from_iter(keys.iter().filter(|key| !key.displaced.is_empty()).map(owners));
         keys.retain(|key| !key.displaced.is_empty() || !moving.contains(&owners(key)));
         sort::by_key(&mut keys, |key| (BTreeSet::from_iter(&key.owners).len(), key.displaced.is_empty()));
         Ok(keys)
     }
 
-    /// Wherever the order of the preference list decides who is asked, no two owners are alike.
+    /// Returns whether owners are interchangeable. They are not if the preference list order decides which are asked.
     fn are_owners_alike(&self, clients: &Clients) -> bool {
         let cluster = &self.spec.cluster;
         (cluster.reads.ask == Fanout::All || self.config.node.reads.order.is_unpredictable())
@@ -151,9 +155,10 @@ impl Finder<'_> {
     }
 
     fn case(&self, key: &Key, clients: &Clients) -> Result<StoryCase, InputError> {
-        let usual = self.spec.cluster.replication.quorum;
-        let is_sloppy = clients.roles().iter().any(|role| role.group.quorum.unwrap_or(usual) == Quorum::Sloppy);
-        let nature = |node: &NodeId| self.nature(*node, std::slice::from_ref(clients));
+        let default_quorum = self.spec.cluster.replication.quorum;
+        let is_sloppy =
+            clients.roles().iter().any(|role| role.group.quorum.unwrap_or(default_quorum) == Quorum::Sloppy);
+        let signature = |node: &NodeId| self.nature(*node, std::slice::from_ref(clients));
         let mut nodes: Vec<NodeId> = Vec::new();
         for owner in &key.owners {
             if !nodes.contains(owner) {
@@ -164,7 +169,7 @@ impl Finder<'_> {
         for other in key.others.iter().filter(|other| !key.owners.contains(other)) {
             let is_stand_in = nodes.len() < owners + if is_sloppy { key.owners.len() } else { 1 };
             let is_new = !nodes.contains(other)
-                && (is_stand_in || nodes[owners..].iter().all(|known| nature(known) != nature(other)));
+                && (is_stand_in || nodes[owners..].iter().all(|known| signature(known) != signature(other)));
             if is_new {
                 nodes.push(*other);
             }
@@ -175,26 +180,26 @@ impl Finder<'_> {
                 "a story has at most {MAX_PROBED_NODES} owners and stand-ins; lower `n`"
             )));
         }
-        // Nodes learn of a join in an order of their own.
-        let are_alike = self.are_owners_alike(clients) && self.joiner.is_none();
+        // Nodes learn of a join in a particular order, which breaks the symmetry.
+        let are_symmetric = self.are_owners_alike(clients) && self.joiner.is_none();
         let mut participants = Vec::new();
-        for (place, node) in nodes.iter().enumerate() {
-            let copies = key.copies(*node);
-            let mut class = place;
-            if are_alike && place < owners {
+        for (index, node) in nodes.iter().enumerate() {
+            let replica_count = key.copies(*node);
+            let mut class = index;
+            if are_symmetric && index < owners {
                 class = nodes
                     .iter()
-                    .position(|other| nature(other) == nature(node) && key.copies(*other) == copies)
-                    .unwrap_or(place);
+                    .position(|other| signature(other) == signature(node) && key.copies(*other) == replica_count)
+                    .unwrap_or(index);
             }
-            let (region, faults, _) = nature(node);
-            participants.push(Participant { copies, class: class as u64, region, faults });
+            let (region, faults, _) = signature(node);
+            participants.push(Participant { copies: replica_count, class: class as u64, region, faults });
         }
 
         let contacts = Session::ALL.map(|session| {
-            let places =
+            let contactable =
                 nodes.iter().enumerate().filter(|(_, node)| clients.role(session).contacts.contains(&node.index()));
-            places.fold(0, |all: NodeMask, (place, _)| all | 1 << place)
+            contactable.fold(0, |mask: NodeMask, (index, _)| mask | 1 << index)
         });
 
         let joiner = self.joiner.map(|_| nodes.len() - 1);
@@ -202,16 +207,16 @@ impl Finder<'_> {
     }
 
     fn outline(&self, key: &Key, case: &StoryCase) -> Outline {
-        let nature = |node: &NodeId| self.nature(*node, std::slice::from_ref(&case.clients));
+        let signature = |node: &NodeId| self.nature(*node, std::slice::from_ref(&case.clients));
         let (owners, others) = case.nodes.split_at(case.owners().len());
         let mut regions = vec![(Vec::new(), Vec::new()); self.config.network.regions.max(1) as usize];
         for node in owners {
-            let (region, faults, contacts) = nature(node);
+            let (region, faults, contacts) = signature(node);
             let (region_owners, _) = &mut regions[region as usize];
             region_owners.push((faults, contacts, key.copies(*node), key.displaced.contains(node)));
         }
         for node in &self.config.ring.initial_members {
-            let (region, faults, contacts) = nature(node);
+            let (region, faults, contacts) = signature(node);
             let (_, members) = &mut regions[region as usize];
             members.push((faults, contacts));
         }
@@ -223,7 +228,7 @@ impl Finder<'_> {
             sort::ascending(members);
         }
         sort::ascending(&mut regions);
-        (regions, others.iter().take(owners.len()).map(|node| nature(node).1).collect())
+        (regions, others.iter().take(owners.len()).map(|node| signature(node).1).collect())
     }
 }
 
@@ -234,12 +239,12 @@ impl Key {
 }
 
 impl StoryCase {
-    /// Whether all nodes that a session may contact take part, so that a story can take them down.
+    /// Returns whether all nodes that `session` may contact are participants, so that an execution can take them down.
     pub(super) fn has_all_contacts(&self, session: Session) -> bool {
         self.contacts[session as usize].count_ones() as usize == self.clients.role(session).contacts.len()
     }
 
-    /// The places of the owners.
+    /// Returns the participant indices of the owners.
     pub fn owners(&self) -> std::ops::Range<usize> {
         0..self.participants.partition_point(|participant| participant.copies > 0)
     }

@@ -1,4 +1,4 @@
-//! The clients of a story, which behave as those of the scenario's groups do.
+//! The clients of an execution, which behave like those of the scenario's client groups.
 
 use super::schedules::Session;
 use crate::scenario::name_table::NameTable;
@@ -9,33 +9,33 @@ use crate::workload::config::{Failover, Pick, ReplicaOrder};
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Role {
     pub group: ClientGroup,
-    /// The nodes that its requests may go to, by their numbers.
+    /// The indices of the nodes that the role's requests may go to.
     pub contacts: Vec<usize>,
 }
 
-/// Who writes the key of a story, and who reads it.
+/// The roles that write and read the key of an execution.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Clients {
     pub writer: Role,
-    /// `None` if a second session that writes is like the first.
+    /// The role of the second writing session; `None` if it is the first writer's.
     pub other_writer: Option<Role>,
     /// `None` if the writers are the readers, so that a session can read its own writes.
     pub other_reader: Option<Role>,
-    /// Whether there is a second session that writes.
+    /// Whether there is a second writing session.
     pub has_peers: bool,
-    /// Whether any session keeps its node.
+    /// Whether any session sticks to one node.
     pub keep_their_nodes: bool,
-    /// Whether their values are sets, to which updates add.
+    /// Whether values are sets, to which updates add items.
     pub have_sets: bool,
 }
 
 impl Role {
-    /// Whether its requests go to owners of the key only.
+    /// Returns whether requests go only to owners of the key.
     pub fn knows_the_ring(&self) -> bool {
         matches!(self.group.routing, Routing::RingAware(_))
     }
 
-    /// Whether a session turns to another node only if its usual one is down.
+    /// Returns whether a session switches to another node only if its usual one is down.
     pub fn keeps_its_node(&self) -> bool {
         match &self.group.routing {
             Routing::LoadBalancer(balancer) => balancer.pick == Pick::Sticky,
@@ -44,12 +44,12 @@ impl Role {
         }
     }
 
-    /// Whether its requests go to another region while all nodes of its own are down.
+    /// Returns whether requests go to another region while all local nodes are down.
     pub fn fails_over(&self) -> bool {
-        matches!(&self.group.routing, Routing::LoadBalancer(it) if it.among == Among::Near && it.failover == Failover::Nearest)
+        matches!(&self.group.routing, Routing::LoadBalancer(balancer) if balancer.among == Among::Near && balancer.failover == Failover::Nearest)
     }
 
-    /// The roles of a group: one for each of its regions, and for each level that a policy may choose.
+    /// Returns the roles of a group: one for each of its regions and each level that a policy may choose.
     fn all_of(group: &ClientGroup, first_session: u32, names: &NameTable) -> Vec<Role> {
         let regions: Vec<Option<&String>> = match &group.location {
             Location::Nowhere => vec![None],
@@ -60,14 +60,21 @@ impl Role {
             Location::Spread => {
                 let sessions = first_session as usize..;
                 let regions = names.regions.len().max(1);
-                sessions.take(regions.min(group.count as usize)).map(|at| names.regions.get(at % regions)).collect()
+                sessions
+                    .take(regions.min(group.count as usize))
+                    .map(|index| names.regions.get(index % regions))
+                    .collect()
             }
         };
-        let listed = |list: Option<&Vec<ListedLevel>>, default| list.cloned().unwrap_or(vec![default]);
-        let reads =
-            listed(group.levels.as_ref().and_then(|levels| levels.r.as_ref()), ListedLevel(group.r, group.read_level));
-        let writes =
-            listed(group.levels.as_ref().and_then(|levels| levels.w.as_ref()), ListedLevel(group.w, group.write_level));
+        let levels_or = |list: Option<&Vec<ListedLevel>>, default| list.cloned().unwrap_or(vec![default]);
+        let reads = levels_or(
+            group.levels.as_ref().and_then(|levels| levels.r.as_ref()),
+            ListedLevel(group.r, group.read_level),
+        );
+        let writes = levels_or(
+            group.levels.as_ref().and_then(|levels| levels.w.as_ref()),
+            ListedLevel(group.w, group.write_level),
+        );
         let mut roles = Vec::new();
         for contacts in regions.into_iter().map(|region| contacts(group, region, names)) {
             for (&ListedLevel(r, read_level), &ListedLevel(w, write_level)) in
@@ -94,27 +101,29 @@ fn contacts(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> 
         },
         Routing::RingAware(polling) | Routing::ClientDriven(polling) => polling.among == Reach::Near,
     };
-    let is_there = |at: &usize| !is_near || region.is_none_or(|region| names.nodes[*at].region == *region);
-    let near: Vec<_> = (0..names.nodes.len()).filter(is_there).collect();
+    let is_eligible = |index: &usize| !is_near || region.is_none_or(|region| names.nodes[*index].region == *region);
+    let near: Vec<_> = (0..names.nodes.len()).filter(is_eligible).collect();
     if near.is_empty() { (0..names.nodes.len()).collect() } else { near }
 }
 
 impl Clients {
-    /// Each role that writes, alone and with each other role that writes its keys, and each of these alone and with each
-    /// other role that reads them.
+    /// Returns every combination of a writing role, optionally another role that writes its keys, and optionally
+    /// another role that reads them.
     pub fn all_of(spec: &Spec, names: &NameTable) -> Vec<Clients> {
-        let mut all = Vec::new();
+        let mut combinations = Vec::new();
         for groups in spec.groups_by_shared_keys() {
             let roles: Vec<_> =
                 groups.iter().flat_map(|group| Role::all_of(group, first_session(spec, group), names)).collect();
             for writer in roles.iter().filter(|role| role.group.writes()) {
-                let is_a_peer = |role: &Role| role.group.name != writer.group.name || writer.group.count > 1;
-                for other_writer in none_or(&roles, &|role| role != writer && role.group.writes() && is_a_peer(role)) {
+                let is_other_session = |role: &Role| role.group.name != writer.group.name || writer.group.count > 1;
+                for other_writer in
+                    none_or(&roles, &|role| role != writer && role.group.writes() && is_other_session(role))
+                {
                     for other_reader in none_or(&roles, &|role| role != writer && role.group.reads()) {
-                        let any = |test: fn(&Role) -> bool| {
-                            [Some(writer), other_writer, other_reader].into_iter().flatten().any(test)
+                        let any = |predicate: fn(&Role) -> bool| {
+                            [Some(writer), other_writer, other_reader].into_iter().flatten().any(predicate)
                         };
-                        all.push(Clients {
+                        combinations.push(Clients {
                             writer: writer.clone(),
                             other_writer: other_writer.cloned(),
                             other_reader: other_reader.cloned(),
@@ -126,7 +135,7 @@ impl Clients {
                 }
             }
         }
-        all
+        combinations
     }
 
     pub fn role(&self, session: Session) -> &Role {
@@ -140,8 +149,8 @@ impl Clients {
         Session::ALL.map(|session| self.role(session))
     }
 
-    /// Whether an operation of this session may begin while one of the first writer is under way. The lock of a group keeps
-    /// only its own sessions apart.
+    /// Returns whether an operation of `session` may begin while one of the first writer is in flight. A group's lock
+    /// serializes only its own sessions.
     pub fn may_overlap(&self, session: Session) -> bool {
         let first = &self.writer.group;
         let group = &self.role(session).group;
@@ -153,7 +162,7 @@ fn first_session(spec: &Spec, group: &ClientGroup) -> u32 {
     spec.clients.iter().take_while(|other| other.name != group.name).map(|other| other.count).sum()
 }
 
-/// The choices for a part that may stay empty.
-fn none_or<'a>(roles: &'a [Role], test: &dyn Fn(&Role) -> bool) -> Vec<Option<&'a Role>> {
-    [None].into_iter().chain(roles.iter().filter(|role| test(role)).map(Some)).collect()
+/// Returns the choices for an optional role: `None`, then each role that satisfies `predicate`.
+fn none_or<'a>(roles: &'a [Role], predicate: &dyn Fn(&Role) -> bool) -> Vec<Option<&'a Role>> {
+    [None].into_iter().chain(roles.iter().filter(|role| predicate(role)).map(Some)).collect()
 }

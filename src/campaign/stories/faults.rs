@@ -1,4 +1,4 @@
-//! The faults that stories may have: those kinds that `chaos` has on, at the nodes that it names.
+//! The faults that executions may have: the kinds that `chaos` enables, at the nodes that it selects.
 
 use crate::kernel::ids::NodeId;
 use crate::protocol::disk::DiskFate;
@@ -6,12 +6,12 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Chaos, ClientGroup, Select, Selector, Spec};
 use crate::scenario::swarm::FaultKind;
 
-/// A set of kinds of fault.
+/// A bit set of fault kinds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct Kinds(u32);
 
 impl Kinds {
-    /// A running node loses its disk. In the faults of a node, [`FaultKind::LostDisk`] is a crash that does.
+    /// A running node loses its disk. In a node's set, [`FaultKind::LostDisk`] instead means a crash that loses it.
     const WIPE: Kinds = Kinds(1 << FaultKind::ALL.len());
 
     pub const fn of(kind: FaultKind) -> Kinds {
@@ -39,10 +39,11 @@ impl Kinds {
     }
 }
 
+/// The fault kinds allowed at each node.
 #[derive(Clone, Debug)]
 pub(super) struct Faults {
     by_node: Vec<Kinds>,
-    /// Also those that hit only clients.
+    /// All allowed kinds, including those that affect only clients.
     pub anywhere: Kinds,
     /// The groups whose clocks may be skewed.
     skewed_groups: Vec<String>,
@@ -73,11 +74,14 @@ impl Faults {
             }
         }
         // A connection that retransmits turns a lost message into a late one.
-        let loses = spec.network.connections.as_on().is_none_or(|rules| !rules.recovers_losses);
+        let can_lose_messages = spec.network.connections.as_on().is_none_or(|rules| !rules.recovers_losses);
         let others = [
             (Kinds::of(Pause), chaos.pause.as_on().map(|class| &class.among)),
             (Kinds::of(Cut), chaos.cut.as_on().map(|class| &class.among)),
-            (Kinds::of(Link), chaos.link.as_on().filter(|link| loses && link.loss.0 > 0.0).map(|class| &class.among)),
+            (
+                Kinds::of(Link),
+                chaos.link.as_on().filter(|link| can_lose_messages && link.loss.0 > 0.0).map(|class| &class.among),
+            ),
             (Kinds::WIPE, chaos.wipe.as_on().map(|class| &class.among)),
             (Kinds::of(Skew), chaos.skew.as_on().map(|class| &class.among)),
         ];
@@ -89,7 +93,7 @@ impl Faults {
         faults
     }
 
-    /// The kinds as a report names them.
+    /// Returns the allowed kinds as a report names them, with a wipe counted as a lost disk.
     pub fn kinds(&self) -> Kinds {
         let wipe = if self.anywhere.has_wipe() { Kinds::of(FaultKind::LostDisk) } else { Kinds::default() };
         Kinds(self.anywhere.0 & !Kinds::WIPE.0).with(wipe)
@@ -103,18 +107,18 @@ impl Faults {
         self.by_node[node.index()]
     }
 
-    /// The spares that may join.
+    /// Returns the spares that may join.
     pub fn joiners(chaos: &Chaos, names: &NameTable) -> Vec<NodeId> {
         let join = if chaos.present.0 > 0.0 { chaos.join.as_on() } else { None };
         let Some(join) = join else { return Vec::new() };
-        let named = names.nodes_of(&join.among);
+        let selected = names.nodes_of(&join.among);
         let may_join =
-            |node: &usize| !names.nodes[*node].member && named.as_ref().is_none_or(|nodes| nodes.contains(node));
+            |node: &usize| !names.nodes[*node].member && selected.as_ref().is_none_or(|nodes| nodes.contains(node));
         (0..names.nodes.len()).filter(may_join).map(|node| NodeId(node as u32)).collect()
     }
 }
 
 fn may_skew(chaos: &Chaos, group: &ClientGroup) -> bool {
-    let has_it = |part: &Select| matches!(part, Select::Clients) || *part == Select::Client(group.name.clone());
-    chaos.skew.as_on().is_some_and(|skew| skew.among.0 == [Select::All] || skew.among.0.iter().any(has_it))
+    let selects_group = |part: &Select| matches!(part, Select::Clients) || *part == Select::Client(group.name.clone());
+    chaos.skew.as_on().is_some_and(|skew| skew.among.0 == [Select::All] || skew.among.0.iter().any(selects_group))
 }

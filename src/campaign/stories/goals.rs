@@ -1,4 +1,4 @@
-//! What the stories of a setting try to violate, from the scenario's expectations.
+//! The goals of a search: the properties that it tries to violate, derived from the scenario's expectations.
 
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::plan::Campaign;
@@ -9,7 +9,7 @@ use crate::check::expectation::{Bound, BoundKind, Expectation, Narrow, Over, Que
 use crate::check::{Finding, Property};
 use crate::scenario::spec::Spec;
 
-/// The properties whose violation clients can see. `all` looks for these also where nothing guarantees them.
+/// The properties whose violation clients can observe. `all` searches for these even if nothing guarantees them.
 const OF_CLIENTS: [Property; 12] = [
     Property::NoLostAcknowledgedWrites,
     Property::Regular,
@@ -30,31 +30,33 @@ const NO_HARM: &str = "stories judge only properties, and bounds of 0 on the har
 /// What a violation means for the verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Assertion {
-    /// It is only reported.
+    /// A violation is only reported.
     None,
     /// The configuration guarantees the property, and the scenario expects `all`.
     Guaranteed,
+    /// The scenario names the property or metric in an expectation.
     Named,
     /// The scenario expects a violation.
     MustBreak,
 }
 
+/// A property that the search tries to violate.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Goal {
     pub property: Property,
-    /// The count of a harm that must be zero, if the scenario names that instead of the property.
+    /// The harm count that must be zero, if the scenario names that instead of the property.
     pub metric: Option<Query>,
     pub(super) assertion: Assertion,
 }
 
-/// Whether an expectation is a limit, unlike a property or a harm that must not occur.
+/// Returns whether an expectation is a numeric limit, rather than a property or a harm that must not occur.
 pub(crate) fn is_sla(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Metric { .. })
-        && (0..expectation.settings.len()).all(|place| Goal::of_metric(expectation, place).is_none())
+        && (0..expectation.settings.len()).all(|index| Goal::of_metric(expectation, index).is_none())
 }
 
 impl Goal {
-    /// The goals of a setting, and what becomes of each expectation. `spec` has the faults of the stories.
+    /// Returns the goals of a setting, and how each expectation is handled. `spec` has the faults that executions use.
     pub(super) fn all_of(
         campaign: &Campaign,
         setting: u32,
@@ -64,35 +66,35 @@ impl Goal {
         let mut goals = Vec::new();
         let mut expects_all = false;
         let mut handlings = vec![Handling::Missing; campaign.expectations.len()];
-        let all = campaign.expectations.iter().zip(&campaign.loaded.base.expect);
-        for ((expectation, written), handling) in all.zip(&mut handlings) {
-            let Some(at) = expectation.settings.iter().position(|listed| *listed == setting) else { continue };
+        let expectations = campaign.expectations.iter().zip(&campaign.loaded.base.expect);
+        for ((expectation, declared), handling) in expectations.zip(&mut handlings) {
+            let Some(index) = expectation.settings.iter().position(|listed| *listed == setting) else { continue };
             match &expectation.subject {
                 Subject::Property { is_all: true, .. } => (expects_all, *handling) = (true, Handling::Judged),
                 Subject::Property { properties, must_break, .. } => {
                     // A sweep does not assert a property in the settings where it cannot hold.
-                    let assertion = if properties[at].is_empty() { Assertion::None } else { Assertion::Named };
+                    let assertion = if properties[index].is_empty() { Assertion::None } else { Assertion::Named };
                     let assertion = if *must_break { Assertion::MustBreak } else { assertion };
-                    let property = written.property.as_deref().and_then(Property::from_name);
+                    let property = declared.property.as_deref().and_then(Property::from_name);
                     goals.extend(property.map(|property| Goal { property, metric: None, assertion }));
                     *handling = if assertion == Assertion::None { Handling::Missing } else { Handling::Judged };
                 }
                 Subject::Metric { .. } => {
-                    let goal = Goal::of_metric(expectation, at);
+                    let goal = Goal::of_metric(expectation, index);
                     *handling = if goal.is_some() { Handling::Judged } else { Handling::Beyond(NO_HARM) };
                     goals.extend(goal.filter(|goal| !goals.contains(goal)));
                 }
             }
         }
-        // The `all` that `check` adds would make the search for one harm many times as long.
+        // The `all` that `check` adds would make the search for one harm many times longer.
         let threats = spec.threats();
         let expects_all = expects_all && (!is_all_added || goals.is_empty());
         if expects_all {
             for property in Property::ALL.iter().copied() {
                 let assertion = if threats.is_asserted(property) { Assertion::Guaranteed } else { Assertion::None };
                 let is_new = goals.iter().all(|goal| goal.property != property || goal.metric.is_some());
-                let is_sought = is_new && (assertion == Assertion::Guaranteed || OF_CLIENTS.contains(&property));
-                if is_sought {
+                let is_wanted = is_new && (assertion == Assertion::Guaranteed || OF_CLIENTS.contains(&property));
+                if is_wanted {
                     goals.push(Goal { property, metric: None, assertion });
                 }
             }
@@ -100,17 +102,18 @@ impl Goal {
         (goals, handlings)
     }
 
-    fn of_metric(expectation: &Expectation, place: usize) -> Option<Goal> {
+    /// Returns the goal for an expectation that forbids a harm; `index` is the position among its settings.
+    fn of_metric(expectation: &Expectation, index: usize) -> Option<Goal> {
         let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
-        // A mean below 1 allows some runs a harm.
-        let is_whole = query.metric.is_whole() && matches!(expectation.over, None | Some(Over::Each));
-        let means_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, place)) {
+        // A mean below 1 still allows the harm in some runs.
+        let is_count_per_run = query.metric.is_whole() && matches!(expectation.over, None | Some(Over::Each));
+        let means_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, index)) {
             (BoundKind::Equals | BoundKind::AtMost, Some(0.0)) => true,
-            (BoundKind::AtMost, Some(limit)) => is_whole && (0.0..1.0).contains(&limit),
-            (BoundKind::Below, Some(limit)) => is_whole && limit > 0.0 && limit <= 1.0,
+            (BoundKind::AtMost, Some(limit)) => is_count_per_run && (0.0..1.0).contains(&limit),
+            (BoundKind::Below, Some(limit)) => is_count_per_run && limit > 0.0 && limit <= 1.0,
             _ => false,
         };
-        let allows_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, place)) {
+        let allows_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, index)) {
             (BoundKind::AtLeast, Some(limit)) => limit <= 0.0,
             (BoundKind::AtMost | BoundKind::Below, Some(limit)) => limit > 0.0,
             (_, limit) => limit.is_none(),
@@ -124,12 +127,12 @@ impl Goal {
         Some(Goal { property, metric: Some(query.clone()), assertion: Assertion::Named })
     }
 
-    /// The name of the property or of the metric.
+    /// Returns the name of the metric, or else of the property.
     pub fn name(&self) -> String {
         self.metric.as_ref().map_or(self.property.name().into(), ToString::to_string)
     }
 
-    /// Whether a violation fails the check.
+    /// Returns whether a violation fails the check.
     pub const fn is_asserted(&self) -> bool {
         matches!(self.assertion, Assertion::Guaranteed | Assertion::Named)
     }
@@ -138,49 +141,49 @@ impl Goal {
         matches!(self.assertion, Assertion::MustBreak)
     }
 
-    /// Whether the scenario has an expectation of its own about it.
+    /// Returns whether the scenario has an explicit expectation about this goal.
     pub const fn is_named(&self) -> bool {
         matches!(self.assertion, Assertion::Named | Assertion::MustBreak)
     }
 
-    /// Whether it is worth a line also if no story violates it.
+    /// Returns whether the goal is reported even if no execution violates it.
     pub fn is_of_interest(&self) -> bool {
         self.assertion != Assertion::Guaranteed || OF_CLIENTS.contains(&self.property)
     }
 
-    /// Whether only a read can violate it.
+    /// Returns whether only a read can violate the goal.
     pub const fn is_of_reads(&self) -> bool {
         use Property::*;
         matches!(self.property, Regular | Linearizable | ReadYourWrites | MonotonicReads)
     }
 
-    /// Whether only a write that was acknowledged can violate it.
+    /// Returns whether only an acknowledged write can violate the goal.
     pub(super) const fn is_of_acknowledged_writes(&self) -> bool {
         matches!(self.property, Property::Regular | Property::ReadYourWrites | Property::NoLostAcknowledgedWrites)
     }
 
-    /// Whether it is about the rings of a run, whatever its clients do.
+    /// Returns whether the goal concerns the rings of a run, regardless of what clients do.
     pub(super) const fn is_of_rings(&self) -> bool {
         use Property::*;
         matches!(self.property, ListsAreDistinct | RangesCoverRing | MinimalMovement | PlacementIsFair)
     }
 
-    /// Whether it can be judged only after the cluster has come to rest.
+    /// Returns whether the goal can be checked only after the cluster has settled.
     pub(super) const fn needs_rest(&self) -> bool {
         use Property::*;
         matches!(self.property, Convergence | NewestWriteWins | NoResurrectedSiblings | NoResurrectedDeletes)
             || matches!(self.property, HintsFindOwners | NothingLeaks | ViewsConverge | DetectorIsSound | MovesComplete)
     }
 
-    /// The judge's description of a violation, if the run has one.
+    /// Returns the checker's description of a violation, if the run has one.
     pub(super) fn violation_in(&self, run: &RunResult) -> Option<String> {
         let example = match run.findings.get(&self.property) {
             Some(Finding::Violated { example, .. }) => Some(example.clone()),
             _ => None,
         };
         let Some(query) = &self.metric else {
-            let is_excused = self.assertion == Assertion::Guaranteed && run.late_write().excuses(self.property);
-            return if is_excused { None } else { example };
+            let is_exempt = self.assertion == Assertion::Guaranteed && run.late_write().excuses(self.property);
+            return if is_exempt { None } else { example };
         };
         let count = run.value(query)?.number().filter(|count| *count > 0.0)?;
         Some(example.unwrap_or_else(|| format!("{query} is {count}")))

@@ -1,4 +1,4 @@
-//! Runs one story, and judges it by the goals that are open.
+//! Runs one execution and checks it against the open goals.
 
 use std::sync::Arc;
 
@@ -18,26 +18,26 @@ use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::Spec;
 
-/// What the stories say about a goal.
+/// The result of the search for one goal.
 #[derive(Clone, Debug)]
 pub(crate) enum Answer {
-    /// No story with fewer faults than this one violates it.
+    /// A counterexample. No execution with fewer faults violates the goal.
     Violated {
         story: Story,
         spec: Box<Spec>,
         example: String,
     },
-    /// All stories with up to so many faults were tried; `None` if not even those without one.
+    /// All executions with up to this many faults were tried; `None` if not even the fault-free ones were.
     Survived(Option<u32>),
     NotTested(&'static str),
 }
 
-/// A story that waits for its run.
+/// An execution that is waiting to be run.
 pub(crate) struct Job {
     pub(super) story: Story,
-    /// The state in which its last phase begins.
+    /// The state in which the last phase begins.
     pub(super) before: Arc<State>,
-    /// When it was over, if it has run before and now runs until the cluster has come to rest.
+    /// The end time of the execution, if it has already run and must now run until the cluster has settled.
     pub(super) ended_at: Option<Span>,
     pub(super) is_of_mechanisms: bool,
 }
@@ -50,57 +50,62 @@ pub(crate) struct StoryRun {
     pub(super) violations: Vec<(usize, Answer)>,
 }
 
-/// The open goals that a run violates, with their numbers.
-fn violated<'a>(agenda: &'a Agenda<'_>, run: &RunResult) -> Vec<(usize, &'a Goal)> {
+/// Returns the open goals that a run violates, with their indices.
+fn violated<'a>(tracker: &'a Agenda<'_>, run: &RunResult) -> Vec<(usize, &'a Goal)> {
     if run.answers.is_empty() && !run.findings.values().any(|finding| matches!(finding, Finding::Violated { .. })) {
         return Vec::new();
     }
-    agenda.open().filter(|(_, goal)| goal.violation_in(run).is_some()).collect()
+    tracker.open().filter(|(_, goal)| goal.violation_in(run).is_some()).collect()
 }
 
 impl Job {
-    pub(super) fn play(&self, scope: &Scope, agenda: &Agenda<'_>) -> Result<StoryRun, InputError> {
-        let mut played = StoryRun::default();
+    pub(super) fn play(&self, scope: &Scope, tracker: &Agenda<'_>) -> Result<StoryRun, InputError> {
+        let mut result = StoryRun::default();
         let mut ended_at = self.ended_at;
-        let story = &self.story;
-        let rings = story.phases.len() == 1 || matches!(story.last().choices.last(), Some(Choice::Join(_)));
-        let checks = |at_rest| agenda.checks(Judged { at_rest, rings, mechanisms: self.is_of_mechanisms });
+        let execution = &self.story;
+        let rings = execution.phases.len() == 1 || matches!(execution.last().choices.last(), Some(Choice::Join(_)));
+        let checks =
+            |is_settled| tracker.checks(Judged { at_rest: is_settled, rings, mechanisms: self.is_of_mechanisms });
         if ended_at.is_none() {
-            let config = scope.config_of(&scope.spec_of(story, Ending::Open))?;
+            let config = scope.config_of(&scope.spec_of(execution, Ending::Open))?;
             let key = config.keys.id(KEY).expect("a story has its key");
-            let mut probe = Probe::new(key, &scope.cases[story.case].nodes);
+            let mut probe = Probe::new(key, &scope.cases[execution.case].nodes);
             let run = simulate_observed(&config, 0, checks(false), false, vec![&mut probe]);
-            // A short run may end while a coordinator still has a copy that it will turn into a hint.
-            let counts = probe.report.lost_messages <= story.lost_messages && !probe.report.has_overtaking_write;
-            let is_suspect = counts && !violated(agenda, &run).is_empty();
-            played.digest = run.end.digest;
-            played.opportunities = run.opportunities();
+            // A violation is only suspected here: a short run may end while a coordinator still holds a copy that will
+            // become a hint.
+            let is_valid = probe.report.lost_messages <= execution.lost_messages && !probe.report.has_overtaking_write;
+            let is_suspect = is_valid && !violated(tracker, &run).is_empty();
+            result.digest = run.end.digest;
+            result.opportunities = run.opportunities();
             ended_at = if is_suspect { probe.report.inspected_at } else { None };
-            played.seen = probe.report;
+            result.seen = probe.report;
         }
-        let Some(at) = ended_at.map(|at| scope.pace.rounded(at)) else { return Ok(played) };
-        let story = story.followed_by(Phase::gap(at));
-        let settled = |spec: Spec| -> Result<(Spec, RunResult), InputError> {
+        let Some(at) = ended_at.map(|at| scope.pace.rounded(at)) else { return Ok(result) };
+        let execution = execution.followed_by(Phase::gap(at));
+        let run_settled = |spec: Spec| -> Result<(Spec, RunResult), InputError> {
             let run = simulate_observed(&scope.config_of(&spec)?, 0, checks(true), false, Vec::new());
             Ok((spec, run))
         };
-        let plain = settled(scope.spec_of(&story, Ending::Settled(at)))?;
-        played.digest ^= plain.1.end.digest;
-        for (number, goal) in violated(agenda, &plain.1) {
+        let plain = run_settled(scope.spec_of(&execution, Ending::Settled(at)))?;
+        result.digest ^= plain.1.end.digest;
+        for (goal_index, goal) in violated(tracker, &plain.1) {
             let key_in = |run: &RunResult| run.end.violations.get(goal.property.name()).map(|site| site.keys.clone());
-            let is_alike =
+            let has_same_violation =
                 |(_, run): &(Spec, RunResult)| goal.violation_in(run).is_some() && key_in(run) == key_in(&plain.1);
             let mut with_control = None;
-            if story.faults > 0 {
-                with_control = settled(scope.spec_of(&story, Ending::WithControl(at))).ok().filter(is_alike);
+            if execution.faults > 0 {
+                with_control =
+                    run_settled(scope.spec_of(&execution, Ending::WithControl(at))).ok().filter(has_same_violation);
             }
             let at_fixed_times = with_control.as_ref().unwrap_or(&plain);
-            let in_sequence = settled(scope.in_sequence(&story, &at_fixed_times.0)).ok().filter(is_alike);
-            let (spec, run) = in_sequence.as_ref().unwrap_or(at_fixed_times);
-            let story = story.clone();
+            let chained = run_settled(scope.in_sequence(&execution, &at_fixed_times.0)).ok().filter(has_same_violation);
+            let (spec, run) = chained.as_ref().unwrap_or(at_fixed_times);
+            let execution = execution.clone();
             let example = goal.violation_in(run).unwrap_or_default();
-            played.violations.push((number, Answer::Violated { story, spec: Box::new(spec.clone()), example }));
+            result
+                .violations
+                .push((goal_index, Answer::Violated { story: execution, spec: Box::new(spec.clone()), example }));
         }
-        Ok(played)
+        Ok(result)
     }
 }

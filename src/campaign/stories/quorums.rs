@@ -1,43 +1,43 @@
-//! The sets of replicas that can answer an operation, of which only one is kept among those that swap equal nodes.
+//! Enumerates the sets of replicas that can answer an operation, keeping only one of each group of symmetric sets.
 
 use super::cases::Participant;
 use crate::check::probe::NodeMask;
 
 pub(super) struct Quorums<'a> {
     pub participants: &'a [Participant],
-    /// Nodes with equal rows can be swapped.
+    /// Nodes with equal hashes are interchangeable.
     pub rows: &'a [u64],
-    /// Whether the consistency level counts the answers of each region apart.
+    /// Whether the consistency level counts responses per region.
     pub is_regional: bool,
 }
 
-pub(super) const fn has(places: NodeMask, place: usize) -> bool {
-    places >> place & 1 == 1
+pub(super) const fn has(mask: NodeMask, index: usize) -> bool {
+    mask >> index & 1 == 1
 }
 
-pub(super) fn members(mut places: NodeMask) -> Vec<usize> {
-    let mut all = Vec::new();
-    while places != 0 {
-        all.push(places.trailing_zeros() as usize);
-        places &= places - 1;
+pub(super) fn members(mut mask: NodeMask) -> Vec<usize> {
+    let mut indices = Vec::new();
+    while mask != 0 {
+        indices.push(mask.trailing_zeros() as usize);
+        mask &= mask - 1;
     }
-    all
+    indices
 }
 
-pub(super) fn set_of(places: &[usize]) -> NodeMask {
-    places.iter().fold(0, |all, place| all | 1 << place)
+pub(super) fn set_of(indices: &[usize]) -> NodeMask {
+    indices.iter().fold(0, |mask, index| mask | 1 << index)
 }
 
 impl Quorums<'_> {
-    /// The sets among `candidates` that give as many answers as the candidates in `like` have.
-    pub fn like(&self, like: &[usize], candidates: NodeMask) -> Vec<NodeMask> {
+    /// Returns the subsets of `candidates` that give as many responses as the candidates in `reference` do.
+    pub fn like(&self, reference: &[usize], candidates: NodeMask) -> Vec<NodeMask> {
         let last_region = self.participants.iter().map(|participant| self.region(participant)).max();
-        let mut needs = vec![0; last_region.unwrap_or(0) + 1];
-        for place in like.iter().filter(|place| has(candidates, **place)) {
-            needs[self.region(&self.participants[*place])] += 1;
+        let mut remaining = vec![0; last_region.unwrap_or(0) + 1];
+        for index in reference.iter().filter(|index| has(candidates, **index)) {
+            remaining[self.region(&self.participants[*index])] += 1;
         }
         let mut found = Vec::new();
-        self.extend((0, 0), &members(candidates), &mut needs, &mut found);
+        self.extend((0, 0), &members(candidates), &mut remaining, &mut found);
         found
     }
 
@@ -49,23 +49,23 @@ impl Quorums<'_> {
         &self,
         (taken, skipped): (NodeMask, NodeMask),
         rest: &[usize],
-        needs: &mut [usize],
+        remaining: &mut [usize],
         found: &mut Vec<NodeMask>,
     ) {
-        if needs.iter().all(|need| *need == 0) {
+        if remaining.iter().all(|needed| *needed == 0) {
             return found.push(taken);
         }
         let Some((&next, rest)) = rest.split_first() else { return };
         let participant = &self.participants[next];
-        let is_alike = |other: &usize| self.rows[*other] == self.rows[next];
+        let is_symmetric = |other: &usize| self.rows[*other] == self.rows[next];
         let region = self.region(participant);
-        let need = needs[self.region(participant)];
-        if need > 0 && !members(skipped).iter().any(is_alike) {
-            needs[region] = need.saturating_sub(participant.copies.max(1));
-            self.extend((taken | 1 << next, skipped), rest, needs, found);
-            needs[region] = need;
+        let needed = remaining[self.region(participant)];
+        if needed > 0 && !members(skipped).iter().any(is_symmetric) {
+            remaining[region] = needed.saturating_sub(participant.copies.max(1));
+            self.extend((taken | 1 << next, skipped), rest, remaining, found);
+            remaining[region] = needed;
         }
-        self.extend((taken, skipped | 1 << next), rest, needs, found);
+        self.extend((taken, skipped | 1 << next), rest, remaining, found);
     }
 }
 
@@ -77,10 +77,10 @@ mod tests {
     fn there_is_one_set_for_each_way_to_take_unequal_nodes() {
         let node = |region| Participant { copies: 1, class: 0, region, faults: Default::default() };
         let participants = [0, 0, 0, 1, 1].map(node);
-        let count = |rows: [u64; 5], is_regional| {
-            Quorums { participants: &participants, rows: &rows, is_regional }.like(&[0, 1], 0b11111).len()
+        let count = |node_hashes: [u64; 5], is_regional| {
+            Quorums { participants: &participants, rows: &node_hashes, is_regional }.like(&[0, 1], 0b11111).len()
         };
-        // Two of five, two of the first region's three, and 2 + 0, 1 + 1 or 0 + 2 of two kinds.
+        // Two of five nodes; two of the first region's three; and 2 + 0, 1 + 1 or 0 + 2 of two classes.
         assert_eq!(
             [count([1, 2, 3, 4, 5], false), count([1, 2, 3, 4, 5], true), count([1, 1, 1, 2, 2], false)],
             [10, 3, 3]

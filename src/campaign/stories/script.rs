@@ -1,4 +1,4 @@
-//! Writes a story as a scenario.
+//! Converts an execution into a scenario with a script.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,24 +22,24 @@ use crate::workload::OpKind;
 
 pub(crate) const KEY: &str = "K";
 
-/// A key with the same owners, for the operations that are no part of the schedule.
+/// A key with the same owners, for operations that are not part of the schedule.
 const OTHER_KEY: &str = "other";
 
-/// The client whose requests only make a detector notice an outage.
+/// The client whose requests serve only to make the failure detector notice an outage.
 pub(crate) const PROBING_CLIENT: &str = "eve";
 
-/// A join is complete this long after its data may move.
+/// The time allowed for a join to complete once its data may move.
 const JOIN_TIME: Span = Span::from_secs(60);
 
-/// How a story ends.
+/// How the scenario of an execution ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Ending {
-    /// It is inspected after its last phase, and ends soon.
+    /// The key is inspected after the last phase, and the run ends soon afterwards.
     Open,
-    /// All faults have healed by this time, and the cluster comes to rest.
+    /// All faults have healed by this time, and the cluster then settles.
     Settled(Span),
-    /// Likewise, and the story begins with its operations on another key, without faults. A fix may make the operations
-    /// of the story fail, and the property must then still be tested.
+    /// Like `Settled`, but the operations first run on another key, without faults. A fix may make the execution's
+    /// operations fail, and the property must then still be tested.
     WithControl(Span),
 }
 
@@ -51,70 +51,74 @@ struct Writer<'a> {
 }
 
 impl Scope {
-    pub(super) fn spec_of(&self, story: &Story, ending: Ending) -> Spec {
-        let mut writer = Writer { scope: self, story, case: &self.cases[story.case], steps: Vec::new() };
+    pub(super) fn spec_of(&self, execution: &Story, ending: Ending) -> Spec {
+        let mut builder =
+            Writer { scope: self, story: execution, case: &self.cases[execution.case], steps: Vec::new() };
         if let Ending::WithControl(_) = ending {
-            writer.control();
+            builder.control();
         }
         let mut last = None;
-        for (number, phase) in story.phases.iter().enumerate() {
+        for (index, phase) in execution.phases.iter().enumerate() {
             last = Some(match phase.operation {
-                Some(operation) => writer.operation(number, operation),
-                None => (writer.gap(number), None),
+                Some(operation) => builder.operation(index, operation),
+                None => (builder.gap(index), None),
             });
         }
         let mut spec = Spec { settle: self.pace.patience, ..self.spec.clone() };
         match ending {
-            Ending::Open => writer.steps.extend(last.map(|(time, after)| inspection(time, after))),
+            Ending::Open => builder.steps.extend(last.map(|(time, after)| inspection(time, after))),
             Ending::Settled(at) | Ending::WithControl(at) => {
                 spec.duration = Some(at + self.pace.pause);
                 spec.settle = self.settle;
                 spec.measure.until_settled = true;
             }
         }
-        let key = |value| KeySpec { first: None, at: Some(writer.case.position), value };
-        let mut keys = vec![(KEY.into(), key(writer.case.clients.writer.group.preload.then(|| writer.value(0))))];
-        let has_other = writer.steps.iter().any(|step| step.action.keys() == [OTHER_KEY]);
+        let key = |value| KeySpec { first: None, at: Some(builder.case.position), value };
+        let mut keys = vec![(KEY.into(), key(builder.case.clients.writer.group.preload.then(|| builder.value(0))))];
+        let has_other = builder.steps.iter().any(|step| step.action.keys() == [OTHER_KEY]);
         if has_other {
             keys.push((OTHER_KEY.into(), key(None)));
         }
-        Spec { keys: Map(keys), script: writer.steps, ..spec }
+        Spec { keys: Map(keys), script: builder.steps, ..spec }
     }
 
-    /// Lets each step follow the operation before it. At fixed times, a change that makes a write slower would let the
-    /// read overlap it, and the story would pass whether or not the cluster is mended.
-    pub(super) fn in_sequence(&self, story: &Story, spec: &Spec) -> Spec {
+    /// Makes each step start relative to the preceding operation. With fixed times, a change that slows a write down
+    /// would let the read overlap it, and the scenario would pass whether or not the cluster is fixed.
+    pub(super) fn in_sequence(&self, execution: &Story, spec: &Spec) -> Spec {
         let mut spec = spec.clone();
         let mut operations = Vec::new();
         let pairs =
-            story.phases.windows(2).filter_map(|pair| Some((pair[0].operation?.0, &pair[0].choices, pair[1].at)));
-        for (number, (operation, choices, gap_at)) in pairs.enumerate() {
-            let name = Name(format!("op-{}", number + 1));
+            execution.phases.windows(2).filter_map(|pair| Some((pair[0].operation?.0, &pair[0].choices, pair[1].at)));
+        for (index, (operation, choices, gap_at)) in pairs.enumerate() {
+            let name = Name(format!("op-{}", index + 1));
             if operation.next == Next::AfterIt {
                 operations.push((name, gap_at, self.rest_after(choices)));
             }
         }
         for step in &mut spec.script {
-            let Some((name, gap_at, rest)) = operations.iter().rfind(|(_, gap_at, _)| step.at >= Some(*gap_at)) else {
+            let Some((name, gap_at, response_wait)) =
+                operations.iter().rfind(|(_, gap_at, _)| step.at >= Some(*gap_at))
+            else {
                 continue;
             };
-            let plus = step.at.take().map(|at| DistSpec::Constant(Span(at.0 - gap_at.0) + *rest + self.pace.pause));
+            let plus =
+                step.at.take().map(|at| DistSpec::Constant(Span(at.0 - gap_at.0) + *response_wait + self.pace.pause));
             step.after = Some(name.clone());
             step.plus = plus;
         }
         spec
     }
 
-    /// How long after its end an operation with these choices has no more answers under way.
+    /// Returns how long after its end an operation with these choices may still have responses in flight.
     fn rest_after(&self, choices: &[Choice]) -> Span {
-        let has_slow_answer = choices.iter().any(|choice| matches!(choice, Choice::Late(Leg::ReadResponse, _)));
-        self.pace.pause + if has_slow_answer { self.pace.slow } else { Span::ZERO }
+        let has_late_response = choices.iter().any(|choice| matches!(choice, Choice::Late(Leg::ReadResponse, _)));
+        self.pace.pause + if has_late_response { self.pace.slow } else { Span::ZERO }
     }
 
-    /// The text of a file that fails while a story violates a goal, and passes once the cluster is mended.
+    /// Renders a scenario file that fails while the execution violates `goal`, and passes once the cluster is fixed.
     pub(crate) fn file_of(&self, spec: &Spec, goal: &Goal, about: &str) -> String {
         let name = goal.name();
-        // A file may name a property that cannot hold only to see it violated.
+        // A file may name a property that cannot hold only if it expects the violation.
         let must_break = goal.must_break() || matches!(spec.guarantee(goal.property), Guarantee::CannotHold(_));
         let expectation = match goal.metric {
             Some(_) => Expected::Zero(&name),
@@ -124,56 +128,56 @@ impl Scope {
         self.file.with_script(spec, expectation, about)
     }
 
-    /// The name of the group that each client of a story belongs to.
-    pub(crate) fn client_groups(&self, story: &Story) -> BTreeMap<String, String> {
-        let clients = &self.cases[story.case].clients;
+    /// Maps each client of an execution to the name of its group.
+    pub(crate) fn client_groups(&self, execution: &Story) -> BTreeMap<String, String> {
+        let clients = &self.cases[execution.case].clients;
         Session::ALL.map(|session| (session.name().into(), clients.role(session).group.name.0.clone())).into()
     }
 
-    /// The far and the near side of the partition that begins in a phase. Nodes that take no part stand in for owners, so
-    /// they are with the stand-ins that are cut off, if any is.
-    pub(crate) fn sides(&self, story: &Story, phase: usize) -> [Vec<String>; 2] {
-        let case = &self.cases[story.case];
-        let cut_off: Vec<_> = story.phases[phase]
+    /// Returns the far and near sides of the partition that begins in `phase`. Non-participants can stand in for
+    /// owners, so they join the partitioned stand-ins, if there are any.
+    pub(crate) fn sides(&self, execution: &Story, phase: usize) -> [Vec<String>; 2] {
+        let case = &self.cases[execution.case];
+        let partitioned: Vec<_> = execution.phases[phase]
             .choices
             .iter()
             .filter(|choice| choice.is_cut())
             .filter_map(|choice| choice.node())
             .collect();
-        let are_others_far = cut_off.iter().any(|node| *node >= case.owners().end && Some(*node) != case.joiner)
-            || cut_off.len() + 1 == case.nodes.len();
+        let are_others_far = partitioned.iter().any(|node| *node >= case.owners().end && Some(*node) != case.joiner)
+            || partitioned.len() + 1 == case.nodes.len();
         let mut sides = [Vec::new(), Vec::new()];
-        for (number, node) in self.names.nodes.iter().enumerate() {
-            let place = case.nodes.iter().position(|node| node.index() == number);
-            let is_far = place.map_or(are_others_far, |place| cut_off.contains(&place));
+        for (node_index, node) in self.names.nodes.iter().enumerate() {
+            let participant = case.nodes.iter().position(|node| node.index() == node_index);
+            let is_far = participant.map_or(are_others_far, |participant| partitioned.contains(&participant));
             sides[usize::from(!is_far)].push(node.name.clone());
         }
         sides
     }
 
-    /// How much time passes in a gap, if it has a wait.
-    pub(crate) fn wait_in(&self, story: &Story, gap: usize) -> Option<Span> {
-        let choices = &story.phases[gap].choices;
-        let given =
+    /// Returns how much time passes in a gap, if it has a wait.
+    pub(crate) fn wait_in(&self, execution: &Story, gap: usize) -> Option<Span> {
+        let choices = &execution.phases[gap].choices;
+        let explicit =
             choices.iter().find_map(|choice| if let Choice::Wait(time) = choice { Some(*time) } else { None })?;
-        if given.is_some() {
-            return given;
+        if explicit.is_some() {
+            return explicit;
         }
-        let so_far = || story.phases[..=gap].iter();
+        let so_far = || execution.phases[..=gap].iter();
         let has_join = so_far().flat_map(|phase| &phase.choices).any(|choice| matches!(choice, Choice::Join(_)));
         let has_delete =
             so_far().any(|phase| phase.operation.is_some_and(|(operation, _)| operation.kind == OpKind::Delete));
-        let stays_out = choices.iter().any(|choice| matches!(choice, Choice::StaysOut(_)));
+        let outage_continues = choices.iter().any(|choice| matches!(choice, Choice::StaysOut(_)));
 
         let mut wait = self.pace.patience;
         if has_join {
             wait = wait.max(self.spec.cluster.transfer.wait + JOIN_TIME);
         }
-        if has_delete && let Some(life) = self.pace.tombstone_life {
-            wait = wait.max(life * 2 + self.pace.patience);
+        if has_delete && let Some(lifetime) = self.pace.tombstone_life {
+            wait = wait.max(lifetime * 2 + self.pace.patience);
         }
-        if stays_out && let Some(life) = self.pace.hint_life {
-            wait = wait.max(life);
+        if outage_continues && let Some(lifetime) = self.pace.hint_life {
+            wait = wait.max(lifetime);
         }
         Some(wait)
     }
@@ -247,8 +251,8 @@ impl Writer<'_> {
         Step { client: Some(Name(operation.client.name().into())), picks, ..Step::at(at, action) }
     }
 
-    /// Leaves nothing to the seed. Without a choice, a read asks the first owners and repairs them, and a write is passed on to
-    /// a node that no other choice hits.
+    /// Pins every random decision of an operation. By default, a read asks the first owners and repairs them, and a
+    /// write is forwarded to a node that no other choice affects.
     fn picks(&self, (operation, via): (Operation, usize), choices: &[Choice]) -> Option<Picks> {
         let traits = self.scope.traits;
         let case = self.case;
@@ -256,12 +260,12 @@ impl Writer<'_> {
         let is_forwarded = traits.forwards_by_chance && (case.participants[via].copies == 0 || case.joiner.is_some());
         let mut asked: NodeMask = 0;
         let mut preferred: NodeMask = 0;
-        let mut hit: NodeMask = 0;
+        let mut affected: NodeMask = 0;
         for choice in choices {
             match *choice {
                 Choice::Asks(node) => asked |= 1 << node,
                 Choice::ForwardsTo(node) => preferred |= 1 << node,
-                other => hit |= other.node().map_or(0, |node| 1 << node),
+                other => affected |= other.node().map_or(0, |node| 1 << node),
             }
         }
         let owners =
@@ -276,9 +280,12 @@ impl Writer<'_> {
             names
         };
         let asks = if reads && traits.order_is_a_choice { names(&[asked, !asked]) } else { Vec::new() };
-        let is_passed_on = operation.kind != OpKind::Get && (is_forwarded || traits.relays);
-        let forwards_to =
-            if is_passed_on { names(&[preferred, !preferred & !hit, !preferred & hit]) } else { Vec::new() };
+        let has_forward_target = operation.kind != OpKind::Get && (is_forwarded || traits.relays);
+        let forwards_to = if has_forward_target {
+            names(&[preferred, !preferred & !affected, !preferred & affected])
+        } else {
+            Vec::new()
+        };
         let read_repair =
             if reads && traits.repair_is_a_choice { Some(!choices.contains(&Choice::NoRepair)) } else { None };
         if asks.is_empty() && forwards_to.is_empty() && read_repair.is_none() {
@@ -288,12 +295,12 @@ impl Writer<'_> {
     }
 
     fn legs(&self, choices: &[Choice]) -> Option<Legs> {
-        let pace = self.scope.pace;
+        let timing = self.scope.pace;
         let mut legs: Vec<(String, LegFates)> = Vec::new();
         for choice in choices {
             let (leg, node, fate) = match *choice {
-                Choice::Late(leg @ Leg::ReadResponse, node) => (leg, node, LegFate::Takes(pace.slow)),
-                Choice::Late(leg, node) => (leg, node, LegFate::Takes(pace.late)),
+                Choice::Late(leg @ Leg::ReadResponse, node) => (leg, node, LegFate::Takes(timing.slow)),
+                Choice::Late(leg, node) => (leg, node, LegFate::Takes(timing.late)),
                 Choice::Lost(leg, node) => (leg, node, LegFate::Lost),
                 _ => continue,
             };
@@ -305,35 +312,37 @@ impl Writer<'_> {
         (!legs.is_empty()).then_some(Map(legs))
     }
 
-    /// Writes an operation with its faults. Returns when it is inspected: at a time, or that long after a step.
-    fn operation(&mut self, number: usize, (operation, via): (Operation, usize)) -> (Span, Option<Name>) {
-        let Phase { at, choices, .. } = &*self.story.phases[number];
-        let pace = self.scope.pace;
+    /// Appends an operation with its faults. Returns when to inspect the key: at a time, or that long after the named
+    /// step.
+    fn operation(&mut self, phase_index: usize, (operation, via): (Operation, usize)) -> (Span, Option<Name>) {
+        let Phase { at, choices, .. } = &*self.story.phases[phase_index];
+        let timing = self.scope.pace;
         let lead = |choice: &Choice| match choice {
-            Choice::Out { onset: Onset::Noticed, .. } => pace.time_to_notice,
-            Choice::Out { onset: Onset::PastHintWindow, .. } => pace.time_past_hint_window,
+            Choice::Out { onset: Onset::Noticed, .. } => timing.time_to_notice,
+            Choice::Out { onset: Onset::PastHintWindow, .. } => timing.time_past_hint_window,
             _ => None,
         };
         let leads = BTreeSet::from_iter(choices.iter().filter_map(lead));
         let at = *at + leads.last().copied().unwrap_or_default();
-        for choice in self.story.phases[number].in_order() {
-            self.fault(Span(at.0 - lead(&choice).unwrap_or_default().0), number, choice);
+        for choice in self.story.phases[phase_index].in_order() {
+            self.fault(Span(at.0 - lead(&choice).unwrap_or_default().0), phase_index, choice);
         }
         for lead in leads.iter().rev() {
             self.unanswered_requests(Span(at.0 - lead.0), via);
         }
-        let count = self.story.phases[..=number].iter().filter(|phase| phase.operation.is_some()).count();
+        let count = self.story.phases[..=phase_index].iter().filter(|phase| phase.operation.is_some()).count();
         let name = Name(format!("op-{count}"));
         self.steps.push(Step { name: Some(name.clone()), ..self.request(at, (operation, via), (KEY, count), choices) });
-        let rest = self.scope.rest_after(choices);
+        let response_wait = self.scope.rest_after(choices);
         match operation.next {
-            Next::AfterIt => (rest, Some(name)),
-            Next::WhileUnderWay => (at + rest + pace.pause, None),
-            Next::WithIt => (at + pace.hop, None),
+            Next::AfterIt => (response_wait, Some(name)),
+            Next::WhileUnderWay => (at + response_wait + timing.pause, None),
+            Next::WithIt => (at + timing.hop, None),
         }
     }
 
-    /// A detector without heartbeats notices an outage only by requests that get no answer.
+    /// Appends reads that make the failure detector notice an outage. Without heartbeats, it relies on unanswered
+    /// requests.
     fn unanswered_requests(&mut self, at: Span, via: usize) {
         let (Detector::Local { failures, .. } | Detector::Gossiped { failures, .. }) = self.scope.spec.cluster.detector
         else {
@@ -348,42 +357,42 @@ impl Writer<'_> {
         self.steps.extend(std::iter::repeat_n(step, failures as usize));
     }
 
-    /// Writes a gap. Returns its end.
-    fn gap(&mut self, number: usize) -> Span {
-        let Phase { at, choices, .. } = &*self.story.phases[number];
+    /// Appends the steps of a gap, and returns its end time.
+    fn gap(&mut self, phase_index: usize) -> Span {
+        let Phase { at, choices, .. } = &*self.story.phases[phase_index];
         let scope = self.scope;
         // An outage ends as the gap begins, and its node may crash again.
-        let began = *at;
-        let at = *at + scope.wait_in(self.story, number).unwrap_or_default() + scope.pace.pause;
-        for choice in self.story.phases[number].in_order() {
-            self.fault(if matches!(choice, Choice::Join(_)) { began } else { at }, number, choice);
+        let start = *at;
+        let at = *at + scope.wait_in(self.story, phase_index).unwrap_or_default() + scope.pace.pause;
+        for choice in self.story.phases[phase_index].in_order() {
+            self.fault(if matches!(choice, Choice::Join(_)) { start } else { at }, phase_index, choice);
         }
         at + scope.pace.pause * if choices.iter().any(|choice| choice.fault().is_some()) { 2 } else { 0 }
     }
 
-    fn fault(&mut self, mut at: Span, number: usize, choice: Choice) {
+    fn fault(&mut self, mut at: Span, phase_index: usize, choice: Choice) {
         let scope = self.scope;
-        let phase = &self.story.phases[number];
+        let phase = &self.story.phases[phase_index];
         let nodes = self.selector(choice.node());
         let crash = |nodes, disk| Action::Crash(Crash { nodes, disk, announced: false, silent: false });
         let until = move |gap: Option<&Phase>| gap.map(|gap| Span(gap.at.0 - at.0));
-        let (action, lasts) = match choice {
-            Choice::Out { node, how, .. } => {
-                let action = match how {
+        let (action, duration) = match choice {
+            Choice::Out { node, how: kind, .. } => {
+                let action = match kind {
                     Outage::Down(disk) => crash(nodes, disk),
                     Outage::CutOff => Action::Cut(Cut {
-                        between: Some(scope.sides(self.story, number).map(side_of_cut).into()),
+                        between: Some(scope.sides(self.story, phase_index).map(side_of_cut).into()),
                         from: None,
                         to: None,
                     }),
                     Outage::Paused => Action::Pause(NodesOnly { nodes }),
                 };
-                (action, until(self.story.end_of_outage(number, node)))
+                (action, until(self.story.end_of_outage(phase_index, node)))
             }
             Choice::Skew { node, is_ahead } => {
                 let client = phase.operation.map(|(operation, _)| Select::Client(Name(operation.client.name().into())));
                 let nodes = if node.is_some() { nodes } else { Selector(Vec::from_iter(client)) };
-                let gap = self.story.phases[number..].iter().find(|phase| phase.operation.is_none());
+                let gap = self.story.phases[phase_index..].iter().find(|phase| phase.operation.is_none());
                 (
                     Action::Skew(Skew {
                         nodes,
@@ -394,7 +403,8 @@ impl Writer<'_> {
             }
             Choice::Unconfirmed(_) => {
                 let (operation, via) = phase.operation.expect("only a write is forwarded");
-                // `legs` would lose the confirmations of all coordinators. An update's read is over before this begins.
+                // `legs` would drop the confirmations of all coordinators. An update's read finishes before this fault
+                // begins.
                 at = at + scope.pace.hop * if operation.kind == OpKind::Update { 4 } else { 0 };
                 let from = Some(nodes);
                 let to = Some(self.selector([via]));
@@ -408,7 +418,7 @@ impl Writer<'_> {
             Choice::Asks(_) | Choice::ForwardsTo(_) | Choice::NoRepair => return,
             Choice::Late(..) | Choice::Lost(..) | Choice::StaysOut(_) | Choice::Wait(_) => return,
         };
-        self.steps.push(Step { for_: lasts, ..Step::at(at, action) });
+        self.steps.push(Step { for_: duration, ..Step::at(at, action) });
     }
 }
 

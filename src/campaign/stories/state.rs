@@ -1,7 +1,7 @@
-//! Tells which stories are alike, so that only the first of them needs to run or to go on.
+//! State hashing, which detects equivalent executions so that only the first has to be run or extended.
 //!
-//! A state has a row for each node, which is a hash. Rows count in any order, so states are equal that only swap nodes of one
-//! class.
+//! A state has one hash per node. They are combined independently of order, so states that differ only by swapping
+//! nodes of one class are equal.
 
 use super::cases::StoryCase;
 use super::scope::Scope;
@@ -10,102 +10,108 @@ use crate::check::probe::{NodeState, ProbeReport, hash_ordered, hash_unordered};
 
 /// The state in which a phase begins.
 pub(super) struct State {
-    /// A hash of all of it, with the operations so far.
+    /// A hash of the whole state, including the operations so far.
     pub key: u64,
     pub rows: Vec<u64>,
     pub nodes: Vec<NodeState>,
 }
 
-/// How much of a node's state tells two stories apart.
+/// How much of a node's state is used to distinguish executions.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Grain {
     All,
-    /// What decides the result of a read, if nothing follows that.
+    /// Only the state that determines the result of a final read.
     Visible,
 }
 
 impl State {
-    pub fn initial(number: usize, case: &StoryCase) -> State {
-        let rows = case.participants.iter().map(|participant| participant.class).collect();
-        State { key: number as u64, rows, nodes: vec![NodeState::default(); case.nodes.len()] }
+    pub fn initial(case_index: usize, case: &StoryCase) -> State {
+        let node_hashes = case.participants.iter().map(|participant| participant.class).collect();
+        State { key: case_index as u64, rows: node_hashes, nodes: vec![NodeState::default(); case.nodes.len()] }
     }
 
-    /// The state after a story.
-    pub fn after(scope: &Scope, story: &Story, (seen, outages): (&ProbeReport, &[OpenOutage]), grain: Grain) -> State {
-        let case = &scope.cases[story.case];
-        let mut lasting = vec![story.case as u64, grain as u64];
+    /// Computes the state at the end of an execution.
+    pub fn after(
+        scope: &Scope,
+        execution: &Story,
+        (report, outages): (&ProbeReport, &[OpenOutage]),
+        granularity: Grain,
+    ) -> State {
+        let case = &scope.cases[execution.case];
+        let mut parts = vec![execution.case as u64, granularity as u64];
         let mut has_join = false;
         let mut has_skew = false;
-        for phase in &story.phases {
-            lasting.push(if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX });
+        for phase in &execution.phases {
+            parts.push(if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX });
             for choice in &phase.choices {
                 match choice {
                     Choice::Join(_) => has_join = true,
                     Choice::Skew { .. } => has_skew = true,
                     _ => continue,
                 }
-                lasting.push(choice.code());
+                parts.push(choice.code());
             }
         }
-        // Who has coordinated a write, and who has lost data since, shows in clocks that are not exact.
-        let minds_the_past =
-            case.clients.keep_their_nodes || grain == Grain::All && (scope.traits.has_rough_clocks || has_skew);
-        let mut rows = Vec::with_capacity(seen.nodes.len());
-        for place in 0..seen.nodes.len() {
-            let node = &seen.nodes[place];
-            let contents = if grain == Grain::All { node.full_hash } else { node.visible_hash };
+        // Inexact clocks depend on which nodes have coordinated a write, and which have lost data since.
+        let history_matters =
+            case.clients.keep_their_nodes || granularity == Grain::All && (scope.traits.has_rough_clocks || has_skew);
+        let mut node_hashes = Vec::with_capacity(report.nodes.len());
+        for index in 0..report.nodes.len() {
+            let node = &report.nodes[index];
+            let contents = if granularity == Grain::All { node.full_hash } else { node.visible_hash };
             let view = if has_join { node.view_hash } else { 0 };
-            let past = if minds_the_past { past(story, place) } else { 0 };
-            rows.push(hash_ordered(&[case.participants[place].class, contents, view, past]));
+            let history = if history_matters { past(execution, index) } else { 0 };
+            node_hashes.push(hash_ordered(&[case.participants[index].class, contents, view, history]));
         }
         for outage in outages {
-            rows[outage.node] = hash_ordered(&[rows[outage.node], outage.how.code(), outage.phase as u64]);
+            node_hashes[outage.node] =
+                hash_ordered(&[node_hashes[outage.node], outage.how.code(), outage.phase as u64]);
         }
-        lasting.push(seen.state_hash(&rows));
-        State { key: hash_ordered(&lasting), rows, nodes: seen.nodes.clone() }
+        parts.push(report.state_hash(&node_hashes));
+        State { key: hash_ordered(&parts), rows: node_hashes, nodes: report.nodes.clone() }
     }
 
-    /// The rows of the nodes within a phase that begins in this state: with their choices, and whether the client contacts them.
+    /// Returns the node hashes for a phase that starts in this state, including its choices and the contacted node.
     pub fn rows_within(&self, phase: &Phase) -> Vec<u64> {
-        let mut rows = self.rows.clone();
+        let mut node_hashes = self.rows.clone();
         if let Some((_, via)) = phase.operation {
-            rows[via] = hash_ordered(&[rows[via]]);
+            node_hashes[via] = hash_ordered(&[node_hashes[via]]);
         }
-        add_choices(&mut rows, &phase.choices);
-        rows
+        add_choices(&mut node_hashes, &phase.choices);
+        node_hashes
     }
 
-    /// A hash of a phase that begins in this state and has these rows, with more choices.
-    pub fn key_within(&self, phase: &Phase, rows: &[u64], more: &[Choice]) -> u64 {
-        let mut rows = rows.to_vec();
-        add_choices(&mut rows, more);
-        let mut of_no_node = if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX };
-        for choice in [&phase.choices[..], more].concat() {
+    /// Hashes a phase that starts in this state and has the given node hashes, with `extra` choices added.
+    pub fn key_within(&self, phase: &Phase, node_hashes: &[u64], extra: &[Choice]) -> u64 {
+        let mut node_hashes = node_hashes.to_vec();
+        add_choices(&mut node_hashes, extra);
+        let mut global_hash = if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX };
+        for choice in [&phase.choices[..], extra].concat() {
             if choice.node().is_none() {
-                of_no_node = of_no_node.wrapping_add(hash_ordered(&[choice.code()]));
+                global_hash = global_hash.wrapping_add(hash_ordered(&[choice.code()]));
             }
         }
-        hash_ordered(&[self.key, of_no_node, hash_unordered(&rows)])
+        hash_ordered(&[self.key, global_hash, hash_unordered(&node_hashes)])
     }
 }
 
-/// A sum does not depend on the order of the choices.
-fn add_choices(rows: &mut [u64], choices: &[Choice]) {
+/// Mixes each choice into its node's hash by addition, so that the order of the choices does not matter.
+fn add_choices(node_hashes: &mut [u64], choices: &[Choice]) {
     for choice in choices {
         if let Some(node) = choice.node() {
-            rows[node] = rows[node].wrapping_add(hash_ordered(&[choice.code()]));
+            node_hashes[node] = node_hashes[node].wrapping_add(hash_ordered(&[choice.code()]));
         }
     }
 }
 
-/// A bit for each phase in which a node has coordinated, and one for each in which it has lost data.
-fn past(story: &Story, place: usize) -> u64 {
-    story.phases.iter().fold(0, |bits, phase| {
+/// Returns two bits per phase: whether the node coordinated, and whether it lost data.
+fn past(execution: &Story, index: usize) -> u64 {
+    execution.phases.iter().fold(0, |bits, phase| {
         let loses_data =
-            |choice: &Choice| choice.node() == Some(place) && choice.fault().is_some_and(|kind| kind.loses_data());
+            |choice: &Choice| choice.node() == Some(index) && choice.fault().is_some_and(|kind| kind.loses_data());
         let forwarded =
             phase.choices.iter().find_map(|choice| if let Choice::ForwardsTo(to) = choice { Some(*to) } else { None });
-        let coordinates = phase.operation.is_some_and(|(_, via)| via == place) || forwarded == Some(place);
+        let coordinates = phase.operation.is_some_and(|(_, via)| via == index) || forwarded == Some(index);
         bits << 2 | u64::from(coordinates) << 1 | u64::from(phase.choices.iter().any(loses_data))
     })
 }

@@ -1,6 +1,6 @@
-//! A story as plain data: operations, the gaps between them, and the choices that are made in each.
+//! An execution as plain data: operations, the gaps between them, and the choices made in each.
 //!
-//! A node is known by its place among the participants of the story's case.
+//! Nodes are identified by their index among the participants of the execution's case.
 
 use super::schedules::Operation;
 use crate::kernel::time::Span;
@@ -8,11 +8,11 @@ use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::swarm::FaultKind;
 
-/// How a node is out of reach.
+/// The reason why a node is unreachable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Outage {
     Down(DiskFate),
-    /// It is on the far side of a partition, with all nodes that are cut off in the same phase.
+    /// The node is on the far side of a partition, with all nodes that are partitioned in the same phase.
     CutOff,
     Paused,
 }
@@ -21,44 +21,46 @@ pub(crate) enum Outage {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Onset {
     Sudden,
-    /// The failure detector has noticed it.
+    /// Early enough for the failure detector to notice.
     Noticed,
-    /// No more hints are stored for its nodes.
+    /// Early enough that hints are no longer stored for the affected nodes.
     PastHintWindow,
 }
 
-/// A deviation from a smooth run, or one outcome of a chance. The node of a message is the replica's end.
+/// A deviation from a fault-free, timely run, or one outcome of a random decision.
+///
+/// A message is identified by its leg and by the replica that sends or receives it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Choice {
     /// A read prefers this replica.
     Asks(usize),
     /// A write is forwarded or relayed to this node.
     ForwardsTo(usize),
-    /// A read that may repair does not.
+    /// A read skips its optional repair.
     NoRepair,
     Late(Leg, usize),
     Lost(Leg, usize),
-    /// The message is lost by which this coordinator confirms a write that was forwarded to it.
+    /// This coordinator's confirmation of a write that was forwarded to it is lost.
     Unconfirmed(usize),
-    /// The node is out of reach during an operation.
+    /// The node is unreachable during an operation.
     Out {
         node: usize,
         how: Outage,
         onset: Onset,
     },
-    /// The clock that stamps a write is wrong during it: that of this coordinator, or else that of the client.
+    /// The clock that timestamps a write is skewed during it: the clock of coordinator `node`, or else the client's.
     Skew {
         node: Option<usize>,
         is_ahead: bool,
     },
-    /// An outage goes on through a gap and the next operation, as the same fault.
+    /// An outage continues through a gap and the next operation, and still counts as one fault.
     StaysOut(usize),
     /// The node crashes and restarts within a gap.
     Crash(usize, DiskFate),
     Wipe(usize),
     Join(usize),
     /// Time passes, so that late messages arrive, a join completes, and tombstones and hints expire. With a span, only
-    /// so much does, after which one more node has learnt of a step of the join.
+    /// that much time passes, after which one more node has learned of a step of the join.
     Wait(Option<Span>),
 }
 
@@ -73,7 +75,7 @@ impl Outage {
 }
 
 impl Choice {
-    /// `None` if it is no fault.
+    /// Returns the kind of fault, or `None` if the choice is not a fault.
     pub const fn fault(self) -> Option<FaultKind> {
         use Choice::*;
         Some(match self {
@@ -92,7 +94,7 @@ impl Choice {
         })
     }
 
-    /// Whether the script has a step for it.
+    /// Returns whether the choice becomes a script step of its own.
     pub const fn is_a_step(self) -> bool {
         self.fault().is_some() && !matches!(self, Choice::Lost(..))
     }
@@ -111,13 +113,13 @@ impl Choice {
         }
     }
 
-    /// A number for what it does, whichever node it hits.
+    /// Encodes the effect of the choice as a number, ignoring the node that it affects.
     pub(super) const fn code(self) -> u64 {
         let (kind, detail) = match self {
             Choice::Late(leg, _) => (1, leg as u64),
             Choice::Lost(leg, _) => (2, leg as u64),
-            Choice::Out { how, onset: Onset::PastHintWindow, .. } => (14, how.code()),
-            Choice::Out { how, onset, .. } => (3, 2 * how.code() + onset as u64),
+            Choice::Out { how: outage, onset: Onset::PastHintWindow, .. } => (14, outage.code()),
+            Choice::Out { how: outage, onset, .. } => (3, 2 * outage.code() + onset as u64),
             Choice::Skew { is_ahead, .. } => (4, is_ahead as u64),
             Choice::StaysOut(_) => (5, 0),
             Choice::Crash(_, disk) => (6, disk as u64),
@@ -148,32 +150,33 @@ impl Phase {
         Phase { at, operation: None, choices: Vec::new() }
     }
 
-    /// The choices in the order of the script, with one for a whole partition. An outage that is noticed begins early. In a
-    /// gap, a join comes before the wait, and the wait before the other faults.
+    /// Returns the choices in script order, with a single one for a whole partition.
+    ///
+    /// A detected outage begins early. In a gap, a join precedes the wait, and the wait precedes the other faults.
     pub fn in_order(&self) -> Vec<Choice> {
-        let mut all = Vec::with_capacity(self.choices.len());
+        let mut ordered = Vec::with_capacity(self.choices.len());
         let mut has_cut = false;
-        for turn in 0..3 {
+        for rank in 0..3 {
             for &choice in &self.choices {
-                let needed = match choice {
+                let choice_rank = match choice {
                     Choice::Out { onset: Onset::Noticed | Onset::PastHintWindow, .. } | Choice::Join(_) => 0,
                     Choice::Wait(_) => 1,
                     _ => 2,
                 };
-                if needed == turn && !(has_cut && choice.is_cut()) {
+                if choice_rank == rank && !(has_cut && choice.is_cut()) {
                     has_cut |= choice.is_cut();
-                    all.push(choice);
+                    ordered.push(choice);
                 }
             }
         }
-        all
+        ordered
     }
 
-    /// The faults that more choices would add. All nodes that are cut off make one partition.
-    pub(super) fn faults_of(&self, more: &[Choice]) -> u32 {
+    /// Returns the number of faults that `extra` would add. All partitioned nodes together count as one.
+    pub(super) fn faults_of(&self, extra: &[Choice]) -> u32 {
         let mut faults = 0;
         let mut has_cut = false;
-        for choice in more {
+        for choice in extra {
             match choice.fault() {
                 Some(FaultKind::Cut) => has_cut = true,
                 Some(_) => faults += 1,
@@ -184,23 +187,24 @@ impl Phase {
     }
 }
 
-/// An outage that lasts to the end of a story.
+/// An outage that lasts until the end of an execution.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OpenOutage {
     pub node: usize,
     pub how: Outage,
-    /// The phase in which it began.
+    /// The index of the phase in which the outage began.
     pub phase: usize,
 }
 
+/// A sequence of phases on one case.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Story {
-    /// The index of its key and clients among the cases of the scope.
+    /// The index among the scope's cases, which determines the key and the clients.
     pub case: usize,
-    /// At least one. Stories that go on from another share its earlier phases.
+    /// Never empty. Executions that extend another share its earlier phases.
     pub phases: Vec<std::sync::Arc<Phase>>,
     pub faults: u32,
-    /// The lost messages among the faults.
+    /// How many of the faults are lost messages.
     pub(super) lost_messages: u32,
 }
 
@@ -221,40 +225,40 @@ impl Story {
         self.phases.iter().filter_map(|phase| Some(phase.operation?.0)).collect()
     }
 
-    /// The story with more choices in its last phase.
+    /// Returns a copy with `choices` added to the last phase.
     pub(super) fn with(&self, choices: &[Choice]) -> Story {
-        let mut story = self.clone();
+        let mut execution = self.clone();
         let mut last = self.last().clone();
-        story.faults += last.faults_of(choices);
-        story.lost_messages +=
+        execution.faults += last.faults_of(choices);
+        execution.lost_messages +=
             choices.iter().filter(|choice| matches!(choice, Choice::Lost(..) | Choice::Unconfirmed(_))).count() as u32;
         last.choices.extend_from_slice(choices);
-        story.phases[self.phases.len() - 1] = last.into();
-        story
+        execution.phases[self.phases.len() - 1] = last.into();
+        execution
     }
 
     pub(super) fn followed_by(&self, phase: Phase) -> Story {
-        let mut story = self.clone();
-        story.faults += Phase::gap(phase.at).faults_of(&phase.choices);
-        story.phases.push(phase.into());
-        story
+        let mut execution = self.clone();
+        execution.faults += Phase::gap(phase.at).faults_of(&phase.choices);
+        execution.phases.push(phase.into());
+        execution
     }
 
-    /// The gap at whose start an outage ends that has begun in a phase; `None` if it lasts to the end of the story.
+    /// Returns the gap at whose start the outage of `node` that began in `phase` ends; `None` if it never does.
     pub fn end_of_outage(&self, phase: usize, node: usize) -> Option<&Phase> {
         let ends = |phase: &&Phase| phase.operation.is_none() && !phase.choices.contains(&Choice::StaysOut(node));
         self.phases[phase..].iter().map(|phase| &**phase).find(ends)
     }
 
-    /// The outages that last to the end of the story.
+    /// Returns the outages that last until the end of the execution.
     pub(super) fn outages(&self) -> Vec<OpenOutage> {
         let mut open = Vec::new();
         for phase in 0..if self.faults == 0 { 0 } else { self.phases.len() } {
             for choice in &self.phases[phase].choices {
-                if let Choice::Out { node, how, .. } = *choice
+                if let Choice::Out { node, how: kind, .. } = *choice
                     && self.end_of_outage(phase, node).is_none()
                 {
-                    open.push(OpenOutage { node, how, phase });
+                    open.push(OpenOutage { node, how: kind, phase });
                 }
             }
         }

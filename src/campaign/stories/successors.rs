@@ -1,7 +1,8 @@
-//! The ways in which a story can go on: with faults in its last phase, or with time that passes.
+//! Generates the successors of an execution, which add faults or a wait to its last phase.
 //!
-//! A fault that cannot touch the outcome needs no story. So one hits only a message that the run has sent, or a node that
-//! holds something of the key (Alvaro et al., "Lineage-driven Fault Injection", 2015). No kind of fault stands for another.
+//! A fault that cannot affect the outcome needs no execution. So faults target only messages that the run has sent, or
+//! nodes that hold data for the key (Alvaro et al., "Lineage-driven Fault Injection", 2015). No fault kind substitutes
+//! for another.
 
 use super::cases::StoryCase;
 use super::faults::Kinds;
@@ -23,108 +24,112 @@ const MAY_BE_LOST: [Leg; 5] = [Leg::WriteRequest, Leg::WriteAck, Leg::ReadReques
 /// Choices that are made together.
 pub(super) type Choices = Vec<Choice>;
 
-/// A story that has run.
+/// An execution with the report of its run, from which its successors are generated.
 pub(super) struct Successors<'a> {
     pub scope: &'a Scope,
     pub case: &'a StoryCase,
     pub story: &'a Story,
     pub seen: &'a ProbeReport,
     pub outages: &'a [OpenOutage],
-    /// Whether stories are left out that cannot differ from others. Only tests do without.
+    /// Whether to skip executions that cannot differ from others. Only tests disable this.
     pub prunes: bool,
-    /// Whether its last phase is a read, of which only the result matters.
+    /// Whether the last phase is a read of which only the result matters.
     pub is_last_read: bool,
-    /// Whether no operation follows its last one.
+    /// Whether no further operation follows.
     pub is_last: bool,
 }
 
 impl Successors<'_> {
-    /// Those of some nodes whose row differs from that of each earlier one.
-    pub fn distinct(&self, among: NodeMask, rows: &[u64]) -> Vec<usize> {
-        let mut places: Vec<usize> = Vec::new();
-        for place in members(among) {
-            if !self.prunes || !places.iter().any(|earlier| rows[*earlier] == rows[place]) {
-                places.push(place);
+    /// Returns the first node for each distinct hash in `among`, or all of them without pruning.
+    pub fn distinct(&self, among: NodeMask, node_hashes: &[u64]) -> Vec<usize> {
+        let mut nodes: Vec<usize> = Vec::new();
+        for node in members(among) {
+            if !self.prunes || !nodes.iter().any(|earlier| node_hashes[*earlier] == node_hashes[node]) {
+                nodes.push(node);
             }
         }
-        places
+        nodes
     }
 
     pub fn all(&self) -> NodeMask {
         NodeMask::MAX >> (NodeMask::BITS as usize - self.case.nodes.len())
     }
 
-    /// The nodes that are out of reach.
+    /// Returns the nodes that are unreachable.
     pub fn out(&self) -> NodeMask {
-        self.outages.iter().fold(0, |all, outage| all | 1 << outage.node)
+        self.outages.iter().fold(0, |mask, outage| mask | 1 << outage.node)
     }
 
-    /// The nodes of those choices of the last phase that pass a test.
-    pub fn chosen(&self, test: impl Fn(Choice) -> bool) -> NodeMask {
-        let mut places = 0;
+    /// Returns the nodes affected by the last phase's choices that satisfy `predicate`.
+    pub fn chosen(&self, predicate: impl Fn(Choice) -> bool) -> NodeMask {
+        let mut nodes = 0;
         for choice in &self.story.last().choices {
             if let Some(node) = choice.node()
-                && test(*choice)
+                && predicate(*choice)
             {
-                places |= 1 << node;
+                nodes |= 1 << node;
             }
         }
-        places
+        nodes
     }
 
-    /// The faults that may be added to the last operation. Without `may_add`, only those that widen its partition.
-    pub fn faults_of_operation(&self, before: &State, rows: &[u64], may_add: bool) -> Vec<Choices> {
+    /// Returns the faults that may be added to the last operation. Unless `may_add_fault` is set, only those that widen
+    /// its partition are returned.
+    pub fn faults_of_operation(&self, start_state: &State, node_hashes: &[u64], may_add_fault: bool) -> Vec<Choices> {
         let Some((operation, via)) = self.story.last().operation else { return Vec::new() };
         if self.prunes && self.is_last_read && self.scope.any_quorum_may_answer(self.case, operation) {
             return Vec::new();
         }
         let partition = self.story.last().choices.iter().find(|choice| choice.is_cut());
-        // Faults come before late messages, except that these decide which replicas are repaired.
+        // Faults are added before late messages, except where late messages decide which replicas are repaired.
         let has_late = self.prunes && self.chosen(|choice| matches!(choice, Choice::Late(..))) != 0;
-        let hit = self.chosen(|choice| choice.fault().is_some());
-        let mut all = Vec::new();
+        let faulty = self.chosen(|choice| choice.fault().is_some());
+        let mut alternatives = Vec::new();
         let among = if self.prunes { self.seen.contacted() | 1 << via } else { self.all() };
-        for node in self.distinct(if may_add || partition.is_some() { among & !self.out() } else { 0 }, rows) {
-            // A read misses more only if a replica fails to answer that has something to miss.
-            if self.prunes && self.is_last_read && !before.nodes[node].has_write {
+        for node in
+            self.distinct(if may_add_fault || partition.is_some() { among & !self.out() } else { 0 }, node_hashes)
+        {
+            // An unresponsive replica makes a read miss more only if that replica holds a write.
+            if self.prunes && self.is_last_read && !start_state.nodes[node].has_write {
                 continue;
             }
-            let is_spared = !self.prunes || !has(hit, node) && !has_late;
+            let is_untouched = !self.prunes || !has(faulty, node) && !has_late;
             let mut choices =
-                if may_add { self.losses((operation, via), node, is_spared, has_late) } else { Vec::new() };
-            match (is_spared, partition) {
-                (true, Some(&Choice::Out { how, onset, .. })) if self.may_cut(node, via) => {
-                    choices.push(Choice::Out { node, how, onset });
+                if may_add_fault { self.losses((operation, via), node, is_untouched, has_late) } else { Vec::new() };
+            match (is_untouched, partition) {
+                (true, Some(&Choice::Out { how: kind, onset, .. })) if self.may_cut(node, via) => {
+                    choices.push(Choice::Out { node, how: kind, onset });
                     choices.extend(
-                        self.outages_of(node, via, &before.nodes[node]).filter(|choice| may_add && !choice.is_cut()),
+                        self.outages_of(node, via, &start_state.nodes[node])
+                            .filter(|choice| may_add_fault && !choice.is_cut()),
                     );
                 }
-                (true, _) if may_add => choices.extend(self.outages_of(node, via, &before.nodes[node])),
+                (true, _) if may_add_fault => choices.extend(self.outages_of(node, via, &start_state.nodes[node])),
                 _ => {}
             }
             let may_relay = self.may_relay(operation, node);
             for choice in choices {
-                all.push(vec![choice]);
-                let takes_write_along = choice == Choice::Unconfirmed(node)
+                alternatives.push(vec![choice]);
+                let also_drops_write = choice == Choice::Unconfirmed(node)
                     && has(self.seen.messages(Leg::WriteRequest), via)
                     && !self.story.last().choices.contains(&Choice::Late(Leg::WriteRequest, via));
-                if takes_write_along {
-                    all.push(vec![choice, Choice::Late(Leg::WriteRequest, via)]);
+                if also_drops_write {
+                    alternatives.push(vec![choice, Choice::Late(Leg::WriteRequest, via)]);
                 }
                 if may_relay && !matches!(choice, Choice::Lost(Leg::WriteAck, _)) {
-                    all.push(vec![choice, Choice::ForwardsTo(node)]);
+                    alternatives.push(vec![choice, Choice::ForwardsTo(node)]);
                 }
             }
         }
-        if may_add && !has_late && partition.is_none() {
-            all.extend(self.isolations(via));
+        if may_add_fault && !has_late && partition.is_none() {
+            alternatives.extend(self.isolations(via));
         }
-        all
+        alternatives
     }
 
-    /// Whether a write may be relayed through a node, whose fault then keeps it from the node's region.
+    /// Returns whether a write may be relayed through `node`, whose fault then keeps it from that node's region.
     fn may_relay(&self, operation: Operation, node: usize) -> bool {
-        let region = |place: usize| self.case.participants[place].region;
+        let region = |index: usize| self.case.participants[index].region;
         let relays = || members(self.chosen(|choice| matches!(choice, Choice::ForwardsTo(_))));
         self.scope.traits.relays
             && operation.kind != OpKind::Get
@@ -132,8 +137,8 @@ impl Successors<'_> {
             && relays().into_iter().all(|relay| region(relay) != region(node))
     }
 
-    fn losses(&self, (operation, via): (Operation, usize), node: usize, is_spared: bool, has_late: bool) -> Choices {
-        if ![node, via].iter().any(|place| self.case.participants[*place].faults.has(FaultKind::Link)) {
+    fn losses(&self, (operation, via): (Operation, usize), node: usize, is_untouched: bool, has_late: bool) -> Choices {
+        if ![node, via].iter().any(|index| self.case.participants[*index].faults.has(FaultKind::Link)) {
             return Choices::new();
         }
         let matters = |leg: &Leg| match leg {
@@ -144,18 +149,19 @@ impl Successors<'_> {
                 let is_late = self.story.last().choices.contains(&Choice::Late(*leg, node));
                 !self.is_last_read && !is_late && Some(node) != self.seen.coordinator
             }
-            // One fault of a node is as good as two, unless they hit the two requests of an update.
-            _ => is_spared || operation.kind == OpKind::Update && !has_late,
+            // A second fault at the same node adds nothing, unless the two affect the two requests of an update.
+            _ => is_untouched || operation.kind == OpKind::Update && !has_late,
         };
         let mut choices: Choices =
             MAY_BE_LOST.iter().filter(|leg| matters(leg)).map(|leg| Choice::Lost(*leg, node)).collect();
 
         let may_confirm = self.seen.coordinator == Some(node) && node != via && operation.kind != OpKind::Get;
-        // It may follow late messages, since it takes along those to the contacted node that are in time.
-        let is_open = may_confirm
-            && (is_spared || !has(self.chosen(|choice| choice.fault().is_some()), node))
+        // A lost confirmation may be added after late messages, since it also drops the on-time messages to the
+        // contacted node.
+        let may_lose_confirmation = may_confirm
+            && (is_untouched || !has(self.chosen(|choice| choice.fault().is_some()), node))
             && !self.story.last().choices.contains(&Choice::Unconfirmed(node));
-        if is_open {
+        if may_lose_confirmation {
             choices.push(Choice::Unconfirmed(node));
         }
         choices
@@ -177,7 +183,8 @@ impl Successors<'_> {
         onsets
     }
 
-    /// A client contacts no node that is down, and the near side of a partition is that of the node it contacts.
+    /// Returns the possible outages of `node`. A client never contacts a node that is down, and the contacted node
+    /// `via` is always on the near side of a partition.
     fn outages_of(&self, node: usize, via: usize, state: &NodeState) -> impl Iterator<Item = Choice> {
         let faults = self.case.participants[node].faults;
         let mut kinds = Vec::new();
@@ -192,26 +199,26 @@ impl Successors<'_> {
         }
         let onsets = if node == via { vec![Onset::Sudden] } else { self.onsets() };
         let mut outages = Vec::new();
-        for how in kinds {
-            outages.extend(onsets.iter().map(|&onset| Choice::Out { node, how, onset }));
+        for kind in kinds {
+            outages.extend(onsets.iter().map(|&onset| Choice::Out { node, how: kind, onset }));
         }
         outages.into_iter()
     }
 
-    /// The crashes that differ in what they take from a node.
+    /// Returns the allowed crashes that differ in the data that the node loses.
     pub fn crashes(&self, faults: Kinds, state: &NodeState) -> Vec<DiskFate> {
-        let mut all = Vec::new();
+        let mut fates = Vec::new();
         for (disk, loses_more) in
             [(DiskFate::Kept, true), (DiskFate::TailLost, state.is_unflushed), (DiskFate::Lost, state.has_write)]
         {
-            if faults.has_crash(disk) && (all.is_empty() || loses_more || !self.prunes) {
-                all.push(disk);
+            if faults.has_crash(disk) && (fates.is_empty() || loses_more || !self.prunes) {
+                fates.push(disk);
             }
         }
-        all
+        fates
     }
 
-    /// The partitions that leave the contacted node alone.
+    /// Returns the partitions that isolate the contacted node.
     fn isolations(&self, via: usize) -> Vec<Choices> {
         let far = members(self.all() & !self.out() & !(1 << via));
         let is_possible = self.case.participants[via].faults.has(FaultKind::Cut) && !far.is_empty();
@@ -221,7 +228,7 @@ impl Successors<'_> {
         if is_possible { self.onsets().iter().map(cut).collect() } else { Vec::new() }
     }
 
-    /// The skews of the clock that stamps the last write: ahead if another write follows, and behind if one came before.
+    /// Returns the skews of the last write's clock: ahead if another write follows, and behind if one came before.
     pub fn skews(&self, has_later_write: bool) -> Choices {
         let Some((operation, via)) = self.story.last().operation.filter(|(operation, _)| operation.kind != OpKind::Get)
         else {
@@ -250,66 +257,69 @@ impl Successors<'_> {
             .collect()
     }
 
-    /// The faults that may be added to the last gap.
-    pub fn faults_of_gap(&self, rows: &[u64]) -> Choices {
-        let mut all = Vec::new();
+    /// Returns the faults that may be added to the last gap.
+    pub fn faults_of_gap(&self, node_hashes: &[u64]) -> Choices {
+        let mut choices = Vec::new();
         let untouched = self.all() & !self.chosen(|_| true);
-        for node in self.distinct(if self.story.phases.len() > 1 { untouched } else { 0 }, rows) {
+        for node in self.distinct(if self.story.phases.len() > 1 { untouched } else { 0 }, node_hashes) {
             let state = &self.seen.nodes[node];
             let faults = self.case.participants[node].faults;
             let is_volatile = !self.prunes || state.is_unflushed || state.is_coordinating || state.has_hints;
             let matters = |disk: &DiskFate| is_volatile || state.has_write && *disk == DiskFate::Lost;
-            all.extend(self.crashes(faults, state).into_iter().filter(matters).map(|disk| Choice::Crash(node, disk)));
+            choices
+                .extend(self.crashes(faults, state).into_iter().filter(matters).map(|disk| Choice::Crash(node, disk)));
             if faults.has_wipe() && (state.has_write || !self.prunes) {
-                all.push(Choice::Wipe(node));
+                choices.push(Choice::Wipe(node));
             }
         }
         if let Some(joiner) = self.case.joiner
             && !self.has_join()
         {
-            all.push(Choice::Join(joiner));
+            choices.push(Choice::Join(joiner));
         }
-        all
+        choices
     }
 
     pub fn has_join(&self) -> bool {
         self.case.joiner.is_some_and(|node| self.story.choices().any(|choice| choice == Choice::Join(node)))
     }
 
-    /// Whether hints or tombstones may expire, or a join may go on.
+    /// Returns whether hints or tombstones may expire, or a join may make progress.
     pub fn may_time_matter(&self) -> bool {
-        let pace = &self.scope.pace;
+        let timing = &self.scope.pace;
         let mut operations = self.story.phases.iter().filter_map(|phase| phase.operation);
         let has_tombstones =
-            pace.tombstone_life.is_some() && operations.any(|(operation, _)| operation.kind == OpKind::Delete);
-        pace.hint_life.is_some() || has_tombstones || self.has_join()
+            timing.tombstone_life.is_some() && operations.any(|(operation, _)| operation.kind == OpKind::Delete);
+        timing.hint_life.is_some() || has_tombstones || self.has_join()
     }
 
-    /// What else may happen in the last gap: time passes, and an outage that was on in `before` goes on.
-    pub fn other_choices_of_gap(&self, before: &[OpenOutage]) -> Vec<Choices> {
+    /// Returns the non-fault choices for the last gap: waiting, or continuing one of the `open_outages`.
+    pub fn other_choices_of_gap(&self, open_outages: &[OpenOutage]) -> Vec<Choices> {
         let touched = self.chosen(|_| true);
-        let mut all = Vec::new();
-        for outage in before.iter().filter(|outage| !has(touched, outage.node)) {
+        let mut alternatives = Vec::new();
+        for outage in open_outages.iter().filter(|outage| !has(touched, outage.node)) {
             let is_cut = |other: &OpenOutage| other.how == Outage::CutOff && other.phase == outage.phase;
-            let together = before.iter().filter(|other| other.node == outage.node || is_cut(outage) && is_cut(other));
-            all.push(together.map(|other| Choice::StaysOut(other.node)).collect());
+            let together =
+                open_outages.iter().filter(|other| other.node == outage.node || is_cut(outage) && is_cut(other));
+            alternatives.push(together.map(|other| Choice::StaysOut(other.node)).collect());
         }
-        let tombstones = self.scope.pace.tombstone_life.is_some();
-        let hints = self.scope.pace.hint_life.is_some();
+        let tombstones_expire = self.scope.pace.tombstone_life.is_some();
+        let hints_expire = self.scope.pace.hint_life.is_some();
         let is_pending = |state: &NodeState| {
             state.has_incoming_write
                 || state.is_coordinating
-                || state.has_tombstone && tombstones
-                || state.has_hints && hints
+                || state.has_tombstone && tombstones_expire
+                || state.has_hints && hints_expire
         };
         let has_wait = self.story.last().choices.iter().any(|choice| matches!(choice, Choice::Wait(_)));
         if !has_wait && (self.seen.nodes.iter().any(is_pending) || self.has_join()) {
-            all.push(vec![Choice::Wait(None)]);
+            alternatives.push(vec![Choice::Wait(None)]);
         }
-        all
+        alternatives
     }
 
-    /// If the story has just waited for a join, those that wait only until a node has learnt of one of its steps.
+    /// If the execution has just waited for a join, returns variants that wait only until a node learns of one of its
+    /// steps.
     pub fn shorter_waits(&self) -> Vec<Story> {
         let phase = self.story.last();
         let pause = self.scope.pace.pause;
@@ -318,10 +328,10 @@ impl Successors<'_> {
         let mut waits: Vec<_> = changes.map(|at| pause * (at.0 - phase.at.0).div_ceil(pause.0)).collect();
         waits.dedup();
         let shortened = |wait| {
-            let mut story = self.story.clone();
+            let mut execution = self.story.clone();
             let choices = [others, &[Choice::Wait(Some(wait))]].concat();
-            story.phases[self.story.phases.len() - 1] = Phase { choices, ..*phase }.into();
-            story
+            execution.phases[self.story.phases.len() - 1] = Phase { choices, ..*phase }.into();
+            execution
         };
         waits.into_iter().map(shortened).collect()
     }

@@ -1,4 +1,4 @@
-//! Pruning must not change the fewest faults that violate a property.
+//! Checks that pruning does not change the minimum number of faults that violates a property.
 
 #[path = "../../../tests/common/dice.rs"]
 mod dice;
@@ -12,7 +12,7 @@ use crate::campaign::plan::Campaign;
 use crate::scenario::source::Memory;
 use crate::scenario::swarm::{Additions, Swarm};
 
-/// What the stories say about the first goal, and their number; `None` if the file is invalid.
+/// Returns the outcome of the first goal and the number of executions; `None` if the file is invalid.
 fn searched(file: &str, limits: Limits, prunes: bool) -> Option<(Answer, u64)> {
     let source = Memory::new("a.json", file);
     let swarm = Swarm::read(&source, &[], Additions::Chaos).ok()?;
@@ -22,14 +22,14 @@ fn searched(file: &str, limits: Limits, prunes: bool) -> Option<(Answer, u64)> {
     let scope = Scope::new(&campaign, &swarm, (&campaign.loaded.settings[0], draft), &source).unwrap();
     let mut search = Search::new(&scope, limits);
     search.prunes = prunes;
-    let mut searched = search.run(&|jobs, play, _| Some(jobs.iter().map(play).collect())).unwrap();
-    Some((searched.answers.remove(0), searched.stories))
+    let mut result = search.run(&|jobs, run_job, _| Some(jobs.iter().map(run_job).collect())).unwrap();
+    Some((result.answers.remove(0), result.stories))
 }
 
-/// The fewest faults, or one more than the limit; `None` if the search has not ended.
-fn fewest(answer: &Answer, limit: u32) -> Option<u32> {
-    match answer {
-        Answer::Violated { story, .. } => Some(story.faults),
+/// Returns the minimum fault count of a violation, or `limit + 1` if there is none; `None` if the search is incomplete.
+fn fewest(outcome: &Answer, limit: u32) -> Option<u32> {
+    match outcome {
+        Answer::Violated { story: execution, .. } => Some(execution.faults),
         Answer::Survived(faults) if *faults != Some(limit) => None,
         _ => Some(limit + 1),
     }
@@ -58,10 +58,10 @@ fn pruned_stories_find_the_same_fewest_faults_as_all_stories() {
             "clients": [{{ "arrival": "closed", "mix": {{ "get": 1, "put": 1 }} }}] }}"#
         );
         let limits = Limits { faults: *faults, stories: u64::MAX };
-        let [pruned, all] = [true, false].map(|prunes| searched(&file, limits, prunes).unwrap());
-        assert_eq!(fewest(&pruned.0, *faults), fewest(&all.0, *faults), "{file}");
-        violated += usize::from(matches!(all.0, Answer::Violated { .. }));
-        stories = [stories[0] + pruned.1, stories[1] + all.1];
+        let [pruned, unpruned] = [true, false].map(|prunes| searched(&file, limits, prunes).unwrap());
+        assert_eq!(fewest(&pruned.0, *faults), fewest(&unpruned.0, *faults), "{file}");
+        violated += usize::from(matches!(unpruned.0, Answer::Violated { .. }));
+        stories = [stories[0] + pruned.1, stories[1] + unpruned.1];
     }
     assert!((1..cases.len()).contains(&violated), "some cases must fail, and some must not: {violated}");
     assert!(2 * stories[0] < stories[1], "{stories:?}");
@@ -70,23 +70,23 @@ fn pruned_stories_find_the_same_fewest_faults_as_all_stories() {
 #[test]
 #[ignore = "slow"]
 fn pruning_keeps_the_fewest_faults_of_drawn_scenarios() {
-    let (limits, mut compared, mut too_large, mut breaches) =
+    let (limits, mut compared, mut too_large, mut mismatches) =
         (Limits { faults: 1, stories: 6_000 }, [0; 3], 0, Vec::new());
     for number in drawn::numbers(20) {
         let file = drawn::scenario(number, true).to_string();
         let Some((pruned, _)) = searched(&file, limits, true) else { continue };
-        let (all, _) = searched(&file, limits, false).unwrap();
-        let Some((least, expected)) = fewest(&pruned, 1).zip(fewest(&all, 1)) else {
+        let (unpruned, _) = searched(&file, limits, false).unwrap();
+        let Some((actual, expected)) = fewest(&pruned, 1).zip(fewest(&unpruned, 1)) else {
             too_large += 1;
             continue;
         };
         compared[expected as usize] += 1;
-        if least != expected {
-            let story = [&all, &pruned]
+        if actual != expected {
+            let story = [&unpruned, &pruned]
                 .map(|answer| if let Answer::Violated { story, .. } = answer { Some(story) } else { None });
-            breaches.push(format!("{number}: {least} faults, and {expected} without pruning\n{file}\n{story:?}"));
+            mismatches.push(format!("{number}: {actual} faults, and {expected} without pruning\n{file}\n{story:?}"));
         }
     }
     drawn::show(&format!("compared, by the fewest faults: {compared:?}; too large: {too_large}"));
-    assert!(breaches.is_empty() && compared.iter().all(|count| *count > 0), "{}", breaches.join("\n\n"));
+    assert!(mismatches.is_empty() && compared.iter().all(|count| *count > 0), "{}", mismatches.join("\n\n"));
 }
